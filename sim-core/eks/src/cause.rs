@@ -2,8 +2,7 @@
 
 use std::num::NonZeroU32;
 
-/// A fact of the timeline, to be named as a cause: its number, from 1 on, so that a [`Cause`] takes no more room than a
-/// fact.
+/// The ID of a timeline event. IDs start at 1, so that a [`Cause`] is no larger than an ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TimelineEventId(NonZeroU32);
 
@@ -11,16 +10,17 @@ pub struct TimelineEventId(NonZeroU32);
 pub use TimelineEventId as FactId;
 
 impl TimelineEventId {
-    /// Its place among the facts.
+    /// Returns the event's index in the timeline.
     pub(crate) fn index(self) -> u32 {
         self.0.get() - 1
     }
 
-    /// The fact at a place.
+    /// Returns the ID of the event at `index`.
     pub(crate) fn at(index: u32) -> Self {
         TimelineEventId(NonZeroU32::MIN.saturating_add(index))
     }
 }
 
-/// Why something happened: the fact that brought it about, if one did and probes are on. It never decides anything.
+/// The timeline event that caused something, if there is one and metrics collection is on. It never affects the
+/// simulation.
 pub type Cause = Option<TimelineEventId>;

@@ -1,23 +1,23 @@
-//! How much a run collects. Studies read a few metrics of many runs, and draw no run over time.
+//! Collection levels. Studies read a few metrics from many runs and plot no time series, so they can collect less.
 
-/// The one time series that every run keeps: `size` quotes its peak.
+/// The only time series that every run keeps, because `size` reports its peak.
 const PENDING_PODS: &str = "pods.pending";
 
-/// What the record of a run holds. This changes no event, and the value of no metric that is collected.
+/// The data that a run collects. The choice affects neither the events nor the value of any collected metric.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Collection {
     /// All metrics and time series.
     #[default]
     Everything,
-    /// All metrics, and of the time series only `pods.pending`.
+    /// All metrics, but only the time series `pods.pending`.
     Metrics,
-    /// The same, but latency percentiles of the API and of etcd have no value. They cost several histograms per request.
+    /// Like `Metrics`, but without the API and etcd latency percentiles, which update several histograms per request.
     MetricsWithoutApiLatency,
 }
 
 impl Collection {
-    /// The least that gives these metrics their values.
+    /// Returns the cheapest level that collects all of `metrics`.
     pub fn for_metrics<'m>(metrics: impl IntoIterator<Item = &'m str>) -> Collection {
         match metrics.into_iter().any(is_api_latency) {
             true => Collection::Metrics,

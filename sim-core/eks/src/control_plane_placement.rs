@@ -1,8 +1,8 @@
 //! The zones of the control plane components: all possible placements, the user's constraints, and the placement that a
 //! replication draws.
 //!
-//! All possibilities are equally likely. Replications are stratified: each run of as many replications as there are
-//! possibilities visits every one of them once, in an order drawn from the seed.
+//! All placements are equally likely. Replications are stratified: with n possible placements, each block of n
+//! replications uses every placement once, in an order drawn from the seed.
 
 use crate::parameters::PlacementParameters;
 use crate::plan::{Change, Cluster, Plan, Step, ZoneId};
@@ -13,22 +13,23 @@ use std::collections::BTreeSet;
 
 const ORDER: Purpose = Purpose::new("placement/order");
 
-/// Zones of the control plane.
+/// The number of zones that the control plane spans.
 pub const CONTROL_PLANE_ZONES: u8 = 3;
 
-/// One possibility.
+/// An assignment of the control plane components to zones.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Placement {
-    /// The zone of each API server, in order; with more servers than zones some hold several.
+    /// The zone of each API server. Zones repeat if there are more servers than zones.
     pub api_servers: Vec<ZoneId>,
     /// The zone of the etcd leader.
     pub etcd_leader: ZoneId,
-    /// The zone of the controllers' leader: one of `api_servers`.
+    /// The zone of the kube-controller-manager leader, which is one of `api_servers`.
     pub controllers: ZoneId,
 }
 
 impl Placement {
-    /// Every placement that the parameters allow, in a fixed order. Empty if the pins contradict each other.
+    /// Returns every placement of `count` API servers that `pins` allows, in a fixed order. The result is empty if the
+    /// pins conflict.
     pub fn possibilities(cluster: &Cluster, count: u64, pins: &PlacementParameters) -> Vec<Placement> {
         let zones: Vec<ZoneId> = (0..CONTROL_PLANE_ZONES).map(ZoneId).collect();
         let mut all = Vec::new();
@@ -42,45 +43,46 @@ impl Placement {
         all
     }
 
-    /// The placement of a replication.
+    /// Draws the placement for a replication.
     ///
     /// # Panics
-    /// If the plan's pins allow none: a validated plan has one.
+    /// Panics if the plan's pinned zones allow no placement. Validation rejects such plans.
     pub fn of_replication(plan: &Plan, seed: u64, replication: u32) -> Placement {
         let mut possibilities = Self::of_plan(plan);
         assert!(!possibilities.is_empty(), "a validated plan allows a placement");
-        let (round, place) = (replication as usize / possibilities.len(), replication as usize % possibilities.len());
+        let (round, index) = (replication as usize / possibilities.len(), replication as usize % possibilities.len());
         let mut draw = RunKey::new(seed, 0).draw(ORDER, round as u64, 0);
         for end in (1..possibilities.len()).rev() {
             possibilities.swap(end, draw.below(end as u64 + 1) as usize);
         }
-        possibilities.swap_remove(place)
+        possibilities.swap_remove(index)
     }
 
-    /// Every placement that a plan allows.
+    /// Returns every placement that the plan allows.
     pub(crate) fn of_plan(plan: &Plan) -> Vec<Placement> {
         Self::possibilities(&plan.cluster, plan.parameters.api_server.count, &plan.parameters.placement)
     }
 
-    /// The case of the plan's mixture that this placement belongs to, with its exact probability: what the zones held that
-    /// lose power, are cut off or impaired.
+    /// Returns the placement's case and its exact probability. Placements share a case if they have the same components
+    /// in the zones that lose power, are partitioned or are impaired.
     pub fn case(&self, plan: &Plan) -> Case {
-        let struck = |step: &Step| match step.change {
+        let affected_zone = |step: &Step| match step.change {
             Change::ZonePowerLoss { zone, .. } | Change::ZoneCut { zone, .. } | Change::ZoneImpairment { zone, .. } => {
                 Some(zone)
             }
             _ => None,
         };
-        let zones: BTreeSet<ZoneId> = plan.steps.iter().filter_map(struck).collect();
+        let zones: BTreeSet<ZoneId> = plan.steps.iter().filter_map(affected_zone).collect();
         if zones.is_empty() {
             return Case { label: "every placement".to_owned(), probability: 1.0 };
         }
         let all = Self::of_plan(plan);
-        let alike = all.iter().filter(|other| other.held(&zones) == self.held(&zones)).count();
-        Case { label: self.label(&zones), probability: alike as f64 / all.len() as f64 }
+        let same_case = all.iter().filter(|other| other.held(&zones) == self.held(&zones)).count();
+        Case { label: self.label(&zones), probability: same_case as f64 / all.len() as f64 }
     }
 
-    /// What zones held: API servers, the etcd leader, the controllers' leader.
+    /// Returns a label for each kind of component in `zones`: API servers, the etcd leader and the
+    /// kube-controller-manager leader.
     fn held(&self, zones: &BTreeSet<ZoneId>) -> [Option<&'static str>; 3] {
         let servers = self.api_servers.iter().filter(|zone| zones.contains(zone)).count();
         let servers = match servers {
@@ -94,17 +96,17 @@ impl Placement {
 
     fn label(&self, zones: &BTreeSet<ZoneId>) -> String {
         let held: Vec<&str> = self.held(zones).into_iter().flatten().collect();
-        let (who, followers) = match zones.len() {
+        let (subject, followers) = match zones.len() {
             1 => ("the zone", "an etcd follower"),
             _ => ("the zones", "etcd followers"),
         };
         match held.as_slice() {
             [] if zones.iter().all(|zone| zone.0 >= CONTROL_PLANE_ZONES) => {
-                format!("{who} held nothing of the control plane")
+                format!("{subject} held nothing of the control plane")
             }
-            [] => format!("{who} held {followers} only"),
-            [one] => format!("{who} held {one}"),
-            [before @ .., last] => format!("{who} held {} and {last}", before.join(", ")),
+            [] => format!("{subject} held {followers} only"),
+            [one] => format!("{subject} held {one}"),
+            [before @ .., last] => format!("{subject} held {} and {last}", before.join(", ")),
         }
     }
 }
@@ -116,18 +118,21 @@ fn allows(cluster: &Cluster, pin: &Pin, zone: ZoneId) -> bool {
     }
 }
 
-/// Every way to spread `count` API servers evenly over the zones, or over those that are pinned: each holds as many, and
-/// what is left over lies in any of them.
+/// Returns every even distribution of `count` API servers over the allowed zones. Each zone gets the same number, and
+/// the remainder goes to any subset of the zones.
 fn spreads(cluster: &Cluster, count: u64, pin: &Pin) -> Vec<Vec<ZoneId>> {
-    let over: Vec<ZoneId> = (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| allows(cluster, pin, *zone)).collect();
-    if over.is_empty() || matches!(pin, Pin::Zones(_)) && (over.len() as u64) > count {
+    let zones: Vec<ZoneId> = (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| allows(cluster, pin, *zone)).collect();
+    if zones.is_empty() || matches!(pin, Pin::Zones(_)) && (zones.len() as u64) > count {
         return Vec::new();
     }
-    let (each, more) = (count / over.len() as u64, count % over.len() as u64);
-    let sets = (0u32..1 << over.len()).filter(|set| u64::from(set.count_ones()) == more);
-    let holds = |set: u32, place: usize| each + u64::from(set >> place & 1);
+    let (each, remainder) = (count / zones.len() as u64, count % zones.len() as u64);
+    let sets = (0u32..1 << zones.len()).filter(|set| u64::from(set.count_ones()) == remainder);
+    let servers_in = |set: u32, index: usize| each + u64::from(set >> index & 1);
     sets.map(|set| {
-        (0..over.len()).flat_map(|place| (0..holds(set, place)).map(move |_| place)).map(|place| over[place]).collect()
+        (0..zones.len())
+            .flat_map(|index| (0..servers_in(set, index)).map(move |_| index))
+            .map(|index| zones[index])
+            .collect()
     })
     .collect()
 }
@@ -154,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn two_servers_over_three_zones_have_eighteen_placements_and_a_zone_holds_one_in_two_of_three() {
+    fn two_servers_in_three_zones_have_eighteen_placements() {
         let pins = crate::Parameters::default().placement;
         let all = Placement::possibilities(&cluster(), 2, &pins);
         assert_eq!(all.len(), 18);
@@ -162,7 +167,7 @@ mod tests {
         assert_eq!(all.iter().filter(|placement| placement.held(&first)[0].is_some()).count(), 12);
     }
 
-    /// More servers than zones are spread evenly; each server is as likely to hold the controllers' leases.
+    /// Each server is equally likely to hold the controller leases.
     #[test]
     fn more_servers_than_zones_are_spread_evenly() {
         let pins = crate::Parameters::default().placement;
@@ -180,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pin_leaves_only_what_it_names_and_a_contradiction_leaves_nothing() {
+    fn pins_restrict_placements_and_conflicting_pins_allow_none() {
         let mut parameters = crate::Parameters::default();
         for (path, value) in
             [("api_server_zones", "a,b"), ("etcd_leader_zone", "eu-west-1a"), ("controllers_zone", "b")]

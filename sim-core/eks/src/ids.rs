@@ -9,7 +9,7 @@ macro_rules! id {
         pub struct $name(pub $inner);
 
         impl $name {
-            /// The index into a table.
+            /// Returns the ID as a table index.
             pub fn index(self) -> usize {
                 self.0 as usize
             }
@@ -24,28 +24,28 @@ macro_rules! id {
 }
 
 id!(
-    /// A node, and the instance behind it. Never used twice.
+    /// A node and its instance. IDs are never reused.
     NodeId(u32),
     "node"
 );
 id!(
-    /// A pod. Never used twice.
+    /// A pod. IDs are never reused.
     PodId(u32),
     "pod"
 );
 id!(
-    /// A node group: index in the plan's cluster.
+    /// A node group, by its index in the plan's cluster.
     GroupId(u16),
     "group"
 );
 id!(
-    /// What a node was launched as: an offering of a node group, by its index among those of all groups. Each Fargate
-    /// profile has one of its own after these.
+    /// An offering (instance type and capacity type), indexed across all node groups. One entry per Fargate profile
+    /// follows the node groups' offerings.
     OfferingId(u32),
     "offering"
 );
 id!(
-    /// What pods belong to: a Deployment by its index in the plan, or a DaemonSet, counted after the Deployments.
+    /// A workload: an index into the plan's Deployments, followed by its DaemonSets.
     WorkloadId(u32),
     "deployment"
 );
@@ -53,12 +53,12 @@ id!(
 #[doc(hidden)]
 pub use WorkloadId as DeploymentId;
 id!(
-    /// A volume that the pods of an ordinal of a StatefulSet claim.
+    /// The persistent volume of one StatefulSet ordinal.
     VolumeId(u32),
     "volume"
 );
 id!(
-    /// An image, as workloads name it: each template of theirs has a version of it.
+    /// A container image. Each revision of a pod template uses a different version of it.
     ImageId(u32),
     "image"
 );
@@ -68,35 +68,35 @@ id!(
     "replicaset"
 );
 id!(
-    /// An API server, in the order of their zones.
+    /// An API server. Servers are numbered in zone order.
     ApiServerId(u16),
     "apiserver"
 );
 id!(
-    /// An etcd member: the index of its zone.
+    /// An etcd member, by the index of its zone.
     MemberId(u8),
     "etcd"
 );
 
-/// A request in flight: its place in the table and the life of that place.
+/// A generational reference to a request in flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct RequestRef {
-    /// Place in the table.
+    /// The index in the request table.
     pub slot: u32,
-    /// Which request of that place.
+    /// The slot's generation, which detects reuse.
     pub generation: u32,
 }
 
-/// A connection: its place in the table and the life of that place.
+/// A generational reference to a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct ConnectionRef {
-    /// Place in the table.
+    /// The index in the connection table.
     pub slot: u32,
-    /// Which connection of that place.
+    /// The slot's generation, which detects reuse.
     pub generation: u32,
 }
 
-/// A component that runs on every API server instance and acts where it holds the lease.
+/// A leader-elected component that runs on every API server instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Component {
     /// kube-controller-manager.
@@ -108,16 +108,16 @@ pub enum Component {
 }
 
 impl Component {
-    /// All of them.
+    /// All components, in index order.
     pub const ALL: [Component; 3] =
         [Component::ControllerManager, Component::CloudControllerManager, Component::Scheduler];
 
-    /// The index into a table by component.
+    /// Returns the component's table index.
     pub fn index(self) -> usize {
         self as usize
     }
 
-    /// Its name in Kubernetes.
+    /// Returns the component's Kubernetes name.
     pub fn name(self) -> &'static str {
         match self {
             Component::ControllerManager => "kube-controller-manager",
@@ -127,38 +127,38 @@ impl Component {
     }
 }
 
-/// A controller: it has a client and workers of its own, and acts where its component does.
+/// A controller with its own API client and workers. It runs on its component's leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Controller {
-    /// Conditions and taints of nodes.
+    /// Manages node conditions and taints.
     NodeLifecycle,
     /// Deletes the pods of nodes that are tainted NoExecute.
     TaintEviction,
-    /// Deletes the pods of nodes that are gone.
+    /// Deletes the pods of deleted nodes.
     PodGc,
-    /// ReplicaSets and their pods.
+    /// Manages the pods of ReplicaSets.
     ReplicaSet,
-    /// Deployments and their ReplicaSets.
+    /// Manages the ReplicaSets of Deployments.
     Deployment,
-    /// Services and their EndpointSlices.
+    /// Manages the EndpointSlices of Services.
     EndpointSlice,
-    /// HorizontalPodAutoscalers.
+    /// Reconciles HorizontalPodAutoscalers.
     HorizontalPodAutoscaler,
-    /// Whoever drains nodes: the workflow of a managed node group.
+    /// Drains nodes, as a managed node group's workflow does.
     Drain,
-    /// Nodes whose instance is gone.
+    /// Deletes nodes whose instance no longer exists.
     CloudNode,
-    /// The scheduler's bindings.
+    /// Sends the scheduler's binding requests.
     Scheduler,
-    /// DaemonSets and their pods.
+    /// Manages the pods of DaemonSets.
     DaemonSet,
-    /// StatefulSets and their pods.
+    /// Manages the pods of StatefulSets.
     StatefulSet,
-    /// Volumes and the nodes that they are attached to.
+    /// Attaches volumes to nodes and detaches them.
     AttachDetach,
-    /// The Fargate scheduler's bindings.
+    /// Sends the Fargate scheduler's binding requests.
     FargateScheduler,
-    /// Jobs and their pods.
+    /// Manages the pods of Jobs.
     Job,
 }
 
@@ -166,7 +166,7 @@ impl Controller {
     /// Number of controllers.
     pub const COUNT: usize = 15;
 
-    /// All of them, in the order of their indices.
+    /// All controllers, in index order.
     pub const ALL: [Controller; Controller::COUNT] = [
         Controller::NodeLifecycle,
         Controller::TaintEviction,
@@ -185,12 +185,12 @@ impl Controller {
         Controller::Job,
     ];
 
-    /// The index into a table by controller.
+    /// Returns the controller's table index.
     pub fn index(self) -> usize {
         self as usize
     }
 
-    /// The component that it is a part of.
+    /// Returns the component that runs the controller.
     pub fn component(self) -> Component {
         match self {
             Controller::CloudNode | Controller::FargateScheduler => Component::CloudControllerManager,
@@ -199,7 +199,7 @@ impl Controller {
         }
     }
 
-    /// Its name in reports.
+    /// Returns the controller's name in reports.
     pub fn name(self) -> &'static str {
         match self {
             Controller::NodeLifecycle => "node lifecycle controller",

@@ -1,7 +1,7 @@
 //! The metrics ("measures") of a run, each with its unit, preferred direction, heading and definition.
 //!
-//! What counts a measure gives its name and its value; everything else that is said of it stands here. Objectives, reports,
-//! `ekssim explain` and the reference of the measures read this table.
+//! Collectors supply only a metric's name and value; all other metadata is in this table. Objectives, reports, `ekssim
+//! explain` and the metrics reference read it.
 
 use sim_kernel::SimDuration;
 pub use sim_study::Unit;
@@ -9,33 +9,33 @@ use sim_study::{Better, Measure};
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-/// What is known of a measure.
+/// The metadata of a metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Declared {
-    /// Its name; `*` in it stands for the name of a client or a workload.
+    /// The name, in which `*` is a placeholder for a client or workload name.
     pub name: &'static str,
     /// The unit of its values.
     pub unit: Unit,
-    /// Whether more or less of it is better.
+    /// Whether higher or lower values are better.
     pub better: Better,
-    /// Whether summaries have a line for it.
+    /// Whether summaries show the metric.
     pub told: Told,
-    /// A short name in the words of a reader: `nodes deleted`.
+    /// A short display name, such as `nodes deleted`.
     pub heading: &'static str,
-    /// What exactly it is, in a sentence.
+    /// The definition, in one sentence.
     pub definition: &'static str,
 }
 
-/// Where a measure is told.
+/// The outputs that show a metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Told {
-    /// In summaries and reports.
+    /// Summaries and reports.
     Summary,
-    /// In the list of all measures.
+    /// Only the full list of metrics.
     List,
 }
 
-/// When a run has a measure.
+/// The condition under which a run has a metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exists {
     /// Always.
@@ -46,13 +46,13 @@ pub enum Exists {
     Fargate,
     /// In a cluster with EKS Auto Mode.
     AutoMode,
-    /// Where pods may use other than the memory that they request.
+    /// If pods' memory usage may differ from their requests.
     MemoryUse,
-    /// Where a NodePool has the consolidation policy `Balanced`.
+    /// If a NodePool uses the `Balanced` consolidation policy.
     Balanced,
     /// For each Deployment and StatefulSet, by its name.
     EachWorkload,
-    /// Where the plan has traffic.
+    /// If the plan has traffic.
     Traffic,
     /// For each source of traffic, by its name.
     EachTraffic,
@@ -63,7 +63,7 @@ pub enum Exists {
 }
 
 impl Exists {
-    /// In words.
+    /// Describes the condition.
     pub fn words(self) -> &'static str {
         match self {
             Exists::Always => "in every run",
@@ -123,7 +123,7 @@ macro_rules! availability {
     };
 }
 
-/// What API Priority and Fairness did with the requests of its priority levels.
+/// Declares the API Priority and Fairness metrics of priority levels.
 macro_rules! levels {
     ($($level:literal)*) => {
         &[
@@ -136,7 +136,7 @@ macro_rules! levels {
     };
 }
 
-/// What was demanded of a resource of the control plane.
+/// Declares the demand metrics of control plane resources.
 macro_rules! limits {
     ($($name:literal $resource:literal)*) => {
         rows! {
@@ -145,7 +145,7 @@ macro_rules! limits {
     };
 }
 
-/// Parts of the cost, each for the run and for a month.
+/// Declares cost categories, each per run and per month.
 macro_rules! costs {
     ($run:ident $month:ident $($part:literal $told:ident $heading:literal $what:literal;)*) => {
         const $run: &[Declared] = rows! {
@@ -179,7 +179,7 @@ costs! { AUTO_MODE_COST AUTO_MODE_COST_OF_MONTH
     "auto_mode" List "EKS Auto Mode" "The EKS Auto Mode fee for each instance that it manages, On-Demand or Spot.";
 }
 
-/// What every run has, in the order of its record.
+/// The metrics of every run, in record order.
 pub(crate) const ALWAYS: &[&[Declared]] = &[
     availability! { "kubelet" "controllers" "admin" "ci" "workload" "submitter" },
     class!("kubelet"),
@@ -310,11 +310,11 @@ pub(crate) const ALWAYS: &[&[Declared]] = &[
     },
 ];
 
-/// The priority levels, each with its rows, after the row of all of them.
+/// The rows for all priority levels together, followed by those for each level.
 const LEVELS: &[&[Declared]] =
     levels! { "leader-election" "node-high" "system" "workload-high" "workload-low" "global-default" };
 
-/// What a run has of each client of its plan.
+/// The metrics of each of the plan's clients.
 const EACH_CLIENT: &[Declared] = rows! {
     "client.*.availability" => Share, Up, List, "availability", "Success rate of the client's requests, with each attempt counted as the client counts it. Requests that a host without power cannot send count as failed.";
     "client.*.latency.p99" => Seconds, Down, List, "latency p99", "99th percentile latency of the client's successful requests.";
@@ -358,22 +358,22 @@ const EACH_MONITORED_SERVICE: &[Declared] = rows! {
     "workload.*.degraded" => Seconds, Down, List, "degraded time", "Like workload.degraded, for this workload or Service only.";
 };
 
-/// What a run has if an objective is about the mean availability of one of these classes.
+/// The estimates that a run adds if an objective is about the mean availability of one of these client classes.
 pub const EXPECTED: &[Declared] = rows! {
     "api.availability.admin.expected" => Share, Up, List, "expected API availability, admin", "Like api.availability.admin, with the requests around the first fault averaged over several copies of the run. It has the same mean and varies less, so that mean and its interval are taken from it.";
     "api.availability.ci.expected" => Share, Up, List, "expected API availability, ci", "Like api.availability.admin.expected, for client class ci.";
 };
 
-/// What a run has in a cluster with Fargate profiles.
+/// The metrics of a cluster with Fargate profiles.
 pub(crate) const FARGATE: &[&[Declared]] = &[ON_FARGATE, FARGATE_COST, FARGATE_COST_OF_MONTH];
-/// What it has in a cluster with EKS Auto Mode.
+/// The metrics of a cluster with EKS Auto Mode.
 pub(crate) const AUTO_MODE: &[&[Declared]] = &[AUTO_MODE_COST, AUTO_MODE_COST_OF_MONTH];
-/// What it has where pods may use other than the memory that they request.
+/// The metrics of a run in which pods' memory usage may differ from their requests.
 pub(crate) const MEMORY: &[&[Declared]] = &[MEMORY_USE];
-/// What it has where a NodePool has the consolidation policy `Balanced`.
+/// The metrics of a cluster in which a NodePool uses the `Balanced` consolidation policy.
 pub(crate) const BALANCED: &[&[Declared]] = &[KEPT];
 
-/// All measures, in the order of a record, with what a run must have to have them.
+/// All metrics in record order, with the condition under which each group exists.
 pub const TABLE: &[(Exists, &[&[Declared]])] = &[
     (Exists::Always, ALWAYS),
     (Exists::EachClient, &[EACH_CLIENT]),
@@ -391,22 +391,22 @@ pub const TABLE: &[(Exists, &[&[Declared]])] = &[
     (Exists::EachService, &[cpu::EACH_SERVICE]),
 ];
 
-/// Every row, with when a run has it.
+/// Returns every metric with the condition under which it exists.
 pub fn all() -> impl Iterator<Item = (Exists, &'static Declared)> {
     TABLE.iter().flat_map(|(exists, parts)| parts.iter().copied().flatten().map(|row| (*exists, row)))
 }
 
-/// What is known of a measure by its name, such as `nodes.deleted` or `client.admin.outage`.
+/// Looks up a metric by name, such as `nodes.deleted` or `client.admin.outage`.
 pub fn find(name: &str) -> Option<&'static Declared> {
     static INDEX: LazyLock<Index> = LazyLock::new(Index::new);
     let of_each = || INDEX.of_each.iter().find(|(around, _)| between(name, *around).is_some()).map(|(_, row)| *row);
     INDEX.by_name.get(name).copied().or_else(of_each)
 }
 
-/// The rows for look-up, since a run of many workloads names thousands of measures.
+/// A lookup index, because a run with many workloads has thousands of metrics.
 struct Index {
     by_name: BTreeMap<&'static str, &'static Declared>,
-    /// The rows about each client or workload in their order, with what stands before and after its name.
+    /// The rows with a `*` placeholder, in table order, each with the prefix and suffix around it.
     of_each: Vec<((&'static str, &'static str), &'static Declared)>,
 }
 
@@ -421,43 +421,43 @@ impl Index {
 }
 
 fn between<'a>(name: &'a str, (before, after): (&str, &str)) -> Option<&'a str> {
-    name.strip_prefix(before)?.strip_suffix(after).filter(|whose| !whose.is_empty())
+    name.strip_prefix(before)?.strip_suffix(after).filter(|subject| !subject.is_empty())
 }
 
-/// The heading of a measure, with the client or the workload that it is about: `longest outage, admin`.
+/// Returns a metric's heading, including its client or workload, such as `longest outage, admin`.
 pub fn heading(name: &str) -> Option<String> {
     let row = find(name)?;
-    Some(row.whose(name).map_or_else(|| row.heading.to_owned(), |whose| format!("{}, {whose}", row.heading)))
+    Some(row.whose(name).map_or_else(|| row.heading.to_owned(), |subject| format!("{}, {subject}", row.heading)))
 }
 
 impl Declared {
-    /// The client or workload in the name of a measure, if this row is about each of them.
+    /// Returns the part of a metric's name that matches this row's `*` placeholder, if any.
     fn whose<'a>(&self, measure: &'a str) -> Option<&'a str> {
         between(measure, self.name.split_once('*')?)
     }
 }
 
-/// A measure with what the table says of it; `None` where the run does not tell its value.
+/// Builds a metric from its value and its metadata in the table. `None` means that the run produced no value.
 ///
 /// # Panics
-/// If the table has no row of that name.
+/// Panics if the table has no such metric.
 pub(crate) fn measure(name: impl Into<String>, value: Option<f64>) -> Measure {
     let name = name.into();
     let Some(row) = find(&name) else { panic!("measure {name} has no row in the table of measures") };
     Measure { name, unit: row.unit, better: row.better, value, definition: row.definition.to_owned() }
 }
 
-/// A number of things.
+/// Builds a count metric.
 pub(crate) fn count(name: impl Into<String>, value: u64) -> Measure {
     measure(name, Some(value as f64))
 }
 
-/// A time.
+/// Builds a duration metric, in seconds.
 pub(crate) fn time(name: impl Into<String>, value: Option<SimDuration>) -> Measure {
     measure(name, value.map(SimDuration::as_secs_f64))
 }
 
-/// The names of some rows, for lists that are known when the program is built.
+/// Returns the rows' names at compile time.
 pub(crate) const fn names<const N: usize>(parts: &[&[Declared]]) -> [&'static str; N] {
     let mut names = [""; N];
     let (mut part, mut at) = (0, 0);
@@ -488,7 +488,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn each_measure_has_one_row_a_heading_and_a_sentence() {
+    fn each_metric_has_one_row_a_heading_and_a_definition() {
         let mut names = BTreeSet::new();
         for (_, row) in all() {
             assert!(names.insert(row.name), "{} twice", row.name);

@@ -1,9 +1,9 @@
-//! The one registry of parameters: each is declared once, with its type, default, range, source, confidence and
-//! what it governs. The keys of scenario files, `--set`, `explain`, `show`, the JSON schema and the assumptions of a
-//! report all derive from here.
+//! The parameter registry. Each parameter is declared once, with its type, default, range, source, confidence and
+//! description. Scenario file keys, `--set`, `explain`, `show`, the JSON schema and a report's assumptions all derive
+//! from it.
 //!
-//! To add a parameter, add a line to its group in `parameters/`, with a source that a reader can open
-//! (`parameters/source.rs` has the forms); nothing else has to change. Records written before it was there get its default.
+//! To add a parameter, add a line to its group in `parameters/`, with a source that a reader can open (see
+//! `parameters/source.rs`). Older records are read with the new parameter's default.
 
 #[macro_use]
 mod fields;
@@ -21,41 +21,42 @@ pub use tiers::tier_settings;
 pub use value::{Range, Value, ValueError};
 pub use versions::{VERSION_RULES, VersionRule};
 
-/// How sure we are of a default.
+/// The confidence in a default value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Confidence {
-    /// The maker's documentation or source code says so.
+    /// Stated in the vendor's documentation or source code.
     Documented,
     /// A third party measured it.
     Measured,
-    /// Derived or estimated; the source says from what.
+    /// Derived or estimated, as the source explains.
     Inferred,
 }
 
-/// One parameter as it is declared: everything that can be said of it without a plan.
+/// The static metadata of one parameter.
 #[derive(Clone, Copy)]
 pub struct Declaration {
     /// Its path, `group.name`, as in `--set` and in scenario files.
     pub path: &'static str,
-    /// What kind of value it takes: `duration`, `distribution of durations`, `count`, `number`, `share`, `flag`, `placement`, `tier`.
+    /// The value type: `duration`, `distribution of durations`, `count`, `number`, `share`, `flag`, `placement` or
+    /// `tier`.
     pub kind: &'static str,
     /// The default, as a user would write it.
     pub default: &'static str,
     /// The allowed range, both ends included; empty where every value of the kind is allowed.
     pub range: &'static str,
-    /// How sure we are of the default.
+    /// The confidence in the default.
     pub confidence: Confidence,
-    /// Where the default comes from: an address that a reader can open, or `assumed: ` and the reason.
+    /// The source of the default: a link, or `assumed: ` and the reason.
     pub source: &'static str,
-    /// What it governs, in a sentence.
+    /// The description, in one sentence.
     pub governs: &'static str,
     get: fn(&Parameters) -> String,
     set: fn(&mut Parameters, &str) -> Result<(), ValueError>,
     still: fn(&mut Parameters),
 }
 
-/// Declares groups of parameters: for each a struct with its fields, its defaults, and what is said of each parameter.
+/// Declares parameter groups. Each gets a struct, a `Default` implementation and a list of declarations.
 macro_rules! groups {
     ($(
         $(#[doc = $group_doc:literal])+
@@ -108,7 +109,7 @@ macro_rules! groups {
     )+ };
 }
 
-/// Puts the groups together, in the order in which people read them.
+/// Combines the groups into [`Parameters`], in display order.
 macro_rules! parameters {
     ($( $(#[doc = $group_doc:literal])+ $group:ident: $Group:ident, )+) => {
         /// The value of every parameter of one plan.
@@ -160,7 +161,7 @@ pub use services::*;
 pub use traffic::*;
 
 parameters! {
-    /// Where the provider put things; drawn for each replication unless pinned.
+    /// The zones of the control plane components, drawn for each replication unless pinned.
     placement: PlacementParameters,
     /// Latency of the network.
     network: NetworkParameters,
@@ -170,21 +171,21 @@ parameters! {
     endpoint: EndpointParameters,
     /// The Network Load Balancer in front of the API servers.
     nlb: NlbParameters,
-    /// A regional NAT gateway, which follows the hosts of the VPC from zone to zone.
+    /// A regional NAT gateway, which expands to each zone that has hosts.
     nat: NatParameters,
     /// Connections of HTTP/2 clients.
     connection: ConnectionParameters,
     /// The kubelet as a client of the API.
     kubelet: KubeletParameters,
-    /// Informers: how clients list and watch.
+    /// The list and watch behaviour of informers.
     informer: InformerParameters,
-    /// Workload clients: programs on the nodes that use the API by a service account.
+    /// In-cluster API clients that use a service account.
     workload: WorkloadParameters,
-    /// The administrator on the internet: each `kubectl get` is a process of its own, begun when it is due.
+    /// The external administrator. Each `kubectl get` is a new process that starts on schedule.
     admin: AdminParameters,
     /// Users of `kubectl exec`: each command opens a stream into a pod.
     exec: ExecParameters,
-    /// The CI system on the internet: each job applies one object through a connection of its own.
+    /// The external CI system. Each job applies one object over a new connection.
     ci: CiParameters,
     /// The API servers.
     api_server: ApiServerParameters,
@@ -192,23 +193,23 @@ parameters! {
     object_bytes: ObjectBytesParameters,
     /// The watch cache of an API server.
     watch_cache: WatchCacheParameters,
-    /// Authentication: whose an IAM token is.
+    /// Authentication of IAM tokens.
     authentication: AuthenticationParameters,
-    /// The provider's care for the control plane: its size, graceful stops, repair and replacement.
+    /// EKS's management of the control plane: sizing, graceful shutdown, repair and replacement.
     control_plane: ControlPlaneParameters,
-    /// How a standard control plane grows and shrinks with its load.
+    /// Autoscaling of a standard-tier control plane.
     scaling: ScalingParameters,
     /// Admission webhooks.
     webhook: WebhookParameters,
-    /// API Priority and Fairness: who is admitted to an API server.
+    /// API Priority and Fairness.
     flow_control: FlowControlParameters,
     /// The etcd cluster: three members, one in each zone of the control plane.
     etcd: EtcdParameters,
     /// Leader election of scheduler and controller managers.
     leader_election: LeaderElectionParameters,
-    /// The node lifecycle controller: who is NotReady, tainted, evicted, and how fast.
+    /// The node lifecycle controller: grace periods, taints and eviction rates.
     node_lifecycle: NodeLifecycleParameters,
-    /// The other controllers that matter after a node's death.
+    /// The other controllers that react to a node failure.
     controllers: ControllersParameters,
     /// Jobs.
     jobs: JobsParameters,
@@ -218,7 +219,7 @@ parameters! {
     hpa: HpaParameters,
     /// The Cluster Autoscaler, where the scenario has one.
     cluster_autoscaler: ClusterAutoscalerParameters,
-    /// Karpenter, where it looks after the nodes, or EKS Auto Mode does.
+    /// Karpenter, self-managed or in EKS Auto Mode.
     karpenter: KarpenterParameters,
     /// The API of EC2, for the whole account and region.
     ec2: Ec2Parameters,
@@ -226,27 +227,27 @@ parameters! {
     scheduler: SchedulerParameters,
     /// Instances, and the Auto Scaling group that replaces them.
     node_group: NodeGroupParameters,
-    /// A cluster that is shifted away from a zone by AWS itself.
+    /// Zonal autoshift.
     zonal_shift: ZonalShiftParameters,
     /// The creation of a cluster by eksctl.
     creation: CreationParameters,
-    /// Fargate: what an account may launch, and how long that takes.
+    /// Fargate launch quotas and launch times.
     fargate: FargateParameters,
     /// The client that submits the pods of a trace.
     pod_trace: PodTraceParameters,
-    /// The VPC CNI: how many addresses it keeps on a node, and how it gets them from EC2.
+    /// The VPC CNI: warm pool targets and IP address allocation from EC2.
     vpc_cni: VpcCniParameters,
-    /// CoreDNS, and the names that pods ask it for.
+    /// CoreDNS and the pods' DNS queries.
     coredns: CorednsParameters,
-    /// What a kubelet does when its node runs out of memory.
+    /// Node-pressure eviction for memory and disk.
     eviction: EvictionParameters,
-    /// Images: their size, and what bounds their way to a node.
+    /// Image sizes and pull limits.
     image: ImageParameters,
-    /// The start and end of a pod on its node.
+    /// Pod startup and shutdown.
     pod: PodParameters,
-    /// Pods that serve requests, where their Deployment does not say.
+    /// Defaults for pods that serve requests.
     server: ServerParameters,
-    /// Clients of applications, where their traffic or call does not say.
+    /// Defaults for application clients.
     app_client: AppClientParameters,
     /// Application Load Balancers of Ingresses.
     alb: AlbParameters,
@@ -254,16 +255,16 @@ parameters! {
     service_nlb: ServiceNlbParameters,
     /// Classic Load Balancers of Services.
     classic_lb: ClassicLbParameters,
-    /// What all load balancers of applications have in common.
+    /// Settings common to all application-facing load balancers.
     elb: ElbParameters,
     /// The controller that registers and deregisters targets.
     lb_controller: LbControllerParameters,
-    /// What the account pays. Prices are those of us-east-1; other regions have their own, from AWS's price lists.
+    /// Prices and discounts. The defaults are for us-east-1; other regions use AWS's price lists.
     cost: CostParameters,
 }
 
 impl Parameters {
-    /// The value of one parameter as a user would write it; `None` if there is no such path.
+    /// Returns a parameter's value in input syntax, or `None` for an unknown path.
     pub fn get(&self, path: &str) -> Option<String> {
         declaration(path).map(|declared| (declared.get)(self))
     }
@@ -271,13 +272,13 @@ impl Parameters {
     /// Sets one parameter from its text.
     ///
     /// # Errors
-    /// `ValueError::NoSuchParameter` for an unknown path, otherwise what is wrong with the value.
+    /// Returns `ValueError::NoSuchParameter` for an unknown path, and another variant for an invalid value.
     pub fn set(&mut self, path: &str, text: &str) -> Result<(), ValueError> {
         let declared = declaration(path).ok_or_else(|| ValueError::NoSuchParameter { path: path.to_owned() })?;
         (declared.set)(self, text)
     }
 
-    /// The same parameters with every law replaced by its median and no jitter: times can be checked by hand.
+    /// Replaces every distribution with its median and disables jitter, so that times can be checked by hand.
     pub fn still(mut self) -> Self {
         for declared in DECLARATIONS {
             (declared.still)(&mut self);
@@ -335,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_shown_can_be_read_back() {
+    fn formatted_values_round_trip() {
         let parameters = Parameters::default();
         for declared in DECLARATIONS {
             let shown = parameters.get(declared.path).expect("declared");

@@ -55,71 +55,71 @@ pub use workload::{
     Toleration, TracePod, Webhook, WebhookRules, WebhookTrouble, WorkloadCall, WorkloadClient, WorkloadKind,
 };
 
-/// What is to be run.
+/// The validated input of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Plan {
     /// The scenario's name, as in `ekssim run NAME`.
     pub scenario: String,
-    /// What the scenario is called in reports.
+    /// The scenario's title in reports.
     pub title: String,
-    /// The question that it answers, one sentence.
+    /// The question that the scenario answers, in one sentence.
     pub question: String,
     /// Simulated time from the start to the end.
     pub duration: SimDuration,
-    /// Time at the start that no measure counts; the timeline and the series show it.
+    /// The initial period that metrics exclude. The timeline and time series include it.
     pub warm_up: SimDuration,
-    /// How many replications the scenario asks for by itself.
+    /// The scenario's default number of replications.
     pub replications: u32,
     /// The cluster.
     pub cluster: Cluster,
-    /// How it comes into being in the run; `None` where it stands from the start.
+    /// The tasks that create the cluster during the run; `None` if it exists at the start.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub creation: Option<Creation>,
-    /// What runs on it.
+    /// The workloads, except for DaemonSets.
     pub deployments: Vec<Deployment>,
-    /// Pods that a client submits, each at its time.
+    /// A trace of bare pods to submit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod_trace: Option<PodTrace>,
-    /// Pods that a load test has deleted and created each second, both together; 0 for none.
+    /// The pod churn of a load test, in deletions plus creations per second; 0 for none.
     #[serde(default, skip_serializing_if = "is_none")]
     pub churn: f64,
     /// Administrators and CI systems.
     pub clients: Vec<Client>,
-    /// Programs on the nodes that use the API by service accounts.
+    /// The in-cluster API clients.
     #[serde(default)]
     pub workloads: Vec<WorkloadClient>,
-    /// Admission webhooks, in the order in which they are asked.
+    /// The admission webhooks, in call order.
     #[serde(default)]
     pub webhooks: Vec<Webhook>,
-    /// What keeps the number of nodes to the pods, if something does.
+    /// The node autoscaler, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub autoscaler: Option<NodeAutoscaler>,
-    /// Room that Karpenter keeps ready for more pods.
+    /// Karpenter's capacity buffers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub capacity_buffers: Vec<CapacityBuffer>,
-    /// The requests of applications.
+    /// The application traffic.
     #[serde(default, skip_serializing_if = "traffic::Traffic::is_empty")]
     pub traffic: traffic::Traffic,
-    /// Faults and changes, in the order of their times.
+    /// The faults and changes, sorted by time.
     pub steps: Vec<Step>,
-    /// What ends the faults early.
+    /// The conditions that end the faults early.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stop_conditions: Vec<StopCondition>,
-    /// What the run must reach.
+    /// The objectives that the run must meet.
     pub objectives: Vec<Objective>,
     /// Every parameter.
     pub parameters: Parameters,
-    /// The parameters that do not have their default, and who set them.
+    /// The parameters that differ from their defaults, with their origins.
     pub settings: Vec<Setting>,
-    /// What was filled in, what is not modelled, what the user should know.
+    /// Notes on applied defaults, unmodelled settings and warnings.
     pub notes: Vec<Note>,
-    /// What the plan itself is called beside its variants.
+    /// The name of this plan in comparisons with its variants.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub base: String,
-    /// Plans that differ in something, to be run side by side with this one.
+    /// Alternative plans to run side by side with this one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub variants: Vec<Variant>,
-    /// How the run is carried out; none of it may change a fact, so it is no part of the plan's hash.
+    /// The execution modes. They must not affect the timeline, so the plan's hash excludes them.
     #[serde(skip)]
     pub modes: Modes,
 }
@@ -129,12 +129,12 @@ fn is_none(churn: &f64) -> bool {
     *churn == 0.0
 }
 
-/// Ways to carry out one and the same run, for those who check the simulator.
+/// Execution modes for testing the simulator itself.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Modes {
-    /// Measure nothing: the digest must stay the same.
+    /// Disables metrics collection. The digest must stay the same.
     pub probes_off: bool,
-    /// Handle equal times in random order: the facts must stay the same.
+    /// Handles simultaneous events in random order. The timeline must stay the same.
     pub shuffle_ties: bool,
     /// Schedule every raft heartbeat instead of eliding those between healthy members.
     pub explicit_heartbeats: bool,
@@ -142,7 +142,7 @@ pub struct Modes {
     pub explicit_read_idle: bool,
 }
 
-/// The cluster as it stands when the run begins.
+/// The cluster at the start of the run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Cluster {
     /// Its name.
@@ -155,24 +155,24 @@ pub struct Cluster {
     pub zones: Vec<Zone>,
     /// The node groups, in the order of the file.
     pub node_groups: Vec<NodeGroup>,
-    /// Which pods run on Fargate.
+    /// The Fargate profiles.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub fargate_profiles: Vec<FargateProfile>,
-    /// What runs on every node.
+    /// The DaemonSets.
     pub daemon_sets: Vec<DaemonSet>,
-    /// Whether it may be shifted away from a zone (Amazon Application Recovery Controller).
+    /// Whether zonal shift is enabled (Amazon Application Recovery Controller).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub zonal_shift: bool,
-    /// Its VPC, and the ways to its API.
+    /// The VPC and the API endpoint access.
     pub network: Network,
 }
 
 /// A Kubernetes version, `1.33`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct KubernetesVersion {
-    /// The number before the point.
+    /// The major version.
     pub major: u32,
-    /// The number after the point.
+    /// The minor version.
     pub minor: u32,
 }
 
@@ -190,34 +190,34 @@ pub struct Zone {
 pub struct ZoneId(pub u8);
 
 impl ZoneId {
-    /// The index into a list by zone.
+    /// Returns the ID as a table index.
     pub fn index(self) -> usize {
         self.0 as usize
     }
 }
 
-/// Nodes that are launched alike: by an Auto Scaling group, or by Karpenter.
+/// An Auto Scaling group or a Karpenter NodePool.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NodeGroup {
     /// Its name, unique in the cluster.
     pub name: String,
     /// Managed by EKS, or self-managed.
     pub managed: bool,
-    /// What it may launch, the preferred one first; never empty.
+    /// The offerings that the group can launch, the preferred one first; never empty.
     pub offerings: Vec<Offering>,
-    /// How an Auto Scaling group mixes On-Demand instances, which come first among its offerings, with Spot instances.
+    /// The split between On-Demand and Spot Instances. The On-Demand offerings come first in `offerings`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mix: Option<Mix>,
-    /// Old nodes that EKS lets be unavailable at a time when it updates the group (`updateConfig`).
+    /// The maximum number of unavailable nodes during an update (`updateConfig`).
     #[serde(default = "one")]
     pub max_unavailable: u32,
     /// Smallest number of instances.
     pub min: u32,
-    /// Instances when the run begins.
+    /// The number of instances at the start of the run.
     pub desired: u32,
     /// Largest number of instances.
     pub max: u32,
-    /// The zones of its subnets, none twice.
+    /// The distinct zones of the group's subnets.
     pub zones: Vec<ZoneId>,
     /// The subnet in each of these zones: indices in [`Network::subnets`].
     pub subnets: Vec<usize>,
@@ -230,19 +230,19 @@ pub struct NodeGroup {
     /// Whether EKS replaces its nodes that do not become Ready (node auto repair).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub auto_repair: bool,
-    /// Whether its Auto Scaling group leaves uneven zones as they are (AZRebalance is suspended).
+    /// Whether the Auto Scaling group's AZRebalance process is suspended.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stays_uneven: bool,
-    /// The image that its nodes boot from.
+    /// The AMI family.
     #[serde(default, skip_serializing_if = "AmiFamily::is_default")]
     pub ami: AmiFamily,
     /// Size of the root volume of one instance, GiB; `None` for the default.
     #[serde(default)]
     pub volume_gib: Option<u64>,
-    /// Whether the file or the image settles how many pods its nodes hold, so that EKS and the VPC CNI's settings do not.
+    /// Whether the config or the AMI fixes `maxPods`, so that it is not derived from the VPC CNI settings.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub max_pods_given: bool,
-    /// What makes it a NodePool of Karpenter, which has no Auto Scaling group.
+    /// The NodePool settings, if this is a Karpenter NodePool rather than an Auto Scaling group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pool: Option<NodePool>,
 }
@@ -254,11 +254,11 @@ pub struct Taint {
     pub key: String,
     /// Its value, empty if none.
     pub value: String,
-    /// What it does to pods that do not tolerate it.
+    /// The effect on pods that do not tolerate the taint.
     pub effect: TaintEffect,
 }
 
-/// As kubectl writes it: `key=value:NoSchedule`.
+/// Formats the taint as kubectl does: `key=value:NoSchedule`.
 impl std::fmt::Display for Taint {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let equals = if self.value.is_empty() { "" } else { "=" };
@@ -266,14 +266,14 @@ impl std::fmt::Display for Taint {
     }
 }
 
-/// What a taint does.
+/// The effect of a taint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TaintEffect {
-    /// Keeps new pods away.
+    /// Prevents new pods from being scheduled.
     NoSchedule,
-    /// Keeps new pods away where there is another place.
+    /// Makes the scheduler prefer other nodes.
     PreferNoSchedule,
-    /// Keeps new pods away and evicts the running ones.
+    /// Prevents new pods from being scheduled, and evicts running ones.
     NoExecute,
 }
 
@@ -284,20 +284,20 @@ pub struct Setting {
     pub path: String,
     /// Its value, as a user would write it.
     pub value: String,
-    /// Who set it: `--set`, `az-failure.toml:12`, `Kubernetes 1.29`.
+    /// The source of the value, such as `--set`, `az-failure.toml:12` or `Kubernetes 1.29`.
     pub origin: String,
 }
 
-/// Something that the reader of a report must know of the input.
+/// A note about the input, shown in reports.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Note {
-    /// What kind of note it is.
+    /// The note's kind.
     pub kind: NoteKind,
     /// The file and line, `cluster.yaml:12`; empty where there is none.
     pub place: String,
     /// The field, `managedNodeGroups[0].desiredCapacity`.
     pub field: String,
-    /// What was done, and why.
+    /// The message.
     pub text: String,
 }
 
@@ -305,16 +305,16 @@ pub struct Note {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum NoteKind {
-    /// Read, understood, and of no effect on the run.
+    /// A recognized setting that does not affect the run.
     NotModelled,
-    /// Left out by the user, filled in.
+    /// An omitted setting for which a default was applied.
     Filled,
-    /// Accepted, but the real tool or service would object.
+    /// An accepted setting that the real tool or service would reject or warn about.
     Warning,
 }
 
 impl Plan {
-    /// Most windows that a series may have.
+    /// The maximum number of windows in a time series.
     pub const WINDOWS_MAX: u64 = 600;
 
     /// Returns the name of a zone.
@@ -322,20 +322,20 @@ impl Plan {
         self.cluster.zones[zone.index()].name.clone()
     }
 
-    /// The window over which the Kubernetes service levels take their percentile.
+    /// The window over which the Kubernetes SLOs compute their percentiles.
     pub const SLO_WINDOW: SimDuration = SimDuration::from_mins(5);
-    /// The Kubernetes service level of a list (sig-scalability/slos/api_call_latency.md).
+    /// The Kubernetes latency SLO for LIST calls (sig-scalability/slos/api_call_latency.md).
     pub(crate) const SLO_LIST_LATENCY: SimDuration = SimDuration::from_secs(30);
-    /// That of any other API call.
+    /// The Kubernetes latency SLO for all other API calls.
     pub(crate) const SLO_CALL_LATENCY: SimDuration = SimDuration::from_secs(1);
 
-    /// Whether a Deployment is the shape of a trace's pods, which no controller owns.
+    /// Whether an entry of `deployments` is a template for the bare pods of a trace.
     pub fn is_bare(&self, deployment: usize) -> bool {
         let shapes = self.pod_trace.as_ref().map(|trace| trace.first_shape as usize..self.deployments.len());
         shapes.is_some_and(|shapes| shapes.contains(&deployment))
     }
 
-    /// The priority of the pods of a workload, by its index: Deployments first, then DaemonSets.
+    /// Returns a workload's pod priority. `index` counts Deployments first, then DaemonSets.
     pub fn priority(&self, index: usize) -> i32 {
         match self.deployments.get(index) {
             Some(deployment) => deployment.control.priority,
@@ -343,30 +343,30 @@ impl Plan {
         }
     }
 
-    /// Whether the pods of a workload may take the room of others.
+    /// Whether a workload's pods may preempt other pods.
     pub fn preempts(&self, index: usize) -> bool {
         self.deployments.get(index).is_none_or(|deployment| !deployment.control.never_preempts)
     }
 
-    /// The name of what pods belong to, by its index: Deployments first, then DaemonSets.
+    /// Returns a workload's name. `index` counts Deployments first, then DaemonSets.
     pub fn workload_name(&self, index: usize) -> &str {
         let daemon_set = || self.cluster.daemon_sets.get(index - self.deployments.len()).map(|set| &set.name);
         self.deployments.get(index).map(|deployment| &deployment.name).or_else(daemon_set).map_or("?", String::as_str)
     }
 
-    /// The name of a workload with its namespace; of a DaemonSet its name alone.
+    /// Returns `namespace/name` for a workload, or only the name for a DaemonSet.
     pub fn workload_full_name(&self, index: usize) -> String {
         let namespace = self.deployments.get(index).map(|deployment| format!("{}/", deployment.namespace));
         namespace.unwrap_or_default() + self.workload_name(index)
     }
 
-    /// Whether the provider runs Karpenter: EKS Auto Mode.
+    /// Whether the cluster uses EKS Auto Mode, in which EKS runs Karpenter.
     pub fn has_auto_mode(&self) -> bool {
-        let is_providers = |planned: &NodeAutoscaler| planned.deployment.is_none();
-        self.autoscaler.as_ref().is_some_and(is_providers)
+        let is_run_by_eks = |planned: &NodeAutoscaler| planned.deployment.is_none();
+        self.autoscaler.as_ref().is_some_and(is_run_by_eks)
     }
 
-    /// Whether a NodePool weighs what a consolidation saves against the pods that it disturbs.
+    /// Whether any NodePool uses the `Balanced` consolidation policy.
     pub fn weighs_consolidation(&self) -> bool {
         let mut pools = self.cluster.node_groups.iter().filter_map(|group| group.pool.as_ref());
         pools.any(|pool| pool.consolidation == Consolidation::Balanced)
@@ -377,8 +377,8 @@ impl Plan {
         self.has_auto_mode() && self.cluster.node_groups.get(group.index()).is_some_and(|group| group.pool.is_some())
     }
 
-    /// What an instance costs in an hour by AWS's price list, US dollars; without end where no price is known. Agreements and
-    /// Savings Plans change the bill, not what autoscalers compare.
+    /// Returns an offering's hourly list price in US dollars, or infinity if it is unknown. Autoscalers compare this
+    /// price; discounts and Savings Plans affect only the bill.
     pub fn price_of(&self, offering: &Offering) -> f64 {
         let cost = &self.parameters.cost;
         let on_demand = cost.quote_instance(offering, &self.cluster.region);
@@ -390,8 +390,8 @@ impl Plan {
         SimTime::ZERO + self.duration
     }
 
-    /// Length of one window of the series: 10 s, or as much more as keeps them at [`Plan::WINDOWS_MAX`], in whole
-    /// multiples of 10 s. A run shorter than 100 s has windows of a second.
+    /// Returns the window length of the time series: the smallest multiple of 10 s that gives at most
+    /// [`Plan::WINDOWS_MAX`] windows. Runs of up to 100 s use 1 s windows.
     pub fn window(&self) -> SimDuration {
         if self.duration <= SimDuration::from_secs(100) {
             return SimDuration::from_secs(1);
@@ -401,24 +401,25 @@ impl Plan {
         ten * tens
     }
 
-    /// The same plan with another zone struck, for each other zone of the cluster; none if no step strikes a zone, or several
-    /// zones are struck. With the name of the zone.
+    /// Returns a copy of the plan for each other cluster zone, with the faults moved to that zone and paired with its
+    /// name. The result is empty unless the faults affect exactly one zone.
     pub fn elsewhere(&self) -> Vec<(String, Plan)> {
-        let mut struck: Vec<ZoneId> = self.steps.iter().filter_map(|step| step.change.zone()).collect();
-        struck.dedup();
-        let [struck] = struck[..] else { return Vec::new() };
-        let zones = self.cluster.zones.iter().enumerate().filter(|(at, zone)| zone.in_cluster && *at != struck.index());
+        let mut affected: Vec<ZoneId> = self.steps.iter().filter_map(|step| step.change.zone()).collect();
+        affected.dedup();
+        let [affected] = affected[..] else { return Vec::new() };
+        let zones =
+            self.cluster.zones.iter().enumerate().filter(|(at, zone)| zone.in_cluster && *at != affected.index());
         let in_zone = |(at, zone): (usize, &Zone)| {
             let mut plan = Plan { variants: Vec::new(), ..self.clone() };
             let other = ZoneId(at as u8);
-            plan.steps.iter_mut().for_each(|step| step.change = step.change.clone().exchanged(struck, other));
+            plan.steps.iter_mut().for_each(|step| step.change = step.change.clone().exchanged(affected, other));
             (zone.name.clone(), plan)
         };
         zones.map(in_zone).collect()
     }
 
-    /// The hash of everything that decides the results: two plans with the same hash give the same records. In which file and
-    /// line something stands decides nothing.
+    /// Returns a hash of everything that determines the results, so plans with equal hashes give equal records. Source
+    /// locations are excluded.
     pub fn hash(&self) -> Digest {
         let bytes = serde_json::to_vec(&self.without_places()).expect("a plan is plain data");
         Digest::of_bytes(&bytes)
@@ -432,30 +433,30 @@ impl Plan {
         plan
     }
 
-    /// Looks up a zone by its name or its last letter, in any case.
+    /// Looks up a zone by its name or last letter, ignoring case.
     pub fn zone(&self, name: &str) -> Option<ZoneId> {
         self.cluster.zone(name)
     }
 }
 
 impl Cluster {
-    /// Looks up a zone by its name (`eu-west-1a`), its last letter (`a`) or its place (`first`, `second`), in any case.
+    /// Looks up a zone by its name (`eu-west-1a`), last letter (`a`) or position (`first`, `second`), ignoring case.
     pub fn zone(&self, name: &str) -> Option<ZoneId> {
-        let wanted = name.to_ascii_lowercase();
-        let place = ["first", "second"].iter().position(|word| *word == wanted).filter(|at| *at < self.zones.len());
+        let query = name.to_ascii_lowercase();
+        let place = ["first", "second"].iter().position(|word| *word == query).filter(|at| *at < self.zones.len());
         let found =
-            place.or_else(|| self.zones.iter().position(|zone| zone.name == wanted || zone.letter() == wanted))?;
+            place.or_else(|| self.zones.iter().position(|zone| zone.name == query || zone.letter() == query))?;
         Some(ZoneId(found as u8))
     }
 
-    /// Nodes when the run begins.
+    /// Returns the number of nodes at the start of the run.
     pub fn nodes(&self) -> u32 {
         self.node_groups.iter().map(|group| group.desired).sum()
     }
 }
 
 impl Zone {
-    /// The zone's letter: what its name has beyond the region's digits.
+    /// Returns the zone's letter, the suffix after the last digit of its name.
     pub fn letter(&self) -> &str {
         let digits_end = self.name.rfind(|c: char| c.is_ascii_digit()).map_or(0, |at| at + 1);
         &self.name[digits_end..]

@@ -5,7 +5,7 @@ use sim_kernel::SimDuration;
 use std::fmt;
 use std::str::FromStr;
 
-/// Bytes in a gigabyte, in which quota and sizes are given.
+/// Bytes per gigabyte, the unit of etcd's quota and database size.
 pub(crate) const GIGABYTE: f64 = 1e9;
 /// Bytes in a MiB.
 pub(crate) const MIB: f64 = 1_048_576.0;
@@ -20,15 +20,15 @@ const DURATION_UNITS: [(&str, u64); 7] = [
     ("d", 86_400_000_000_000),
 ];
 
-/// `1 node`, `3 nodes`.
+/// Formats a count with its noun, such as `1 node` or `3 nodes`.
 pub fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
-/// Reads a duration: `90s`, `8m30s`, `1.5h`, `250ms`, or ISO 8601 as AWS FIS writes it, `PT30M`.
+/// Parses a duration such as `90s`, `8m30s`, `1.5h` or `250ms`, or ISO 8601 as used by AWS FIS, such as `PT30M`.
 ///
 /// # Errors
-/// A sentence that says what may be written.
+/// Returns a description of the accepted formats.
 pub fn parse_duration(text: &str) -> Result<SimDuration, String> {
     let trimmed = text.trim();
     let lower = trimmed.to_ascii_lowercase();
@@ -38,7 +38,7 @@ pub fn parse_duration(text: &str) -> Result<SimDuration, String> {
     Ok(SimDuration::from_nanos(nanos))
 }
 
-/// The nanoseconds of a sequence of numbers with units; `None` if it is anything else, or too long for 64 bits.
+/// Sums a sequence of numbers with units, in nanoseconds. Returns `None` on invalid input or overflow.
 fn sum_of_parts(text: &str) -> Option<u64> {
     let mut rest = text.trim();
     if rest == "0" {
@@ -59,7 +59,7 @@ fn sum_of_parts(text: &str) -> Option<u64> {
     (parts > 0).then_some(nanos)
 }
 
-/// A decimal number times a scale, exactly, in integers: floats would round `0.3ms`.
+/// Multiplies a decimal number by `scale` in integer arithmetic, because floats would round `0.3ms`.
 fn scaled(number: &str, scale: u64) -> Option<u64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     if whole.is_empty() && fraction.is_empty() || fraction.contains('.') || fraction.len() > 18 {
@@ -73,7 +73,7 @@ fn scaled(number: &str, scale: u64) -> Option<u64> {
     u64::try_from(nanos).ok()
 }
 
-/// Shows a duration exactly, so that [`parse_duration`] reads the same one: `8m30s`, `1s500ms`.
+/// Formats a duration exactly, such as `8m30s` or `1s500ms`, so that it round-trips through [`parse_duration`].
 pub fn show_duration(duration: SimDuration) -> String {
     let mut rest = duration.as_nanos();
     if rest == 0 {
@@ -106,23 +106,23 @@ pub(crate) fn show_elapsed(elapsed: SimDuration) -> String {
     }
 }
 
-/// CPU and memory that a pod requests or a node can give.
+/// An amount of CPU and memory, such as a pod's requests or a node's allocatable resources.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Resources {
-    /// CPU in thousandths of a core, as in a Pod's `requests.cpu`.
+    /// CPU in millicores.
     pub milli_cpu: u64,
     /// Memory in MiB.
     pub memory_mib: u64,
 }
 
-/// Where the provider put a thing: left to chance, or pinned to zones by the user.
+/// The zone placement of a control plane component: random, or pinned by the user.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum Placement {
     /// Drawn for each replication.
     #[default]
     Drawn,
-    /// In these zones: names (`eu-west-1a`), their last letters (`a`) or their places (`first`, `second`).
+    /// Pinned to these zones, given by name (`eu-west-1a`), last letter (`a`) or position (`first`, `second`).
     Zones(Vec<String>),
 }
 
@@ -169,25 +169,25 @@ impl fmt::Display for Placement {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum Tier {
-    /// It grows and shrinks with its load.
+    /// The standard tier, which scales with load.
     #[default]
     Standard,
-    /// Provisioned, extra large.
+    /// The provisioned XL tier.
     Xl,
-    /// Provisioned, twice that.
+    /// The provisioned 2XL tier.
     Xl2,
-    /// Provisioned, four times that.
+    /// The provisioned 4XL tier.
     Xl4,
-    /// Provisioned, eight times that.
+    /// The provisioned 8XL tier.
     Xl8,
 }
 
 impl Tier {
-    /// All of them with their names, from the smallest.
+    /// All tiers with their names, smallest first.
     pub const ALL: [(Tier, &'static str); 5] =
         [(Tier::Standard, "standard"), (Tier::Xl, "xl"), (Tier::Xl2, "2xl"), (Tier::Xl4, "4xl"), (Tier::Xl8, "8xl")];
 
-    /// The names, as an error lists them.
+    /// Returns the comma-separated tier names, for error messages.
     pub fn names() -> String {
         Self::ALL.map(|(_, name)| name).join(", ")
     }
@@ -197,8 +197,8 @@ impl FromStr for Tier {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wanted = text.trim().to_ascii_lowercase();
-        let found = Self::ALL.iter().find(|(_, name)| *name == wanted);
+        let query = text.trim().to_ascii_lowercase();
+        let found = Self::ALL.iter().find(|(_, name)| *name == query);
         found.map(|(tier, _)| *tier).ok_or_else(|| format!("one of {}", Self::names()))
     }
 }
@@ -224,7 +224,7 @@ impl fmt::Display for Tier {
     }
 }
 
-/// A kind of EBS volume, as far as its fsyncs are known.
+/// An EBS volume type for which fsync times are known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Volume {
@@ -232,14 +232,14 @@ pub enum Volume {
     GeneralPurpose,
     /// io2 Block Express.
     Io2,
-    /// The older general purpose, with its long tail.
+    /// gp2, the older general purpose type, which has a long latency tail.
     Gp2,
 }
 
 const VOLUMES: [(&str, Volume); 3] =
     [("general-purpose", Volume::GeneralPurpose), ("io2", Volume::Io2), ("gp2", Volume::Gp2)];
 
-/// The volumes of etcd's members: one kind for all, or one for each of three zones.
+/// The volume types of the etcd members: one for all, or one for each of the three zones.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Volumes(Vec<Volume>);
 
@@ -256,8 +256,8 @@ impl FromStr for Volumes {
     fn from_str(text: &str) -> Result<Self, String> {
         let volume = |name: &str| VOLUMES.iter().find(|(known, _)| *known == name.trim()).map(|(_, volume)| *volume);
         let volumes: Option<Vec<Volume>> = text.split(',').map(volume).collect();
-        let sound = volumes.filter(|volumes| matches!(volumes.len(), 1 | 3));
-        sound
+        let valid = volumes.filter(|volumes| matches!(volumes.len(), 1 | 3));
+        valid
             .map(Volumes)
             .ok_or_else(|| "general-purpose, io2 or gp2 (one type for all zones, or three for one per zone)".to_owned())
     }
@@ -270,7 +270,7 @@ impl fmt::Display for Volumes {
     }
 }
 
-/// Declares a parameter that takes one of a few words.
+/// Declares a parameter type whose values are keywords.
 macro_rules! words {
     ($(#[$doc:meta])* $name:ident { $( $(#[$word_doc:meta])* $word:ident = $text:literal, )+ }) => {
         $(#[$doc])*
@@ -298,29 +298,29 @@ macro_rules! words {
 }
 
 words! {
-    /// Where etcd's consensus lies.
+    /// etcd's consensus backend.
     Backend {
-        /// Among its members.
+        /// Raft among the members.
         Raft = "raft",
-        /// In a journal service over several zones.
+        /// A multi-zone journal service.
         Journal = "journal",
     }
 }
 
 words! {
-    /// Whether something is so that came with a version of Kubernetes.
+    /// A switch for a feature that was introduced in some Kubernetes version.
     ByVersion {
-        /// Where the version has it.
+        /// Enabled if the cluster's version has the feature.
         Auto = "auto",
-        /// In every version.
+        /// Always enabled.
         On = "true",
-        /// In no version.
+        /// Always disabled.
         Off = "false",
     }
 }
 
 impl ByVersion {
-    /// Whether it is so in version 1.`minor`, if it came with 1.`since`.
+    /// Whether a feature introduced in 1.`since` is enabled in 1.`minor`.
     pub fn holds(self, minor: u32, since: u32) -> bool {
         match self {
             ByVersion::Auto => minor >= since,
@@ -331,11 +331,11 @@ impl ByVersion {
 }
 
 words! {
-    /// How API servers reach the members of etcd.
+    /// The mode in which API servers connect to etcd.
     Access {
-        /// Over a connection to each of them.
+        /// One connection to each member.
         Direct = "direct",
-        /// Over one connection through a load balancer, to the member that it chose.
+        /// One connection through a load balancer, which picks the member.
         Balancer = "balancer",
     }
 }
@@ -344,7 +344,7 @@ words! {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Price {
-    /// What it is wherever nothing else is known; as a user sets it.
+    /// The price for all regions that are not listed.
     everywhere: Option<f64>,
     regions: Vec<(String, f64)>,
 }
@@ -352,23 +352,23 @@ pub struct Price {
 impl Price {
     /// The region to which other regions are compared.
     pub const REFERENCE: &str = "us-east-1";
-    /// What stands for a price that is not known.
+    /// The text for an unknown price.
     const UNKNOWN: &str = "unknown";
 
-    /// The prices of some regions.
+    /// Builds a price from per-region values, skipping unknown ones.
     pub fn of_regions(prices: &[(&str, Option<f64>)]) -> Self {
         let known = prices.iter().filter_map(|(region, price)| Some(((*region).to_owned(), (*price)?)));
         Price { everywhere: None, regions: known.collect() }
     }
 
-    /// The price that is known in a region; `None` if none is.
+    /// Returns the price in a region, if known.
     pub fn known(&self, region: &str) -> Option<f64> {
         let listed = self.regions.iter().find(|(known, _)| known == region).map(|(_, price)| *price);
         listed.or(self.everywhere)
     }
 
-    /// The price in a region: the one that is known there, or else that of the reference region times `ratio`, unless that
-    /// is 0.
+    /// Returns the price in a region. If it is unknown, falls back to the reference region's price times `ratio`,
+    /// unless `ratio` is 0.
     pub fn of(&self, region: &str, ratio: f64) -> Option<f64> {
         let assumed = || self.known(Self::REFERENCE).filter(|_| ratio > 0.0).map(|price| price * ratio);
         self.known(region).or_else(assumed)
@@ -384,7 +384,7 @@ impl FromStr for Price {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wrong = || "US dollars, such as 0.05, or by region: us-east-1 0.05, ap-northeast-2 0.06".to_owned();
+        let invalid = || "US dollars, such as 0.05, or by region: us-east-1 0.05, ap-northeast-2 0.06".to_owned();
         let dollars = |text: &str| text.parse::<f64>().ok().filter(|usd| usd.is_finite() && *usd >= 0.0);
         let mut price = Price::default();
         if text.trim() == Self::UNKNOWN {
@@ -392,11 +392,11 @@ impl FromStr for Price {
         }
         for part in text.split(',') {
             match part.split_whitespace().collect::<Vec<_>>()[..] {
-                [usd] if price.everywhere.is_none() => price.everywhere = Some(dollars(usd).ok_or_else(wrong)?),
+                [usd] if price.everywhere.is_none() => price.everywhere = Some(dollars(usd).ok_or_else(invalid)?),
                 [region, usd] if price.regions.iter().all(|(known, _)| known != region) => {
-                    price.regions.push((region.to_owned(), dollars(usd).ok_or_else(wrong)?));
+                    price.regions.push((region.to_owned(), dollars(usd).ok_or_else(invalid)?));
                 }
-                _ => return Err(wrong()),
+                _ => return Err(invalid()),
             }
         }
         Ok(price)
@@ -425,12 +425,12 @@ impl fmt::Display for Price {
     }
 }
 
-/// A number that takes the place of what a price list says; `auto` leaves it to the list.
+/// An optional override of a value from the price list. `auto` uses the list.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(try_from = "WrittenOverride", into = "WrittenOverride")]
 pub struct Override(pub Option<f64>);
 
-/// Records of the first release hold the bare number.
+/// The serialized form of an [`Override`]. Records of 0.1.0 store a bare number.
 #[derive(Serialize, Deserialize)]
 #[serde(untagged)]
 enum WrittenOverride {
@@ -485,7 +485,7 @@ impl fmt::Display for Override {
     }
 }
 
-/// A day, as `2026-11-20`.
+/// A calendar date, such as `2026-11-20`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Date {
@@ -498,17 +498,17 @@ pub struct Date {
 }
 
 impl Date {
-    /// A day that there is.
+    /// Creates a date, which the caller must ensure is valid.
     pub const fn new(year: u16, month: u8, day: u8) -> Self {
         Date { year, month, day }
     }
 
-    /// Days from another day to this one, less than none if that is the later one.
+    /// Returns the number of days from `other` to this date, which is negative if `other` is later.
     pub fn days_since(self, other: Date) -> i64 {
         self.number() - other.number()
     }
 
-    /// Its number in an endless calendar. Years begin in March, so that a leap day is the last of its year.
+    /// Returns a serial day number. Years start in March, so that a leap day is the last day of its year.
     fn number(self) -> i64 {
         let (month, year) = ((i64::from(self.month) + 9) % 12, i64::from(self.year) - i64::from(self.month < 3));
         let before_month = (153 * month + 2) / 5;
@@ -568,7 +568,7 @@ mod tests {
     }
 
     #[test]
-    fn a_price_is_known_by_region_assumed_by_a_ratio_or_unknown() {
+    fn price_is_regional_estimated_by_ratio_or_unknown() {
         let price: Price = "us-east-1 0.045, ap-northeast-2 0.059".parse().expect("two regions");
         assert_eq!(price.of("ap-northeast-2", 2.0), Some(0.059));
         assert_eq!(price.of("eu-west-1", 2.0), Some(0.09));
@@ -578,18 +578,18 @@ mod tests {
         for text in ["us-east-1 0.045, ap-northeast-2 0.059", "0.07", "0.07, us-east-1 0.1", "unknown"] {
             assert_eq!(text.parse::<Price>().expect("a price").to_string(), text);
         }
-        for wrong in ["", "-1", "us-east-1", "us-east-1 x", "us-east-1 1, us-east-1 2", "1, 2", "a 1 2"] {
-            assert!(wrong.parse::<Price>().is_err(), "{wrong}");
+        for invalid in ["", "-1", "us-east-1", "us-east-1 x", "us-east-1 1, us-east-1 2", "1, 2", "a 1 2"] {
+            assert!(invalid.parse::<Price>().is_err(), "{invalid}");
         }
     }
 
     #[test]
-    fn an_override_is_a_number_or_leaves_it_to_the_list() {
+    fn override_is_a_number_or_auto() {
         for (text, number) in [("auto", None), ("1.12", Some(1.12)), ("40%", Some(0.4)), ("0", Some(0.0))] {
             assert_eq!(text.parse(), Ok(Override(number)), "{text}");
         }
-        for wrong in ["", "Auto", "x", "nan", "inf%"] {
-            assert!(wrong.parse::<Override>().is_err(), "{wrong}");
+        for invalid in ["", "Auto", "x", "nan", "inf%"] {
+            assert!(invalid.parse::<Override>().is_err(), "{invalid}");
         }
         let json = |value| serde_json::to_string(&Override(value)).expect("plain data");
         assert_eq!((json(None), json(Some(1.12))), ("\"auto\"".to_owned(), "1.12".to_owned()));
@@ -600,16 +600,16 @@ mod tests {
     }
 
     #[test]
-    fn a_date_is_a_day_that_there_is() {
+    fn invalid_dates_are_rejected() {
         assert_eq!("2028-02-29".parse(), Ok(Date::new(2028, 2, 29)));
         assert!(Date::new(2026, 11, 20) < Date::new(2026, 12, 2));
-        for wrong in ["2026-2", "2026-02-29", "2026-13-01", "26-01-01", "2026-04-31", "x", "2026-00-01"] {
-            assert!(wrong.parse::<Date>().is_err(), "{wrong}");
+        for invalid in ["2026-2", "2026-02-29", "2026-13-01", "26-01-01", "2026-04-31", "x", "2026-00-01"] {
+            assert!(invalid.parse::<Date>().is_err(), "{invalid}");
         }
     }
 
     #[test]
-    fn durations_are_read_exactly_in_both_spellings() {
+    fn durations_parse_exactly_in_go_and_iso_formats() {
         for (text, nanos) in [
             ("0.3ms", 300_000),
             ("8m30s", 510_000_000_000),
@@ -619,13 +619,13 @@ mod tests {
         ] {
             assert_eq!(parse_duration(text), Ok(SimDuration::from_nanos(nanos)), "{text}");
         }
-        for wrong in ["", "5", "s", "1.2.3s", "-1s", "1 fortnight", "99999999999999h"] {
-            assert!(parse_duration(wrong).is_err(), "{wrong}");
+        for invalid in ["", "5", "s", "1.2.3s", "-1s", "1 fortnight", "99999999999999h"] {
+            assert!(parse_duration(invalid).is_err(), "{invalid}");
         }
     }
 
     #[test]
-    fn a_shown_duration_reads_back_as_itself() {
+    fn formatted_durations_round_trip() {
         for nanos in [0, 1, 999, 1_500_000_000, 510_000_000_000, 86_400_000_000_001] {
             let duration = SimDuration::from_nanos(nanos);
             assert_eq!(parse_duration(&show_duration(duration)), Ok(duration));

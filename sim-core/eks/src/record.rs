@@ -52,58 +52,60 @@ pub use traffic::{
 };
 pub use ways::{ClosedWay, InterfaceRecord, NetworkMoment, NetworkRecord, PlacedClient, WayRecord};
 
-/// The names of all measures that a record has, in this order: what an objective may bound.
+/// The names of the metrics that every record has, in record order. Objectives may use any of them.
 pub const MEASURES: &[&str] = &names::<{ rows_of(measures::ALWAYS) }>(measures::ALWAYS);
 
-/// What is measured of each kind of client of the plan by its name, after all others: `client.admin.outage`.
+/// The suffixes of the per-client metrics, as in `client.admin.outage`.
 pub const CLIENT_MEASURES: [&str; 3] = ["availability", "latency.p99", "outage"];
 
-/// What is measured in a cluster with Fargate profiles, after all others.
+/// The additional metrics of a cluster with Fargate profiles.
 pub const FARGATE_MEASURES: [&str; 9] = names(measures::FARGATE);
 
-/// What is measured in a cluster with EKS Auto Mode, after all others.
+/// The additional metrics of a cluster with EKS Auto Mode.
 pub const AUTO_MODE_MEASURES: [&str; 2] = names(measures::AUTO_MODE);
 
-/// What is measured where a NodePool has the consolidation policy `Balanced`, after all others.
+/// The additional metrics of a cluster in which a NodePool uses the `Balanced` consolidation policy.
 pub const BALANCED_MEASURES: [&str; 2] = names(measures::BALANCED);
 
-/// What is measured where pods may use other than the memory that they request, after all others.
+/// The additional metrics of a run in which pods' memory usage may differ from their requests.
 pub const MEMORY_MEASURES: [&str; 2] = names(measures::MEMORY);
 
-/// What is measured of each Deployment and StatefulSet by its name, after all others: `workload.web.recovery`. The last two
-/// are measured of StatefulSets, and of the Deployments that an objective names.
+/// The suffixes of the per-workload metrics, as in `workload.web.recovery`. The last two exist only for StatefulSets
+/// and for Deployments named in an objective.
 pub const WORKLOAD_MEASURES: [&str; 4] = ["availability", "recovery", "serving", "quorum"];
 
-/// What is measured of a workload that has an autoscaler, or that an objective names: `workload.web.replicas.peak`.
+/// The suffixes of the replica metrics, as in `workload.web.replicas.peak`. They exist for workloads that have an
+/// autoscaler or are named in an objective.
 pub const REPLICA_MEASURES: [&str; 2] = ["replicas.peak", "replicas.end"];
 
-/// The names of those measures of a workload.
+/// Returns the names of one workload's replica metrics.
 pub(crate) fn replica_measures_of(name: &str) -> [String; 2] {
     REPLICA_MEASURES.map(|measure| format!("workload.{name}.{measure}"))
 }
 
-/// The names of those measures of all Deployments and StatefulSets, which objectives may bound.
+/// Returns the names of the replica metrics of all Deployments and StatefulSets.
 pub fn replica_measures(deployments: &[Deployment]) -> Vec<String> {
     workload_names(deployments).flat_map(|name| replica_measures_of(&name)).collect()
 }
 
-/// Workloads of which that is told; of a plan with more, only those that an objective names.
+/// The maximum number of workloads that get their own metrics. In larger plans, only workloads named in an objective
+/// do.
 pub const WORKLOADS_TOLD: usize = 50;
 
-/// The [`EventDetails::reason`] of a launch that EC2 refuses because the subnet has no free IP address: its error code.
+/// EC2's error code for a launch in a subnet without free IP addresses, as stored in [`EventDetails::reason`].
 pub const SUBNET_IS_FULL: &str = "InsufficientFreeAddressesInSubnet";
 
-/// The names of the measures of a workload.
+/// Returns the names of one workload's metrics.
 pub(crate) fn workload_measures_of(name: &str) -> [String; 4] {
     WORKLOAD_MEASURES.map(|measure| format!("workload.{name}.{measure}"))
 }
 
-/// The names of the measures of a plan's Deployments and StatefulSets, which objectives may bound.
+/// Returns the names of the per-workload metrics of all Deployments and StatefulSets.
 pub fn workload_measures(deployments: &[Deployment]) -> Vec<String> {
     workload_names(deployments).flat_map(|name| workload_measures_of(&name)).collect()
 }
 
-/// The workloads of which a run of a plan tells by themselves, by their indices and names.
+/// Returns the index and name of each workload that gets its own metrics.
 pub(crate) fn told_workloads(plan: &Plan) -> Vec<(usize, String)> {
     let are_few = listed_workloads(plan).len() <= WORKLOADS_TOLD;
     served_workloads(plan).filter(|(_, name)| are_few || has_objective(plan, name)).collect()
@@ -115,13 +117,13 @@ pub(crate) fn has_objective(plan: &Plan, workload: &str) -> bool {
     plan.objectives.iter().any(|objective| measures.contains(&objective.measure))
 }
 
-/// The names of the measures of a plan's clients: those outside the cluster, then programs on its nodes.
+/// Returns the names of the per-client metrics: external clients first, then in-cluster ones.
 pub fn client_measures(clients: &[Client], workloads: &[WorkloadClient]) -> Vec<String> {
     let names = clients.iter().map(|client| &client.name).chain(workloads.iter().map(|workload| &workload.name));
     names.flat_map(|name| CLIENT_MEASURES.map(|measure| format!("client.{name}.{measure}"))).collect()
 }
 
-/// The unit of a measure by its name; a number for names that are no measure's.
+/// Returns a metric's unit, or [`Unit::Count`] for an unknown name.
 pub fn unit_of(measure: &str) -> Unit {
     measures::find(measure).map_or(Unit::Count, |row| row.unit)
 }
@@ -129,58 +131,57 @@ pub fn unit_of(measure: &str) -> Unit {
 /// Everything that one run measured.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Record {
-    /// Which replication of the plan it was, from 0.
+    /// The replication number, from 0.
     pub replication: u32,
     /// The rolling digest over every handled event.
     pub digest: Digest,
-    /// Where things stood when the run began.
+    /// The control plane's placement at the start of the run.
     pub placement: PlacementRecord,
-    /// The case of the mixture that was drawn.
+    /// The run's placement case and its probability.
     pub case: Case,
-    /// What each class of clients saw.
+    /// The API request results by client class.
     pub clients: Vec<ClientRecord>,
-    /// What each kind of client of the plan saw, in its order, and by which way.
+    /// The results and network path of each of the plan's clients, in plan order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub places: Vec<PlacedClient>,
-    /// Whose way to the API endpoint was closed for a time.
+    /// The sources that could not reach the API endpoint for some time.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub closed_ways: Vec<ClosedWay>,
-    /// How the network stood; of the first replication only.
+    /// The network snapshots. Only the first replication has them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network: Option<NetworkRecord>,
-    /// What happened and why, in the order of first occurrence, at most [`Record::FACTS_MAX`].
+    /// The timeline events in order of first occurrence; at most [`Record::FACTS_MAX`].
     pub timeline: Vec<TimelineEvent>,
-    /// Facts beyond the limit, not listed.
+    /// The number of timeline events dropped because of that limit.
     pub facts_dropped: u64,
-    /// The named results.
+    /// The metrics.
     pub measures: Vec<Measure>,
-    /// The measures whose wait was not over at the end, so that the true value is larger.
+    /// The names of the metrics that were cut off by the end of the run, so that their true value is larger.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unfinished: Vec<String>,
     /// The pod that the longest recovery waited for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_pod: Option<LastPod>,
-    /// The pods that other waits ended with, by measure: `workload.growth`, and the recovery of each workload that an objective
-    /// names.
+    /// The last pod by metric name, for `workload.growth` and for the recovery of each workload named in an objective.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub last_pods: BTreeMap<String, LastPod>,
-    /// Why requests of applications failed.
+    /// The failed application requests, by cause.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub failed_requests: Vec<FailedRequests>,
-    /// The results over time.
+    /// The time series.
     pub series: Vec<Series>,
-    /// Conservation at the end: what arrived must have left, been refused, timed out, been abandoned or be inside.
+    /// The conservation counts at the end of the run, by component.
     pub balances: Vec<Balance>,
-    /// What was paid for after the warm-up.
+    /// The costs after the warm-up.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub bill: Vec<BillLine>,
-    /// How the cluster was created, where it was in the run.
+    /// The results of cluster creation, if the run created the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub creation: Option<CreationRecord>,
 }
 
 impl Record {
-    /// Most facts that a timeline lists.
+    /// The maximum number of events in a timeline.
     pub const FACTS_MAX: usize = 2_000;
 }
 
@@ -197,7 +198,7 @@ impl Outcome for Record {
     fn unfinished(&self) -> &[String] {
         &self.unfinished
     }
-    /// The first station whose books do not balance.
+    /// Describes the first failed conservation check, if any.
     fn contradiction(&self) -> Option<String> {
         let broken = self.balances.iter().find(|balance| !balance.holds())?;
         let Balance { station, arrived, left, refused, lost, inside } = broken;
@@ -211,17 +212,17 @@ impl Outcome for Record {
 /// One line of the bill.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct BillLine {
-    /// The part of the cost: what follows `cost.` in the name of its measure.
+    /// The cost category: the metric name without the `cost.` prefix.
     pub part: String,
-    /// What was paid for.
+    /// The billed item.
     pub what: String,
-    /// How much of it there was after the warm-up.
+    /// The usage after the warm-up.
     pub quantity: f64,
     /// The unit of `quantity`.
     pub unit: String,
     /// US dollars for one unit; `None` where no price is known.
     pub usd_per_unit: Option<f64>,
-    /// The parameter or the table that the price comes from, and what was assumed of it.
+    /// The parameter or table that the price comes from, and any assumptions.
     pub source: String,
 }
 
@@ -232,23 +233,23 @@ impl BillLine {
     }
 }
 
-/// Where the provider had put things when the run began, as zone names.
+/// The zone names of the control plane components at the start of the run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlacementRecord {
     /// Zones with an API server.
     pub api_servers: Vec<String>,
     /// Zone of the etcd leader.
     pub etcd_leader: String,
-    /// Zone of the controllers' leader.
+    /// Zone of the kube-controller-manager leader.
     pub controllers: String,
 }
 
-/// What one class of clients saw, after the warm-up.
+/// The API request results of one client class, after the warm-up.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ClientRecord {
     /// The class: `kubelet`, `controllers`, `admin`, `ci`, `workload`.
     pub class: String,
-    /// Requests by verb: what was sent, and how each ended. One entry per attempt, as the client counts them.
+    /// The results by verb. Each attempt counts as one request.
     pub verbs: Vec<VerbRecord>,
 }
 
@@ -257,56 +258,56 @@ pub struct ClientRecord {
 pub struct VerbRecord {
     /// The verb and resource: `renew-lease`, `get`, `list`.
     pub verb: String,
-    /// Requests begun.
+    /// Requests sent.
     pub sent: u64,
-    /// Requests answered with success.
+    /// Requests that succeeded.
     pub succeeded: u64,
     /// Requests that failed, by the error that the client saw.
     pub failed: Vec<(String, u64)>,
-    /// Requests whose client died before their end.
+    /// Requests whose client stopped before they finished.
     pub abandoned: u64,
-    /// Requests still under way when the run ended.
+    /// Requests still in flight when the run ended.
     pub inside: u64,
-    /// Latency of the successful ones, seconds: mean, median, 99th percentile, largest.
+    /// The latency of successful requests, in seconds: mean, median, 99th percentile and maximum.
     pub latency_s: Option<[f64; 4]>,
 }
 
-/// Something that happened, once or many times under one cause.
+/// A timeline event. Repeated occurrences with the same cause share one entry.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TimelineEvent {
-    /// Its number; causes have smaller ones.
+    /// The event's ID, which is greater than that of its cause.
     pub id: u32,
-    /// The fact that brought it about.
+    /// The ID of the event that caused this one.
     pub cause: Option<u32>,
-    /// When it first happened, nanoseconds.
+    /// The time of the first occurrence.
     pub first: SimTime,
-    /// When it last happened; equal to `first` if once.
+    /// The time of the last occurrence.
     pub last: SimTime,
-    /// How often.
+    /// The number of occurrences.
     pub count: u64,
-    /// What kind of thing happened, in a word that stays when the text gets better: `node/not-ready`. Records of 0.1.0 have none.
+    /// The stable name of the event's kind, such as `node/not-ready`. Empty in records of 0.1.0.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub kind: String,
-    /// What happened, without a count: `node NotReady in eu-west-1a`.
+    /// The message, without a count, such as `node NotReady in eu-west-1a`.
     pub text: String,
-    /// How much it matters to a reader.
+    /// The event's importance.
     pub weight: Weight,
 }
 
 #[doc(hidden)]
 pub use TimelineEvent as Fact;
 
-/// How much a fact matters to a reader.
+/// The importance of a timeline event, in ascending order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Weight {
-    /// For those who look closely.
+    /// A minor detail.
     Detail,
-    /// Part of the story.
+    /// An ordinary step in a chain of causes.
     Step,
-    /// A turning point: a fault, an outage, a recovery.
+    /// A milestone, such as a fault, an outage or a recovery.
     Turn,
-    /// How a turn ends for those who wait: every pod serves again, or has its place; or what keeps them waiting.
+    /// The outcome for workloads: all pods are serving or scheduled again, or something still blocks them.
     Outcome,
 }
 
@@ -319,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn books_that_do_not_balance_contradict_each_other() {
+    fn unbalanced_counts_fail_the_conservation_check() {
         let mut record = Record {
             failed_requests: Vec::new(),
             replication: 0,

@@ -26,7 +26,7 @@ const LISTED_NODES_MAX: usize = 600;
 const LISTED_PODS_MAX: usize = 3_000;
 /// The most timeline events that are kept.
 const EVENTS_MAX: usize = 400;
-/// The series that are kept, by the beginning of their names.
+/// The name prefixes of the series that are kept.
 const SERIES: [&str; 6] = ["traffic.", "api.availability.", "api.latency.p99.", "nodes.", "pods.", "workload."];
 
 /// Runs one replication, and returns its record and its replay. The replay is reduced until its JSON takes about
@@ -65,7 +65,7 @@ pub fn record_replay(
     Ok((record, replay))
 }
 
-/// A replay in the making. It both lists and counts nodes and pods, until there are too many to list.
+/// A replay under construction. It both lists and counts nodes and pods, until there are too many to list.
 struct Recorder {
     replay: Replay,
     nodes: compute::NodeRecorder,

@@ -36,7 +36,7 @@ use sim_study::{Series, Unit};
 #[serde(default)]
 #[non_exhaustive]
 pub struct Replay {
-    /// Which run it shows.
+    /// The run that the replay shows.
     pub run: RunLabel,
     /// The end of the warm-up.
     pub warm_up_ms: u64,
@@ -44,7 +44,7 @@ pub struct Replay {
     pub end_ms: u64,
     /// The cluster was sampled at every multiple of this interval, at the end, and soon after timeline events.
     pub interval_ms: u64,
-    /// What was left out to bound its size and cost.
+    /// The reductions made to bound the replay's size and cost.
     pub limits: Vec<Limit>,
     /// The zones, in the order of the plan.
     pub zones: Vec<Zone>,
@@ -80,14 +80,14 @@ pub struct Replay {
     pub series: Vec<Series>,
 }
 
-/// Which run a replay shows, and why it was chosen.
+/// The identity of a replayed run, and the reason why it was chosen.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct RunLabel {
     /// The name of the variant; `None` for the scenario itself.
     pub variant: Option<String>,
-    /// Why it was chosen.
+    /// The reason why the run was chosen.
     pub role: Role,
     /// The replication, from 0.
     pub replication: u32,
@@ -99,7 +99,7 @@ pub struct RunLabel {
     pub digest: String,
 }
 
-/// Why a run was chosen for a replay.
+/// The reason why a run was chosen for a replay.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -127,7 +127,7 @@ pub struct MetricValue {
     pub is_unfinished: bool,
 }
 
-/// Something that a replay leaves out.
+/// A reduction of a replay's detail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "kind")]
 #[non_exhaustive]

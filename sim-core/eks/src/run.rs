@@ -34,30 +34,30 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 const TIES: Purpose = Purpose::new("run/ties");
-/// The events that the fast path saves for an API request, about.
+/// The approximate number of events that the fast path saves per API request.
 const EVENTS_PER_REQUEST: u64 = 8;
 
-/// A run in progress. A clone goes on exactly as its original.
+/// A run in progress. A clone continues exactly like its original.
 #[derive(Clone)]
 pub struct Run {
     simulation: Simulation<Engine>,
     replication: u32,
     placement: Placement,
     case: Case,
-    /// When the baseline is due, until it is taken.
+    /// The time of the baseline snapshot; `None` once it has been taken.
     baseline_due: Option<SimTime>,
     baseline: Option<PodCensus>,
     branches: Option<Branches>,
 }
 
-/// What a run cost, for those who work on the simulator.
+/// Performance counters of a run, for simulator developers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RunCosts {
     /// Events handled.
     pub events: u64,
-    /// Most events that were pending at a time.
+    /// The peak number of pending events.
     pub pending_peak: usize,
-    /// Most requests that were in flight at a time.
+    /// The peak number of API requests in flight.
     pub requests_peak: usize,
 }
 
@@ -99,7 +99,7 @@ impl Subject for Run {
         self.simulation.act(|Engine(world), calendar| world.make_change_now(now, change, calendar));
     }
 
-    /// Share of the control plane's API servers and etcd members that are down.
+    /// Returns the fraction of the API servers and etcd members that are down.
     fn level(&self) -> f64 {
         let world = &self.simulation.model.0;
         let servers = world.api.servers.iter().map(|server| server.is_up());
@@ -164,7 +164,7 @@ impl Subject for ModelRun {
 }
 
 impl Run {
-    /// The replications after which each placement of the control plane has been run once.
+    /// Returns the number of replications needed to run each control plane placement once.
     pub fn round_of(plan: &Plan) -> u32 {
         Placement::of_plan(plan).len() as u32
     }
@@ -306,12 +306,12 @@ impl Run {
         DetailedRecord::new(record, details)
     }
 
-    /// What there is.
+    /// Returns the simulation state.
     pub(crate) fn world(&self) -> &World {
         &self.simulation.model.0
     }
 
-    /// What the run has cost so far.
+    /// Returns the performance counters so far.
     pub fn costs(&mut self) -> RunCosts {
         RunCosts {
             events: self.simulation.handled(),
@@ -320,53 +320,53 @@ impl Run {
         }
     }
 
-    /// The work done so far, the same on every machine: events, and the tries of application requests, which take about as long.
-    /// What the fast paths save counts too, so that a budget of work buys about the same runs with and without them.
+    /// Returns a machine-independent measure of the work so far: events plus application request attempts, which cost
+    /// about the same. Work saved by the fast paths counts too, so that a work budget allows about the same runs with
+    /// or without them.
     pub fn work(&mut self) -> u64 {
         let now = self.simulation.now();
-        let tries = self.simulation.model.0.serving.as_mut().map_or(0, |serving| {
+        let attempts = self.simulation.model.0.serving.as_mut().map_or(0, |serving| {
             let stream = serving.stream.at(now);
             stream.flows().iter().flat_map(|flow| &flow.windows).map(|counts| counts.sent + counts.retries).sum()
         });
         let saved = self.world().steady_state.requests * EVENTS_PER_REQUEST;
-        self.simulation.handled() + saved + tries + self.branches.as_ref().map_or(0, |branches| branches.events)
+        self.simulation.handled() + saved + attempts + self.branches.as_ref().map_or(0, |branches| branches.events)
     }
 
-    /// What telemetry would report of each workload since the end of the warm-up, by its full name. A workload whose pods
-    /// use no CPU and get no requests has no entry.
+    /// Returns each workload's usage since the warm-up as telemetry would report it, keyed by full name. Workloads
+    /// without CPU usage or requests are omitted.
     pub fn workload_usage(&mut self) -> BTreeMap<String, WorkloadUsage> {
         let now = self.simulation.now();
         self.simulation.model.0.workload_usage(now)
     }
 
-    /// The case of the mixture that was drawn.
+    /// Returns the run's placement case.
     pub fn case(&self) -> &Case {
         &self.case
     }
 
-    /// The VPC as it is now.
+    /// Returns the current state of the VPC.
     pub fn network(&self) -> &Network {
         self.simulation.model.0.vpc.network()
     }
 
-    /// Who can reach whom now, which way, and why not.
+    /// Returns the current network paths, with the reason for each blocked one.
     pub fn paths(&self) -> Vec<Path> {
         self.simulation.model.0.paths()
     }
 
-    /// How far the creation of the cluster has come, where it is created in the run.
+    /// Returns the progress of cluster creation, if the run creates the cluster.
     pub fn creation(&self) -> Option<CreationRecord> {
         self.simulation.model.0.creation_record()
     }
 
-    /// The open connections of a class of clients: through the load balancer's public addresses, and through the
-    /// interfaces of EKS in the VPC.
+    /// Returns the numbers of open connections of a client class to the public and the private endpoint.
     pub fn open_connections(&self, class: &str) -> (usize, usize) {
         self.simulation.model.0.connections.count_open(class)
     }
 }
 
-/// How long each pod that a metric waited for stays on an unreachable node, by workload.
+/// Returns the unreachable-node toleration of each workload in `last_pods`.
 fn tolerations_of_last_pods(
     model: &Model,
     last_pods: &BTreeMap<String, LastPod>,
@@ -376,7 +376,7 @@ fn tolerations_of_last_pods(
     waited_for.map(|(name, index)| (name, model.unreachable_toleration(index))).collect()
 }
 
-/// The names of the node groups that fit the workload of each pod that a metric waited for.
+/// Returns the names of the node groups that fit each workload in `last_pods`.
 fn groups_of_last_pods(model: &Model, last_pods: &BTreeMap<String, LastPod>) -> BTreeMap<String, Vec<String>> {
     let names =
         |groups: Vec<usize>| groups.iter().map(|group| model.cluster.node_groups[*group].name.clone()).collect();
@@ -386,11 +386,11 @@ fn groups_of_last_pods(model: &Model, last_pods: &BTreeMap<String, LastPod>) -> 
 }
 
 impl World {
-    /// Once in a window: what was wanted of each resource of the control plane.
+    /// Samples the demand on each control plane resource. Called once per series window.
     #[cold]
     pub(crate) fn look_for_limits(&mut self, now: SimTime) {
-        let mut wanted = Vec::with_capacity(64);
-        let mut add = |resource, total, per_second| wanted.push(Wanted { resource, total, per_second });
+        let mut demands = Vec::with_capacity(64);
+        let mut add = |resource, total, per_second| demands.push(Wanted { resource, total, per_second });
         for server in &self.api.servers {
             add(Resource::ApiServerCpu, server.cores.busy_time().as_secs_f64(), server.cores.count() as f64);
             for level in Level::ALL.into_iter().filter(|level| *level != Level::Exempt) {
@@ -402,7 +402,8 @@ impl World {
             add(Resource::EtcdCpu, total, cores);
         }
         add(Resource::Scheduler, self.cluster.scheduler.busy_time().as_secs_f64(), 1.0);
-        let others = [Component::Scheduler, Component::ControllerManager].map(|of| self.other_rates_of_leader(of));
+        let others =
+            [Component::Scheduler, Component::ControllerManager].map(|component| self.other_rates_of_leader(component));
         for controller in Controller::ALL {
             let resource = match controller {
                 Controller::Scheduler => Resource::SchedulerClient,
@@ -414,19 +415,20 @@ impl World {
             add(resource, self.cluster.clients[controller.index()].wanted() as f64, rate);
         }
         let cache = watch_cache_memory(&self.model.parameters, &self.cluster);
-        let living = self.api.servers.iter_mut().filter(|server| server.is_up());
-        let used: Vec<_> = living.map(|server| (Resource::ApiServerMemory, server.memory.look(cache))).collect();
-        self.metrics.limits.look(now, &wanted, &used, &mut self.metrics.timeline);
+        let running = self.api.servers.iter_mut().filter(|server| server.is_up());
+        let used: Vec<_> = running.map(|server| (Resource::ApiServerMemory, server.memory.look(cache))).collect();
+        self.metrics.limits.look(now, &demands, &used, &mut self.metrics.timeline);
     }
 
-    /// The parameters that hold the client rates of a component's leader, if its tier is not the plan's. No other
-    /// difference between instances changes a rate. They are boxed because moving them takes microseconds.
+    /// Returns the parameters with the client rate limits of a component's leader, if its tier differs from the plan's.
+    /// Only the tier affects these limits. The result is boxed because moving it takes microseconds.
     fn other_rates_of_leader(&self, component: Component) -> Option<Box<Parameters>> {
         let kind = self.kind_of_leader(component);
         (kind.tier != self.model.parameters.control_plane.tier).then(|| Box::new(self.parameters_of(kind)))
     }
 
-    /// What became of the requests of applications. They are no events, so the digest gets their counts.
+    /// Returns the results of application traffic. Its requests are not events, so their counts are added to the
+    /// digest.
     fn traffic_results(
         &mut self,
         end: SimTime,

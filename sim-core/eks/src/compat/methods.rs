@@ -1,11 +1,11 @@
-//! Methods of stations that the first state of release 0.1.0 had.
+//! Deprecated methods from release 0.1.0.
 
 use crate::api_op::Work;
 use crate::engine::api_server::requests::Request;
 use crate::engine::cluster::pod::{Pod, PodChange};
 
 impl Request {
-    /// What it asks of etcd now.
+    /// Returns the request's current etcd operation.
     #[deprecated(since = "0.2.0", note = "read the field `asks`")]
     pub fn asks(&self) -> Work {
         self.asks
@@ -13,7 +13,7 @@ impl Request {
 }
 
 impl Pod {
-    /// Sets the Ready condition that the API holds, and returns whether that changed it.
+    /// Sets the pod's Ready condition and returns whether it changed.
     #[deprecated(since = "0.2.0", note = "use `new_readiness` and `becomes`")]
     pub fn becomes_ready(&mut self, ready: bool) -> bool {
         let Some(ready) = self.new_readiness(ready) else { return false };

@@ -1,35 +1,35 @@
-//! A shortage of capacity, which the engine now keeps as a fault.
+//! The released type for an EC2 capacity shortage. The engine models shortages as faults and does not use it.
 
 use crate::cause::Cause;
 use crate::ids::GroupId;
 use crate::plan::{Offering, ZoneId};
 
-/// EC2 has no instances to launch.
+/// An EC2 capacity shortage, during which launches fail.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Shortage {
-    /// The step of the plan that brought it.
+    /// The index of the plan step that caused the shortage.
     pub step: u32,
-    /// Where; `None` is everywhere.
+    /// The affected zone; `None` for all zones.
     pub zone: Option<ZoneId>,
-    /// For which group; `None` is for all.
+    /// The affected node group; `None` for all groups.
     pub group: Option<GroupId>,
-    /// Of which instance type; `None` is of all.
+    /// The affected instance type; `None` for all types.
     pub instance_type: Option<String>,
-    /// Whether only Spot instances are short.
+    /// Whether only Spot Instances are affected.
     pub spot: bool,
-    /// The fact that tells of it.
+    /// The timeline event that reported the shortage.
     pub cause: Cause,
 }
 
 impl Shortage {
-    /// Whether it keeps a group from launching one of its offerings in a zone.
+    /// Whether the shortage prevents `group` from launching `offering` in `zone`.
     pub fn holds(&self, group: GroupId, zone: ZoneId, offering: &Offering) -> bool {
         (offering.spot || !self.spot)
             && self.instance_type.as_ref().is_none_or(|short| *short == offering.instance_type)
             && self.concerns(group, zone)
     }
 
-    /// Whether it is one of instances that a group would launch in a zone.
+    /// Whether the shortage applies to `group` in `zone`.
     pub fn concerns(&self, group: GroupId, zone: ZoneId) -> bool {
         self.zone.is_none_or(|short| short == zone) && self.group.is_none_or(|short| short == group)
     }

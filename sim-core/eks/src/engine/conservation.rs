@@ -2,25 +2,25 @@
 
 use serde::{Deserialize, Serialize};
 
-/// What a station took in and gave out.
+/// The counts of items that entered and left a component.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Balance {
-    /// The station.
+    /// The component's name.
     pub station: String,
-    /// What came.
+    /// Items that arrived.
     pub arrived: u64,
-    /// What left served.
+    /// Items that completed.
     pub left: u64,
-    /// What was turned away.
+    /// Items that were rejected.
     pub refused: u64,
-    /// What was given up: time-outs, deaths.
+    /// Items that were lost to timeouts or crashes.
     pub lost: u64,
-    /// What is still there.
+    /// Items still in the component.
     pub inside: u64,
 }
 
 impl Balance {
-    /// Whether nothing was created or lost.
+    /// Whether every arrival is accounted for exactly once.
     pub fn holds(&self) -> bool {
         self.arrived == self.left + self.refused + self.lost + self.inside
     }

@@ -1,9 +1,10 @@
 //! The list of all simulation events.
 //!
-//! Events are small and `Copy`: who, which life of it (generation), and what has just happened. What the traveller
-//! carries lies in its table, once. A stale generation means that the event came for an earlier life: it does nothing.
+//! Events are small and `Copy`. They carry an ID, a generation and a step; all other state is in the tables. A
+//! generation counts the restarts of a process or timer. Handlers ignore events with a stale generation, so nothing
+//! needs to be cancelled.
 //!
-//! The module is private, so that [`Event`] can grow. The step enums of [`crate::engine::event::steps`] are released and cannot.
+//! This module is private, so [`Event`] can gain variants. The enums in [`steps`] are released and cannot.
 
 pub(crate) mod steps;
 
@@ -23,160 +24,162 @@ use steps::{
 /// The pending events of a run.
 pub type Calendar = sim_kernel::Calendar<Event>;
 
-/// What can happen.
+/// A simulation event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Event {
-    /// An API request has come a step further.
+    /// An API request advances by one step.
     Request(RequestRef, RequestStep),
-    /// A client's patience with a request ends.
+    /// A request's client-side timeout expires.
     RequestDeadline(RequestRef),
-    /// A core of an API server is to be asked: the server, the core, the generation of its job.
+    /// A job on an API server's CPU core may have finished. Payload: server, core, job generation.
     Core(ApiServerId, u8, u32),
-    /// The API server's own deadline for a request passes.
+    /// A request's server-side timeout expires.
     ServerDeadline(RequestRef),
-    /// An API server's memory is exhausted: the server's life.
+    /// An API server runs out of memory. Payload: server, server generation.
     OutOfMemory(ApiServerId, u32),
-    /// The priority levels of an API server redistribute their seats.
+    /// An API server redistributes seats among its priority levels.
     SeatsShared(ApiServerId),
-    /// Seats that a write held for its watchers are free: the level, how many, the server's life.
+    /// A write releases the final seats that it held to notify watchers. Payload: server, priority level, seats, server
+    /// generation.
     LastSeats(ApiServerId, Level, u16, u32),
-    /// A request has waited in the queue of its priority level for as long as it may.
+    /// A request times out in the queue of its priority level.
     QueueDeadline(RequestRef),
-    /// A connection has come a step further.
+    /// A client connection advances by one step.
     Connection(ConnectionRef, ConnectionStep),
-    /// A kubelet's clock: the node, its generation.
+    /// A kubelet timer fires. Payload: node, kubelet generation, timer.
     Kubelet(NodeId, u32, KubeletClock),
-    /// The watches of a kubelet: the node, the generation of its informers.
+    /// An event of a kubelet's watches. Payload: node, informer generation, step.
     Watches(NodeId, u32, WatchStep),
-    /// A worker of a workload client: its index, the generation of its process or of its informers.
+    /// An event of an in-cluster API client. Payload: worker index, process or informer generation, step.
     Workload(u32, u32, WorkloadStep),
-    /// An administrator or a CI system begins a command: the client, the command's number.
+    /// An administrator or a CI system starts a command. Payload: client index, command number.
     External(u32, u32),
-    /// A CI job tries again: the client, its job.
+    /// A CI job retries. Payload: client index, job number.
     CiRetry(u32, u32),
-    /// Something that the consensus of etcd's members waited for.
+    /// A raft message arrives or a raft timer fires.
     Etcd(EtcdStep),
-    /// Something around etcd's database.
+    /// An event of etcd's storage, such as a compaction.
     EtcdStorage(StorageStep),
-    /// An API server's connection to an etcd member: the server, the member, the generation of the connection.
+    /// An event of an API server's etcd connection. Payload: server, member, connection generation, step.
     EtcdLink(ApiServerId, MemberId, u32, LinkStep),
-    /// The candidate of a component on an API server: its generation.
+    /// A leader election event. Payload: component, the server that hosts the candidate, candidate generation, step.
     Candidate(Component, ApiServerId, u32, CandidateStep),
-    /// The load balancer's node in this zone, or its address.
+    /// An event of an NLB node or its DNS record. Payload: zone, generation, step.
     Nlb(ZoneId, u32, NlbStep),
-    /// A target of the load balancer as its node in this zone sees it: the target, the node, the round of checks or the
-    /// change of the verdict.
+    /// An event of an NLB target. Payload: target, the NLB node's zone, generation of the health check or status
+    /// change, step.
     Target(ApiServerId, ZoneId, u32, TargetStep),
-    /// A part of the control plane starts: its life.
+    /// An API server or an etcd member starts. Payload: the server or member, its generation.
     Start(Part, u32),
-    /// An API server has come a step further in its life: the server, its life.
+    /// An API server's lifecycle advances by one step. Payload: server, server generation, step.
     Server(ApiServerId, u32, ServerStep),
-    /// The replacement of an etcd member has come a step further: the member, its life.
+    /// The replacement of an etcd member advances by one step. Payload: member, member generation, step.
     Member(MemberId, u32, MemberStep),
-    /// A stream of `kubectl exec` has come a step further: its place, its generation.
+    /// An event of a `kubectl exec` stream. Payload: slot, slot generation, step.
     Stream(u32, u32, StreamStep),
-    /// An update of the endpoint's access has come a step further: its number.
+    /// An endpoint access update advances by one step. Payload: update number, step.
     Access(u32, AccessStep),
-    /// The name or the endpoint of an interface of EKS follows what has happened to it: its place, its turn.
+    /// A change to an EKS network interface reaches DNS or the `kubernetes` Service. Payload: interface index,
+    /// generation, step.
     Interface(u8, u32, InterfaceStep),
-    /// A regional NAT gateway has come a step further in the zone of this gateway.
+    /// An event of a regional NAT gateway. Payload: index of the zone's gateway, step.
     Nat(u8, NatStep),
-    /// The provider looks how loaded a standard control plane is.
+    /// EKS checks the load of a standard-tier control plane.
     Scaling,
-    /// A rolling replacement of the API servers looks whether it can go on: its generation.
+    /// A rolling replacement of the API servers checks whether it can proceed. Payload: its generation.
     Roll(u32),
-    /// EKS upgrades a control plane whose version is out of support, for the time with this number.
+    /// EKS upgrades a control plane whose version is out of support. Payload: attempt number.
     SupportEnded(u32),
-    /// The fault or change with this index in the plan.
+    /// A fault or change starts. Payload: its index in the plan.
     Step(u32),
-    /// The time of a fault of the plan is over.
+    /// A planned fault reaches the end of its duration.
     StepEnds,
-    /// A step's change is retried because the API did not accept it.
+    /// A change is retried because the API server did not accept it. Payload: its index in the plan.
     StepAgain(u32),
-    /// The node lifecycle controller: the generation of the controllers' leader.
+    /// A timer of the node lifecycle controller fires. Payload: leader generation, timer.
     NodeLifecycle(u32, NodeLifecycleClock),
-    /// The tolerations of some pods on a node run out.
+    /// The tolerations of some pods on a node expire.
     TolerationEnds(NodeId),
-    /// The cloud node lifecycle controller looks at NotReady nodes: the generation of its leader.
+    /// The cloud node lifecycle controller checks the NotReady nodes. Payload: leader generation.
     CloudNodeTick(u32),
-    /// The pod garbage collector looks for pods of nodes that are gone: the generation of the controllers' leader.
+    /// The pod garbage collector scans for orphaned pods. Payload: leader generation.
     PodGcTick(u32),
-    /// A controller's next request may be sent: the generation of its leader.
+    /// A controller may send its next request. Payload: controller, leader generation.
     Dispatch(Controller, u32),
-    /// A pod whose eviction was refused, or failed, is to be tried again.
+    /// A rejected or failed pod eviction is retried.
     Evict(PodId),
-    /// A key comes into a controller's work queue: the key, the generation of the controllers' leader.
+    /// A key is added to a controller's work queue. Payload: controller, key, leader generation.
     Work(Controller, u32, u32),
-    /// The scheduler learns of a pod without a node: the generation of its leader.
+    /// The scheduler observes an unscheduled pod. Payload: pod, leader generation.
     SchedulerHears(PodId, u32),
-    /// The scheduler's clock: the generation of its leader.
+    /// A scheduler timer fires. Payload: leader generation, timer.
     Scheduler(u32, SchedulerClock),
-    /// A turn of the client that deletes pods has come.
+    /// The churn client is due to delete pods. Payload: the sequence number of the tick.
     Churn(u32),
-    /// The time of a row of the pod trace has come.
+    /// A pod from the pod trace is submitted. Payload: row index.
     PodArrives(u32),
-    /// The pod of a row of the trace is submitted again.
+    /// A pod from the pod trace is resubmitted. Payload: row index.
     SubmitAgain(u32),
-    /// A pod on its node has come a step further: the pod, its generation.
+    /// A pod's lifecycle advances by one step. Payload: pod, pod generation, step.
     Pod(PodId, u32, PodStep),
-    /// An instance has come a step further: the node, its generation.
+    /// An instance's lifecycle advances by one step. Payload: node, instance generation, step.
     Instance(NodeId, u32, InstanceStep),
-    /// The VPC CNI of a node looks at its addresses, or has got some: the node, the generation of its instance.
+    /// An event of a node's VPC CNI address pool. Payload: node, instance generation, step.
     AddressPool(NodeId, u32, PoolStep),
-    /// The images that a node pulls have come further: the node, the generation of its instance, that of the foresight.
+    /// A node's image pulls make progress. Payload: node, instance generation, timer generation.
     Images(NodeId, u32, u32),
-    /// A node group compares what it has with what it wants.
+    /// A node group reconciles its size with its desired capacity.
     NodeGroup(GroupId),
-    /// A node group looks at the balance of its zones.
+    /// A node group checks whether its zones are balanced.
     Rebalance(GroupId),
-    /// AWS has noticed what has happened to a zone.
+    /// Zonal autoshift detects a change in a zone's health.
     Autoshift(ZoneId),
-    /// EKS looks whether a node that was not Ready is to be repaired: which look.
+    /// EKS checks whether a NotReady node needs repair. Payload: node, check number.
     NodeRepair(NodeId, u32),
     /// A DaemonSet is created.
     DaemonSet(WorkloadId),
-    /// The pods of the nodes' autoscaler look at their lease.
+    /// The node autoscaler's pods try to acquire or renew their lease.
     AutoscalerLease,
-    /// The Cluster Autoscaler has come a step further.
+    /// A Cluster Autoscaler timer fires, or one of its calls completes.
     ClusterAutoscaler(ScalerStep),
-    /// Karpenter has come a step further.
+    /// A Karpenter timer fires.
     Karpenter(KarpenterStep),
-    /// The planned time of a Job has come.
+    /// A Job reaches its planned creation time.
     Job(WorkloadId),
-    /// A volume has come a step further: the volume, the life of its mount.
+    /// A volume's lifecycle advances by one step. Payload: volume, mount generation, step.
     Volume(VolumeId, u32, VolumeStep),
-    /// The update of a managed node group has come a step further: its number.
+    /// A managed node group update advances by one step. Payload: update number, step.
     GroupUpdate(u16, UpdateStep),
-    /// A task of the cluster's creation has come a step further: its number.
+    /// A cluster creation task advances by one step. Payload: task index, step.
     Creation(u16, CreationStep),
-    /// The Fargate scheduler has come a step further: the generation of its leader.
+    /// A Fargate scheduler event. Payload: leader generation, step.
     Fargate(u32, FargateStep),
-    /// EKS patches Fargate.
+    /// Fargate OS patching advances by one step.
     FargatePatch(PatchStep),
-    /// Something is due on a node for the memory of its pods: which alarm.
+    /// A node's memory timer fires. Payload: node, timer generation.
     Memory(NodeId, u32),
-    /// Something between the cluster and the requests of applications.
+    /// An event that links the cluster to application traffic.
     Traffic(TrafficStep),
-    /// A classic sidecar has drained: its pod, the life of its containers.
+    /// A classic sidecar has finished draining. Payload: pod, container generation.
     SidecarExits(PodId, u32),
-    /// A kubelet looks at a disk that a fault has filled: which alarm.
+    /// A kubelet checks a disk that a fault has filled. Payload: node, timer generation.
     Disk(NodeId, u32),
-    /// The stop condition with this index in the plan gets a data point.
+    /// A stop condition takes a data point. Payload: its index in the plan.
     StopCondition(u32),
-    /// A timer of the dependency with this index is due.
+    /// A timer of an external dependency fires. Payload: dependency index.
     Dependency(u32),
-    /// Something is due for the CPU of nodes.
+    /// A timer of the node CPU model fires.
     Cpu(CpuStep),
     /// An API request on the fast path has been served.
     Resampled(RequestRef),
 }
 
-/// What is due for the CPU of nodes.
+/// A timer of the node CPU model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum CpuStep {
-    /// Shares are set again, in a run without traffic.
+    /// CPU shares are recomputed. Used only in runs without traffic.
     Sync,
-    /// metrics-server scrapes.
+    /// metrics-server scrapes the nodes.
     Scrape,
 }
 

@@ -6,23 +6,23 @@ use crate::engine::world::World;
 use crate::ids::NodeId;
 use crate::run::Run;
 
-/// What there is at a moment.
+/// A snapshot of the node and pod counts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Books {
-    /// By node group: the fewest, the wanted and the most instances, and those that there are.
+    /// Instance counts by node group: minimum, desired, maximum and current.
     pub groups: Vec<[u32; 4]>,
-    /// Nodes on which pods request more than is allocatable, or that hold more pods than they may.
+    /// Nodes whose pods exceed the allocatable resources or the pod limit.
     pub overfull: Vec<NodeId>,
-    /// Pods that were ever created.
+    /// The total number of pods created.
     pub created: usize,
-    /// Pods that wait for a node, those on one, and those that have done their work.
+    /// The numbers of pending, bound and finished pods.
     pub living: [usize; 3],
-    /// Pods that are gone, counted as they went.
+    /// The number of deleted pods, counted independently at each deletion.
     pub deleted: usize,
 }
 
 impl Run {
-    /// The books at this moment.
+    /// Returns the current object counts.
     pub fn books(&self) -> Books {
         let world = self.world();
         let cluster = &world.cluster;
@@ -38,11 +38,11 @@ impl Run {
     }
 }
 
-/// Whether the pods of a node request more than it has, or are more than it may hold.
+/// Whether a node's pods exceed its allocatable resources or its pod limit.
 fn is_overfull(world: &World, node: NodeId) -> bool {
     let state = &world.cluster.nodes[node.index()];
     let Some((_, offering)) = world.model.cluster.offerings().nth(state.offering.index()) else {
-        return state.pods().len() > 1; // a micro-VM of Fargate is as large as its one pod needs
+        return state.pods().len() > 1; // a Fargate micro-VM is sized for its single pod
     };
     let mut used = [0; 4];
     for pod in state.pods().iter().map(|pod| &world.cluster.pods[pod.index()]) {
@@ -52,7 +52,7 @@ fn is_overfull(world: &World, node: NodeId) -> bool {
         }
     }
     let allocatable = [offering.allocatable.milli_cpu, offering.allocatable.memory_mib, u64::from(offering.gpus)];
-    let has = |kind: usize| i64::try_from(allocatable[kind]).unwrap_or(i64::MAX);
-    let is_full = (0..3).any(|kind| used[kind] > has(kind)) || used[3] > i64::from(offering.max_pods);
+    let capacity = |kind: usize| i64::try_from(allocatable[kind]).unwrap_or(i64::MAX);
+    let is_full = (0..3).any(|kind| used[kind] > capacity(kind)) || used[3] > i64::from(offering.max_pods);
     state.instance() != Instance::Terminated && is_full
 }

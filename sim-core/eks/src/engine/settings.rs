@@ -12,21 +12,22 @@ use crate::plan::{Plan, StorageChange};
 use crate::quantity::{MIB, Tier};
 use sim_kernel::{Purpose, RunKey, SimDuration};
 
-/// The Deployment of a plan that is CoreDNS.
+/// Returns the plan's CoreDNS Deployment, if there is one.
 pub(crate) fn coredns_of(plan: &Plan) -> Option<WorkloadId> {
-    let is_coredns =
-        |of: &crate::plan::Deployment| of.namespace == "kube-system" && (of.name == "coredns" || of.name == "kube-dns");
+    let is_coredns = |deployment: &crate::plan::Deployment| {
+        deployment.namespace == "kube-system" && (deployment.name == "coredns" || deployment.name == "kube-dns")
+    };
     plan.deployments.iter().position(is_coredns).map(|at| WorkloadId(at as u32))
 }
 
-/// What the pulls on a node keep to.
+/// Returns the limits on a node's image pulls.
 pub(crate) fn pull_settings(parameters: &ImageParameters) -> PullSettings {
-    let most = match parameters.serialize_pulls {
+    let max_parallel = match parameters.serialize_pulls {
         true => 1,
         false => parameters.parallel_pulls_max as usize,
     };
     PullSettings {
-        parallel: (most > 0).then_some(most),
+        parallel: (max_parallel > 0).then_some(max_parallel),
         bandwidth: parameters.node_bandwidth * MIB,
         image_rate: parameters.layer_rate * parameters.parallel_layers as f64 * MIB,
         unpack_rate: parameters.unpack_rate * MIB,
@@ -35,7 +36,7 @@ pub(crate) fn pull_settings(parameters: &ImageParameters) -> PullSettings {
     }
 }
 
-/// What the registries let through.
+/// Returns the rate limits of the image registries.
 pub(crate) fn registry_limits(plan: &Plan) -> RegistryLimits {
     let parameters = &plan.parameters.image;
     RegistryLimits {
@@ -47,13 +48,13 @@ pub(crate) fn registry_limits(plan: &Plan) -> RegistryLimits {
     }
 }
 
-/// What the API servers of a plan are when the run begins.
+/// Returns the API servers' version, tier and scaling step at the start of the run.
 pub(crate) fn kind_at_start(plan: &Plan) -> Kind {
     let step = step_for(plan, u64::from(plan.cluster.nodes()));
     Kind { minor: plan.cluster.version.minor, tier: plan.parameters.control_plane.tier, step }
 }
 
-/// The step of growth that a number of nodes demands.
+/// Returns the control plane's scaling step for a cluster of `nodes` nodes.
 pub(crate) fn step_for(plan: &Plan, nodes: u64) -> u8 {
     let scaling = &plan.parameters.scaling;
     if !scaling.enabled || plan.parameters.control_plane.tier != Tier::Standard {
@@ -62,41 +63,43 @@ pub(crate) fn step_for(plan: &Plan, nodes: u64) -> u8 {
     u8::from(nodes >= scaling.second_step_nodes) + u8::from(nodes >= scaling.third_step_nodes)
 }
 
-/// The parameters of a kind of instance: the plan's, but what its tier and growth set, unless the user set that.
+/// Returns the parameters for an API server of `kind`: the plan's values, adjusted for the tier and scaling step.
+/// Values that the user set are kept.
 pub(crate) fn parameters_of(plan: &Plan, kind: Kind) -> Parameters {
     let mut parameters = plan.parameters.clone();
     let planned = parameters.control_plane.tier;
     let tier = Parameters::tier_origin(planned);
-    let free = |path: &str| plan.settings.iter().all(|setting| setting.path != path || setting.origin == tier);
+    let is_default = |path: &str| plan.settings.iter().all(|setting| setting.path != path || setting.origin == tier);
     if kind.tier != planned {
         let default = |path: &'static str| declaration(path).expect("a tier sets declared parameters").default;
-        let back = tier_settings(planned).iter().map(|(path, _)| (*path, default(path)));
-        for (path, value) in back.chain(tier_settings(kind.tier).iter().copied()).filter(|(path, _)| free(path)) {
+        let resets = tier_settings(planned).iter().map(|(path, _)| (*path, default(path)));
+        for (path, value) in resets.chain(tier_settings(kind.tier).iter().copied()).filter(|(path, _)| is_default(path))
+        {
             parameters.set(path, value).expect("a tier sets valid values (tested)");
         }
     }
     let (step, steps, scaling) = (u64::from(kind.step), u64::from(Kind::STEPS), &plan.parameters.scaling);
-    if free("api_server.cores") {
+    if is_default("api_server.cores") {
         let cores = parameters.api_server.cores * scaling.growth.pow(u32::from(kind.step));
         parameters.api_server.cores = cores.min(Cores::MOST);
     }
-    if free("api_server.memory_gib") {
+    if is_default("api_server.memory_gib") {
         parameters.api_server.memory_gib *= scaling.growth.pow(u32::from(kind.step)) as f64;
     }
-    if free("flow_control.seats") {
+    if is_default("flow_control.seats") {
         let seats = &mut parameters.flow_control.seats;
         *seats += scaling.largest_seats.saturating_sub(*seats) * step / steps;
     }
     parameters
 }
 
-/// What the VPC CNI is told on the nodes of each group.
+/// Returns the VPC CNI settings for each offering, followed by one entry per Fargate profile.
 pub(crate) fn pool_settings(plan: &Plan) -> Vec<PoolSettings> {
     let offerings = plan.cluster.offerings().map(|(_, offering)| PoolSettings::of(offering, &plan.parameters.vpc_cni));
     offerings.chain(plan.cluster.fargate_profiles.iter().map(|_| ON_FARGATE)).collect()
 }
 
-/// No VPC CNI runs on Fargate: the address of a micro-VM is that of its pod.
+/// Fargate runs no VPC CNI: a micro-VM shares its IP address with its pod.
 const ON_FARGATE: PoolSettings = PoolSettings {
     enis: 1,
     slots: 0,
@@ -112,16 +115,16 @@ const ON_FARGATE: PoolSettings = PoolSettings {
     decrease_pause: SimDuration::ZERO,
 };
 
-/// How the balancer before etcd chooses members.
+/// The random stream with which etcd's load balancer picks members.
 pub(crate) const ROUTE: Purpose = Purpose::new("etcd/route");
 
-/// The members that the balancer chose for the API servers' first connections.
+/// Returns the etcd member for each API server's first connection.
 pub(crate) fn first_routes(servers: usize, members: u8, key: RunKey) -> Vec<MemberId> {
     let route = |server: u64| MemberId(key.draw(ROUTE, server, 0).below(u64::from(members)) as u8);
     (0..servers as u64).map(route).collect()
 }
 
-/// The runaway clients of a plan, which come after its `clients` other ones.
+/// Returns the clients that fill etcd with objects. Their indices start at `clients`, after the other clients.
 pub(crate) fn runaways(plan: &Plan, clients: usize) -> Vec<Runaway> {
     let fills = (0u32..).zip(&plan.steps).filter_map(|(step, planned)| match planned.change.storage() {
         Some(StorageChange::Fill { object_bytes, .. }) => Some((step, u64::from(*object_bytes))),

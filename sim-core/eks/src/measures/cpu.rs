@@ -2,7 +2,7 @@
 
 use super::{Better, Declared, Told, Unit};
 
-/// Of the whole cluster.
+/// The cluster-wide metrics.
 pub const CLUSTER: &[Declared] = rows! {
     "cpu.node.mean" => Share, Down, List, "CPU utilization, busiest node", "Mean CPU utilization of the busiest node. Like all CPU metrics, it is also reported for runs that have load or stress but no traffic.";
     "cpu.node.peak" => Share, Down, List, "peak CPU utilization of a node", "Highest CPU utilization of any node over ten seconds. For a burstable instance without credits, it is a percentage of the baseline.";
@@ -13,7 +13,7 @@ pub const CLUSTER: &[Declared] = rows! {
     "network.node.peak" => Share, Down, List, "peak bandwidth of a node", "Highest request traffic served by one node's pods over ten seconds, as a percentage of its baseline bandwidth.";
 };
 
-/// Of each workload that gets requests.
+/// The metrics of each workload that receives requests.
 pub(super) const EACH_SERVICE: &[Declared] = rows! {
     "service.*.busiest_pod" => Share, Down, List, "requests to the busiest pod", "Highest percentage of this workload's requests that a single pod accepted.";
 };

@@ -2,12 +2,12 @@
 
 use super::{Better, Declared, Told, Unit};
 
-/// Of all dependencies together.
+/// The metrics across all dependencies.
 const TOTAL: &[Declared] = rows! {
     "dependency.downtime" => Seconds, Down, Summary, "longest dependency downtime", "The highest dependency.NAME.downtime of any dependency.";
 };
 
-/// Of each dependency, by its name.
+/// The metrics of each dependency.
 pub(crate) const EACH: &[Declared] = rows! {
     "dependency.*.downtime" => Seconds, Down, List, "downtime", "Time during which clients could not use the dependency, including their time to reconnect. An ongoing outage counts until the end of the run.";
     "dependency.*.availability" => Share, Up, List, "availability", "Percentage of time during which clients could use the dependency.";

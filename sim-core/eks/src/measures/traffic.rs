@@ -1,8 +1,8 @@
-//! The measures of requests: the same rows for all traffic, and for each source, service and call.
+//! The request metrics, which are the same for all traffic and for each source, service and call.
 
 use super::{Better, Declared, Told, Unit};
 
-/// The rows of a part of the run.
+/// Declares the metrics of one phase of the run.
 macro_rules! phase {
     ($of:literal $whose:literal $phase:literal $when:literal) => {
         rows! {
@@ -15,7 +15,7 @@ macro_rules! phase {
     };
 }
 
-/// The rows of a set of requests. Every set has those of the first part in the record.
+/// Declares the metrics of a set of requests. The first group is always recorded.
 macro_rules! requests {
     ($of:literal $whose:literal $told:ident) => {
         &[
@@ -49,12 +49,12 @@ macro_rules! requests {
     };
 }
 
-/// What the proxies that make a call have besides.
+/// The additional metrics of a call that goes through sidecar proxies.
 pub(super) const EJECTIONS: &[Declared] = rows! {
     "call.*.ejections" => Count, Down, List, "pods ejected as outliers", "Number of times that a proxy making this call ejected a pod as an outlier, including during the warm-up. Reported for every call through a proxy, along with its retries.";
 };
 
-/// Of all sources together.
+/// The metrics across all sources.
 pub(crate) const TOTAL: &[&[Declared]] = requests!("traffic." "from all traffic sources" Summary);
 pub(super) const EACH_SOURCE: &[&[Declared]] = requests!("traffic.*." "from this traffic source" List);
 pub(super) const EACH_SERVICE: &[&[Declared]] = requests!("service.*." "to this workload" List);

@@ -1,4 +1,4 @@
-//! Who uses the API, how often and with which time-outs.
+//! API clients: their request rates and timeouts.
 
 use super::*;
 
@@ -20,7 +20,7 @@ groups! {
         request_timeout: SimDuration = "60s", "100ms..1h", Inferred, "assumed: the same as the API server's timeout for requests other than watches, api_server.request_timeout", "Timeout of the kubelet's other requests, such as pod and node status updates.";
     }
 
-    /// Informers: how clients list and watch.
+    /// The list and watch behaviour of informers.
     informer: InformerParameters {
         watch_time: Law = "uniform(300s, 600s)", "1s..1d", Documented, "kubernetes/client-go tools/cache/reflector.go: it requests a timeout of 5 to 10 min", "Time after which the API server closes an informer's watch. The informer resumes from its last resourceVersion.";
         bookmark_period: SimDuration = "60s", "0s..1h", Documented, "kubernetes/apiserver pkg/storage/cacher/cacher.go: defaultBookmarkFrequency", "Interval between watch bookmarks. It limits how far an idle watch is behind the API server when its connection breaks.";
@@ -34,13 +34,13 @@ groups! {
         kubelet_objects: u64 = "10", "0..100000", Inferred, "assumed: its Node, and the ConfigMaps and Secrets of its pods", "Number of objects that a kubelet lists in addition to its pods and the cluster's Services.";
     }
 
-    /// Workload clients: programs on the nodes that use the API by a service account.
+    /// In-cluster API clients that use a service account.
     workload: WorkloadParameters {
         start_spread: Law = "uniform(0s, 10s)", "0s..1h", Inferred, "assumed: pods of a rollout start within seconds of each other; not measured", "Time from the restart of a workload client until each of its workers sends its first request.";
         pace: Law = "uniform(0s, 10ms)", "0s..1h", Inferred, "assumed: a little work between two requests; not measured", "Processing time of a worker between a response and its next request, in addition to its interval.";
     }
 
-    /// The administrator on the internet: each `kubectl get` is a process of its own, begun when it is due.
+    /// The external administrator. Each `kubectl get` is a new process that starts on schedule.
     admin: AdminParameters {
         interval: Law = "exponential(2s)", "10ms..1d", Inferred, "assumed: a person or a script that watches the cluster", "Time between an administrator's commands.";
         list_share: f64 = "0.2", "0..1", Inferred, "assumed: one command in five lists pods, the others get one object", "Fraction of an administrator's commands that list all pods.";
@@ -54,7 +54,7 @@ groups! {
         ping_period: SimDuration = "5s", "0s..1h", Documented, "kubernetes/client-go tools/remotecommand/websocket.go: pingPeriod; 0 for clients that do not ping", "Interval between the client's pings on an exec stream. Without pings, the load balancer drops an idle connection.";
     }
 
-    /// The CI system on the internet: each job applies one object through a connection of its own.
+    /// The external CI system. Each job applies one object over a new connection.
     ci: CiParameters {
         interval: Law = "exponential(5s)", "10ms..1d", Inferred, "assumed: a deployment pipeline in office hours", "Time between CI jobs.";
         tries: u64 = "3", "1..100", Inferred, "assumed: a common retry setting of pipelines", "Number of attempts that a CI job makes before it fails.";

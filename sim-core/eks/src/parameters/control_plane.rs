@@ -1,4 +1,4 @@
-//! The API servers: what requests cost, who is admitted, how servers come, grow and go.
+//! The API servers: request costs, admission, scaling and replacement.
 
 use super::*;
 
@@ -61,7 +61,7 @@ groups! {
         refuses_until_filled: ByVersion = "auto", "", Documented, "https://kubernetes.io/docs/reference/command-line-tools-reference/feature-gates/: ResilientWatchCacheInitialization, since Kubernetes 1.31", "Whether a newly started API server rejects informers' LIST and watch requests with HTTP 429 until its watch cache is initialized. `auto` follows its Kubernetes version.";
     }
 
-    /// Authentication: whose an IAM token is.
+    /// Authentication of IAM tokens.
     authentication: AuthenticationParameters {
         cache_ttl: SimDuration = "120s", "0s..1d", Inferred, "https://kubernetes.io/docs/reference/command-line-tools-reference/kube-apiserver/: --authentication-token-webhook-cache-ttl; the EKS setting is not published, and identities have been seen cached for hours", "How long an API server caches the identity of an IAM token. It determines how long kubelets keep working during an STS outage.";
         token_renewal: SimDuration = "14m", "1m..15m", Documented, "kubernetes-sigs/aws-iam-authenticator pkg/token/token.go: tokens are valid for 15 min, and clients renew them a minute early", "How long a kubelet uses a token before it gets a new one, which the API server has not cached yet.";
@@ -69,7 +69,7 @@ groups! {
         webhook_timeout: SimDuration = "30s", "100ms..10m", Documented, "kubernetes/apiserver pkg/util/webhook/webhook.go: a call that times out is not retried", "How long an API server waits for the authentication webhook before it returns HTTP 401.";
     }
 
-    /// The provider's care for the control plane: its size, graceful stops, repair and replacement.
+    /// EKS's management of the control plane: sizing, graceful shutdown, repair and replacement.
     control_plane: ControlPlaneParameters {
         tier: Tier = "standard", "", Documented, "awsdocs/amazon-eks-user-guide latest/ug/clusters/eks-provisioned-control-plane-introduction.adoc", "Scaling tier of the control plane: standard, xl, 2xl, 4xl or 8xl. It sets the number of API servers, their seats and cores, the controllers' rate limits and the price, unless you set those yourself.";
         standard_database_gb: f64 = "8", "0.001..1000", Documented, "awsdocs/amazon-eks-user-guide latest/ug/clusters/eks-provisioned-control-plane-introduction.adoc", "Size of the etcd database, in GB, above which a control plane cannot return to the standard tier.";
@@ -91,7 +91,7 @@ groups! {
         first_lists_per_s: f64 = "30000", "1..1000000000", Inferred, "https://kubernetes.io/blog/2024/08/15/consistent-read-from-cache-beta/: 150,000 pods listed from etcd in 5 s", "Objects per second that a starting API server reads from etcd, on one core, before it becomes ready.";
     }
 
-    /// How a standard control plane grows and shrinks with its load.
+    /// Autoscaling of a standard-tier control plane.
     scaling: ScalingParameters {
         enabled: bool = "true", "", Documented, "aws/aws-eks-best-practices latest/bpg/scalability/control-plane.adoc: a standard control plane scales automatically", "Whether EKS scales a standard control plane up and down with its load.";
         period: SimDuration = "1m", "1s..1h", Inferred, "assumed: the usual period of CloudWatch metrics; not published", "How often EKS evaluates the load of the control plane.";
@@ -112,7 +112,7 @@ groups! {
         ignore_failures: bool = "false", "", Inferred, "assumed: no override, so each webhook's own failurePolicy applies", "Whether every admission webhook is treated as having `failurePolicy: Ignore`.";
     }
 
-    /// API Priority and Fairness: who is admitted to an API server.
+    /// API Priority and Fairness.
     flow_control: FlowControlParameters {
         enabled: bool = "true", "", Documented, "https://kubernetes.io/docs/concepts/cluster-administration/flow-control/", "Whether API Priority and Fairness is enabled. EKS does not let you disable it. Without it, reads get two thirds of the seats and writes one third, with one seat per request and no queues, as with `--max-requests-inflight`. Metrics by priority level then count them as workload-low and workload-high.";
         seats: u64 = "600", "1..100000", Documented, "kubernetes/apiserver pkg/server/config.go: 400 reads + 200 writes; aws/aws-eks-best-practices latest/bpg/scalability/control-plane.adoc", "Concurrency limit of each API server over all priority levels, in seats.";

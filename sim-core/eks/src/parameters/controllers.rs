@@ -1,4 +1,4 @@
-//! The controllers and the scheduler: their leases, clients, timers and back-offs.
+//! The controllers and the scheduler: leases, client rate limits, timers and backoffs.
 
 use super::*;
 
@@ -15,7 +15,7 @@ groups! {
         informer_sync: Law = "uniform(1s, 3s)", "0s..10m", Inferred, "assumed: the time to list all objects that a controller needs; not published", "Time that a new leader needs to sync its informers before it acts.";
     }
 
-    /// The node lifecycle controller: who is NotReady, tainted, evicted, and how fast.
+    /// The node lifecycle controller: grace periods, taints and eviction rates.
     node_lifecycle: NodeLifecycleParameters {
         monitor_period: SimDuration = "5s", "100ms..10m", Documented, "https://kubernetes.io/docs/reference/command-line-tools-reference/kube-controller-manager/: --node-monitor-period", "Interval at which the node lifecycle controller checks all nodes.";
         grace_period: SimDuration = "50s", "1s..1h", Documented, "kubernetes/kubernetes pull request 126287: 50 s since 1.32, 40 s before", "Time without a heartbeat after which a node is marked NotReady (`--node-monitor-grace-period`).";
@@ -29,7 +29,7 @@ groups! {
         eviction_poll: SimDuration = "100ms", "10ms..1m", Documented, "kubernetes/kubernetes pkg/controller/nodelifecycle/scheduler/rate_limited_queue.go: NodeEvictionPeriod", "How often the controller processes the queue of nodes to taint.";
     }
 
-    /// The other controllers that matter after a node's death.
+    /// The other controllers that react to a node failure.
     controllers: ControllersParameters {
         qps: f64 = "20", "0.1..100000", Documented, "https://kubernetes.io/docs/reference/command-line-tools-reference/kube-controller-manager/: --kube-api-qps", "Rate limit of each controller's API client, in requests per second.";
         burst: u64 = "30", "1..100000", Documented, "https://kubernetes.io/docs/reference/command-line-tools-reference/kube-controller-manager/: --kube-api-burst", "Burst limit of each controller's API client, in requests.";

@@ -1,9 +1,9 @@
-//! What the account pays.
+//! Prices and discounts.
 
 use super::*;
 
 groups! {
-    /// What the account pays. Prices are those of us-east-1; other regions have their own, from AWS's price lists.
+    /// Prices and discounts. The defaults are for us-east-1; other regions use AWS's price lists.
     cost: CostParameters {
         date: Date = "2026-12-18", "", Documented, "awsdocs/amazon-eks-user-guide latest/ug/versioning/kubernetes-versions.adoc: the date of this release, on which the release calendar was read", "Calendar date of the whole run. It determines whether the Kubernetes version is in standard or extended support.";
         month: SimDuration = "730h", "1h..744h", Documented, "https://calculator.aws/: 8,760 hours in twelve months", "Length of the month to which costs are extrapolated.";

@@ -63,7 +63,7 @@ groups! {
 }
 
 impl EtcdParameters {
-    /// The time in which a member is sent so many bytes of the database.
+    /// Returns the time to send `bytes` of the database to a member.
     pub fn transfer_time(&self, bytes: u64) -> SimDuration {
         SimDuration::from_secs_f64(bytes as f64 / f64::from(1 << 20) / self.catch_up_rate)
     }

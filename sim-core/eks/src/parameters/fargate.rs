@@ -3,7 +3,7 @@
 use super::*;
 
 groups! {
-    /// Fargate: what an account may launch, and how long that takes.
+    /// Fargate launch quotas and launch times.
     fargate: FargateParameters {
         launch_rate: f64 = "20", "0.001..100000", Documented, "https://docs.aws.amazon.com/AmazonECS/latest/developerguide/throttling.html", "Sustained Fargate launch rate of the account, in pods per second.";
         launch_burst: u64 = "20", "1..100000", Documented, "https://docs.aws.amazon.com/AmazonECS/latest/developerguide/throttling.html: 20 in an account that launches only EKS pods, and 100 in one that also launches ECS tasks", "Fargate launch burst of the account, in pods.";

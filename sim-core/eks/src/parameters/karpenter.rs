@@ -3,7 +3,7 @@
 use super::*;
 
 groups! {
-    /// Karpenter, where it looks after the nodes, or EKS Auto Mode does.
+    /// Karpenter, self-managed or in EKS Auto Mode.
     karpenter: KarpenterParameters {
         batch_idle: SimDuration = "1s", "100ms..1m", Documented, "aws/karpenter-provider-aws website/content/en/docs/reference/settings.md: BATCH_IDLE_DURATION", "Time without a new unschedulable pod after which Karpenter closes a batch.";
         batch_max: SimDuration = "10s", "100ms..10m", Documented, "aws/karpenter-provider-aws website/content/en/docs/reference/settings.md: BATCH_MAX_DURATION", "Maximum time for which Karpenter batches unschedulable pods.";

@@ -1,9 +1,9 @@
-//! What lies between a client and an API server: zones, names, the endpoint, its load balancer, connections.
+//! The network between clients and API servers: zones, DNS, the endpoint, its load balancer and connections.
 
 use super::*;
 
 groups! {
-    /// Where the provider put things; drawn for each replication unless pinned.
+    /// The zones of the control plane components, drawn for each replication unless pinned.
     placement: PlacementParameters {
         api_server_zones: Placement = "drawn", "", Inferred, "aws/aws-eks-best-practices latest/bpg/reliability/controlplane.adoc: at least two API servers in at least two of three zones; which ones is not published", "Zones that have an API server and an NLB node: `drawn` to vary them by replication, or a list such as `a,b` or `first,second`.";
         etcd_leader_zone: Placement = "drawn", "", Inferred, "assumed: any of the three members may lead", "Zone of the etcd leader at the start of the run: `drawn` to vary it by replication, or one zone.";

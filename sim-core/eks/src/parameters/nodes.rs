@@ -45,7 +45,7 @@ groups! {
         launch_failure_retry: SimDuration = "30s", "1s..1h", Inferred, "assumed: the group retries promptly in another zone; not published", "Delay before an Auto Scaling group retries after no zone had capacity.";
     }
 
-    /// A cluster that is shifted away from a zone by AWS itself.
+    /// Zonal autoshift.
     zonal_shift: ZonalShiftParameters {
         autoshift: bool = "true", "", Inferred, "awsdocs/amazon-eks-user-guide latest/ug/clusters/zone-shift.adoc: it applies to clusters with zonal shift once zonal autoshift is configured, which is assumed", "Whether zonal autoshift is enabled. AWS then shifts a cluster that has zonal shift enabled away from a zone that it considers impaired.";
         detection: Law = "uniform(3m, 7m)", "0s..1d", Documented, "https://docs.aws.amazon.com/fis/latest/userguide/az-availability-scenario.html: the autoshift begins 5 min after the fault; the spread is assumed", "Time from the impairment of a zone to the autoshift.";

@@ -3,7 +3,7 @@
 use super::*;
 
 groups! {
-    /// The VPC CNI: how many addresses it keeps on a node, and how it gets them from EC2.
+    /// The VPC CNI: warm pool targets and IP address allocation from EC2.
     vpc_cni: VpcCniParameters {
         warm_eni_target: u64 = "1", "0..100", Documented, "aws/amazon-vpc-cni-k8s README.md: WARM_ENI_TARGET", "Number of spare network interfaces, with their IP addresses, that each node keeps.";
         warm_ip_target: u64 = "0", "0..1000", Documented, "aws/amazon-vpc-cni-k8s README.md: WARM_IP_TARGET is not set", "Number of spare IP addresses that each node keeps instead of spare network interfaces. 0 means not set.";
@@ -24,7 +24,7 @@ groups! {
         ec2_burst: u64 = "50", "1..100000", Documented, "https://docs.aws.amazon.com/ec2/latest/devguide/ec2-api-throttling.html: mutating actions", "Burst limit of each EC2 API action for the account, in calls.";
     }
 
-    /// What a kubelet does when its node runs out of memory or disk space.
+    /// Node-pressure eviction for memory and disk.
     eviction: EvictionParameters {
         memory_mib: u64 = "100", "0..1000000", Documented, "awslabs/amazon-eks-ami nodeadm/internal/kubelet/config.go: hard eviction at memory.available below 100Mi; it is subtracted from the allocatable memory", "Hard eviction threshold for `memory.available`, in MiB. It is reached when pods use more than the allocatable memory, and the kubelet then evicts them one at a time.";
         disk_free: f64 = "0.1", "0..1", Documented, "awslabs/amazon-eks-ami nodeadm/internal/kubelet/config.go: hard eviction at nodefs.available below 10%", "Hard eviction threshold for `nodefs.available`, as a fraction of the disk. Below it, the kubelet reports DiskPressure and evicts pods.";
@@ -35,7 +35,7 @@ groups! {
         growth_spread: f64 = "0.2", "0..1", Inferred, "assumed: the pods of a workload get different amounts of traffic; not measured", "Maximum relative deviation of a container's memory leak rate from that of its workload.";
     }
 
-    /// Images: their size, and what bounds their way to a node.
+    /// Image sizes and pull limits.
     image: ImageParameters {
         size_mib: u64 = "60", "0..100000", Inferred, "assumed: a small image; a single pull takes 0.5 to 3 s", "Compressed size of an image in MiB, unless its workload sets one.";
         unpacked: f64 = "3", "1..100", Measured, "https://knechtions.com/improving-container-image-pull: an image of 3 GB that is 9 GB unpacked (2026)", "Unpacked size of an image, as a multiple of its compressed size.";
@@ -58,7 +58,7 @@ groups! {
         public_period: SimDuration = "6h", "1s..30d", Documented, "https://docs.docker.com/docker-hub/usage/", "Period of a public registry's pull limit. The allowance refills at a constant rate.";
     }
 
-    /// The start and end of a pod on its node.
+    /// Pod startup and shutdown.
     pod: PodParameters {
         sandbox_time: Law = "uniform(0.3s, 1.5s)", "0s..10m", Inferred, "kubernetes/community sig-scalability/slos/pod_startup_latency.md: part of the 5 s pod startup SLO", "Time to create a pod's sandbox and assign its IP address.";
         start_time: Law = "uniform(0.2s, 1s)", "0s..1h", Inferred, "kubernetes/community sig-scalability/slos/pod_startup_latency.md: part of the 5 s pod startup SLO", "Time to create and start a pod's containers.";

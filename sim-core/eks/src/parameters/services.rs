@@ -1,4 +1,4 @@
-//! What runs on the nodes for everybody else: CoreDNS; pods of a trace.
+//! CoreDNS and the pod trace client.
 
 use super::*;
 
@@ -8,7 +8,7 @@ groups! {
         retry_backoff: SimDuration = "1s", "1ms..1h", Inferred, "assumed: a common retry setting of batch clients", "Minimum delay before the trace's client retries a failed request. The maximum is twice this value.";
     }
 
-    /// CoreDNS, and the names that pods ask it for.
+    /// CoreDNS and the pods' DNS queries.
     coredns: CorednsParameters {
         names_per_second: f64 = "1", "0..100000", Inferred, "assumed: a service that reuses its connections; others resolve names hundreds of times as often", "Number of names that each Ready pod resolves per second.";
         external_share: f64 = "0.2", "0..1", Inferred, "assumed: one name in five; not measured", "Fraction of the resolved names that are outside the cluster.";

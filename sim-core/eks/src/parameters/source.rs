@@ -1,24 +1,23 @@
-//! What the source of a default refers to. It either begins with an address that a reader can open, `https://...` or a file,
-//! issue or pull request of a repository on GitHub (`kubernetes/kubernetes pkg/kubelet/kubelet.go`), or with `assumed: `
-//! and the reason.
+//! Links in the sources of defaults. A source starts with a URL, with a GitHub file, issue or pull request
+//! (`kubernetes/kubernetes pkg/kubelet/kubelet.go`), or with `assumed: ` and a reason.
 
 use super::Declaration;
 use serde::Serialize;
 
-/// How the source of a default begins that nobody has documented or measured.
+/// The source prefix of a default that is neither documented nor measured.
 pub const ASSUMED: &str = "assumed: ";
 
-/// A part of a source: some text, and the address that it names, if it names one.
+/// A segment of a source: text with an optional link.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct SourcePart {
-    /// The text as it stands in the source; an address without its `https://`.
+    /// The display text. URLs omit `https://`.
     pub text: String,
-    /// The page that a browser opens for it.
+    /// The link's URL.
     pub address: Option<String>,
 }
 
 impl Declaration {
-    /// The parts of the source, in their order: text and addresses.
+    /// Splits the source into text and link segments.
     pub fn source_parts(&self) -> Vec<SourcePart> {
         parts(self.source)
     }
@@ -42,7 +41,7 @@ fn parts(source: &str) -> Vec<SourcePart> {
     parts
 }
 
-/// The address that a text begins with, and how many of its bytes name it.
+/// Parses a link at the start of `text`, and returns its length in bytes and its URL.
 fn address(text: &str) -> Option<(usize, String)> {
     let mut words = text.split(' ');
     let first = words.next()?;
@@ -65,7 +64,7 @@ fn address(text: &str) -> Option<(usize, String)> {
     Some((length, format!("https://github.com/{first}/{kind}/{named}")))
 }
 
-/// A word without the punctuation after it.
+/// Strips trailing punctuation from a word.
 fn bare(word: &str) -> &str {
     word.trim_end_matches([':', ';', ',', '.', ')'])
 }
@@ -83,7 +82,7 @@ mod tests {
     use std::path::Path;
 
     #[test]
-    fn addresses_are_found_among_the_words() {
+    fn links_are_found_in_source_text() {
         let found =
             |source: &str| -> Vec<String> { parts(source).into_iter().filter_map(|part| part.address).collect() };
         let github = |path: &str| format!("https://github.com/{path}");
@@ -100,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn the_parts_are_the_whole_source() {
+    fn parts_cover_the_whole_source() {
         for declared in DECLARATIONS {
             let text: String = declared.source_parts().into_iter().map(|part| part.text).collect();
             assert_eq!(text, declared.source.replace("https://", ""), "{}", declared.path);
@@ -120,11 +119,12 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cited_of_this_repository_is_there() {
+    fn cited_files_of_this_repository_exist() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-        let own = concat!(env!("CARGO_PKG_REPOSITORY"), "/blob/HEAD/");
+        let repository_prefix = concat!(env!("CARGO_PKG_REPOSITORY"), "/blob/HEAD/");
         let addresses = DECLARATIONS.iter().flat_map(Declaration::source_parts).filter_map(|part| part.address);
-        let files: Vec<String> = addresses.filter_map(|cited| cited.strip_prefix(own).map(str::to_owned)).collect();
+        let files: Vec<String> =
+            addresses.filter_map(|cited| cited.strip_prefix(repository_prefix).map(str::to_owned)).collect();
         assert!(!files.is_empty() && files.iter().all(|file| root.join(file).is_file()), "{files:?}");
     }
 }

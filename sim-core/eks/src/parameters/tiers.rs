@@ -1,9 +1,12 @@
-//! What a tier of the control plane sets. Seats, tiers and service levels are documented in
-//! awsdocs/amazon-eks-user-guide, `eks-provisioned-control-plane-introduction`; seats per server, client rates and prices
-//! were measured in devfloor9/engineering-playbook; servers are the cluster's seats by those of a server; cores are
-//! estimates (half to double), with 4 GiB of memory each. A tier's fee comes on top of the 0.10 USD an hour of every cluster, or
-//! the 0.60 of one in extended support (aws/agent-toolkit-for-aws, eks-control-plane.md): 1.65, 3.40, 6.90 and 13.90 USD. Here fee
-//! and 0.10 are one.
+//! The parameter values of each provisioned control plane tier.
+//!
+//! Seats, tiers and service levels are documented in awsdocs/amazon-eks-user-guide,
+//! `eks-provisioned-control-plane-introduction`. Seats per server, client rates and prices were measured in
+//! devfloor9/engineering-playbook. The server count is the cluster's seats divided by the seats per server. Core counts
+//! are estimates (within a factor of two), with 4 GiB of memory per core.
+//!
+//! The tier fees are 1.65, 3.40, 6.90 and 13.90 USD per hour. They add to the cluster's 0.10 USD, or 0.60 USD in
+//! extended support (aws/agent-toolkit-for-aws, eks-control-plane.md). The prices here include the 0.10 USD.
 
 use crate::parameters::Parameters;
 use crate::quantity::Tier;
@@ -11,7 +14,7 @@ use crate::quantity::Tier;
 /// Parameters and their values, as a user would write them.
 type Settings = &'static [(&'static str, &'static str)];
 
-/// What a tier sets, besides what it does not touch.
+/// Returns the parameter values that a tier overrides.
 pub fn tier_settings(tier: Tier) -> Settings {
     match tier {
         Tier::Standard => &[],
@@ -67,7 +70,7 @@ pub fn tier_settings(tier: Tier) -> Settings {
 }
 
 impl Parameters {
-    /// Who set what a tier sets, as a plan's settings name it.
+    /// Returns the origin label of the settings that a tier applies.
     pub fn tier_origin(tier: Tier) -> String {
         format!("tier {tier}")
     }
@@ -77,7 +80,7 @@ impl Parameters {
 mod tests {
     use super::*;
 
-    /// The seats of the cluster by the documents: 1700, 3400, 6800 and 13600.
+    /// The documented seats per cluster are 1700, 3400, 6800 and 13600.
     #[test]
     fn every_tier_sets_valid_values_whose_seats_add_up_to_the_documented_ones() {
         for (tier, seats) in [(Tier::Xl, 1700), (Tier::Xl2, 3400), (Tier::Xl4, 6800), (Tier::Xl8, 13600)] {

@@ -3,7 +3,7 @@
 use super::*;
 
 groups! {
-    /// Pods that serve requests, where their Deployment does not say.
+    /// Defaults for pods that serve requests.
     server: ServerParameters {
         workers: u64 = "32", "1..10000", Inferred, "assumed: a modest thread pool; manifests do not state it", "Number of requests that a pod processes concurrently.";
         queue: u64 = "511", "0..100000", Inferred, "https://nodejs.org/api/net.html: the default listen backlog, used as the queue length", "Number of requests that can wait for a worker in a pod. The pod rejects further requests.";
@@ -15,7 +15,7 @@ groups! {
         sync_period: SimDuration = "1s", "100ms..10s", Inferred, "assumed: short compared with the periods of probes and health checks", "Time resolution of probes, readiness gates and CPU metrics, and of the node and CoreDNS state that traffic sees. Faults and pod changes take effect immediately.";
     }
 
-    /// Clients of applications, where their traffic or call does not say.
+    /// Defaults for application clients.
     app_client: AppClientParameters {
         clients: u64 = "100", "1..1000000", Inferred, "assumed: enough clients to spread over zones and pods", "Number of clients that share the rate of open-loop traffic. Each has its own connections and DNS cache.";
         round_trip: SimDuration = "20ms", "0s..10s", Inferred, "assumed: users on the same continent", "Round-trip time between a client and a load balancer.";
@@ -79,7 +79,7 @@ groups! {
         deregistration_delay: SimDuration = "0s", "0s..1h", Documented, "kubernetes/cloud-provider-aws pkg/providers/v1/aws.go: connection draining is off", "How long connections can stay open after their target is deregistered.";
     }
 
-    /// What all load balancers of applications have in common.
+    /// Settings common to all application-facing load balancers.
     elb: ElbParameters {
         connect_timeout: SimDuration = "10s", "100ms..10m", Documented, "https://docs.aws.amazon.com/elasticloadbalancing/latest/application/load-balancer-troubleshooting.html: HTTP 504", "Timeout of a layer 7 load balancer's connection attempt to a target.";
         zone_detection: Law = "uniform(60s, 180s)", "0s..1h", Inferred, "assumed: 1 to 3 min; AWS does not publish it", "Time from the failure or recovery of a load balancer node in a zone until DNS reflects it.";

@@ -1,4 +1,4 @@
-//! The kinds of value that a parameter can have: how each is read, shown, checked against a range and stilled.
+//! Parameter value types: parsing, formatting, range checks and removal of randomness.
 
 use crate::prices::{InstancePrices, SavingsPlans};
 use crate::quantity::{
@@ -8,43 +8,43 @@ use sim_kernel::{Law, SimDuration};
 
 /// A kind of parameter value.
 pub trait Value: Sized {
-    /// What the kind is called in `explain` and in errors.
+    /// The type's name in `explain` and in errors.
     const KIND: &'static str;
-    /// Reads a value as a user writes it; the error says what is allowed.
+    /// Parses a value. The error describes the accepted input.
     fn parse(text: &str) -> Result<Self, ValueError>;
-    /// Shows a value so that [`Value::parse`] reads the same one.
+    /// Formats the value so that it round-trips through [`Value::parse`].
     fn show(&self) -> String;
     /// The number that a range is compared with, in seconds for durations; `None` where no order exists.
     fn magnitude(&self) -> Option<f64> {
         None
     }
-    /// Replaces what is random by its median.
+    /// Replaces a distribution with its median.
     fn still(&mut self) {}
 }
 
-/// What is wrong with a value that a user wrote for a parameter.
+/// An invalid parameter path or value.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum ValueError {
     /// No parameter has that path.
     #[error("unknown parameter `{path}`")]
     NoSuchParameter {
-        /// What was asked for.
+        /// The unknown path.
         path: String,
     },
     /// The text is not of the parameter's kind.
     #[error("expected {allowed}, found \"{found}\"")]
     Malformed {
-        /// What was written.
+        /// The invalid input.
         found: String,
-        /// The kind that is wanted.
+        /// The expected type.
         kind: &'static str,
-        /// What may be written.
+        /// A description of the accepted input.
         allowed: String,
     },
     /// The value is of the right kind but out of range.
     #[error("expected {}, found {found}", .range.replace("..", " to "))]
     OutOfRange {
-        /// What was written.
+        /// The out-of-range input.
         found: String,
         /// The range, both ends included.
         range: String,
@@ -67,7 +67,7 @@ impl Range {
         Some(Range { low: bound(low)?, high: bound(high)? })
     }
 
-    /// Whether a magnitude lies in the range.
+    /// Whether the range contains `magnitude`.
     pub fn contains(&self, magnitude: f64) -> bool {
         (self.low..=self.high).contains(&magnitude)
     }

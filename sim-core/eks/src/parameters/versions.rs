@@ -1,17 +1,17 @@
-//! What is simulated by the version of Kubernetes, and how it was before.
+//! Behaviour that depends on the Kubernetes version.
 
-/// Something that came with a version of Kubernetes.
+/// A behaviour that was introduced in a specific Kubernetes version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct VersionRule {
-    /// The parameter that says whether it holds, if not by the version.
+    /// The parameter that overrides the behaviour.
     pub path: &'static str,
     /// The first minor version that has it.
     pub since: u32,
-    /// What holds in earlier versions.
+    /// A description of the behaviour in earlier versions.
     pub before: &'static str,
 }
 
-/// All of them, the latest first.
+/// All version rules, newest first.
 pub const VERSION_RULES: &[VersionRule] = &[
     VersionRule {
         path: "cluster_autoscaler.skips_refused",
@@ -69,17 +69,17 @@ mod tests {
     use crate::parameters::{DECLARATIONS, declaration};
 
     #[test]
-    fn every_parameter_that_goes_by_the_version_has_its_rule() {
+    fn every_version_dependent_parameter_has_a_rule() {
         let by_version = DECLARATIONS.iter().filter(|declared| declared.kind == "auto or flag").map(|it| it.path);
-        let mut wanted: Vec<&str> = by_version.chain(["node_lifecycle.grace_period"]).collect();
+        let mut expected: Vec<&str> = by_version.chain(["node_lifecycle.grace_period"]).collect();
         let mut found: Vec<&str> = VERSION_RULES.iter().map(|rule| rule.path).collect();
-        wanted.sort_unstable();
+        expected.sort_unstable();
         found.sort_unstable();
-        assert_eq!(found, wanted);
+        assert_eq!(found, expected);
     }
 
     #[test]
-    fn each_rule_came_with_the_version_that_its_source_names() {
+    fn rule_versions_match_their_sources() {
         for VersionRule { path, since, .. } in VERSION_RULES {
             let source = declaration(path).expect("a parameter").source;
             assert!(source.contains(&format!("1.{since}")), "{path}: {source}");
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn an_old_version_lacks_what_came_later() {
+    fn old_versions_lack_newer_rules() {
         assert_eq!(VersionRule::missing_in(30).count(), VERSION_RULES.len());
         let in_35: Vec<u32> = VersionRule::missing_in(35).map(|rule| rule.since).collect();
         assert_eq!(in_35, [36]);

@@ -1,4 +1,4 @@
-//! The images that nodes boot from, by family.
+//! Node AMI families.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,10 +6,10 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum AmiFamily {
-    /// The default of EKS.
+    /// Amazon Linux 2023, the EKS default.
     #[default]
     AmazonLinux2023,
-    /// Its predecessor.
+    /// Amazon Linux 2.
     AmazonLinux2,
     /// Bottlerocket.
     Bottlerocket,
@@ -20,7 +20,7 @@ pub enum AmiFamily {
 }
 
 impl AmiFamily {
-    /// The family of an `amiFamily` as eksctl writes it: `Ubuntu2404`, `BottlerocketFips`.
+    /// Parses an eksctl `amiFamily`, such as `Ubuntu2404` or `BottlerocketFips`. Unknown names give the default.
     pub fn named(name: &str) -> Self {
         match name {
             "AmazonLinux2" => AmiFamily::AmazonLinux2,
@@ -31,7 +31,7 @@ impl AmiFamily {
         }
     }
 
-    /// Whether it is the default.
+    /// Whether this is the default family.
     pub fn is_default(&self) -> bool {
         *self == AmiFamily::default()
     }

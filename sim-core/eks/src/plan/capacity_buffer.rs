@@ -1,44 +1,44 @@
-//! CapacityBuffers: room that Karpenter keeps ready for pods that are not there yet.
+//! CapacityBuffers: spare capacity that Karpenter provisions ahead of demand.
 
 use super::Plan;
 use crate::quantity::Resources;
 use serde::{Deserialize, Serialize};
 
-/// Room for more pods of a workload, as the object CapacityBuffer of `autoscaling.x-k8s.io` asks for it.
+/// Spare capacity for a workload, as requested by an `autoscaling.x-k8s.io` CapacityBuffer.
 ///
 /// Source: aws/karpenter-provider-aws concepts/capacitybuffers.md; kubernetes-sigs/karpenter pkg/controllers/capacitybuffer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CapacityBuffer {
     /// Its name.
     pub name: String,
-    /// The Deployment or StatefulSet whose pods it has room for: an index in `Plan::deployments`.
+    /// The target Deployment or StatefulSet, as an index into `Plan::deployments`.
     pub deployment: usize,
-    /// How many pods.
+    /// The buffer size in pods.
     pub replicas: Option<u32>,
-    /// How many pods, in percent of those that the workload is to have.
+    /// The buffer size as a percentage of the workload's desired replicas.
     pub percentage: Option<u32>,
-    /// The most CPU that its pods request together.
+    /// The limit on the buffer's total CPU requests, in millicores.
     pub cpu_limit: Option<u64>,
-    /// The most memory that they request together, MiB.
+    /// The limit on the buffer's total memory requests, in MiB.
     pub memory_limit: Option<u64>,
 }
 
 impl CapacityBuffer {
-    /// The pods that it has room for while its workload is to have so many, each with these requests: the larger of
-    /// `replicas` and `percentage`, as far as the limits go, or as many as these hold.
-    pub fn pods(&self, wanted: u32, requests: Resources) -> u32 {
-        let share = |percentage: u32| (u64::from(wanted) * u64::from(percentage)).div_ceil(100);
+    /// Returns the buffer size in pods: the larger of `replicas` and `percentage`, capped by the limits. If neither is
+    /// set, the limits alone decide. `requests` is per pod.
+    pub fn pods(&self, desired: u32, requests: Resources) -> u32 {
+        let share = |percentage: u32| (u64::from(desired) * u64::from(percentage)).div_ceil(100);
         let size = self.replicas.map(u64::from).max(self.percentage.map(share));
-        let holds = |limit: Option<u64>, request: u64| limit.filter(|_| request > 0).map(|limit| limit / request);
-        let cpu = holds(self.cpu_limit, requests.milli_cpu);
-        let memory = holds(self.memory_limit, requests.memory_mib);
+        let pods_within = |limit: Option<u64>, request: u64| limit.filter(|_| request > 0).map(|limit| limit / request);
+        let cpu = pods_within(self.cpu_limit, requests.milli_cpu);
+        let memory = pods_within(self.memory_limit, requests.memory_mib);
         let pods = [size, cpu, memory].into_iter().flatten().min().unwrap_or(0);
         u32::try_from(pods).unwrap_or(u32::MAX)
     }
 }
 
 impl Plan {
-    /// What a buffer has room for: `20 % of the pods of web, up to 16 CPUs`.
+    /// Describes a buffer's size, such as `20 % of the web pods, up to 16 CPUs`.
     pub fn describe_buffer(&self, buffer: &CapacityBuffer) -> String {
         let replicas = buffer.replicas.map(|replicas| replicas.to_string());
         let share = buffer.percentage.map(|percentage| format!("{percentage} %"));
@@ -58,7 +58,7 @@ mod tests {
 
     /// The table of aws/karpenter-provider-aws concepts/capacitybuffers.md: ten replicas of one core each.
     #[test]
-    fn a_buffer_has_the_larger_of_its_sizes_as_far_as_its_limits_go() {
+    fn buffer_size_is_the_larger_setting_capped_by_limits() {
         let none = CapacityBuffer {
             name: "spare".to_owned(),
             deployment: 0,
@@ -78,6 +78,6 @@ mod tests {
             [3, 4, 5]
         );
         let rounded = CapacityBuffer { percentage: Some(1), ..none.clone() };
-        assert_eq!([10, 0].map(|wanted| rounded.pods(wanted, Resources { milli_cpu: 0, memory_mib: 0 })), [1, 0]);
+        assert_eq!([10, 0].map(|desired| rounded.pods(desired, Resources { milli_cpu: 0, memory_mib: 0 })), [1, 0]);
     }
 }

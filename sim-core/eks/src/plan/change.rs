@@ -1,4 +1,4 @@
-//! What can be made to happen to a cluster while it runs: faults, and what people change.
+//! Faults and operational changes that can be scheduled during a run.
 
 mod description;
 mod properties;
@@ -11,172 +11,173 @@ use crate::quantity::Tier;
 use serde::{Deserialize, Serialize};
 use sim_kernel::{Law, SimDuration, SimTime};
 
-/// A fault or a change at a time.
+/// A scheduled fault or change.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Step {
-    /// When, from the start of the run.
+    /// The time since the start of the run.
     pub at: SimTime,
-    /// What happens.
+    /// The fault or change.
     pub change: Change,
 }
 
-/// What can be made to happen.
+/// A fault or an operational change.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Change {
-    /// A zone loses power silently: everything in it stops at once. It returns after `lasts`, if given.
+    /// A zone loses power: everything in it stops at once, without closing connections.
     ZonePowerLoss {
         /// The zone.
         zone: ZoneId,
-        /// How long; `None` is for good.
+        /// The duration; `None` is permanent.
         lasts: Option<SimDuration>,
     },
-    /// The API server of a zone stops silently, alone. Nothing happens if the zone holds none.
+    /// The API server in a zone stops responding. Has no effect if the zone has no API server.
     ApiServerLoss {
-        /// The zone; `None` takes the zone of the controllers' leader.
+        /// The zone; `None` selects that of the kube-controller-manager leader.
         zone: Option<ZoneId>,
-        /// How long; `None` is for good.
+        /// The duration; `None` is permanent.
         lasts: Option<SimDuration>,
     },
-    /// The process of an API server crashes; its machine resets its connections, and it starts again by itself.
+    /// An API server process crashes. Its connections are reset, and it restarts automatically.
     ApiServerCrash {
-        /// The zone; `None` takes the zone of the controllers' leader.
+        /// The zone; `None` selects that of the kube-controller-manager leader.
         zone: Option<ZoneId>,
     },
-    /// The instance of an API server is terminated: its connections are reset as it shuts down, and it does not come back.
+    /// An API server's instance is terminated. Its connections are reset, and it does not restart.
     ApiServerTermination {
-        /// The zone; `None` takes the zone of the controllers' leader.
+        /// The zone; `None` selects that of the kube-controller-manager leader.
         zone: Option<ZoneId>,
     },
-    /// The etcd member of a zone stops silently, alone.
+    /// The etcd member in a zone stops responding.
     EtcdMemberLoss {
-        /// The zone; `None` takes the leader.
+        /// The zone; `None` selects the etcd leader.
         zone: Option<ZoneId>,
-        /// How long; `None` is for good.
+        /// The duration; `None` is permanent.
         lasts: Option<SimDuration>,
     },
-    /// Members of etcd are cut off from all others, though they live: no message passes between them.
+    /// etcd members keep running but are partitioned from the other members.
     EtcdPartition {
-        /// Who is cut off.
+        /// The members to partition.
         target: PartitionTarget,
-        /// How long; `None` is for good.
+        /// The duration; `None` is permanent.
         lasts: Option<SimDuration>,
     },
-    /// A share of a zone's nodes stops silently; the rest of the zone lives on.
+    /// A fraction of a zone's nodes stops responding. The rest of the zone is unaffected.
     NodeLoss {
         /// The zone.
         zone: ZoneId,
-        /// The share of its living nodes, 0 to 1, rounded to whole nodes; which ones is drawn.
+        /// The fraction of the zone's running nodes, 0 to 1. Rounded to whole nodes, which are chosen at random.
         share: f64,
-        /// How long; `None` is for good.
+        /// The duration; `None` is permanent.
         lasts: Option<SimDuration>,
     },
-    /// The Security Token Service is in trouble: API servers can no longer ask whose an IAM token is.
+    /// STS fails or slows down, which affects the API servers' verification of IAM tokens.
     StsTrouble {
-        /// What is wrong.
+        /// The failure mode.
         trouble: StsTrouble,
-        /// How long; `None` is for good.
+        /// The duration; `None` is permanent.
         lasts: Option<SimDuration>,
     },
-    /// A zone becomes slow and lossy: whatever enters or leaves it, apart from what stays inside.
+    /// Traffic into and out of a zone gets added latency and packet loss. Traffic within the zone is unaffected.
     ZoneImpairment {
         /// The zone.
         zone: ZoneId,
-        /// Delay added to a message, each way, seconds.
+        /// The added one-way latency, in seconds.
         latency: Law,
-        /// Share of the segments that are lost, 0 to 0.2, each way.
+        /// The one-way packet loss rate, 0 to 0.2.
         loss: f64,
-        /// How long; `None` is for good.
+        /// The duration; `None` is permanent.
         lasts: Option<SimDuration>,
     },
-    /// A zone lives, but is cut off: nothing passes between it and the other zones, and nothing is reset.
+    /// A zone keeps running but is partitioned from the other zones. Packets are dropped without resets.
     ZoneCut {
         /// The zone.
         zone: ZoneId,
-        /// Whether it is cut off from the internet too.
+        /// Whether the zone also loses internet access.
         internet: bool,
-        /// How long; `None` is for good.
+        /// The duration; `None` is permanent.
         lasts: Option<SimDuration>,
     },
-    /// The provider moves the control plane's traffic away from a zone: its address leaves DNS, and returns.
+    /// EKS shifts control plane traffic away from a zone by removing the zone's address from DNS.
     ZonalShift {
         /// The zone.
         zone: ZoneId,
-        /// How long; `None` is for good.
+        /// The duration; `None` is permanent.
         lasts: Option<SimDuration>,
     },
-    /// An administrator shifts the cluster away from a zone: its traffic, new pods and new nodes. What runs there runs on.
+    /// An administrator starts a zonal shift: traffic, new pods and new nodes avoid the zone. Existing pods keep
+    /// running.
     ShiftCluster {
         /// The zone.
         zone: ZoneId,
-        /// How long; `None` is for good.
+        /// The duration; `None` is permanent.
         lasts: Option<SimDuration>,
     },
-    /// The API endpoint gets another access mode, or another list of ranges: an update of minutes.
+    /// The API endpoint's access mode or CIDR allowlist is updated, which takes minutes.
     EndpointAccess {
-        /// What it is to be.
+        /// The new configuration.
         access: EndpointAccess,
     },
-    /// A rule inbound of a security group is added or taken away.
+    /// An inbound security group rule is added or removed.
     SecurityRule {
         /// Index in [`crate::plan::Network::security_groups`].
         group: usize,
         /// The rule.
         rule: Rule,
-        /// Whether it is added.
+        /// Whether the rule is added or removed.
         allow: bool,
     },
-    /// NAT gateways stop silently, alone.
+    /// NAT gateways drop all traffic.
     NatLoss {
-        /// The zone of the gateway; `None` takes all of them.
+        /// The gateway's zone; `None` for all gateways.
         zone: Option<ZoneId>,
-        /// How long; `None` is for good.
+        /// The duration; `None` is permanent.
         lasts: Option<SimDuration>,
     },
-    /// The interfaces that EKS owns in a zone let nothing through; everything else in the zone lives.
+    /// The EKS-managed network interfaces in a zone drop all traffic. The rest of the zone is unaffected.
     InterfaceLoss {
         /// The zone.
         zone: ZoneId,
-        /// How long; `None` is for good.
+        /// The duration; `None` is permanent.
         lasts: Option<SimDuration>,
     },
-    /// EC2 takes back Spot instances, after a notice.
+    /// EC2 reclaims Spot Instances after an interruption notice.
     SpotReclaim {
-        /// Where; `None` is everywhere.
+        /// The affected zone; `None` for all zones.
         zone: Option<ZoneId>,
-        /// Of which node group, by its index; `None` is of all.
+        /// The index of the affected node group; `None` for all groups.
         node_group: Option<usize>,
-        /// The share of them, 0 to 1, rounded to whole instances; which ones is drawn.
+        /// The fraction of the matching instances, 0 to 1. Rounded to whole instances, which are chosen at random.
         share: f64,
-        /// How long before the notice EC2 recommends to replace them; `None` if it does not.
+        /// The time from the rebalance recommendation to the interruption notice; `None` for no recommendation.
         #[serde(default)]
         recommended: Option<SimDuration>,
     },
-    /// EC2 has no instances to launch: insufficient capacity.
+    /// EC2 launches fail with insufficient capacity.
     CapacityShortage {
-        /// Where; `None` is everywhere.
+        /// The affected zone; `None` for all zones.
         zone: Option<ZoneId>,
-        /// For which node group, by its index; `None` is for all.
+        /// The index of the affected node group; `None` for all groups.
         node_group: Option<usize>,
-        /// Of which instance type; `None` is of all.
+        /// The affected instance type; `None` for all types.
         #[serde(default)]
         instance_type: Option<String>,
-        /// Whether only Spot instances are short.
+        /// Whether only Spot Instances are affected.
         spot: bool,
-        /// How long; `None` is for good.
+        /// The duration; `None` is permanent.
         lasts: Option<SimDuration>,
     },
-    /// The VPC's endpoint of an AWS service stops answering.
+    /// The VPC endpoint for an AWS service stops responding.
     ServiceEndpointLoss {
         /// The service.
         service: AwsService,
-        /// How long; `None` is for good.
+        /// The duration; `None` is permanent.
         lasts: Option<SimDuration>,
     },
-    /// An administrator deletes the cluster with a tool that needs its API (`eksctl delete cluster`). The run goes on whether it
-    /// can or not: what is shown is whether the tool gets through.
+    /// An administrator runs `eksctl delete cluster`, which needs the Kubernetes API. The run only reports whether the
+    /// API is reachable, and continues either way.
     DeleteCluster {
-        /// From where: index in [`crate::Plan::clients`].
+        /// The client that runs the command, as an index into [`crate::Plan::clients`].
         client: usize,
     },
     /// The control plane is upgraded to the next minor version: a rolling replacement of its API servers.
@@ -186,55 +187,55 @@ pub enum Change {
         /// The tier.
         tier: Tier,
     },
-    /// The API servers restart gracefully in their places, one after another.
+    /// The API servers restart gracefully in place, one at a time.
     RestartApiServers,
-    /// Something happens to the storage of etcd.
+    /// A fault or repair of etcd's storage.
     EtcdStorage {
-        /// What.
+        /// The fault or repair.
         what: StorageChange,
-        /// How long; `None` is for good, or has no end.
+        /// The duration; `None` if the change is permanent or instantaneous.
         lasts: Option<SimDuration>,
     },
-    /// An admission webhook stops answering.
+    /// An admission webhook fails.
     WebhookTrouble {
         /// Index in [`crate::Plan::webhooks`].
         webhook: usize,
-        /// What is wrong.
+        /// The failure mode.
         trouble: WebhookTrouble,
-        /// How long; `None` is for good.
+        /// The duration; `None` is permanent.
         lasts: Option<SimDuration>,
     },
-    /// Something goes wrong that only the requests of applications notice.
+    /// A fault that affects only application traffic.
     Traffic {
-        /// What.
+        /// The fault.
         what: TrafficFault,
-        /// How long; `None` is for good.
+        /// The duration; `None` is permanent.
         lasts: Option<SimDuration>,
     },
-    /// Something fails that the cluster depends on, or single nodes or pods do.
+    /// A fault of a cluster dependency, or of individual nodes or pods.
     Disturbance {
-        /// What.
+        /// The fault.
         what: Disturbance,
-        /// How long; `None` is for good, or has no end.
+        /// The duration; `None` if the fault is permanent or instantaneous.
         lasts: Option<SimDuration>,
     },
     /// Nodes get a taint.
     TaintNodes {
-        /// Which.
+        /// The nodes to taint.
         nodes: NodeChoice,
         /// The taint.
         taint: Taint,
-        /// How long; `None` is for good.
+        /// The duration; `None` is permanent.
         lasts: Option<SimDuration>,
     },
-    /// The pods that a workload creates from then on have another priority; those that exist keep theirs.
+    /// Sets the priority of a workload's new pods. Existing pods keep theirs.
     SetPriority {
         /// Index in [`crate::Plan::deployments`].
         deployment: usize,
         /// The value of their PriorityClass.
         priority: i32,
     },
-    /// A parameter has another value from then on.
+    /// A parameter changes its value.
     SetParameter {
         /// One of [`Change::PARAMETERS`].
         path: String,
@@ -245,7 +246,7 @@ pub enum Change {
     ScaleDeployment {
         /// Index in [`crate::Plan::deployments`].
         deployment: usize,
-        /// Pods wanted from then on.
+        /// The new number of desired replicas.
         replicas: u32,
     },
     /// A Deployment gets another template (a new image): its pods are replaced by a rolling update.
@@ -257,30 +258,30 @@ pub enum Change {
     ChangeLoad {
         /// Index in [`crate::Plan::deployments`].
         deployment: usize,
-        /// CPU that its pods use together from then on, in thousandths of a core.
+        /// The new total CPU usage of the pods, in millicores.
         milli_cpu: u64,
     },
-    /// The containers of a Deployment begin to use more and more memory, until it gets another template.
+    /// A Deployment's containers leak memory until its pod template is updated.
     LeakMemory {
         /// Index in [`crate::Plan::deployments`].
         deployment: usize,
-        /// What each of them uses more with every minute, MiB.
+        /// The leak rate per container, in MiB per minute.
         mib_per_minute: u64,
-        /// Beyond what they do not grow, MiB; `None` is without end.
+        /// The limit of the growth, in MiB; `None` for no limit.
         up_to_mib: Option<u64>,
     },
     /// Nodes of a group are cordoned, then drained one after another.
     DrainNodes {
         /// Index in [`crate::plan::Cluster::node_groups`].
         node_group: usize,
-        /// How many of its nodes.
+        /// The number of nodes to drain.
         nodes: u32,
     },
-    /// Somebody taints the nodes of a zone that are not Ready as out of service (`node.kubernetes.io/out-of-service`).
+    /// An administrator adds the `node.kubernetes.io/out-of-service` taint to a zone's NotReady nodes.
     OutOfService {
         /// The zone.
         zone: ZoneId,
-        /// After how long somebody takes the taint away again; `None` leaves it.
+        /// The time until the taint is removed; `None` to keep it.
         lasts: Option<SimDuration>,
     },
     /// A DaemonSet gets another template (a new image): its pods are replaced by a rolling update.
@@ -288,78 +289,78 @@ pub enum Change {
         /// Index in [`crate::plan::Cluster::daemon_sets`].
         daemon_set: usize,
     },
-    /// Somebody deletes the pods of a workload by force that are Terminating (`kubectl delete --force`).
+    /// An administrator force-deletes a workload's Terminating pods (`kubectl delete --force`).
     ForceDeletePods {
         /// Index in [`crate::Plan::deployments`].
         deployment: usize,
     },
-    /// EKS updates a managed node group: new nodes come, and the old ones are drained and terminated.
+    /// EKS updates a managed node group: it launches new nodes, then drains and terminates the old ones.
     UpdateNodeGroup {
         /// Index in [`crate::plan::Cluster::node_groups`].
         node_group: usize,
-        /// Old nodes that may be on their way out at a time.
+        /// The maximum number of nodes that are replaced at once.
         max_unavailable: u32,
-        /// Whether pods that do not leave in time are deleted; otherwise the update fails.
+        /// Whether pods are deleted when a drain times out. Otherwise the update fails.
         force: bool,
     },
     /// Karpenter finds a new AMI: the nodes of its NodePools have drifted, and are replaced.
     NewAmi {
-        /// Of which NodePool, by its index among the node groups; `None` is of all.
+        /// The NodePool's index among the node groups; `None` for all NodePools.
         node_pool: Option<usize>,
     },
-    /// EKS patches Fargate: the pods there are evicted, zone by zone, and come again on new micro-VMs.
+    /// EKS patches Fargate: pods are evicted one zone at a time, and their replacements run on new micro-VMs.
     PatchFargate,
-    /// A workload client is deployed: until then none of its processes runs.
+    /// An in-cluster API client is deployed. It sends no requests before this step.
     StartWorkload {
         /// Index in [`crate::Plan::workloads`].
         workload: usize,
     },
-    /// All processes of a workload client start anew, together: a rollout without a limit.
+    /// All processes of an in-cluster API client restart at once.
     RestartWorkload {
         /// Index in [`crate::Plan::workloads`].
         workload: usize,
     },
-    /// A node group is scaled, or gets other bounds.
+    /// A node group's desired, minimum or maximum size changes.
     ScaleNodeGroup {
         /// Index in [`crate::plan::Cluster::node_groups`].
         node_group: usize,
-        /// Instances wanted from then on; `None` is as many as before, within the bounds.
+        /// The new desired size; `None` keeps the current size, clamped to the new bounds.
         desired: Option<u32>,
-        /// The fewest that it may have from then on; `None` leaves that.
+        /// The new minimum size; `None` keeps the current one.
         #[serde(default)]
         min: Option<u32>,
-        /// The most that it may have from then on; `None` leaves that.
+        /// The new maximum size; `None` keeps the current one.
         #[serde(default)]
         max: Option<u32>,
     },
 }
 
-/// What is wrong with the Security Token Service.
+/// A failure mode of AWS STS.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum StsTrouble {
-    /// Nothing comes back.
+    /// Calls get no response.
     Silent,
     /// Every call fails at once.
     Refuses,
-    /// Every call takes so much longer.
+    /// Every call is delayed by this duration.
     Slow(SimDuration),
 }
 
-/// Which members of etcd a partition cuts off from the others.
+/// The etcd members that a partition isolates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum PartitionTarget {
-    /// The member that leads when the fault strikes.
+    /// The leader at the time of the fault.
     Leader,
     /// The member of a zone.
     Zone(ZoneId),
-    /// Every member, from every other one.
+    /// Every member is isolated from all others.
     All,
 }
 
 impl Change {
-    /// The parameters that may change during a run: the model reads them anew at each use.
+    /// The parameters that may change during a run, because the model reads them at each use.
     pub const PARAMETERS: &[&str] = &[
         "api_server.watch_delay",
         "authentication.sts_latency",
@@ -376,7 +377,7 @@ impl Change {
         "webhook.latency",
     ];
 
-    /// A node group is scaled, within its bounds.
+    /// Returns a change that sets a node group's desired size and keeps its bounds.
     pub fn scaled_to(node_group: usize, desired: u32) -> Change {
         Change::ScaleNodeGroup { node_group, desired: Some(desired), min: None, max: None }
     }

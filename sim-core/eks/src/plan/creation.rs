@@ -1,4 +1,4 @@
-//! How a cluster comes into being: the tasks of `eksctl create cluster`, in the order in which it does them.
+//! Cluster creation: the tasks of `eksctl create cluster`, in execution order.
 //!
 //! ```text
 //! stack of the cluster -> add-ons of the network -> wait for the control plane -> OIDC provider, service accounts
@@ -10,44 +10,44 @@
 use crate::plan::{Cluster, FargateProfile, Network};
 use serde::{Deserialize, Serialize};
 
-/// Everything that is to be done.
+/// The task graph that creates a cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Creation {
-    /// The tasks; each comes after all that it waits for.
+    /// The tasks, in dependency order.
     pub tasks: Vec<CreationTask>,
 }
 
 /// One task of eksctl.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct CreationTask {
-    /// What is done.
+    /// The task's action.
     pub work: Work,
-    /// The tasks that must have succeeded before: indices in [`Creation::tasks`].
+    /// The tasks that must succeed first, as indices into [`Creation::tasks`].
     pub after: Vec<usize>,
 }
 
-/// What a task does.
+/// The action of a creation task.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Work {
     /// The CloudFormation stack of the cluster.
     ClusterStack {
-        /// Whether it makes the VPC too.
+        /// Whether the stack also creates the VPC.
         makes_vpc: bool,
     },
-    /// A CloudFormation stack with nothing but an IAM role.
+    /// A CloudFormation stack that contains only an IAM role.
     RoleStack {
-        /// Whose: `add-on vpc-cni`, `service account kube-system/x`.
+        /// The role's owner, such as `add-on vpc-cni` or `service account kube-system/x`.
         of: String,
     },
-    /// An add-on of EKS.
+    /// An EKS add-on.
     Addon {
         /// Its name.
         name: String,
         /// Whether eksctl waits until it is ACTIVE.
         is_awaited: bool,
     },
-    /// Asks the API until it has answered often enough.
+    /// Polls the API server until enough requests have succeeded.
     ControlPlaneReady,
     /// The IAM OIDC provider of the cluster.
     OidcProvider,
@@ -56,9 +56,9 @@ pub enum Work {
         /// Its name.
         name: String,
     },
-    /// After the last Fargate profile a pause; then CoreDNS is moved onto Fargate, if a profile selects it.
+    /// Waits after the last Fargate profile, then moves CoreDNS to Fargate if a profile selects it.
     AfterProfiles {
-        /// Whether one does.
+        /// Whether a profile selects CoreDNS.
         moves_coredns: bool,
     },
     /// The CloudFormation stack of a node group.
@@ -66,45 +66,45 @@ pub enum Work {
         /// Index in [`Cluster::node_groups`].
         group: usize,
     },
-    /// Waits until the smallest number of a group's nodes is Ready.
+    /// Waits until a group's minimum number of nodes is Ready.
     NodesReady {
         /// Index in [`Cluster::node_groups`].
         group: usize,
     },
-    /// Takes the public endpoint away, which a fully private cluster has until then.
+    /// Disables the public endpoint, which a fully private cluster keeps until this point.
     DisablePublicAccess,
-    /// Looks at the user's tools, and says that the cluster is ready.
+    /// Checks kubectl and reports that the cluster is ready.
     Ends,
 }
 
-/// What eksctl reads of a file beside the cluster itself.
+/// The options in an eksctl config that affect only cluster creation.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Wishes {
-    /// Whether the VPC is a given one.
+    /// Whether the cluster uses an existing VPC.
     pub vpc_is_given: bool,
-    /// Whether the cluster is to be fully private: its public endpoint goes at the end.
+    /// Whether the cluster is fully private, so that its public endpoint is disabled at the end.
     pub ends_private: bool,
-    /// Whether it gets an IAM OIDC provider.
+    /// Whether the cluster gets an IAM OIDC provider.
     pub with_oidc: bool,
     /// The service accounts with an IAM role, `namespace/name`.
     pub service_accounts: Vec<String>,
-    /// The add-ons of the file: name, and whether policies of its own ask for a role.
+    /// The configured add-ons: name, and whether the add-on has policies that need an IAM role.
     pub addons: Vec<(String, bool)>,
     /// Whether the add-ons that eksctl installs by default are left out.
     pub no_default_addons: bool,
-    /// Whether EKS Auto Mode looks after the nodes.
+    /// Whether EKS Auto Mode manages the nodes.
     pub auto_mode: bool,
     /// Whether eksctl installs Karpenter.
     pub karpenter: bool,
-    /// Parameters that the configuration of its add-ons sets: path and value.
+    /// The parameters that the add-on configuration sets, as (path, value).
     pub parameters: Vec<(String, String)>,
 }
 
-/// The add-ons that eksctl installs unless told otherwise, and whether before the node groups.
+/// eksctl's default add-ons, and whether each is installed before the node groups.
 const DEFAULT_ADDONS: [(&str, bool); 4] =
     [("vpc-cni", true), ("kube-proxy", true), ("coredns", true), (METRICS, false)];
 const METRICS: &str = "metrics-server";
-/// Comes before the node groups too.
+/// This add-on is also installed before the node groups.
 const POD_IDENTITY: &str = "eks-pod-identity-agent";
 
 /// A task list under construction.
@@ -112,7 +112,7 @@ const POD_IDENTITY: &str = "eks-pod-identity-agent";
 struct Tasks(Vec<CreationTask>);
 
 impl Tasks {
-    /// A task after others; its number.
+    /// Adds a task that depends on `after`, and returns its index.
     fn add(&mut self, work: Work, after: &[usize]) -> usize {
         self.0.push(CreationTask { work, after: after.to_vec() });
         self.0.len() - 1
@@ -120,29 +120,29 @@ impl Tasks {
 }
 
 impl Creation {
-    /// The tasks that make a cluster.
-    pub fn of(cluster: &Cluster, wishes: &Wishes) -> Creation {
+    /// Builds the tasks that create `cluster`.
+    pub fn of(cluster: &Cluster, options: &Wishes) -> Creation {
         let mut tasks = Tasks::default();
-        let addons = wishes.all_addons();
+        let addons = options.all_addons();
         let (before, after): (Vec<_>, Vec<_>) = addons.iter().partition(|(name, _)| comes_before_nodes(name));
-        let mut last = vec![tasks.add(Work::ClusterStack { makes_vpc: !wishes.vpc_is_given }, &[])];
+        let mut last = vec![tasks.add(Work::ClusterStack { makes_vpc: !options.vpc_is_given }, &[])];
         for (name, _) in &before {
             last = vec![tasks.add(Work::Addon { name: name.clone(), is_awaited: false }, &last)];
         }
         last = vec![tasks.add(Work::ControlPlaneReady, &last)];
-        last = wishes.identity(&mut tasks, last);
-        // With the provider there, the VPC CNI gets a role of its own.
-        if let Some(cni) = before.iter().find(|(name, _)| wishes.with_oidc && name == "vpc-cni") {
-            last = wishes.addon(&mut tasks, &(cni.0.clone(), true), true, &last);
+        last = options.identity(&mut tasks, last);
+        // Once the OIDC provider exists, the VPC CNI gets its own IAM role.
+        if let Some(cni) = before.iter().find(|(name, _)| options.with_oidc && name == "vpc-cni") {
+            last = options.addon(&mut tasks, &(cni.0.clone(), true), true, &last);
         }
         last = profiles(&mut tasks, cluster, last);
         last = node_groups(&mut tasks, cluster, last);
-        // metrics-server alone is not waited for.
+        // eksctl does not wait if metrics-server is the only remaining add-on.
         let waits = made_by_eksctl(cluster).next().is_some() && after.iter().any(|(name, _)| name != METRICS);
         for addon in after {
-            last = wishes.addon(&mut tasks, addon, waits, &last);
+            last = options.addon(&mut tasks, addon, waits, &last);
         }
-        if wishes.ends_private {
+        if options.ends_private {
             last = vec![tasks.add(Work::DisablePublicAccess, &last)];
         }
         tasks.add(Work::Ends, &last);
@@ -154,23 +154,23 @@ fn comes_before_nodes(name: &str) -> bool {
     name == POD_IDENTITY || DEFAULT_ADDONS.contains(&(name, true))
 }
 
-/// The stacks of all groups at once, then the nodes of one group after another, the self-managed ones first.
+/// Adds all node group stacks in parallel, then waits for each group's nodes in turn, self-managed groups first.
 fn node_groups(tasks: &mut Tasks, cluster: &Cluster, last: Vec<usize>) -> Vec<usize> {
     let groups = || made_by_eksctl(cluster);
     let stacks: Vec<usize> = groups().map(|group| tasks.add(Work::NodeGroupStack { group }, &last)).collect();
-    let own = groups().filter(|group| !cluster.node_groups[*group].managed);
-    let ready = own.chain(groups().filter(|group| cluster.node_groups[*group].managed));
+    let self_managed = groups().filter(|group| !cluster.node_groups[*group].managed);
+    let ready = self_managed.chain(groups().filter(|group| cluster.node_groups[*group].managed));
     let ends = ready.fold(stacks, |ends, group| vec![tasks.add(Work::NodesReady { group }, &ends)]);
     if ends.is_empty() { last } else { ends }
 }
 
-/// The node groups that eksctl makes: NodePools come with EKS Auto Mode, and have no stack.
+/// Returns the node groups that eksctl creates. NodePools have no stack.
 fn made_by_eksctl(cluster: &Cluster) -> impl Iterator<Item = usize> {
     (0..cluster.node_groups.len()).filter(|group| cluster.node_groups[*group].pool.is_none())
 }
 
 impl Wishes {
-    /// The add-ons of the file, and those that eksctl adds.
+    /// Returns the configured add-ons and eksctl's default ones.
     fn all_addons(&self) -> Vec<(String, bool)> {
         let mut addons = self.addons.clone();
         for (name, _) in DEFAULT_ADDONS {
@@ -190,7 +190,7 @@ impl Wishes {
         vec![tasks.add(Work::Addon { name: name.clone(), is_awaited }, &last)]
     }
 
-    /// The OIDC provider, and then the service accounts, all at once.
+    /// Adds the OIDC provider, followed by the service accounts in parallel.
     fn identity(&self, tasks: &mut Tasks, last: Vec<usize>) -> Vec<usize> {
         if !self.with_oidc {
             return last;
@@ -202,7 +202,8 @@ impl Wishes {
     }
 }
 
-/// One Fargate profile after another: EKS makes one at a time. Then CoreDNS moves, if a profile selects its pods.
+/// Adds the Fargate profiles in sequence, because EKS creates one at a time. CoreDNS then moves if a profile selects
+/// it.
 fn profiles(tasks: &mut Tasks, cluster: &Cluster, mut last: Vec<usize>) -> Vec<usize> {
     for profile in &cluster.fargate_profiles {
         last = vec![tasks.add(Work::FargateProfile { name: profile.name.clone() }, &last)];
@@ -214,7 +215,7 @@ fn profiles(tasks: &mut Tasks, cluster: &Cluster, mut last: Vec<usize>) -> Vec<u
     vec![tasks.add(Work::AfterProfiles { moves_coredns }, &last)]
 }
 
-/// eksctl's own rule: by the namespace alone, or by the label of CoreDNS.
+/// Whether a profile selects CoreDNS by eksctl's rule: by the namespace alone, or with the CoreDNS label.
 fn selects_coredns(profile: &FargateProfile) -> bool {
     profile.selectors.iter().any(|selector| {
         let component = selector.labels.get("eks.amazonaws.com/component");
@@ -224,7 +225,7 @@ fn selects_coredns(profile: &FargateProfile) -> bool {
 }
 
 impl Work {
-    /// What it does, for people; names as eksctl gives them.
+    /// Describes the task, using eksctl's resource names.
     pub fn describe(&self, cluster: &Cluster) -> String {
         let group = |group: &usize| cluster.node_groups.get(*group).map_or("?", |group| group.name.as_str());
         let name = &cluster.name;
@@ -247,14 +248,15 @@ impl Work {
 }
 
 impl Network {
-    /// A subnet of the control plane with too few addresses for EKS, which asks for so many in each.
-    pub fn too_small_for_control_plane(&self, wanted: u64) -> Option<&str> {
+    /// Returns the name of a control plane subnet with fewer than `required` usable addresses, if there is one.
+    pub fn too_small_for_control_plane(&self, required: u64) -> Option<&str> {
         let mut subnets = self.control_plane_subnets.iter().map(|subnet| &self.subnets[*subnet]);
-        subnets.find(|subnet| u64::from(subnet.usable()) < wanted).map(|subnet| subnet.name.as_str())
+        subnets.find(|subnet| u64::from(subnet.usable()) < required).map(|subnet| subnet.name.as_str())
     }
 }
 
-/// Time that the creation of a control plane took in a region, seconds, one run each; the mean of all for others.
+/// Returns the control plane creation time in a region, in seconds. Each region was measured once; unlisted regions get
+/// the mean.
 ///
 /// Source: a survey of 17 regions on easontechtalk.com; measured.
 pub fn regional_creation_s(region: &str) -> f64 {
@@ -262,12 +264,12 @@ pub fn regional_creation_s(region: &str) -> f64 {
     known.map_or_else(mean_creation_s, |(_, seconds)| *seconds)
 }
 
-/// The mean over these regions.
+/// Returns the mean creation time of the surveyed regions, in seconds.
 pub fn mean_creation_s() -> f64 {
     REGIONS.iter().map(|(_, seconds)| seconds).sum::<f64>() / REGIONS.len() as f64
 }
 
-/// The survey.
+/// The surveyed creation times by region, in seconds.
 pub const REGIONS: [(&str, f64); 17] = [
     ("eu-west-2", 792.85),
     ("ap-northeast-2", 834.38),

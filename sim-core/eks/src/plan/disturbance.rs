@@ -1,4 +1,4 @@
-//! Faults of what a cluster depends on, and of single nodes and pods: the vocabulary of chaos experiments.
+//! Chaos experiment faults that target cluster dependencies, nodes or pods.
 
 mod description;
 
@@ -7,17 +7,17 @@ use crate::quantity::Resources;
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimDuration;
 
-/// What fails. Indices are those of the plan's lists; shares are 0 to 1.
+/// A fault of a dependency, or of nodes or pods. Indices refer to the plan's lists, and fractions are 0 to 1.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Disturbance {
-    /// The VPC's resolver answers no query for a name outside the cluster.
+    /// The VPC resolver drops all queries for names outside the cluster.
     UpstreamDnsLoss,
-    /// The regional API of an AWS service fails every call; what runs is not touched.
+    /// All calls to the regional API of an AWS service fail. Running resources are unaffected.
     AwsOutage(AwsService),
-    /// The registries on the internet serve no image.
+    /// Public image registries are down.
     RegistryOutage,
-    /// Instances take so much longer from their launch to their kubelet's start.
+    /// The time from an instance's launch to its kubelet's start grows by this duration.
     SlowLaunch(SimDuration),
     /// New instances never register, not even after the fault.
     NeverJoins(NodeChoice),
@@ -27,93 +27,94 @@ pub enum Disturbance {
     Termination(NodeChoice),
     /// Kubelets stop; their containers run on.
     KubeletStop(NodeChoice),
-    /// The API servers refuse the credentials of nodes, each from a moment that is drawn within this time.
+    /// The API servers reject the nodes' credentials. Each node is affected from a random time within this duration.
     NodeCredentials(NodeChoice, SimDuration),
-    /// The API servers refuse the IAM role of a client.
+    /// The API servers reject a client's IAM role.
     RevokedRole(usize),
-    /// EBS takes so much longer to create, attach and detach volumes, in a zone or everywhere.
+    /// EBS create, attach and detach operations are delayed by this duration, in one zone or all.
     SlowVolumes(Option<ZoneId>, SimDuration),
-    /// EBS creates, attaches and detaches no volume, in a zone or everywhere.
+    /// EBS create, attach and detach operations hang, in one zone or all.
     StuckVolumes(Option<ZoneId>),
-    /// Pods are deleted with their usual grace, whatever their disruption budget says.
+    /// Pods are deleted with their normal grace period, bypassing PodDisruptionBudgets.
     PodKill(PodChoice),
     /// Containers are killed once; their kubelets restart them.
     ContainerKill(PodChoice),
     /// Containers crash, and crash again at each restart while the fault lasts.
     CrashLoop(PodChoice),
-    /// An admission webhook takes so much longer.
+    /// An admission webhook's responses are delayed by this duration.
     SlowWebhook(usize, SimDuration),
-    /// Instances stop silently, and start again when the fault ends.
+    /// Instances stop responding, and restart when the fault ends.
     Stop(NodeChoice),
     /// Instances reboot without a drain or a graceful shutdown.
     Reboot(NodeChoice),
-    /// Each round trip to or from some pods takes so much longer.
+    /// Each round trip to or from the targets is delayed by this duration.
     Latency(Victims, SimDuration),
-    /// This share of the round trips to or from some pods loses a packet.
+    /// This fraction of the round trips to or from the targets loses a packet.
     PacketLoss(Victims, f64),
-    /// No packet passes. Kubelets still reach their own pods; those of partitioned nodes lose the API server.
+    /// All packets to and from the targets are dropped. Kubelets still reach their own pods, but partitioned nodes
+    /// cannot reach the API server.
     Partition(Victims),
     /// Pods drop all packets to the port that they serve, the kubelet's probes included.
     PortBlackhole(PodChoice),
-    /// Each round trip of a request that stays inside a zone takes so much longer.
+    /// Each round trip of a request within the zone is delayed by this duration.
     SlowZone(ZoneId, SimDuration),
-    /// A process in each container wants so much CPU and memory. It ends with the container.
+    /// A process in each container consumes this much CPU and memory. It exits with the container.
     PodStress(PodChoice, Resources),
     /// A process outside all pods takes CPU and memory.
     NodeStress {
-        /// Where.
+        /// The target nodes.
         nodes: NodeChoice,
-        /// The share of the allocatable CPU that it wants.
+        /// The CPU demand, as a fraction of the allocatable CPU.
         cpu: f64,
-        /// The share of the allocatable memory that it takes.
+        /// The memory usage, as a fraction of the allocatable memory.
         memory: f64,
     },
     /// Any container of a workload runs out of memory when it holds too many requests.
     OomUnderLoad {
         /// The workload.
         deployment: usize,
-        /// The most requests that a container survives, in service and queued.
+        /// The maximum number of active and queued requests that a container survives.
         in_flight: u32,
     },
-    /// Pods answer late, or with errors; their probes pass.
+    /// Pods respond slowly or with errors, but their probes pass.
     HttpFault {
-        /// Which.
+        /// The target pods.
         pods: PodChoice,
-        /// The share of requests that end in a 500.
+        /// The fraction of requests that fail with HTTP 500.
         abort: f64,
         /// The added delay.
         delay: SimDuration,
     },
-    /// This share of the queries to the cluster's DNS gets no answer.
+    /// This fraction of the cluster DNS queries is dropped.
     DnsLoss(f64),
-    /// This share of the look-ups in the cluster fails at once, as with SERVFAIL.
+    /// This fraction of the cluster DNS lookups fails immediately, as with SERVFAIL.
     DnsErrors(f64),
-    /// The cluster's DNS answers so much later.
+    /// Cluster DNS responses are delayed by this duration.
     SlowDns(SimDuration),
-    /// The root disks of nodes are full to this share.
+    /// The nodes' root disks are filled to this fraction.
     DiskFill(NodeChoice, f64),
     /// The volumes of these pods complete no I/O: any pod that uses one hangs.
     PausedVolumes(PodChoice),
-    /// The volumes of these pods are detached behind Kubernetes' back: any pod that uses one crashes.
+    /// The volumes of these pods are detached outside of Kubernetes. Any pod that uses one crashes.
     DetachedVolumes(PodChoice),
-    /// The regional API of an AWS service fails this share of the calls, after the SDK's own retries.
+    /// This fraction of the calls to an AWS service's regional API fails, after the SDK's retries.
     AwsErrors(AwsService, f64),
     /// EC2 refuses launches that would exceed a quota.
     VcpuQuota {
-        /// Whether it is the quota of Spot instances, or that of On-Demand ones.
+        /// Whether the quota applies to Spot or to On-Demand Instances.
         spot: bool,
-        /// The vCPUs that the cluster's instances may have together.
+        /// The limit on the total vCPUs of the cluster's instances.
         vcpus: u64,
     },
 }
 
 impl Disturbance {
-    /// Whether it happens at one moment, and has no end.
+    /// Whether the fault is instantaneous.
     pub fn is_momentary(self) -> bool {
         matches!(self, Self::Termination(_) | Self::Reboot(_) | Self::PodKill(_) | Self::ContainerKill(_))
     }
 
-    /// The nodes or pods that it draws when it begins, if it draws any.
+    /// Returns the nodes or pods that the fault selects when it starts, if any.
     pub fn victims(mut self) -> Option<Victims> {
         match self {
             Self::NeverJoins(_) | Self::NeverInitialises(_) | Self::NodeCredentials(..) => None,
@@ -121,7 +122,7 @@ impl Disturbance {
         }
     }
 
-    /// Whether it can make requests slow without failing them.
+    /// Whether the fault can slow requests down without failing them.
     pub fn slows_requests(self) -> bool {
         match self {
             Self::Latency(..) | Self::PacketLoss(..) | Self::SlowZone(..) | Self::DnsLoss(_) | Self::SlowDns(_) => true,
@@ -132,7 +133,7 @@ impl Disturbance {
         }
     }
 
-    /// Whether it makes pods or nodes use memory that no pod has requested.
+    /// Whether the fault makes pods or nodes use memory beyond the pods' requests.
     pub fn takes_memory(self) -> bool {
         match self {
             Self::PodStress(_, uses) => uses.memory_mib > 0,
@@ -142,13 +143,13 @@ impl Disturbance {
         }
     }
 
-    /// The zone that it is confined to.
+    /// Returns the zone that the fault is limited to.
     pub(super) fn zone_mut(&mut self) -> Option<&mut ZoneId> {
-        let is_of_nodes = self.nodes_mut().is_some();
+        let targets_nodes = self.nodes_mut().is_some();
         match self {
             Self::SlowVolumes(zone, _) | Self::StuckVolumes(zone) => zone.as_mut(),
             Self::SlowZone(zone, _) => Some(zone),
-            _ if is_of_nodes => self.nodes_mut()?.zone.as_mut(),
+            _ if targets_nodes => self.nodes_mut()?.zone.as_mut(),
             _ => self.pods_mut()?.zone.as_mut(),
         }
     }

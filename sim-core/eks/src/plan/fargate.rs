@@ -4,7 +4,7 @@ use super::{Cluster, Deployment, ZoneId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The label by which a pod names its profile.
+/// The pod label that selects a Fargate profile by name.
 const LABEL: &str = "eks.amazonaws.com/fargate-profile";
 
 /// A Fargate profile: the pods that it selects run on Fargate, in its subnets.
@@ -12,32 +12,32 @@ const LABEL: &str = "eks.amazonaws.com/fargate-profile";
 pub struct FargateProfile {
     /// Its name, unique in the cluster.
     pub name: String,
-    /// Which pods it selects: one of these is enough. One to five.
+    /// One to five selectors. A pod must match at least one.
     pub selectors: Vec<FargateSelector>,
-    /// The zones of its subnets, none twice.
+    /// The distinct zones of the profile's subnets.
     pub zones: Vec<ZoneId>,
     /// The private subnet in each of these zones: indices in [`super::Network::subnets`].
     pub subnets: Vec<usize>,
 }
 
-/// Which pods a profile selects.
+/// A pod selector of a Fargate profile.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FargateSelector {
-    /// Their namespace; `*` stands for any text, `?` for any one character.
+    /// The namespace pattern. `*` matches any text, and `?` any single character.
     pub namespace: String,
-    /// Labels that they must have, all of them; the values may have the same signs.
+    /// The required labels. Values may contain the same wildcards.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub labels: BTreeMap<String, String>,
 }
 
 impl FargateProfile {
-    /// Selectors that a profile may have.
+    /// The maximum number of selectors per profile.
     pub const SELECTORS_MAX: usize = 5;
 
-    /// Profiles that a cluster may have until AWS raises the quota. Source: EKS service quotas.
+    /// The default quota of profiles per cluster. Source: EKS service quotas.
     const QUOTA: usize = 10;
 
-    /// What a user should know of so many profiles, if anything.
+    /// Returns a warning if `count` profiles exceed the default quota.
     pub fn warning(count: usize) -> Option<String> {
         let quota = Self::QUOTA;
         let text = || {
@@ -48,7 +48,7 @@ impl FargateProfile {
         (count > quota).then(text)
     }
 
-    /// Whether it selects the pods of a Deployment.
+    /// Whether the profile selects a Deployment's pods.
     pub fn selects(&self, deployment: &Deployment) -> bool {
         self.selectors.iter().any(|selector| selector.selects(deployment))
     }
@@ -64,12 +64,13 @@ impl FargateSelector {
 }
 
 impl Cluster {
-    /// Node groups and Fargate profiles: nodes are of the one or the other, and profiles count after the groups.
+    /// Returns the number of node classes: the node groups, followed by the Fargate profiles.
     pub fn classes(&self) -> usize {
         self.node_groups.len() + self.fargate_profiles.len()
     }
 
-    /// The zones of a node group or, counted after these, of a Fargate profile, and its subnet in each of them.
+    /// Returns the zones of a node group or Fargate profile, and its subnet in each. See [`Cluster::classes`] for the
+    /// index.
     pub fn places_of(&self, class: usize) -> (&[ZoneId], &[usize]) {
         match self.node_groups.get(class) {
             Some(group) => (&group.zones, &group.subnets),
@@ -80,13 +81,13 @@ impl Cluster {
         }
     }
 
-    /// The profile whose pods those of a Deployment are, by its index.
+    /// Returns the index of the Fargate profile that runs a Deployment's pods.
     pub fn fargate_profile_of(&self, deployment: &Deployment) -> Option<usize> {
         self.fargate_profiles_of(deployment).first().copied()
     }
 
-    /// The profiles that select the pods of a Deployment, by their indices: first the one that these name by a label, the
-    /// others by their names. The first of those that are there counts.
+    /// Returns the indices of the profiles that select a Deployment's pods. The profile named in the pods' label comes
+    /// first, then the others by name. The first one that exists is used.
     pub fn fargate_profiles_of(&self, deployment: &Deployment) -> Vec<usize> {
         let profiles = self.fargate_profiles.iter().enumerate();
         let named = deployment.control.labels.get(LABEL);
@@ -95,27 +96,27 @@ impl Cluster {
         selecting.into_iter().map(|(index, _)| index).collect()
     }
 
-    /// The name of a node group or, counted after these, of a Fargate profile.
+    /// Returns the name of a node group or Fargate profile. See [`Cluster::classes`] for the index.
     pub fn class_name(&self, class: usize) -> &str {
         let profile = || self.fargate_profiles[class - self.node_groups.len()].name.as_str();
         self.node_groups.get(class).map_or_else(profile, |group| &group.name)
     }
 }
 
-/// Whether a text is like a pattern, in which `*` stands for any text and `?` for any one character.
+/// Whether `text` matches `pattern`, in which `*` matches any text and `?` any single character.
 fn is_like(text: &str, pattern: &str) -> bool {
     let (text, pattern): (Vec<char>, Vec<char>) = (text.chars().collect(), pattern.chars().collect());
-    // By place in the pattern: whether what has been read of the text is like the pattern up to there.
+    // `reached[i]` is whether the text read so far matches the first `i` characters of the pattern.
     let mut reached = vec![false; pattern.len() + 1];
     reached[0] = true;
     pass_stars(&pattern, &mut reached);
-    for sign in text {
+    for character in text {
         let mut next = vec![false; pattern.len() + 1];
-        for (at, wanted) in pattern.iter().enumerate().filter(|(at, _)| reached[*at]) {
-            match wanted {
+        for (at, expected) in pattern.iter().enumerate().filter(|(at, _)| reached[*at]) {
+            match expected {
                 '*' => next[at] = true,
                 '?' => next[at + 1] = true,
-                wanted => next[at + 1] |= *wanted == sign,
+                expected => next[at + 1] |= *expected == character,
             }
         }
         pass_stars(&pattern, &mut next);
@@ -124,10 +125,10 @@ fn is_like(text: &str, pattern: &str) -> bool {
     reached[pattern.len()]
 }
 
-/// A star may stand for nothing.
+/// Advances past each `*`, which may match the empty string.
 fn pass_stars(pattern: &[char], reached: &mut [bool]) {
-    for (at, wanted) in pattern.iter().enumerate() {
-        reached[at + 1] |= reached[at] && *wanted == '*';
+    for (at, expected) in pattern.iter().enumerate() {
+        reached[at + 1] |= reached[at] && *expected == '*';
     }
 }
 
@@ -138,7 +139,7 @@ mod tests {
     use crate::quantity::Resources;
 
     #[test]
-    fn a_pattern_has_stars_and_question_marks() {
+    fn patterns_support_star_and_question_mark_wildcards() {
         for (text, pattern) in
             [("prod", "prod"), ("prod-1", "prod*"), ("prod", "prod*"), ("a", "?"), ("xay", "*a*"), ("", "*")]
         {
@@ -150,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_selector_wants_the_namespace_and_every_label() {
+    fn selector_requires_namespace_and_all_labels() {
         let map = |pairs: &[(&str, &str)]| pairs.iter().map(|(key, value)| ((*key).into(), (*value).into())).collect();
         let selector = FargateSelector { namespace: "dev*".to_owned(), labels: map(&[("env", "dev"), ("ok", "?")]) };
         let deployment = |namespace: &str, labels: &[(&str, &str)]| Deployment {

@@ -1,14 +1,14 @@
-//! Pods that a node may hold, by what EKS, its images and the VPC CNI's settings make of an instance type.
+//! A node's `maxPods`, derived from its instance type, its AMI and the VPC CNI settings.
 
 use super::{Cluster, Family, NodeGroup, Offering, Plan};
 use crate::parameters::VpcCniParameters;
 
-/// Addresses of a prefix of /28.
+/// The number of addresses in a /28 prefix.
 pub(crate) const PREFIX: u32 = 16;
 
 impl Plan {
-    /// The plan with node groups that hold so many pods as the VPC CNI's settings give them addresses, where nobody has said
-    /// otherwise: more with prefixes, fewer with custom networking.
+    /// Returns the plan with `maxPods` adjusted to the VPC CNI settings: higher with prefix delegation, lower with
+    /// custom networking. Explicit values are kept. Returns `None` if neither setting is on.
     pub fn with_max_pods(&self) -> Option<Plan> {
         let cni = &self.parameters.vpc_cni;
         if !cni.prefix_delegation && !cni.custom_networking {
@@ -21,46 +21,46 @@ impl Plan {
 }
 
 impl Cluster {
-    /// Settles how many pods the nodes of each group may hold, unless somebody has said it. Doing it twice changes nothing.
+    /// Computes `maxPods` for each node group that does not set it explicitly. Idempotent.
     pub fn settle_max_pods(&mut self, cni: &VpcCniParameters) {
-        // Nodes of an IPv6 cluster have prefixes in any case (awsdocs/amazon-eks-user-guide, networking/cni-ipv6).
+        // IPv6 clusters always use prefix delegation (awsdocs/amazon-eks-user-guide, networking/cni-ipv6).
         let prefix_delegation = cni.prefix_delegation || self.network.family == Family::IPv6;
         let cni = VpcCniParameters { prefix_delegation, ..cni.clone() };
-        let open = self.node_groups.iter_mut().filter(|group| !group.max_pods_given);
-        open.for_each(|group| group.settle_max_pods(&cni));
+        let unset = self.node_groups.iter_mut().filter(|group| !group.max_pods_given);
+        unset.for_each(|group| group.settle_max_pods(&cni));
     }
 }
 
 impl NodeGroup {
-    /// EKS gives all nodes of a managed group the same number: that of the type with the fewest, and no more than it
-    /// recommends. Source: awsdocs/amazon-eks-user-guide, networking/cni-increase-ip-addresses (considerations) and
-    /// nodes/choosing-instance-type.
+    /// Computes `maxPods` for each offering. In a managed node group, EKS applies the lowest value to all instance
+    /// types, capped at its recommended maximum. Source: awsdocs/amazon-eks-user-guide,
+    /// networking/cni-increase-ip-addresses (considerations) and nodes/choosing-instance-type.
     fn settle_max_pods(&mut self, cni: &VpcCniParameters) {
-        let by_eks = self.managed && self.pool.is_none();
-        self.offerings.iter_mut().for_each(|offering| offering.settle_max_pods(cni, by_eks));
+        let is_managed = self.managed && self.pool.is_none();
+        self.offerings.iter_mut().for_each(|offering| offering.settle_max_pods(cni, is_managed));
         let fewest = self.offerings.iter().map(|offering| offering.max_pods).min();
-        if let Some(fewest) = fewest.filter(|_| by_eks) {
+        if let Some(fewest) = fewest.filter(|_| is_managed) {
             self.offerings.iter_mut().for_each(|offering| offering.max_pods = fewest);
         }
     }
 }
 
 impl Offering {
-    /// The memory that the image keeps does not follow: it is worked out from the type's own number in any case
-    /// (awslabs/amazon-eks-ami, nodeadm/doc/examples).
-    fn settle_max_pods(&mut self, cni: &VpcCniParameters, by_eks: bool) {
+    /// Computes `maxPods`. Reserved memory does not change, because the AMI always derives it from the instance type's
+    /// default `maxPods` (awslabs/amazon-eks-ami, nodeadm/doc/examples).
+    fn settle_max_pods(&mut self, cni: &VpcCniParameters, is_managed: bool) {
         let vcpu = self.vcpu() as u32;
-        let of = |prefixes, custom| max_pods(self.max_enis, self.ipv4_per_eni, vcpu, prefixes, custom);
-        if self.max_pods != of(false, false) {
-            return; // settled before, or somebody has said how many
+        let limit_for = |prefixes, custom| max_pods(self.max_enis, self.ipv4_per_eni, vcpu, prefixes, custom);
+        if self.max_pods != limit_for(false, false) {
+            return; // already computed, or set explicitly
         }
-        let pods = of(cni.prefix_delegation && self.is_nitro(), cni.custom_networking);
-        self.max_pods = if by_eks { pods.min(pods_recommended(vcpu)) } else { pods };
+        let pods = limit_for(cni.prefix_delegation && self.is_nitro(), cni.custom_networking);
+        self.max_pods = if is_managed { pods.min(pods_recommended(vcpu)) } else { pods };
     }
 }
 
-/// Pods that EKS lets the kubelet of an instance hold: one for each address that pods can have, and two in the node's own
-/// network. With prefixes no more than what a node of its size can serve.
+/// Returns an instance's `maxPods`: one pod per available IP address, plus two host-network pods. With prefix
+/// delegation, the result is capped at [`pods_recommended`].
 ///
 /// Source: awslabs/amazon-eks-ami, max-pods-calculator.
 pub fn max_pods(enis: u32, ipv4_per_eni: u32, vcpu: u32, prefixes: bool, custom_networking: bool) -> u32 {
@@ -72,7 +72,7 @@ pub fn max_pods(enis: u32, ipv4_per_eni: u32, vcpu: u32, prefixes: bool, custom_
     }
 }
 
-/// Most pods that EKS recommends for a node with so many virtual CPUs. Source: awslabs/amazon-eks-ami,
+/// Returns the highest `maxPods` that EKS recommends for a node with `vcpu` vCPUs. Source: awslabs/amazon-eks-ami,
 /// max-pods-calculator.
 pub fn pods_recommended(vcpu: u32) -> u32 {
     const SMALL: u32 = 30;
@@ -99,13 +99,13 @@ mod tests {
         }
     }
 
-    /// The pods of each type under settings of the VPC CNI: prefixes, custom networking.
-    fn settled(offerings: &[Offering], by_eks: bool, prefix_delegation: bool, custom_networking: bool) -> Vec<u32> {
-        let usual = crate::Parameters::default().vpc_cni;
-        let cni = VpcCniParameters { prefix_delegation, custom_networking, ..usual };
+    /// Returns each offering's `maxPods` under the given VPC CNI settings.
+    fn settled(offerings: &[Offering], is_managed: bool, prefix_delegation: bool, custom_networking: bool) -> Vec<u32> {
+        let defaults = crate::Parameters::default().vpc_cni;
+        let cni = VpcCniParameters { prefix_delegation, custom_networking, ..defaults };
         let pods = |mut offering: Offering| {
-            offering.settle_max_pods(&cni, by_eks);
-            offering.settle_max_pods(&cni, by_eks);
+            offering.settle_max_pods(&cni, is_managed);
+            offering.settle_max_pods(&cni, is_managed);
             assert_eq!(offering.allocatable.memory_mib, 7518, "the image keeps as much memory as before");
             offering.max_pods
         };
@@ -113,13 +113,13 @@ mod tests {
     }
 
     #[test]
-    fn addresses_of_the_vpc_cni_limit_the_pods() {
+    fn vpc_cni_addresses_limit_max_pods() {
         let m5_large = [offering("m5.large", 2, 3, 10)];
         assert_eq!(settled(&m5_large, true, false, false), [29]);
         assert_eq!(settled(&m5_large, true, true, false), [110]);
         assert_eq!(settled(&m5_large, true, false, true), [20]);
-        let said = [Offering { max_pods: 50, ..m5_large[0].clone() }];
-        assert_eq!(settled(&said, true, true, false), [50], "somebody has said how many");
+        let explicit = [Offering { max_pods: 50, ..m5_large[0].clone() }];
+        assert_eq!(settled(&explicit, true, true, false), [50], "an explicit value is kept");
     }
 
     #[test]

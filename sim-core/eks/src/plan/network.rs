@@ -1,5 +1,4 @@
-//! The network of a cluster: its VPC, who is where in it, what the packet filter lets pass, and how the API endpoint
-//! may be reached.
+//! A cluster's network: its VPC, subnets, routes, security groups and API endpoint access.
 
 mod layout;
 
@@ -11,39 +10,39 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::net::IpAddr;
 
-/// The VPC of a cluster and what is connected with it.
+/// A cluster's VPC and the networks connected to it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Network {
-    /// The VPC's range.
+    /// The VPC's CIDR block.
     pub cidr: Ipv4Net,
-    /// The family of the addresses of pods and services.
+    /// The IP family of pods and Services.
     pub family: Family,
-    /// The range of the addresses of services; the first one is that of the service `kubernetes`.
+    /// The Service CIDR. Its first address belongs to the `kubernetes` Service.
     pub service_cidr: IpNet,
-    /// How names are resolved in the VPC.
+    /// The VPC's DNS attributes.
     pub dns: VpcDns,
     /// Its subnets.
     pub subnets: Vec<Subnet>,
     /// Its NAT gateways.
     pub nat_gateways: Vec<NatGateway>,
-    /// Whether they are the zones of one regional NAT gateway, which works where there are hosts.
+    /// Whether `nat_gateways` are the zones of one regional NAT gateway, which expands to each zone that has hosts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub regional_nat: bool,
-    /// The AWS services that have an interface or gateway endpoint in it.
+    /// The AWS services that have an interface or gateway endpoint in the VPC.
     pub vpc_endpoints: Vec<AwsService>,
-    /// Networks that have a private way into it.
+    /// The networks with a private connection to the VPC.
     pub connected: Vec<ConnectedNetwork>,
     /// Its security groups.
     pub security_groups: Vec<SecurityGroup>,
-    /// The subnets that the control plane was given: the interfaces that EKS owns lie there.
+    /// The control plane subnets, which contain the EKS-managed network interfaces.
     pub control_plane_subnets: Vec<usize>,
-    /// The security groups of these interfaces.
+    /// The security groups of the EKS-managed network interfaces.
     pub control_plane_groups: Vec<usize>,
-    /// How the API endpoint may be reached when the run begins.
+    /// The API endpoint access at the start of the run.
     pub access: EndpointAccess,
 }
 
-/// A family of addresses.
+/// An IP address family.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Family {
     /// IPv4.
@@ -53,7 +52,7 @@ pub enum Family {
     IPv6,
 }
 
-/// How names are resolved in a VPC. The private hosted zone of the endpoint's name needs both.
+/// A VPC's DNS attributes. The endpoint's private hosted zone needs both to be enabled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VpcDns {
     /// `enableDnsHostnames`.
@@ -69,31 +68,31 @@ pub struct Subnet {
     pub name: String,
     /// Its zone.
     pub zone: ZoneId,
-    /// Whether what is launched in it gets a public address.
+    /// Whether instances in the subnet get a public IP address.
     pub public: bool,
-    /// Its range.
+    /// The subnet's CIDR block.
     pub cidr: Ipv4Net,
-    /// Addresses in it that are free when the run begins, nodes and interfaces of EKS not counted; `None` for all but the
-    /// five that AWS keeps.
+    /// The number of free addresses at the start, before nodes and EKS interfaces take theirs. `None` means all except
+    /// the five that AWS reserves.
     pub free: Option<u32>,
-    /// The routes of its route table; those within the VPC are always there.
+    /// The route table. The local route within the VPC is implicit.
     pub routes: Vec<Route>,
 }
 
 /// A route.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Route {
-    /// Where to.
+    /// The destination CIDR.
     pub destination: IpNet,
-    /// Through what.
+    /// The next hop.
     pub target: RouteTarget,
 }
 
-/// What a route leads through.
+/// The next hop of a route.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RouteTarget {
-    /// The internet gateway: for what has a public address.
+    /// The internet gateway, for hosts with a public address.
     InternetGateway,
     /// The egress-only internet gateway, IPv6.
     EgressOnlyGateway,
@@ -106,11 +105,11 @@ pub enum RouteTarget {
 /// A NAT gateway.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NatGateway {
-    /// The public subnet that it lies in: index in [`Network::subnets`]; `None` where it lies elsewhere in its zone.
+    /// The gateway's public subnet, as an index into [`Network::subnets`]; `None` if it is not in a modelled subnet.
     pub subnet: Option<usize>,
     /// Its zone.
     pub zone: ZoneId,
-    /// The address under which what is behind it appears outside.
+    /// The gateway's public IP address.
     pub address: IpAddr,
 }
 
@@ -118,13 +117,13 @@ pub struct NatGateway {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum AwsService {
-    /// EC2's API: addresses and interfaces of pods.
+    /// The EC2 API, which assigns IP addresses and network interfaces for pods.
     Ec2,
-    /// The registry's API: who may pull an image.
+    /// The ECR API, which authorizes image pulls.
     EcrApi,
-    /// The registry: the manifests of images.
+    /// The ECR Docker registry, which serves image manifests.
     EcrDkr,
-    /// S3: the layers of images.
+    /// S3, which serves image layers.
     S3,
     /// The Security Token Service.
     Sts,
@@ -136,22 +135,22 @@ pub enum AwsService {
     Cloudformation,
     /// Elastic Load Balancing's API.
     Elasticloadbalancing,
-    /// The API of EKS itself.
+    /// The EKS API.
     Eks,
 }
 
-/// A network with a private way into the VPC.
+/// A network with a private connection to the VPC.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ConnectedNetwork {
     /// Its name.
     pub name: String,
-    /// How it is connected.
+    /// The connection type.
     pub kind: Connection,
-    /// Its range.
+    /// The network's CIDR block.
     pub cidr: Ipv4Net,
 }
 
-/// How a network is connected with the VPC.
+/// The type of a private connection to the VPC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Connection {
@@ -163,50 +162,50 @@ pub enum Connection {
     Peering,
 }
 
-/// A security group: what it does not allow is dropped in silence. Answers to what was allowed always pass.
+/// A stateful security group. It silently drops traffic that no rule allows, and always passes responses.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct SecurityGroup {
     /// Its name, unique in the VPC.
     pub name: String,
-    /// Who may reach what has this group.
+    /// The inbound rules.
     pub inbound: Vec<Rule>,
-    /// What it may reach.
+    /// The outbound rules.
     pub outbound: Vec<Rule>,
 }
 
-/// A rule of a security group. All rules here are of TCP or of every protocol.
+/// A security group rule. Only TCP and all-protocol rules are modelled.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rule {
     /// The first port.
     pub from_port: u16,
     /// The last port.
     pub to_port: u16,
-    /// The other side.
+    /// The source or destination.
     pub peer: Peer,
 }
 
-/// The other side of a rule.
+/// The source or destination of a rule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Peer {
-    /// Addresses.
+    /// A CIDR block.
     Cidr(IpNet),
-    /// Whatever has a security group: index in [`Network::security_groups`].
+    /// The members of a security group, as an index into [`Network::security_groups`].
     Group(usize),
 }
 
-/// How the API endpoint may be reached.
+/// The access configuration of the API endpoint.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EndpointAccess {
-    /// Over its public addresses.
+    /// Whether the public endpoint is enabled.
     pub public: bool,
-    /// Over the interfaces of EKS in the VPC.
+    /// Whether the private endpoint is enabled.
     pub private: bool,
-    /// Who may use the public addresses; at most [`EndpointAccess::CIDRS_MAX`].
+    /// The CIDRs that may use the public endpoint; at most [`EndpointAccess::CIDRS_MAX`].
     pub public_cidrs: Vec<IpNet>,
 }
 
-/// Where a client is.
+/// A client's network location.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ClientPlace {
@@ -231,7 +230,7 @@ pub enum ClientPlace {
 }
 
 impl Connection {
-    /// What it is called.
+    /// Returns the display name.
     pub fn name(self) -> &'static str {
         match self {
             Connection::Vpn => "VPN",
@@ -242,7 +241,7 @@ impl Connection {
 }
 
 impl Default for ClientPlace {
-    /// On the internet, at an address of a range that is kept for documentation (RFC 5737).
+    /// Returns an internet location in a range reserved for documentation (RFC 5737).
     fn default() -> Self {
         ClientPlace::Internet(IpAddr::V4([198, 51, 100, 1].into()))
     }
@@ -260,16 +259,16 @@ impl ClientPlace {
 }
 
 impl EndpointAccess {
-    /// Most ranges that may be listed for the public endpoint (EKS quotas).
+    /// The maximum number of public access CIDRs (EKS quotas).
     pub const CIDRS_MAX: usize = 40;
 
-    /// Gives every range once, in one order: two lists with the same ranges are the same.
+    /// Sorts and deduplicates the CIDRs, so that equivalent lists compare equal.
     pub fn put_in_order(&mut self) {
         self.public_cidrs.sort_unstable();
         self.public_cidrs.dedup();
     }
 
-    /// Whether another access differs from it.
+    /// Whether `other` grants different access. Ignores CIDR order, and the CIDRs of a disabled public endpoint.
     pub fn differs(&self, other: &EndpointAccess) -> bool {
         let ordered = |access: &EndpointAccess| {
             let mut access = access.clone();
@@ -282,7 +281,7 @@ impl EndpointAccess {
         ordered(self) != ordered(other)
     }
 
-    /// What the modes are called.
+    /// Returns the name of the access mode.
     pub fn name(&self) -> &'static str {
         match (self.public, self.private) {
             (true, false) => "public",
@@ -292,7 +291,7 @@ impl EndpointAccess {
         }
     }
 
-    /// Whether the public endpoint admits every address of the family of IPv4.
+    /// Whether the public endpoint is open to all IPv4 addresses.
     pub fn admits_all(&self) -> bool {
         self.public && self.public_cidrs.iter().any(|cidr| cidr.addr().is_ipv4() && cidr.prefix_len() == 0)
     }
@@ -310,22 +309,22 @@ impl fmt::Display for EndpointAccess {
 }
 
 impl Rule {
-    /// Every port, from or to `peer`.
+    /// Returns a rule for all ports.
     pub fn all(peer: Peer) -> Self {
         Rule { from_port: 0, to_port: u16::MAX, peer }
     }
 
-    /// One port.
+    /// Returns a rule for a single port.
     pub fn port(port: u16, peer: Peer) -> Self {
         Rule { from_port: port, to_port: port, peer }
     }
 
-    /// Whether the rule speaks of a port.
+    /// Whether the rule covers `port`.
     pub fn has_port(&self, port: u16) -> bool {
         (self.from_port..=self.to_port).contains(&port)
     }
 
-    /// The ports, for people.
+    /// Describes the port range.
     pub fn ports(&self) -> String {
         match (self.from_port, self.to_port) {
             (0, u16::MAX) => "all ports".to_owned(),
@@ -336,7 +335,7 @@ impl Rule {
 }
 
 impl AwsService {
-    /// Every one.
+    /// All services.
     pub const ALL: [AwsService; 10] = [
         AwsService::Ec2,
         AwsService::EcrApi,
@@ -350,10 +349,10 @@ impl AwsService {
         AwsService::Eks,
     ];
 
-    /// Those that a node needs to join, and to start a pod.
+    /// The services that a node needs to join the cluster and start a pod.
     pub const OF_NODES: [AwsService; 4] = [AwsService::Ec2, AwsService::EcrApi, AwsService::EcrDkr, AwsService::S3];
 
-    /// Its name in the names of endpoints: `ecr.dkr`.
+    /// Returns the service's name in VPC endpoint names, such as `ecr.dkr`.
     pub fn name(self) -> &'static str {
         match self {
             AwsService::Ec2 => "ec2",
@@ -375,22 +374,23 @@ impl Network {
     pub const API_PORT: u16 = 443;
     /// The port of a kubelet.
     pub const KUBELET_PORT: u16 = 10250;
-    /// The port of ssh.
+    /// The SSH port.
     pub const SSH_PORT: u16 = 22;
-    /// The security group that EKS makes for the control plane and managed nodes.
+    /// The cluster security group that EKS creates for the control plane and managed nodes.
     pub const CLUSTER_GROUP: usize = 0;
     /// eksctl's `ControlPlaneSecurityGroup`.
     pub const CONTROL_PLANE_GROUP: usize = 1;
     /// eksctl's `ClusterSharedNodeSecurityGroup`.
     pub const SHARED_NODE_GROUP: usize = 2;
 
-    /// The subnets of a node group in these zones: private or public ones, as far as there are some, else the others.
+    /// Returns one subnet per zone for a node group. Prefers public or private subnets as requested, and falls back to
+    /// the other kind.
     pub fn subnets_in(&self, zones: &[ZoneId], public: bool) -> Vec<usize> {
         let other = |zone| self.subnet_in(zone, !public);
         zones.iter().filter_map(|zone| self.subnet_in(*zone, public).or_else(|| other(*zone))).collect()
     }
 
-    /// The subnet for a zone's nodes: a private or a public one.
+    /// Returns a zone's first public or private subnet.
     pub fn subnet_in(&self, zone: ZoneId, public: bool) -> Option<usize> {
         self.subnets.iter().position(|subnet| subnet.zone == zone && subnet.public == public)
     }
@@ -409,7 +409,7 @@ impl Network {
         }
     }
 
-    /// A change of a rule inbound, for people.
+    /// Describes the addition or removal of an inbound rule.
     pub fn describe_rule(&self, group: usize, rule: &Rule, allow: bool) -> String {
         let name = |group: usize| self.security_groups.get(group).map_or("?", |group| group.name.as_str());
         let peer = match &rule.peer {
@@ -420,7 +420,7 @@ impl Network {
         format!("security group {} {verb} {} from {peer}", name(group), rule.ports())
     }
 
-    /// Where a client is, for people.
+    /// Describes a client's location.
     pub fn describe_place(&self, place: &ClientPlace) -> String {
         match place {
             ClientPlace::Internet(address) => format!("on the internet, {address}"),
@@ -437,7 +437,7 @@ impl Network {
         }
     }
 
-    /// What a variant of this network has in another way, each as `what: here -> there`.
+    /// Lists the differences from `other`, each as `setting: old -> new`.
     pub fn differences(&self, other: &Network) -> Vec<String> {
         let mut differences = Vec::new();
         let mut differ = |what: &str, here: String, there: String| {
@@ -469,7 +469,7 @@ impl Network {
         }
         for (group, there) in other.security_groups.iter().enumerate() {
             let Some(at) = self.group(&there.name) else { continue };
-            // Rules name groups by their place, which may be another one there.
+            // Rules refer to groups by index, which may differ between the networks, so compare their descriptions.
             let ours =
                 |rules: &[Rule]| rules.iter().map(|rule| self.describe_rule(at, rule, true)).collect::<BTreeSet<_>>();
             let theirs = |rules: &[Rule]| rules.iter().map(|rule| other.describe_rule(group, rule, true)).collect();
@@ -482,7 +482,7 @@ impl Network {
         differences
     }
 
-    /// The zones of the subnets that the control plane was given, none twice.
+    /// Returns the distinct zones of the control plane subnets.
     pub fn control_plane_zones(&self) -> Vec<ZoneId> {
         let mut zones: Vec<ZoneId> = Vec::new();
         for subnet in &self.control_plane_subnets {
@@ -496,28 +496,28 @@ impl Network {
 }
 
 impl Subnet {
-    /// Addresses that AWS keeps of every subnet.
+    /// The number of addresses that AWS reserves in every subnet.
     pub const RESERVED: u32 = 5;
 
-    /// Addresses that AWS gives out in a subnet of its size.
+    /// Returns the number of assignable addresses in the CIDR block.
     pub fn size(&self) -> u32 {
         let size = 1u64 << (32 - self.cidr.prefix_len());
         u32::try_from(size).unwrap_or(u32::MAX).saturating_sub(Self::RESERVED)
     }
 
-    /// Addresses that can be given out when nothing is in it yet.
+    /// Returns the number of addresses available to the cluster.
     pub fn usable(&self) -> u32 {
         self.free.map_or(self.size(), |free| free.min(self.size()))
     }
 
-    /// The `n`th address that can be given out, from 0.
+    /// Returns the `n`th assignable address, counting from 0.
     pub fn address(&self, n: u32) -> IpAddr {
         let base = u32::from(self.cidr.network());
         IpAddr::V4(base.wrapping_add(4).wrapping_add(n).into())
     }
 }
 
-/// The zones that a VPC has subnets in.
+/// Returns the zones in which the VPC has subnets.
 fn own_zones(zones: &[Zone]) -> impl Iterator<Item = (ZoneId, &Zone)> {
     (0u8..).map(ZoneId).zip(zones).filter(|(_, zone)| zone.in_cluster)
 }

@@ -1,40 +1,40 @@
-//! NodePools: what Karpenter may launch, and how it may take nodes away.
+//! Karpenter NodePools: limits and disruption settings.
 
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimDuration;
 
-/// What a NodePool of Karpenter has beside its offerings, labels and taints.
+/// The settings of a Karpenter NodePool, in addition to its offerings, labels and taints.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NodePool {
-    /// Of several pools that would help, the one with the largest weight is asked first.
+    /// The pool's weight. Karpenter tries pools with higher weights first.
     pub weight: u32,
-    /// The most virtual CPUs of all its nodes together; `None` without a limit.
+    /// The limit on the total vCPUs of the pool's nodes; `None` for no limit.
     pub cpu_limit: Option<u64>,
-    /// Which nodes are taken away because of what they cost.
+    /// The consolidation policy.
     pub consolidation: Consolidation,
-    /// How long no pod may have come to a node or gone from it before it is.
+    /// The time without pod changes after which a node can be consolidated.
     pub consolidate_after: SimDuration,
-    /// Share of its nodes that may be on their way out or not Ready at a time, rounded up.
+    /// The disruption budget: the fraction of nodes that may be terminating or NotReady at once, rounded up.
     pub budget: f64,
-    /// How old a node may become. Then it is drained, whatever the budget says.
+    /// The maximum node age. Expired nodes are drained regardless of the budget.
     pub expire_after: SimDuration,
-    /// How long pods have to leave a node that is to go; `None` for as long as their disruption budgets keep them.
+    /// The time limit for draining a node; `None` waits for as long as PodDisruptionBudgets block it.
     pub termination_grace_period: Option<SimDuration>,
 }
 
-/// Which nodes Karpenter takes away because of what they cost.
+/// A Karpenter consolidation policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Consolidation {
-    /// Those without pods.
+    /// Removes only empty nodes.
     WhenEmpty,
-    /// Also those whose pods fit elsewhere, or on a cheaper one.
+    /// Also removes nodes whose pods fit on other nodes or on a cheaper replacement.
     WhenEmptyOrUnderutilized,
-    /// Of those the ones that save enough for the pods that are disturbed.
+    /// Like `WhenEmptyOrUnderutilized`, but only if the savings justify the pod disruption.
     Balanced,
 }
 
 impl Consolidation {
-    /// The policy as a NodePool has it.
+    /// Returns the policy's name in a NodePool spec.
     pub fn name(self) -> &'static str {
         match self {
             Consolidation::WhenEmpty => "WhenEmpty",

@@ -1,4 +1,4 @@
-//! What EC2 offers to a node group: instance types, each On-Demand or as Spot instances.
+//! Offerings: the instance types and capacity types that a node group can launch.
 
 use super::{Cluster, NodeGroup};
 use crate::ids::OfferingId;
@@ -10,69 +10,70 @@ use std::borrow::Cow;
 /// The label of a node's operating system.
 pub(crate) const OS: &str = "kubernetes.io/os";
 
-/// An instance type, and how it is bought.
+/// An instance type with a capacity type (On-Demand or Spot).
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Offering {
     /// The instance type: `m5.large`.
     pub instance_type: String,
     /// Whether these are Spot instances.
     pub spot: bool,
-    /// What one node can give to pods, after the reserves of the kubelet and the system.
+    /// A node's allocatable resources, after kubelet and system reservations.
     pub allocatable: Resources,
-    /// Pods that a node may hold, DaemonSet pods included.
+    /// The node's `maxPods`, including DaemonSet pods.
     pub max_pods: u32,
-    /// GPUs of a node, which its device plugin tells of (`nvidia.com/gpu`).
+    /// The number of GPUs that the device plugin advertises (`nvidia.com/gpu`).
     #[serde(default)]
     pub gpus: u32,
-    /// Network interfaces that an instance can have, on its default network card.
+    /// The maximum number of network interfaces on the default network card.
     pub max_enis: u32,
-    /// IPv4 addresses of one of them, the primary one included.
+    /// The number of IPv4 addresses per interface, including the primary one.
     pub ipv4_per_eni: u32,
     /// Whether it has an ARM processor.
     #[serde(default)]
     pub arm: bool,
-    /// On-Demand price of one instance for an hour: in us-east-1, and in the cluster's region where the catalogue knows it.
+    /// The hourly On-Demand price in us-east-1 and, if the catalogue has it, in the cluster's region.
     pub usd_per_hour: Price,
-    /// What it costs as a Spot instance in the cluster's region, as a share of that; `None` where it is not known.
+    /// The Spot price in the cluster's region, as a fraction of the On-Demand price; `None` if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub spot_share: Option<f64>,
 }
 
-/// How many instances of an Auto Scaling group are On-Demand; the others are Spot instances.
+/// An Auto Scaling group's split between On-Demand and Spot Instances.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mix {
-    /// So many at first (`OnDemandBaseCapacity`).
+    /// The number of instances that are always On-Demand (`OnDemandBaseCapacity`).
     pub base: u32,
-    /// Beyond these, so many of a hundred (`OnDemandPercentageAboveBaseCapacity`).
+    /// The On-Demand percentage of the remaining instances (`OnDemandPercentageAboveBaseCapacity`).
     pub percent: u32,
 }
 
 impl Mix {
-    /// How many of so many instances are On-Demand.
+    /// Returns the number of On-Demand Instances in a group of `instances`.
     pub fn on_demand_of(self, instances: u32) -> u32 {
         let above = u64::from(instances.saturating_sub(self.base)) * u64::from(self.percent);
         instances.min(self.base) + above.div_ceil(100) as u32
     }
 }
 
-/// Instance families that do not run on the Nitro System, but for their bare metal sizes. Source: aws/amazon-vpc-cni-k8s,
-/// pkg/vpc/vpc_ip_resource_limit.go (hypervisor xen).
+/// Instance families that do not use the Nitro System, except in their bare metal sizes. Source:
+/// aws/amazon-vpc-cni-k8s, pkg/vpc/vpc_ip_resource_limit.go (hypervisor xen).
 const ON_XEN: [&str; 19] =
     ["c1", "c3", "c4", "d2", "f1", "h1", "i2", "i3", "m1", "m2", "m3", "m4", "p3", "r3", "r4", "t1", "t2", "x1", "x1e"];
 
 impl Offering {
-    /// Whether it runs on the Nitro System, whose interfaces can have prefixes of addresses.
+    /// Whether the instance type uses the Nitro System, which prefix delegation requires.
     pub fn is_nitro(&self) -> bool {
         let (family, size) = self.instance_type.split_once('.').unwrap_or((&self.instance_type, ""));
         size.starts_with("metal") || !ON_XEN.contains(&family)
     }
 
-    /// Virtual CPUs: of each the kubelet keeps a quarter of a percent, and 70 thousandths besides.
+    /// Returns the vCPU count, derived from the allocatable CPU. The kubelet reserves 70 millicores plus 0.25 % of each
+    /// vCPU.
     pub fn vcpu(&self) -> u64 {
         ((self.allocatable.milli_cpu + 70) * 10 + 4987) / 9975
     }
 
-    /// The value of a label that nodes have for what they were launched as. Those of Karpenter are on its own nodes only.
+    /// Returns the value of a well-known node label for this offering. Karpenter's labels apply only to its own nodes.
     pub fn label(&self, key: &str) -> Option<Cow<'_, str>> {
         let (family, size) = self.instance_type.split_once('.').unwrap_or((&self.instance_type, ""));
         let category = || &family[..family.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(family.len())];
@@ -91,7 +92,7 @@ impl Offering {
         }
     }
 
-    /// How it is bought, as labels of managed node groups say it.
+    /// Returns the capacity type, as in the labels of managed node groups.
     pub fn capacity_type(&self) -> &'static str {
         if self.spot { "SPOT" } else { "ON_DEMAND" }
     }
@@ -103,23 +104,23 @@ impl NodeGroup {
         self.labels.get(OS).is_some_and(|os| os == "windows")
     }
 
-    /// What it launches first, and what stands for the whole group where one has to.
+    /// Returns the preferred offering, which also represents the group where a single one is needed.
     pub fn preferred(&self) -> &Offering {
         &self.offerings[0]
     }
 
-    /// What it launches, for people: `m5.large, on demand`, or `m5.large and 12 more, Spot`.
+    /// Describes the offerings, such as `m5.large, On-Demand` or `m5.large and 12 more, Spot`.
     pub fn types(&self) -> String {
         let first = &self.preferred().instance_type;
-        let bought = |spot: bool| self.offerings.iter().any(|offering| offering.spot == spot);
+        let has_capacity_type = |spot: bool| self.offerings.iter().any(|offering| offering.spot == spot);
         let others = self.offerings.iter().map(|offering| &offering.instance_type).filter(|name| *name != first);
         let types = short_list(std::iter::once(first).chain(others), 1, ListStyle::Commas);
-        let how = match (bought(true), bought(false)) {
+        let capacity_types = match (has_capacity_type(true), has_capacity_type(false)) {
             (true, true) => "On-Demand and Spot",
             (true, false) => "Spot",
             (false, _) => "On-Demand",
         };
-        format!("{types}, {how}")
+        format!("{types}, {capacity_types}")
     }
 }
 
@@ -135,13 +136,14 @@ impl Cluster {
         offering
     }
 
-    /// The node group of an offering.
+    /// Returns the index of an offering's node group.
     pub fn group_of(&self, id: OfferingId) -> usize {
         let groups = (0..self.node_groups.len()).rev();
         { groups }.find(|group| self.first_offering(*group) <= id).unwrap_or(0)
     }
 
-    /// The first offering of a node group or, counted after these, what a Fargate profile has instead.
+    /// Returns the first offering of a node group, or a Fargate profile's placeholder. See [`Cluster::classes`] for the
+    /// index.
     pub fn first_offering(&self, class: usize) -> OfferingId {
         let before: usize = self.node_groups.iter().take(class).map(|group| group.offerings.len()).sum();
         OfferingId((before + class.saturating_sub(self.node_groups.len())) as u32)
@@ -153,7 +155,7 @@ impl Cluster {
         (first..first + self.node_groups[group].offerings.len() as u32).map(OfferingId)
     }
 
-    /// What the instance with this number is, if a node group launches all of them at once.
+    /// Returns the offering of a group's instance `number`, assuming that all instances launch at once.
     pub fn offering_of_instance(&self, group: usize, number: u32) -> OfferingId {
         let planned = &self.node_groups[group];
         let is_spot = planned.mix.is_some_and(|mix| mix.on_demand_of(number + 1) == mix.on_demand_of(number));
@@ -161,7 +163,7 @@ impl Cluster {
         OfferingId(self.first_offering(group).0 + if is_spot { first_spot() } else { 0 })
     }
 
-    /// How many offerings there are, and one more for each Fargate profile.
+    /// Returns the number of offerings, including one placeholder per Fargate profile.
     pub fn offering_count(&self) -> usize {
         self.first_offering(self.classes()).index()
     }

@@ -1,57 +1,57 @@
-//! Where pods may and would rather run, beside node selectors and tolerations.
+//! Scheduling constraints: affinity, topology spread, GPUs and scheduling gates.
 
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimDuration;
 
-/// What decides where the pods of a workload may run, beside its node selector, its tolerations and room.
+/// A workload's scheduling constraints, in addition to its node selector, tolerations and resource requests.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Placing {
-    /// What the labels of a node must fulfil, all of it.
+    /// The required node affinity. A node must meet all requirements.
     pub node_affinity: Vec<NodeRequirement>,
-    /// What they would rather fulfil, each with its weight, 1 to 100.
+    /// The preferred node affinity, with weights from 1 to 100.
     pub preferred_nodes: Vec<(u32, NodeRequirement)>,
-    /// Beside which pods its pods must, must not, would or would not run.
+    /// The required and preferred pod affinity and anti-affinity terms.
     pub pod_terms: Vec<PodTerm>,
-    /// The most pods by which a zone may be ahead of the one with the fewest (`DoNotSchedule`).
+    /// The `maxSkew` across zones (`DoNotSchedule`).
     pub zone_skew: Option<u32>,
-    /// The most pods by which a node may be ahead of the one with the fewest (`DoNotSchedule`).
+    /// The `maxSkew` across nodes (`DoNotSchedule`).
     pub host_skew: Option<u32>,
     /// GPUs that one pod requests.
     pub gpus: u32,
-    /// How long each of its pods bears a scheduling gate; `None` without one.
+    /// The time for which each pod has a scheduling gate; `None` for no gate.
     pub gated_for: Option<SimDuration>,
 }
 
-/// A requirement on a label of a node.
+/// A node selector requirement.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeRequirement {
     /// The label's key.
     pub key: String,
-    /// How it is compared.
+    /// The comparison operator.
     pub operator: Operator,
-    /// With what; nothing for `Exists` and `DoesNotExist`, one whole number for `Gt` and `Lt`.
+    /// The values: none for `Exists` and `DoesNotExist`, and one integer for `Gt` and `Lt`.
     pub values: Vec<String>,
 }
 
-/// How a label is compared.
+/// A node selector operator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Operator {
-    /// It has one of the values.
+    /// The label has one of the values.
     In,
-    /// It has none of the values, or is not there.
+    /// The label is absent or has none of the values.
     NotIn,
-    /// It is there.
+    /// The label is present.
     Exists,
-    /// It is not there.
+    /// The label is absent.
     DoesNotExist,
-    /// It is a whole number above the value.
+    /// The label is an integer greater than the value.
     Gt,
-    /// It is a whole number below the value.
+    /// The label is an integer less than the value.
     Lt,
 }
 
 impl NodeRequirement {
-    /// Whether a node whose label has this value, if it is there, fulfils it.
+    /// Whether a node meets the requirement. `label` is the node's value for the key, if it has one.
     pub fn is_met(&self, label: Option<&str>) -> bool {
         let number = |text: &str| text.parse::<i64>().ok();
         let bound = || self.values.first().and_then(|value| number(value));
@@ -66,7 +66,7 @@ impl NodeRequirement {
     }
 }
 
-/// How near is beside.
+/// The topology key of a pod affinity term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Topology {
@@ -76,14 +76,14 @@ pub enum Topology {
     Host,
 }
 
-/// An affinity to the pods of a Deployment, or an anti-affinity.
+/// A pod affinity or anti-affinity term that targets one workload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PodTerm {
-    /// Whose pods: index in the plan's Deployments; its own for itself.
+    /// The target workload, as an index into the plan's Deployments. A workload may target itself.
     pub to: usize,
-    /// How near.
+    /// The topology key.
     pub topology: Topology,
-    /// Whether its pods keep away from them.
+    /// Whether this is an anti-affinity term.
     pub anti: bool,
     /// `None` if it is required, otherwise the weight of the preference, 1 to 100.
     pub weight: Option<u32>,

@@ -1,4 +1,4 @@
-//! What a pod needs to start and to end on its node: images, init containers, its readiness probe, its grace.
+//! Pod startup and shutdown: images, init containers, readiness probes and grace periods.
 
 use super::Plan;
 use crate::ids::{ImageId, WorkloadId};
@@ -6,19 +6,19 @@ use serde::{Deserialize, Serialize};
 use sim_kernel::SimDuration;
 use std::collections::BTreeMap;
 
-/// How the pods of a workload start and end. What is `None` the parameters say.
+/// The startup and shutdown settings of a workload's pods. Fields that are `None` default to the parameters.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct PodStart {
-    /// The image of their container.
+    /// The main container's image.
     #[serde(default)]
     pub image: Image,
-    /// What runs before it, one after another.
+    /// The init containers, in execution order.
     #[serde(default)]
     pub init_containers: Vec<InitContainer>,
-    /// When their readiness probe passes first.
+    /// The timing of the readiness probe.
     #[serde(default)]
     pub readiness: Option<Readiness>,
-    /// How they end.
+    /// The shutdown settings.
     #[serde(default)]
     pub stop: PodStop,
 }
@@ -26,71 +26,71 @@ pub struct PodStart {
 /// An image.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Image {
-    /// Its name, which workloads may share; `None` for one of the workload's own.
+    /// The image name, which workloads may share; `None` for an image unique to the workload.
     pub name: Option<String>,
-    /// Its size as it is downloaded, MiB.
+    /// The compressed size, in MiB.
     pub size_mib: Option<u64>,
-    /// Where it comes from.
+    /// The registry that hosts the image.
     pub registry: Registry,
-    /// Whether every start asks the registry for it (`imagePullPolicy: Always`); otherwise only a node without it does.
+    /// Whether `imagePullPolicy` is `Always`. Otherwise, only nodes without the image pull it.
     pub always: bool,
 }
 
-/// Where an image comes from.
+/// An image registry.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Registry {
     /// Amazon ECR, in the cluster's region and account.
     #[default]
     Ecr,
-    /// A public registry on the internet that counts the pulls of each address, as Docker Hub does.
+    /// A public registry that limits pulls per IP address, such as Docker Hub.
     Public,
-    /// Another registry on the internet, which limits no pulls, such as Amazon ECR Public or quay.io.
+    /// A public registry without pull limits, such as Amazon ECR Public or quay.io.
     Internet,
 }
 
-/// A container that runs before the pod's own.
+/// An init container.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InitContainer {
-    /// How long it runs.
+    /// The container's run time.
     pub runs: SimDuration,
-    /// Its image; `None` for the pod's own.
+    /// The container's image; `None` for the main container's image.
     pub image: Option<Image>,
 }
 
-/// When a readiness probe passes first.
+/// The timing of a readiness probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Readiness {
-    /// How long the program takes until it would answer.
+    /// The time until the application can pass the probe.
     pub answers_after: SimDuration,
-    /// When the probe first asks, from the start of the container.
+    /// The time from container start to the first probe (`initialDelaySeconds`).
     pub initial_delay: SimDuration,
-    /// How often it asks.
+    /// The time between probes (`periodSeconds`).
     pub period: SimDuration,
 }
 
 impl Readiness {
-    /// When the probe first passes, from the start of the container: at the first question that the program answers.
+    /// Returns the time from container start to the first successful probe.
     pub fn passes_after(&self) -> SimDuration {
         let missing = self.answers_after.as_nanos().saturating_sub(self.initial_delay.as_nanos());
-        let questions = missing.div_ceil(self.period.as_nanos().max(1));
-        self.initial_delay + self.period * questions
+        let periods = missing.div_ceil(self.period.as_nanos().max(1));
+        self.initial_delay + self.period * periods
     }
 }
 
-/// How a pod ends that is deleted.
+/// The shutdown settings of a pod.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PodStop {
-    /// How long its preStop hook takes.
+    /// The duration of the preStop hook.
     pub pre_stop: SimDuration,
-    /// How long the program takes from SIGTERM to its end; `None` for as long as it may.
+    /// The time from SIGTERM to exit; `None` if the process uses the whole grace period.
     pub ends_after: Option<SimDuration>,
-    /// How long both may take, before it is killed.
+    /// The termination grace period, which covers both the hook and the exit.
     pub grace: Option<SimDuration>,
 }
 
 impl PodStop {
-    /// How long the pod takes, if it may take `grace` where it says nothing.
+    /// Returns the shutdown time. `grace` is the default grace period.
     pub fn takes(&self, grace: SimDuration) -> SimDuration {
         let grace = self.grace.unwrap_or(grace);
         self.ends_after.map_or(grace, |ends| grace.min(self.pre_stop + ends))
@@ -98,7 +98,7 @@ impl PodStop {
 }
 
 impl Plan {
-    /// How the pods of a workload start and end, by its index: Deployments first, then DaemonSets.
+    /// Returns the startup and shutdown settings of a workload's pods.
     pub fn pod_start(&self, workload: WorkloadId) -> &PodStart {
         match self.deployments.get(workload.index()) {
             Some(deployment) => &deployment.control.start,
@@ -107,7 +107,7 @@ impl Plan {
     }
 }
 
-/// The images of a plan, and who needs which.
+/// The distinct images of a plan, and the workloads that use them.
 #[derive(Clone, Debug)]
 pub struct Images {
     images: Vec<Image>,
@@ -116,18 +116,18 @@ pub struct Images {
 }
 
 impl Images {
-    /// The images of a plan. Those of one name are one.
+    /// Collects the plan's images, merging those with the same name.
     pub fn of(plan: &Plan) -> Self {
         let count = plan.deployments.len() + plan.cluster.daemon_sets.len();
         let mut images = Images { images: Vec::new(), needs: Vec::with_capacity(count) };
         let mut named = BTreeMap::new();
         for workload in (0..count as u32).map(WorkloadId) {
             let start = plan.pod_start(workload);
-            let own = images.add(&start.image, &mut named);
+            let main_image = images.add(&start.image, &mut named);
             let inits = start.init_containers.iter();
-            let rest = inits.map(|init| init.image.as_ref().map_or(own, |image| images.add(image, &mut named)));
+            let rest = inits.map(|init| init.image.as_ref().map_or(main_image, |image| images.add(image, &mut named)));
             let rest: Vec<ImageId> = rest.collect();
-            images.needs.push(std::iter::once(own).chain(rest).collect());
+            images.needs.push(std::iter::once(main_image).chain(rest).collect());
         }
         images
     }
@@ -146,7 +146,7 @@ impl Images {
         &self.images[id.index()]
     }
 
-    /// The image of a workload's container.
+    /// Returns the image of a workload's main container.
     pub fn own(&self, workload: WorkloadId) -> ImageId {
         self.needs[workload.index()][0]
     }
@@ -156,7 +156,7 @@ impl Images {
         self.needs[workload.index()][1 + init]
     }
 
-    /// The images that a workload's pods need, its own first.
+    /// Returns all images of a workload, the main container's first.
     pub fn needed_by(&self, workload: WorkloadId) -> &[ImageId] {
         &self.needs[workload.index()]
     }
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn a_probe_passes_at_its_first_question_that_is_answered() {
+    fn probe_passes_at_first_attempt_after_startup() {
         let passes = |answers, delay| {
             let (answers_after, initial_delay, period) = (seconds(answers), seconds(delay), seconds(10));
             Readiness { answers_after, initial_delay, period }.passes_after()
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_ends_when_its_program_does_and_no_later_than_it_may() {
+    fn shutdown_time_is_capped_by_grace_period() {
         let takes = |pre_stop, ends: Option<u64>, grace: Option<u64>| {
             let (ends_after, grace) = (ends.map(seconds), grace.map(seconds));
             PodStop { pre_stop: seconds(pre_stop), ends_after, grace }.takes(seconds(30))

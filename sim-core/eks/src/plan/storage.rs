@@ -1,47 +1,48 @@
-//! What can be made to happen to the storage of etcd.
+//! Faults and repairs of etcd's storage.
 
 use crate::plan::{Cluster, ZoneId};
 use serde::{Deserialize, Serialize};
 use sim_kernel::Law;
 
-/// Something that happens to a member's disk, or to the database.
+/// A change to an etcd member's disk or to the database.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum StorageChange {
     /// A member's fsyncs take longer.
     SlowDisk {
-        /// Whose disk.
+        /// The affected member.
         member: MemberChoice,
-        /// The law of its fsyncs; `None` is that of `etcd.slow_fsync`, or its own if `times` is more than 1.
+        /// The fsync time distribution. `None` means `etcd.slow_fsync`, or the usual fsync time if
+        /// `times` is above 1.
         fsync: Option<Law>,
-        /// How many times as long as that law says they take.
+        /// The multiplier for fsync times.
         times: u32,
     },
-    /// A member's disk answers no fsync until the fault ends.
+    /// A member's fsyncs block until the fault ends.
     StalledDisk {
-        /// Whose disk.
+        /// The affected member.
         member: MemberChoice,
     },
     /// A client of the API creates large objects, one after another.
     Fill {
-        /// Objects that it creates in a second.
+        /// The number of objects created per second.
         per_second: u32,
         /// Bytes of one object.
         object_bytes: u32,
     },
-    /// The provider makes room: deletes what was created too much, compacts, defragments every member, takes the alarm back.
+    /// EKS frees space: it deletes the excess objects, compacts, defragments every member and disarms the alarm.
     SpaceRepair,
 }
 
-/// Which member of etcd is meant.
+/// A selector for an etcd member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum MemberChoice {
-    /// The one that leads when it happens.
+    /// The leader at the time of the change.
     Leader,
-    /// The first living one that does not lead when it happens.
+    /// The first running follower at the time of the change.
     Follower,
-    /// The one in this zone.
+    /// The member in this zone.
     Zone(ZoneId),
 }
 
@@ -59,12 +60,12 @@ impl MemberChoice {
 }
 
 impl StorageChange {
-    /// Whether it breaks something, rather than being somebody's will.
+    /// Whether this is a fault rather than a repair.
     pub fn is_fault(&self) -> bool {
         !matches!(self, StorageChange::SpaceRepair)
     }
 
-    /// What it does, for people.
+    /// Describes the change for reports.
     pub fn describe(&self, cluster: &Cluster) -> String {
         match self {
             StorageChange::SlowDisk { member, fsync: Some(law), .. } => {

@@ -1,10 +1,9 @@
-//! The calendar of Kubernetes versions on EKS: 14 months of standard support, then 12 of extended support at a price, then
-//! a forced upgrade.
+//! The EKS version calendar: 14 months of standard support, 12 months of paid extended support, then a forced upgrade.
 
 use super::KubernetesVersion;
 use crate::quantity::Date;
 
-/// A version's days: the first one of extended support, and the one on which that ends.
+/// The start and end dates of a version's extended support.
 struct Days {
     minor: u32,
     extended_from: Date,
@@ -16,7 +15,7 @@ const fn days(minor: u32, extended_from: Date, ends: Date) -> Days {
 }
 
 /// Source: awsdocs/amazon-eks-user-guide, versioning/kubernetes-versions, release calendar of October 2026. Documented.
-/// Billing begins with the day (UTC).
+/// Billing starts at the beginning of the day (UTC).
 static CALENDAR: [Days; 9] = [
     days(29, Date::new(2025, 3, 23), Date::new(2026, 3, 23)),
     days(30, Date::new(2025, 7, 23), Date::new(2026, 7, 23)),
@@ -29,21 +28,21 @@ static CALENDAR: [Days; 9] = [
     days(37, Date::new(2027, 12, 1), Date::new(2028, 12, 1)),
 ];
 
-/// How EKS supports a Kubernetes version on a day.
+/// The EKS support status of a Kubernetes version on a given date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Support {
-    /// At the control plane's own price, until a day.
+    /// Standard support, until this date.
     Standard(Date),
-    /// At a surcharge, until a day.
+    /// Extended support at a surcharge, until this date.
     Extended(Date),
-    /// No more since a day: the control plane is upgraded by force. `None` for versions before the calendar.
+    /// Unsupported since this date, so EKS forces an upgrade. `None` for versions older than the calendar.
     Ended(Option<Date>),
-    /// The version is newer than the calendar: standard support, as far as is known.
+    /// The version is newer than the calendar, and is assumed to be in standard support.
     Unknown,
 }
 
 impl Support {
-    /// How a version is supported on a day.
+    /// Returns the support status of `version` on `day`.
     pub fn of(version: KubernetesVersion, day: Date) -> Self {
         let Some(days) = CALENDAR.iter().find(|days| days.minor == version.minor) else {
             return if version.minor < CALENDAR[0].minor { Support::Ended(None) } else { Support::Unknown };
@@ -55,20 +54,19 @@ impl Support {
         }
     }
 
-    /// The day from which on EKS upgrades a control plane of a version by force: the end of extended support, or of
-    /// standard support where the cluster's policy wants no other. `None` for versions beyond the calendar.
+    /// Returns the date from which EKS forces an upgrade: the end of extended support if `extended`, or else the end of
+    /// standard support. Returns `None` for versions outside the calendar.
     pub fn forced_from(version: KubernetesVersion, extended: bool) -> Option<Date> {
         let days = CALENDAR.iter().find(|days| days.minor == version.minor)?;
         Some(if extended { days.ends } else { days.extended_from })
     }
 
-    /// Whether the surcharge of extended support is due. A version beyond its end that still runs pays it too, until it
-    /// is upgraded.
+    /// Whether the extended support surcharge applies. An unsupported version also pays it until it is upgraded.
     pub fn is_extended(self) -> bool {
         matches!(self, Support::Extended(_) | Support::Ended(_))
     }
 
-    /// What a user should know of it, if anything.
+    /// Returns a warning unless the version is in standard support.
     pub fn warning(self, version: KubernetesVersion, day: Date) -> Option<String> {
         let name = format!("Kubernetes {}.{}", version.major, version.minor);
         match self {
@@ -91,7 +89,8 @@ impl Support {
         }
     }
 
-    /// What a user should know of a version on a day where the cluster's upgrade policy wants no extended support.
+    /// Returns a warning if standard support has ended by `day`, for a cluster whose upgrade policy disables extended
+    /// support.
     pub fn warning_without_extended(version: KubernetesVersion, day: Date) -> Option<String> {
         let from = Self::forced_from(version, false).filter(|from| *from <= day)?;
         let name = format!("Kubernetes {}.{}", version.major, version.minor);
@@ -107,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_version_goes_from_standard_to_extended_support_to_its_end() {
+    fn version_moves_from_standard_to_extended_to_unsupported() {
         let support =
             |minor, day: &str| Support::of(KubernetesVersion { major: 1, minor }, day.parse().expect("a day"));
         assert_eq!(support(34, "2026-12-01"), Support::Standard(Date::new(2026, 12, 2)));
@@ -119,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn who_does_not_want_extended_support_is_upgraded_a_year_earlier() {
+    fn disabling_extended_support_forces_upgrade_a_year_earlier() {
         let version = KubernetesVersion { major: 1, minor: 32 };
         let days = [true, false].map(|extended| Support::forced_from(version, extended).expect("in the calendar"));
         assert_eq!(days, [Date::new(2027, 3, 23), Date::new(2026, 3, 23)]);
@@ -130,9 +129,8 @@ mod tests {
         assert_eq!(Date::new(2026, 12, 31).days_since(Date::new(2027, 1, 1)), -1);
     }
 
-    /// Extended support lasts twelve months in every line.
     #[test]
-    fn the_calendar_keeps_its_own_rule() {
+    fn extended_support_lasts_twelve_months_for_every_version() {
         for days in &CALENDAR {
             let Date { year, month, day } = days.extended_from;
             assert_eq!(days.ends, Date::new(year + 1, month, day), "1.{}", days.minor);

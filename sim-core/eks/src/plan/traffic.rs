@@ -1,6 +1,7 @@
-//! The requests of applications: who sends them, through which load balancers, to which pods.
+//! Application traffic: clients, load balancers and the workloads that serve requests.
 //!
-//! A plan holds only the workloads and load balancers that its traffic reaches. Where a field is `None`, the parameters decide.
+//! A plan lists only the workloads and load balancers that receive traffic. Fields that are `None` default to the
+//! parameters.
 
 mod fault;
 mod layout;
@@ -14,10 +15,10 @@ pub use sim_traffic::{Algorithm, Distribution, TargetType};
 /// The traffic of a plan; empty if it has none.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Traffic {
-    /// Where requests come from.
+    /// The traffic sources.
     pub sources: Vec<Source>,
-    /// The workloads that serve them, and the Services that several of those share. A caller comes before what it calls,
-    /// and a shared Service before its workloads.
+    /// The serving workloads, and the Services that span several of them. Callers come before their callees, and a
+    /// shared Service before its workloads.
     pub servers: Vec<Server>,
     /// The load balancers, one entry for each target group.
     pub load_balancers: Vec<LoadBalancer>,
@@ -26,27 +27,27 @@ pub struct Traffic {
 /// A population of clients.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Source {
-    /// Its name in measures and reports.
+    /// The name in metrics and reports.
     pub name: String,
     /// Index in [`Traffic::servers`].
     pub server: usize,
     /// Index in [`Traffic::load_balancers`]; `None` for clients in the cluster, which use the ClusterIP.
     pub load_balancer: Option<usize>,
-    /// When the clients send.
+    /// The arrival pattern.
     pub demand: Demand,
     /// The start of a spike or a ramp, and the end of a spike.
     pub surge: Option<(SimTime, Option<SimTime>)>,
-    /// How they connect, wait and retry.
+    /// The clients' connection, timeout and retry settings.
     pub client: ClientPolicy,
 }
 
-/// When clients send requests.
+/// The arrival pattern of requests.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Demand {
-    /// Open loop: requests arrive whatever became of earlier ones.
+    /// Open loop: requests arrive independently of earlier responses.
     Open {
-        /// Points of (time, requests a second), in order and joined by straight lines; never empty.
+        /// Points of (time, requests per second), sorted and linearly interpolated; never empty.
         rates: Vec<(SimDuration, f64)>,
         /// The curve repeats with this period.
         period: Option<SimDuration>,
@@ -55,63 +56,63 @@ pub enum Demand {
         /// The number of clients, each with its own connections.
         clients: Option<u32>,
     },
-    /// Closed loop: each user waits for an answer, thinks, and sends again.
+    /// Closed loop: each user waits for a response and a think time before the next request.
     Closed {
         /// The number of users, 1 to [`Demand::USERS_MAX`].
         users: u32,
-        /// The pause after each answer, in seconds.
+        /// The think time after each response, in seconds.
         think: Law,
-        /// The least time between two requests of a user, above zero.
+        /// The minimum time between two requests of a user; above zero.
         pace: SimDuration,
     },
 }
 
-/// How a client connects, waits and retries.
+/// A client's connection, timeout and retry settings.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ClientPolicy {
-    /// The time-out of each try, above zero.
+    /// The timeout per attempt; above zero.
     pub timeout: Option<SimDuration>,
-    /// Tries after the first, at most 100.
+    /// The number of retries; at most 100.
     pub retries: Option<u32>,
-    /// The pause before the first retry.
+    /// The backoff before the first retry.
     pub backoff: Option<SimDuration>,
     /// Retries allowed for each request on average, such as 0.1; `None` for no limit.
     pub retry_budget: Option<f64>,
-    /// How it reuses connections.
+    /// The connection reuse mode.
     pub connections: Reuse,
 }
 
-/// How a client reuses connections.
+/// A connection reuse mode.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Reuse {
     /// HTTP/1.1 with keep-alive.
     #[default]
     Pooled,
-    /// A new connection for each try.
+    /// A new connection for each attempt.
     PerRequest,
     /// HTTP/2 and gRPC: one connection for all requests.
     Multiplexed,
 }
 
-/// How the pods of a workload serve requests.
+/// The request handling settings of a workload's pods.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Server {
-    /// Its name in measures and reports.
+    /// The name in metrics and reports.
     pub name: String,
     /// Index in [`Plan::deployments`].
     pub deployment: usize,
-    /// Requests that a pod works on at once, at least 1.
+    /// The number of requests that a pod processes concurrently; at least 1.
     pub workers: Option<u32>,
     /// Requests that may wait for a worker.
     pub queue: Option<u32>,
-    /// A request's own time in the pod, in seconds.
+    /// The service time of a request, excluding queueing and downstream calls, in seconds.
     pub service_time: Option<Law>,
     /// The mean CPU time of a request, which is part of its service time.
     pub cpu_per_request: Option<SimDuration>,
-    /// A pod's CPU limit, in thousandths of a core; `None` for the CPU of its node.
+    /// A pod's CPU limit, in millicores; `None` for no limit.
     pub cpu_limit_milli: Option<u64>,
-    /// The part of the workload's `load` that the requests replace, in thousandths of a core.
+    /// The part of the workload's `load` that the requests replace, in millicores.
     pub replaces_load_milli: u64,
     /// Whether a worker stays busy during its calls.
     pub blocking: bool,
@@ -119,13 +120,13 @@ pub struct Server {
     pub keep_alive: Option<SimDuration>,
     /// The bytes of a request and its response.
     pub bytes: Option<u32>,
-    /// What it does on SIGTERM.
+    /// The behaviour on SIGTERM.
     pub on_sigterm: OnSigterm,
     /// A readiness probe that waits in the same queue as requests; `None` without one.
     pub readiness_probe: Option<Probe>,
-    /// A liveness probe that does; `None` without one.
+    /// A liveness probe that waits in the same queue as requests; `None` without one.
     pub liveness_probe: Option<Probe>,
-    /// Where a new pod gets AWS credentials before it serves; `None` if it needs none.
+    /// The source of the AWS credentials that a new pod fetches before serving; `None` if it needs none.
     pub credentials: Option<Credentials>,
     /// The `trafficDistribution` of its Service; `None` without one.
     pub distribution: Option<Distribution>,
@@ -133,16 +134,16 @@ pub struct Server {
     pub calls: Vec<Call>,
 }
 
-/// What a server does on SIGTERM.
+/// A server's behaviour on SIGTERM.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum OnSigterm {
-    /// It closes its port and finishes the requests in flight.
+    /// Closes the port and finishes the requests in flight.
     #[default]
     Drain,
-    /// It drops them.
+    /// Exits immediately and drops the requests in flight.
     Exit,
-    /// It accepts requests until the pod ends.
+    /// Keeps accepting requests until the pod is killed.
     Ignore,
 }
 
@@ -151,13 +152,13 @@ pub enum OnSigterm {
 pub struct Probe {
     /// The time between two probes, at least a second.
     pub period: SimDuration,
-    /// How long the kubelet waits for the answer.
+    /// The probe timeout.
     pub timeout: SimDuration,
     /// Consecutive failures after which the kubelet acts, at least 1.
     pub failures: u32,
 }
 
-/// Where a pod gets AWS credentials.
+/// A source of AWS credentials for pods.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Credentials {
@@ -170,7 +171,7 @@ pub enum Credentials {
 /// A call to another workload's ClusterIP.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Call {
-    /// Its name in measures and reports.
+    /// The name in metrics and reports.
     pub name: String,
     /// Index in [`Traffic::servers`].
     pub to: usize,
@@ -195,9 +196,9 @@ pub struct LoadBalancer {
     pub server: usize,
     /// Pods or nodes; `None` for pods, if its controller can register them.
     pub target_type: Option<TargetType>,
-    /// How it chooses a target; `None` for the default of its type.
+    /// The routing algorithm; `None` for the default of the load balancer type.
     pub algorithm: Option<Algorithm>,
-    /// Whether each of its nodes sends to all zones.
+    /// Whether cross-zone load balancing is enabled.
     pub cross_zone: Option<bool>,
     /// Whether a new pod becomes Ready only once it is a healthy target.
     pub readiness_gate: bool,
@@ -205,19 +206,19 @@ pub struct LoadBalancer {
     pub check_http: Option<bool>,
     /// The time between two health checks.
     pub check_interval: Option<SimDuration>,
-    /// How long a health check waits.
+    /// The health check timeout.
     pub check_timeout: Option<SimDuration>,
     /// Consecutive successes that make a target healthy.
     pub healthy_threshold: Option<u32>,
     /// Consecutive failures that make it unhealthy.
     pub unhealthy_threshold: Option<u32>,
-    /// How long after its deregistration a target's connections are cut. An NLB cuts none unless this is given.
+    /// The time from a target's deregistration until its connections are closed. An NLB closes none unless this is set.
     pub deregistration_delay: Option<SimDuration>,
-    /// Its idle time-out.
+    /// The idle timeout.
     pub idle_timeout: Option<SimDuration>,
-    /// How long a new target's share of the requests grows; zero for off.
+    /// The slow start duration of a new target; zero disables it.
     pub slow_start: SimDuration,
-    /// Requests a second that it can take before it has grown; `None` for any number.
+    /// The capacity before scaling out, in requests per second; `None` for no limit.
     pub capacity: Option<f64>,
 }
 
@@ -228,7 +229,7 @@ pub enum LoadBalancerKind {
     /// An Application Load Balancer of the AWS Load Balancer Controller.
     #[default]
     Alb,
-    /// A Network Load Balancer of that controller.
+    /// A Network Load Balancer of the AWS Load Balancer Controller.
     Nlb,
     /// A Network Load Balancer of the cloud controller manager.
     NlbInTree,
@@ -239,12 +240,12 @@ pub enum LoadBalancerKind {
 }
 
 impl LoadBalancerKind {
-    /// Whether it grows by nodes that need addresses; an NLB keeps one address in each zone.
+    /// Whether scaling out adds nodes that need IP addresses. An NLB keeps one address per zone.
     pub fn grows_by_nodes(self) -> bool {
         !matches!(self, Self::Nlb | Self::NlbInTree)
     }
 
-    /// Its short name: `ALB`.
+    /// Returns the short name, such as `ALB`.
     pub fn name(self) -> &'static str {
         match self {
             Self::Alb => "ALB",
@@ -253,31 +254,31 @@ impl LoadBalancerKind {
         }
     }
 
-    /// Whether the cloud controller manager manages it, which registers nodes only.
+    /// Whether the cloud controller manager manages this type. It supports only instance targets.
     pub fn is_in_tree(self) -> bool {
         !matches!(self, Self::Alb | Self::Nlb)
     }
 }
 
 impl LoadBalancer {
-    /// Its type and name: `ALB web`.
+    /// Returns the type and name, such as `ALB web`.
     pub fn title(&self) -> String {
         format!("{} {}", self.kind.name(), self.group.as_ref().unwrap_or(&self.name))
     }
 
-    /// What is registered in its target group.
+    /// Returns the effective target type.
     pub fn targets(&self) -> TargetType {
         self.target_type.unwrap_or(if self.kind.is_in_tree() { TargetType::Instance } else { TargetType::Ip })
     }
 }
 
 impl Demand {
-    /// The highest rate of a source, in requests a second.
+    /// The maximum rate of a source, in requests per second.
     pub const RATE_MAX: f64 = 1e7;
-    /// The most users of a source.
+    /// The maximum number of users of a source.
     pub const USERS_MAX: u32 = 1_000_000;
 
-    /// The points of one period of a sine wave between two rates, which reaches the second at `peak_at`.
+    /// Returns one period of a sine wave between the rates `low` and `peak`, with its maximum at `peak_at`.
     pub fn wave([low, peak]: [f64; 2], period: SimDuration, peak_at: SimDuration) -> Vec<(SimDuration, f64)> {
         const PIECES: u64 = 96;
         let point = |at: SimDuration| {
@@ -287,7 +288,8 @@ impl Demand {
         (0..=PIECES).map(|piece| point(period * piece / PIECES)).collect()
     }
 
-    /// Requests a second at the start and at the peak. Closed-loop users are taken to wait `response_s` for each answer.
+    /// Returns the initial and peak rates, in requests per second. Assumes a response time of `response_s` seconds for
+    /// closed-loop users.
     pub fn rates(&self, response_s: f64) -> [f64; 2] {
         match self {
             Demand::Open { rates, .. } => {
@@ -299,7 +301,7 @@ impl Demand {
         }
     }
 
-    /// In words: `200/s`, `200/s, peak 600/s`, `50 users`.
+    /// Describes the demand, such as `200/s`, `200/s, peak 600/s` or `50 users`.
     pub fn describe(&self) -> String {
         match (self, self.rates(0.0).map(|rate| (rate * 1000.0).round() / 1000.0)) {
             (Demand::Closed { users, .. }, _) => crate::quantity::counted(*users as usize, "user"),
@@ -321,7 +323,7 @@ impl Demand {
 }
 
 impl Traffic {
-    /// Whether nobody sends requests.
+    /// Whether there are no traffic sources.
     pub fn is_empty(&self) -> bool {
         self.sources.is_empty()
     }
@@ -352,36 +354,36 @@ impl Traffic {
         self.calls().any(|call| call.to == server && call.client.connections == Reuse::Multiplexed)
     }
 
-    /// The load balancers that AWS runs: of an IngressGroup, the first entry stands for all.
+    /// Returns one entry per AWS load balancer. An IngressGroup is represented by its first entry.
     pub fn distinct_load_balancers(&self) -> impl Iterator<Item = &LoadBalancer> {
         let all = self.load_balancers.iter().enumerate();
-        let is_first = |(index, own): &(usize, &LoadBalancer)| {
-            own.group.is_none() || self.load_balancers[..*index].iter().all(|other| other.group != own.group)
+        let is_first = |(index, balancer): &(usize, &LoadBalancer)| {
+            balancer.group.is_none() || self.load_balancers[..*index].iter().all(|other| other.group != balancer.group)
         };
-        all.filter(is_first).map(|(_, own)| own)
+        all.filter(is_first).map(|(_, balancer)| balancer)
     }
 }
 
 impl Plan {
-    /// Whether applications get requests.
+    /// Whether the plan has application traffic.
     pub fn has_traffic(&self) -> bool {
         !self.traffic.is_empty()
     }
 
-    /// Multiplies every rate and every number of users, in the variants too, up to the limits of [`Demand`]. What a request
-    /// costs stays the same. A factor that is negative or not a number counts as 0.
+    /// Multiplies all rates and user counts, including those of variants, up to the limits of [`Demand`]. The cost per
+    /// request is unchanged. A negative or NaN factor counts as 0.
     pub fn scale_traffic(&mut self, factor: f64) {
         self.traffic.sources.iter_mut().for_each(|source| source.demand.scale(factor.max(0.0)));
         self.variants.iter_mut().for_each(|variant| variant.plan.scale_traffic(factor));
     }
 
-    /// From the start of the first fault, change, spike or ramp to the end of the last. One without an end of its own lasts
-    /// to the end of the run. `None` if nothing happens.
+    /// Returns the interval from the start of the first fault, change, spike or ramp to the end of the last. One
+    /// without a duration lasts until the end of the run. Returns `None` if there are none.
     pub fn disturbance(&self) -> Option<(SimTime, SimTime)> {
         self.disturbance_with(self.end(), [])
     }
 
-    /// The same, where rolling updates are over at `settled`, and with the beginnings and ends of further faults.
+    /// Like [`Plan::disturbance`], but rolling updates end at `settled`, and the intervals in `faults` are included.
     pub(crate) fn disturbance_with(
         &self,
         settled: SimTime,

@@ -1,9 +1,9 @@
-//! The nodes or pods that a fault is aimed at.
+//! Fault targets: selections of nodes or pods.
 
 use crate::plan::{Plan, ZoneId};
 use serde::{Deserialize, Serialize};
 
-/// Some pods, or some nodes with all their pods.
+/// The targets of a fault: pods, or nodes with all their pods.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Victims {
@@ -13,37 +13,37 @@ pub enum Victims {
     Nodes(NodeChoice),
 }
 
-/// Some of the EC2 nodes; which ones is drawn.
+/// A random selection of EC2 nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NodeChoice {
-    /// Their zone; `None` is any.
+    /// The zone to select from; `None` for all zones.
     pub zone: Option<ZoneId>,
-    /// Their node group or NodePool; `None` is any.
+    /// The node group or NodePool to select from; `None` for all.
     pub node_group: Option<usize>,
-    /// The share of those, above 0 and at most 1.
+    /// The fraction of the matching nodes; above 0 and at most 1.
     pub share: f64,
-    /// Their number, in place of the share, for faults that draw their nodes when they begin.
+    /// A node count that overrides `share`, for faults that select their nodes when they start.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub count: Option<u32>,
 }
 
-/// Some of the running pods of a workload; which ones is drawn.
+/// A random selection of a workload's running pods.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PodChoice {
     /// Index in [`Plan::deployments`].
     pub deployment: usize,
-    /// Their zone; `None` is any.
+    /// The zone to select from; `None` for all zones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<ZoneId>,
-    /// The share of them, above 0 and at most 1; at least one pod.
+    /// The fraction of the matching pods; above 0 and at most 1. At least one pod is selected.
     pub share: f64,
-    /// Their number, in place of the share.
+    /// A pod count that overrides `share`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub count: Option<u32>,
 }
 
 impl Victims {
-    /// `2 web pods`, `all nodes in eu-west-1a`.
+    /// Describes the targets, such as `2 web pods` or `all nodes in eu-west-1a`.
     pub(super) fn describe(self, plan: &Plan) -> String {
         match self {
             Victims::Pods(pods) => pods.describe("pod", plan),
@@ -51,7 +51,7 @@ impl Victims {
         }
     }
 
-    /// Whether exactly one is asked for.
+    /// Whether the count is exactly one.
     pub(super) fn is_one(self) -> bool {
         let (Victims::Pods(PodChoice { count, .. }) | Victims::Nodes(NodeChoice { count, .. })) = self;
         count == Some(1)
@@ -59,7 +59,7 @@ impl Victims {
 }
 
 impl NodeChoice {
-    /// `50 % of the kubelets in node group general`, for the noun `kubelet`.
+    /// Describes the selection. For the noun `kubelet`: `50 % of the kubelets in node group general`.
     pub(crate) fn describe(self, noun: &str, plan: &Plan) -> String {
         let group = self.node_group.and_then(|group| plan.cluster.node_groups.get(group));
         let group = group.map_or_else(String::new, |group| format!(" in node group {}", group.name));
@@ -68,7 +68,7 @@ impl NodeChoice {
 }
 
 impl PodChoice {
-    /// `all web containers`, for the noun `container`.
+    /// Describes the selection. For the noun `container`: `all web containers`.
     pub(super) fn describe(self, noun: &str, plan: &Plan) -> String {
         let noun = format!("{} {noun}", plan.workload_name(self.deployment));
         format!("{}{}", some(&noun, self.share, self.count), place(self.zone, plan))
@@ -83,13 +83,13 @@ fn some(noun: &str, share: f64, count: Option<u32>) -> String {
     }
 }
 
-/// ` in eu-west-1a`, or nothing.
+/// Returns a suffix such as ` in eu-west-1a`, or an empty string.
 pub(super) fn place(zone: Option<ZoneId>, plan: &Plan) -> String {
     let zone = zone.and_then(|zone| plan.cluster.zones.get(zone.index()));
     zone.map_or_else(String::new, |zone| format!(" in {}", zone.name))
 }
 
-/// `12.5 %`.
+/// Formats a fraction as a percentage, such as `12.5 %`.
 pub(super) fn percent(share: f64) -> String {
     format!("{} %", (share * 1e6).round() / 1e4)
 }

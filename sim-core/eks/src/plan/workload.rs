@@ -1,4 +1,4 @@
-//! What runs on a cluster, and who else talks to it.
+//! Workloads, autoscalers, admission webhooks and API clients.
 
 use crate::plan::{ClientPlace, NodeRequirement, Placing, PodStart, TaintEffect};
 use crate::quantity::Resources;
@@ -6,59 +6,59 @@ use serde::{Deserialize, Serialize};
 use sim_kernel::{Digest, Law, SimDuration, SimTime};
 use std::collections::BTreeMap;
 
-/// A DaemonSet: it has a pod on every node that it matches.
+/// A DaemonSet, which runs one pod on every matching node.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct DaemonSet {
     /// Its name.
     pub name: String,
-    /// What one of its pods requests.
+    /// The resource requests of one pod.
     pub requests: Resources,
     /// Labels that a node must have.
     #[serde(default)]
     pub node_selector: BTreeMap<String, String>,
-    /// What the labels of a node must fulfil besides, all of it.
+    /// The required node affinity. A node must meet all requirements.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub node_affinity: Vec<NodeRequirement>,
-    /// Taints that its pods tolerate beside those that all DaemonSets do.
+    /// Tolerations in addition to the default DaemonSet tolerations.
     #[serde(default)]
     pub tolerations: Vec<Toleration>,
-    /// Whether its pods run in their node's own network, and so before there is one for pods.
+    /// Whether the pods use the host network, so that they can start before the CNI is ready.
     #[serde(default)]
     pub host_network: bool,
-    /// Whether its pod brings the network for the pods of its node, as the VPC CNI's does.
+    /// Whether the DaemonSet provides pod networking, as the VPC CNI does.
     #[serde(default)]
     pub brings_network: bool,
-    /// When it is created; `None` if it is there from the start.
+    /// The creation time; `None` if the DaemonSet exists at the start.
     #[serde(default)]
     pub created: Option<SimTime>,
     /// The priority of its pods.
     #[serde(default)]
     pub priority: i32,
-    /// How its pods start and end.
+    /// The pods' startup and shutdown settings.
     #[serde(default)]
     pub start: PodStart,
 }
 
 impl DaemonSet {
-    /// Whether its pods are created for nodes that are not Ready, beside tolerating that a node ceases to be.
+    /// Whether the pods tolerate the not-ready `NoSchedule` taint, and so are created on NotReady nodes.
     pub fn tolerates_not_ready(&self) -> bool {
         self.tolerations.iter().any(|toleration| {
-            let of_key = toleration.key.as_deref().is_none_or(|key| key == "node.kubernetes.io/not-ready");
-            of_key && toleration.effect.is_none_or(|effect| effect == TaintEffect::NoSchedule)
+            let matches_key = toleration.key.as_deref().is_none_or(|key| key == "node.kubernetes.io/not-ready");
+            matches_key && toleration.effect.is_none_or(|effect| effect == TaintEffect::NoSchedule)
         })
     }
 }
 
-/// A Deployment, and the service in front of it.
+/// A workload (Deployment, StatefulSet or Job) and its Service.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Deployment {
     /// Its namespace.
     pub namespace: String,
     /// Its name, unique in its namespace.
     pub name: String,
-    /// Pods that it wants.
+    /// The desired number of replicas.
     pub replicas: u32,
-    /// What one pod requests.
+    /// The resource requests of one pod.
     pub requests: Resources,
     /// Labels that a node must have.
     pub node_selector: BTreeMap<String, String>,
@@ -66,13 +66,13 @@ pub struct Deployment {
     pub tolerations: Vec<Toleration>,
     /// Whether pods must be spread over zones with a skew of one (`DoNotSchedule`); spreading is preferred in any case.
     pub spread_zones: bool,
-    /// What controllers keep to beside the number of pods.
+    /// The remaining settings of the workload and its pods.
     #[serde(default)]
     pub control: Control,
 }
 
 impl Deployment {
-    /// The kind of its object in Kubernetes.
+    /// Returns the Kubernetes kind.
     pub fn kind_name(&self) -> &'static str {
         match (&self.control.job, self.control.kind) {
             (Some(_), _) => "Job",
@@ -81,97 +81,96 @@ impl Deployment {
         }
     }
 
-    /// Its kind and its name: `StatefulSet db`.
+    /// Returns the kind and name, such as `StatefulSet db`.
     pub(crate) fn kind_and_name(&self) -> String {
         format!("{} {}", self.kind_name(), self.name)
     }
 }
 
-/// What controllers keep to beside a workload's number of pods.
+/// Additional workload settings: parts of the pod spec, the rollout strategy, the HPA and the PDB.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Control {
-    /// What the workload is.
+    /// The workload's kind.
     #[serde(default)]
     pub kind: WorkloadKind,
-    /// How many of its pods may be evicted at a time; `None` without a PodDisruptionBudget.
+    /// The PodDisruptionBudget, if any.
     pub budget: Option<DisruptionBudget>,
-    /// What keeps the number of its pods to its load; `None` without a HorizontalPodAutoscaler.
+    /// The HorizontalPodAutoscaler, if any.
     #[serde(default)]
     pub autoscaler: Option<AutoscalerBounds>,
-    /// CPU that its pods use together, in thousandths of a core; `None` where that does not matter.
+    /// The total CPU usage of the pods, in millicores; `None` if it is not modelled.
     #[serde(default)]
     pub load_milli_cpu: Option<u64>,
-    /// The priority of its pods: those of higher priority are scheduled first, and may take the room of others.
+    /// The pod priority. Higher-priority pods are scheduled first and may preempt others.
     #[serde(default)]
     pub priority: i32,
-    /// Pods of the wanted number that need not be available in a rolling update; `None` for the parameter's share.
+    /// The rolling update's `maxUnavailable`, in pods; `None` for the default fraction from the parameters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_unavailable: Option<u32>,
-    /// Pods beyond the wanted number in a rolling update; `None` for the parameter's share.
+    /// The rolling update's `maxSurge`, in pods; `None` for the default fraction from the parameters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_surge: Option<u32>,
-    /// Whether its pods wait for room as others do, whatever their priority (`preemptionPolicy: Never`).
+    /// Whether the pods never preempt others (`preemptionPolicy: Never`).
     #[serde(default)]
     pub never_preempts: bool,
-    /// Where its pods may and would rather run.
+    /// The scheduling constraints.
     #[serde(default)]
     pub placing: Placing,
     /// Labels of its pods.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub labels: BTreeMap<String, String>,
-    /// What its pods do, if it is a Job: it wants no pods of a Deployment then.
+    /// The Job spec, if the workload is a Job. A Job has no desired replicas.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub job: Option<Job>,
     /// Whether a StatefulSet's pods do not wait for each other (`podManagementPolicy: Parallel`).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_parallel: bool,
-    /// The size of the volume that each pod of a StatefulSet claims, GiB; `None` where they claim none.
+    /// The size of each StatefulSet pod's volume claim, in GiB; `None` for no volume.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub volume_gib: Option<u64>,
-    /// How its pods start and end.
+    /// The pods' startup and shutdown settings.
     #[serde(default)]
     pub start: PodStart,
-    /// What memory its pods use and may use.
+    /// The pods' memory usage and limit.
     #[serde(default, skip_serializing_if = "PodMemory::is_usual")]
     pub memory: PodMemory,
-    /// How long its pods stay on a node that is unreachable or not Ready (`tolerationSeconds`); `None` for as long as the
-    /// parameter says.
+    /// The `tolerationSeconds` for unreachable and NotReady nodes; `None` for the default from the parameters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub evicted_after: Option<SimDuration>,
 }
 
-/// What memory a pod uses and may use, beside what it requests.
+/// A pod's memory usage and limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PodMemory {
-    /// What it uses, MiB; `None` for what it requests.
+    /// The memory usage, in MiB; `None` if it equals the request.
     pub used_mib: Option<u64>,
-    /// Beyond what the kernel kills its container, MiB; `None` without a limit.
+    /// The memory limit above which the container is OOM-killed, in MiB; `None` for no limit.
     pub limit_mib: Option<u64>,
 }
 
 impl PodMemory {
-    /// Whether nothing is said of it.
+    /// Whether neither value is set.
     fn is_usual(&self) -> bool {
         *self == PodMemory::default()
     }
 }
 
-/// A Job: pods that end by themselves.
+/// A Job, whose pods run to completion.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Job {
-    /// Pods that have to do their work.
+    /// The required number of successful pods.
     pub completions: u32,
-    /// Pods that are under way at a time at most.
+    /// The maximum number of active pods.
     pub parallelism: u32,
-    /// Failures beyond which it gives up.
+    /// The number of pod failures above which the Job fails.
     pub backoff_limit: u32,
-    /// How long the containers of a pod run, seconds.
+    /// The run time of a pod, in seconds.
     pub run_time: Law,
-    /// The share of its pods that fail at their end, 0 to 1.
+    /// The fraction of pods that exit with an error, 0 to 1.
     pub failures: f64,
-    /// How long it stays after its end; `None` for ever.
+    /// The `ttlSecondsAfterFinished`; `None` keeps the Job forever.
     pub ttl: Option<SimDuration>,
-    /// When it is created.
+    /// The creation time.
     pub created: SimTime,
 }
 
@@ -185,39 +184,39 @@ pub const SYSTEM_NODE_CRITICAL: i32 = 2_000_001_000;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum WorkloadKind {
-    /// Its pods are alike: one that is lost is replaced at once.
+    /// Pods are interchangeable, and a lost pod is replaced immediately.
     #[default]
     Deployment,
-    /// Its pods have identities: none is replaced before its object is gone.
+    /// Pods have stable identities, and a pod is replaced only after its object is deleted.
     StatefulSet,
 }
 
-/// What keeps the number of nodes to the pods.
+/// A node autoscaler.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeAutoscaler {
-    /// The Deployment of its pods: index in [`crate::plan::Plan::deployments`]. `None` where the provider runs it.
+    /// The autoscaler's own Deployment, as an index into [`crate::plan::Plan::deployments`]; `None` if EKS runs it.
     pub deployment: Option<usize>,
-    /// Which one.
+    /// The autoscaler's kind.
     pub kind: AutoscalerKind,
 }
 
-/// The autoscalers of nodes.
+/// A kind of node autoscaler.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum AutoscalerKind {
-    /// It sets the desired size of the groups whose largest size is above their smallest.
+    /// Cluster Autoscaler, which resizes the node groups whose maximum size exceeds their minimum.
     ClusterAutoscaler {
-        /// How it chooses the group that grows.
+        /// The strategy for choosing a group to scale up.
         expander: Expander,
-        /// By node group: its rank for [`Expander::Priority`].
+        /// The priority of each node group, for [`Expander::Priority`].
         priorities: Vec<i32>,
     },
-    /// It launches the instances of its NodePools itself.
+    /// Karpenter, which launches instances for its NodePools directly.
     Karpenter,
 }
 
 impl NodeAutoscaler {
-    /// Its name.
+    /// Returns the display name.
     pub fn name(&self) -> &'static str {
         match (&self.kind, self.deployment) {
             (AutoscalerKind::ClusterAutoscaler { .. }, _) => "Cluster Autoscaler",
@@ -227,28 +226,28 @@ impl NodeAutoscaler {
     }
 }
 
-/// How the Cluster Autoscaler chooses one of the groups that would help.
+/// Cluster Autoscaler's strategy for choosing a node group to scale up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Expander {
-    /// Any of them.
+    /// Picks a group at random.
     Random,
-    /// The one whose new nodes would be idle least.
+    /// Picks the group that leaves the least idle capacity.
     LeastWaste,
-    /// The one that takes most pods.
+    /// Picks the group that schedules the most pods.
     MostPods,
-    /// The one of the highest rank.
+    /// Picks the group with the highest priority.
     Priority,
 }
 
 /// A HorizontalPodAutoscaler on CPU.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct AutoscalerBounds {
-    /// Fewest pods.
+    /// The minimum number of replicas.
     pub min: u32,
-    /// Most pods.
+    /// The maximum number of replicas.
     pub max: u32,
-    /// Wanted use of CPU, as a share of what the pods request.
+    /// The target CPU utilization, as a fraction of the requests.
     pub target: f64,
 }
 
@@ -256,31 +255,31 @@ pub struct AutoscalerBounds {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum DisruptionBudget {
-    /// So many pods stay Ready.
+    /// The number of pods that must stay Ready.
     MinAvailable(Amount),
-    /// So many pods of the wanted may be missing.
+    /// The number of desired pods that may be unavailable.
     MaxUnavailable(Amount),
 }
 
-/// A number of pods, or a share of those that are wanted.
+/// A pod count, or a fraction of the desired replicas.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Amount {
-    /// Pods.
+    /// A pod count.
     Pods(u32),
-    /// A share, 0 to 1.
+    /// A fraction, 0 to 1.
     Share(f64),
 }
 
-/// A trace of pods: bare ones, each created at its time, which run for their duration and are deleted.
+/// A trace of bare pods. Each is created at its arrival time, runs for its duration and is then deleted.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PodTrace {
     /// The file's name.
     pub file: String,
-    /// The hash of its rows: they themselves are no part of a record.
+    /// The hash of the rows, which are not stored in records.
     pub digest: Digest,
-    /// The shapes of its pods stand at the end of [`crate::plan::Plan::deployments`], as Deployments that want no pod, from this
-    /// index on.
+    /// The index of the trace's first pod template. The templates are stored at the end of
+    /// [`crate::plan::Plan::deployments`], as Deployments with zero replicas.
     pub first_shape: u32,
     /// Its pods, in the order of their arrival.
     #[serde(skip)]
@@ -290,37 +289,37 @@ pub struct PodTrace {
 /// A pod of a trace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TracePod {
-    /// When the client submits it.
+    /// The submission time.
     pub arrival: SimTime,
-    /// How long its containers run.
+    /// The run time of the containers.
     pub duration: SimDuration,
-    /// Its shape: index from [`PodTrace::first_shape`] on.
+    /// The pod template, as an offset from [`PodTrace::first_shape`].
     pub shape: u32,
 }
 
 /// A toleration of a pod.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Toleration {
-    /// The key of the taints that are meant; `None` tolerates every key.
+    /// The taint key; `None` tolerates every key.
     pub key: Option<String>,
-    /// The value that is meant; `None` tolerates every value (`operator: Exists`).
+    /// The taint value; `None` tolerates every value (`operator: Exists`).
     pub value: Option<String>,
-    /// The effect that is meant; `None` means all.
+    /// The taint effect; `None` tolerates every effect.
     pub effect: Option<TaintEffect>,
 }
 
-/// A client that is no part of the cluster.
+/// An API client outside the cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Client {
     /// Its name in reports.
     pub name: String,
-    /// What it does; how often is in the parameters of its class.
+    /// The client's class. The class's parameters set the request rate.
     pub class: ExternalClient,
-    /// Where it is.
+    /// The client's network location.
     pub place: ClientPlace,
-    /// How many of them there are.
+    /// The number of identical clients.
     pub count: u32,
-    /// Whether it logs in by OIDC: API servers check its token by its signature, and ask nobody.
+    /// Whether the client authenticates with OIDC. API servers verify such tokens locally, by signature.
     #[serde(default)]
     pub oidc: bool,
 }
@@ -331,29 +330,30 @@ pub struct Client {
 pub enum ExternalClient {
     /// Runs one `kubectl get` after another.
     Admin,
-    /// Applies objects, job by job, and tries again.
+    /// Applies objects in CI jobs, with retries.
     Ci,
     /// Runs one `kubectl exec` after another: each opens a stream into a pod.
     Exec,
 }
 
-/// An admission webhook: a program that must let writes pass.
+/// An admission webhook.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Webhook {
     /// Its name in reports.
     pub name: String,
     /// The writes that it reviews.
     pub rules: WebhookRules,
-    /// The Deployment that it is: index in [`crate::plan::Plan::deployments`]; `None` where it runs outside the cluster.
+    /// The backing Deployment, as an index into [`crate::plan::Plan::deployments`]; `None` if the webhook runs outside
+    /// the cluster.
     pub deployment: Option<usize>,
     /// The port of its pods that API servers call.
     #[serde(default = "webhook_port")]
     pub port: u16,
-    /// Whether it does not review its own pods.
+    /// Whether the webhook's own pods are exempt from it.
     pub exempts_itself: bool,
-    /// How long an API server waits for it.
+    /// The call timeout.
     pub timeout: SimDuration,
-    /// Whether writes pass when it does not answer (failurePolicy Ignore); otherwise they are refused (Fail).
+    /// Whether `failurePolicy` is `Ignore`. Otherwise, writes are rejected when the call fails.
     pub ignores_failure: bool,
 }
 
@@ -363,70 +363,70 @@ pub struct Webhook {
 pub enum WebhookRules {
     /// The creation of pods.
     Pods,
-    /// Every write, those of leases and of status too.
+    /// Every write, including lease and status updates.
     All,
 }
 
-/// What is wrong with a webhook.
+/// A failure mode of a webhook.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum WebhookTrouble {
-    /// Nothing comes back.
+    /// Calls get no response.
     Silent,
     /// Every call fails at once.
     Refuses,
 }
 
-/// Programs on the cluster's nodes that use the API by one service account.
+/// An in-cluster API client, whose processes share one service account.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct WorkloadClient {
     /// Its name in reports.
     pub name: String,
-    /// Processes: one on each node (a DaemonSet), or so many in all, on the first nodes.
+    /// The number of processes, placed on the first nodes; `None` for one per node, like a DaemonSet.
     pub replicas: Option<u32>,
-    /// Workers of a process: requests that it has under way at most.
+    /// The number of workers per process, which limits its requests in flight.
     pub workers: u32,
-    /// What each worker does.
+    /// The request that each worker repeats.
     pub does: WorkloadCall,
-    /// Pause between the end of one request of a worker and the next.
+    /// The delay between a worker's response and its next request.
     pub interval: SimDuration,
-    /// Requests per second of a process.
+    /// The client-side rate limit per process, in requests per second.
     pub qps: u64,
-    /// Requests that a process may send at once.
+    /// The burst size of the client-side rate limit.
     pub burst: u64,
-    /// Whether it pauses after a failure, longer and longer; otherwise it tries again at once.
+    /// Whether failed requests are retried with exponential backoff rather than immediately.
     pub back_off: bool,
-    /// Whether its service account lies in kube-system, whose requests have a higher priority.
+    /// Whether the service account is in kube-system, whose requests have a higher priority.
     pub system: bool,
-    /// The pods that its LISTs answer with.
+    /// The selector of the client's LIST requests.
     #[serde(default)]
     pub selection: Selection,
 }
 
-/// Which pods a LIST answers with: all of them, unless something is said.
+/// The pod selector of a LIST request. The default selects all pods.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Selection {
-    /// Those of a namespace.
+    /// The namespace; `None` for all namespaces.
     pub namespace: Option<String>,
-    /// Those that have these labels.
+    /// The required labels.
     pub labels: BTreeMap<String, String>,
-    /// Those on the node of whoever lists (`spec.nodeName`).
+    /// Whether only pods on the client's own node are selected (`spec.nodeName`).
     pub own_node: bool,
 }
 
 impl Selection {
-    /// Whether the pods of a workload are in its namespace.
+    /// Whether the selector covers `namespace`.
     pub fn is_in_namespace(&self, namespace: &str) -> bool {
-        self.namespace.as_ref().is_none_or(|wanted| wanted == namespace)
+        self.namespace.as_ref().is_none_or(|selected| selected == namespace)
     }
 
-    /// Whether pods with these labels have all that it asks for.
+    /// Whether `labels` includes all required labels.
     pub fn has_labels(&self, labels: &BTreeMap<String, String>) -> bool {
         self.labels.iter().all(|(key, value)| labels.get(key) == Some(value))
     }
 }
 
-/// What a workload client does, again and again.
+/// The request that an in-cluster API client repeats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum WorkloadCall {

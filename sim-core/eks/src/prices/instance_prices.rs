@@ -1,4 +1,4 @@
-//! Prices of one's own by instance type, which take the place of AWS's list.
+//! Custom prices by instance type, which override AWS's list prices.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -6,13 +6,13 @@ use std::str::FromStr;
 
 const NONE: &str = "none";
 
-/// On-Demand prices for an hour, US dollars: `m5.large 0.081, c6i.xlarge 0.14`. They hold in every region.
+/// Hourly On-Demand prices in US dollars, such as `m5.large 0.081, c6i.xlarge 0.14`. They apply in every region.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct InstancePrices(Vec<(String, f64)>);
 
 impl InstancePrices {
-    /// The price of an instance type, if it has one here.
+    /// Returns the custom price of an instance type, if there is one.
     pub fn of(&self, instance_type: &str) -> Option<f64> {
         let found = self.0.binary_search_by(|(name, _)| name.as_str().cmp(instance_type)).ok()?;
         Some(self.0[found].1)

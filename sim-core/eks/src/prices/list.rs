@@ -1,5 +1,5 @@
-//! What AWS's services cost in each region, and how a price is found: what a user sets, else the region's list price, else
-//! that of us-east-1 times what other regions ask beside it.
+//! AWS list prices by region. A lookup uses the user's price if set, then the region's list price, then the us-east-1
+//! price times a regional ratio.
 //!
 //! Sources: Fargate and VPC endpoints, lamngockhuong/aws-price, `eks.json` and `vpc.json` (AWS's public price list, October and
 //! November 2025; Fargate equals theuves/fgcalc); volumes, yeo/ec2.shop, `data/ebs/ebs.json` (July 2024); NAT gateways, AWS's VPC
@@ -9,13 +9,13 @@ use crate::parameters::CostParameters;
 use crate::plan::Offering;
 use crate::quantity::Price;
 
-/// What a region asks for beside what us-east-1 asks, where no list has it: the median of 16 regions over the services below.
+/// The price ratio to us-east-1 for unlisted regions: the median over 16 regions and the services below.
 const ELSEWHERE: f64 = 1.145;
 
-/// What a Spot instance costs as a share of its On-Demand price, where nothing is known of its type in the region.
+/// The default Spot price, as a fraction of the On-Demand price.
 const SPOT_SHARE: f64 = 0.4;
 
-/// A service whose price differs by region: the columns of the list.
+/// A service whose price depends on the region. The variants index the columns of the price table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Service {
     /// A Fargate vCPU for an hour.
@@ -52,21 +52,21 @@ static LIST: [(&str, [f64; 6]); 17] = [
     ("sa-east-1", [0.0696, 0.0076, 0.093, 0.0, 0.152, 0.021]),
 ];
 
-/// A price in a region, and how it is known.
+/// A regional price in US dollars, and its source.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Quote {
-    /// It is set for the region, or everywhere.
+    /// A price that the parameters set for this region or for all regions.
     Set(f64),
     /// The region's list price.
     Listed(f64),
-    /// That of us-east-1 times a ratio.
+    /// An estimate from the us-east-1 price: the estimated price and the ratio used.
     Assumed(f64, f64),
-    /// Nothing is known.
+    /// The price is unknown.
     Unknown,
 }
 
 impl Quote {
-    /// US dollars; `None` where nothing is known.
+    /// Returns the price in US dollars, if known.
     pub fn usd(self) -> Option<f64> {
         match self {
             Quote::Set(usd) | Quote::Listed(usd) | Quote::Assumed(usd, _) => Some(usd),
@@ -74,7 +74,7 @@ impl Quote {
         }
     }
 
-    /// The price in a region as a multiple of that of us-east-1, which may not be known either.
+    /// Estimates a price as `ratio` times the us-east-1 price, if that is known.
     fn assumed(reference: Option<f64>, ratio: f64) -> Self {
         match reference {
             Some(usd) if ratio > 0.0 => Quote::Assumed(usd * ratio, ratio),
@@ -84,7 +84,7 @@ impl Quote {
 }
 
 impl CostParameters {
-    /// The price of a service in a region, by the parameter that holds it.
+    /// Returns a service's price in a region. `price` is the service's price parameter.
     pub fn quote_service(&self, price: &Price, service: Service, region: &str) -> Quote {
         if let Some(usd) = price.known(region) {
             return Quote::Set(usd);
@@ -98,7 +98,7 @@ impl CostParameters {
         }
     }
 
-    /// The On-Demand price of an instance in a region: the user's own, or by what the catalogue has of its type.
+    /// Returns an instance's On-Demand price in a region, from the user's prices or else the catalogue.
     pub fn quote_instance(&self, offering: &Offering, region: &str) -> Quote {
         if let Some(usd) = self.instance_prices.of(&offering.instance_type) {
             return Quote::Set(usd);
@@ -113,7 +113,7 @@ impl CostParameters {
         }
     }
 
-    /// What a Spot instance costs as a share of its On-Demand price.
+    /// Returns an offering's Spot price as a fraction of its On-Demand price.
     pub fn spot_share_of(&self, offering: &Offering) -> f64 {
         self.spot_share.0.or(offering.spot_share).unwrap_or(SPOT_SHARE)
     }
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_user_sets_takes_the_place_of_the_list() {
+    fn user_prices_override_list_prices() {
         let mut cost = Parameters::default().cost;
         cost.other_regions = Override(Some(2.0));
         assert_eq!(nat(&cost, "eu-west-1"), Quote::Assumed(0.09, 2.0));

@@ -1,4 +1,4 @@
-//! Savings Plans: which share of the On-Demand instances each covers, and what it takes off their price.
+//! Savings Plans: their coverage of On-Demand usage, and their discounts.
 
 use crate::parameters::CostParameters;
 use crate::quantity::counted;
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
 
-/// A kind of plan and its term: the name that users write, and what people call it.
+/// The plan types, as (input name, display name).
 const PLANS: [(&str, &str); 4] = [
     ("compute-1y", "1-year Compute Savings Plan"),
     ("compute-3y", "3-year Compute Savings Plan"),
@@ -15,7 +15,7 @@ const PLANS: [(&str, &str); 4] = [
 ];
 const NONE: &str = "none";
 
-/// How much of the On-Demand instances Savings Plans cover: `compute-1y 60%, instance-3y 20%`.
+/// The Savings Plan coverage of On-Demand usage, such as `compute-1y 60%, instance-3y 20%`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct SavingsPlans {
@@ -23,19 +23,19 @@ pub struct SavingsPlans {
     percent: [f64; PLANS.len()],
 }
 
-/// A share of the On-Demand instances with a price of its own.
+/// A portion of the On-Demand usage and its discount.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Covered {
-    /// The plan, for people; `None` for what no plan covers.
+    /// The plan's display name; `None` for uncovered usage.
     pub plan: Option<&'static str>,
-    /// The share of the instances.
+    /// The fraction of the On-Demand usage.
     pub share: f64,
-    /// What is taken off their On-Demand price.
+    /// The discount, as a fraction of the On-Demand price.
     pub saving: f64,
 }
 
 impl CostParameters {
-    /// The On-Demand instances by what they cost: each Savings Plan's share, then the rest.
+    /// Splits the On-Demand usage by discount: each Savings Plan's portion, then the uncovered rest.
     pub fn covered(&self) -> impl Iterator<Item = Covered> {
         let savings = [self.compute_plan_1y, self.compute_plan_3y, self.instance_plan_1y, self.instance_plan_3y];
         let shares = self.savings_plans.percent.map(|percent| percent / 100.0);
@@ -76,7 +76,7 @@ impl FromStr for SavingsPlans {
     }
 }
 
-/// A share as `60%` or `0.6`, in percent.
+/// Parses `60%` or `0.6` into a percentage.
 fn percent(text: &str) -> Option<f64> {
     let percent = match text.strip_suffix('%') {
         Some(percent) => percent.trim().parse().ok()?,
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn plans_that_cannot_be_are_refused() {
+    fn invalid_plans_are_rejected() {
         for wrong in ["", "60%", "compute 60%", "compute-1y 101%", "compute-1y 60%, compute-3y 50%", "compute-1y -1%"] {
             assert!(wrong.parse::<SavingsPlans>().is_err(), "{wrong}");
         }

@@ -3,22 +3,22 @@
 use serde::{Deserialize, Serialize};
 use sim_kernel::{SimDuration, SimTime};
 
-/// The use of the CPU in a run with traffic, `load` or stress.
+/// The CPU usage of a run with traffic, `load` or stress.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct CpuRecord {
-    /// The busiest nodes, the busiest first, and those that a workload's figures or a ceiling point to.
+    /// The busiest nodes in descending order, plus the nodes that a workload's results or a capacity limit refer to.
     pub nodes: Vec<NodeLoad>,
-    /// How many nodes had anything that used CPU, and how many of them were saturated for ten seconds or more.
+    /// The number of nodes with any CPU usage.
     pub busy_nodes: u32,
-    /// See `busy_nodes`.
+    /// The number of nodes that were saturated for ten seconds or more.
     pub saturated_nodes: u32,
     /// The workloads that used CPU, the largest user first.
     pub workloads: Vec<WorkloadLoad>,
 }
 
-/// What one node did.
+/// The CPU and network usage of one node.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -31,27 +31,27 @@ pub struct NodeLoad {
     pub zone: String,
     /// Its vCPUs, in millicores.
     pub milli_cpu: u64,
-    /// The mean share of its capacity that was used.
+    /// The mean CPU utilization, as a fraction of capacity.
     pub utilization: f64,
-    /// The highest share in ten seconds.
+    /// The highest utilization in any ten-second window.
     pub peak_utilization: f64,
-    /// The time in which it used 95 % or more.
+    /// The total time at 95 % utilization or more.
     pub saturated: SimDuration,
-    /// The longest such time without a break.
+    /// The longest continuous period of saturation.
     pub longest_saturation: SimDuration,
-    /// When it was first saturated.
+    /// The time at which the node first became saturated.
     pub first_saturated: Option<SimTime>,
-    /// Its largest users, the largest first: while it was saturated, if it was for ten seconds or more.
+    /// The top CPU consumers, largest first. Measured during saturation if that lasted ten seconds or more.
     pub users: Vec<CpuUser>,
     /// The millicores that a burstable instance can sustain.
     pub baseline_milli: Option<u64>,
-    /// The time in which it was saturated below its vCPUs, for lack of CPU credits.
+    /// The time for which the node was throttled for lack of CPU credits.
     pub out_of_credits: SimDuration,
-    /// What its mean use costs in surplus credits in a month, USD.
+    /// The monthly cost of surplus CPU credits at the mean usage, in US dollars.
     pub surplus_usd: f64,
-    /// The highest Mbit/s of its pods' requests and responses in ten seconds.
+    /// The peak application traffic in any ten-second window, in Mbit/s.
     pub peak_mbps: f64,
-    /// Its baseline bandwidth.
+    /// The baseline bandwidth, in Mbit/s.
     pub baseline_mbps: u64,
 }
 
@@ -66,7 +66,7 @@ pub struct CpuUser {
     pub milli_cpu: f64,
 }
 
-/// What the pods of one workload did.
+/// The CPU usage of one workload's pods.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -75,48 +75,48 @@ pub struct WorkloadLoad {
     pub workload: String,
     /// The CPU request of a pod, in millicores.
     pub request_milli: u64,
-    /// The CPU limit of its main container.
+    /// The main container's CPU limit, in millicores.
     pub limit_milli: Option<u64>,
     /// The CPU time of all its pods, in seconds.
     pub cpu_seconds: f64,
     /// The mean use of a pod, in millicores.
     pub milli_cpu: f64,
-    /// The mean requests a second of a pod.
+    /// The mean request rate per pod, per second.
     pub requests_per_s: f64,
-    /// The share of its pods' seconds in which their limit held them back.
+    /// The fraction of pod time that was throttled by the CPU limit.
     pub throttled: f64,
-    /// The share in which a saturated node did.
+    /// The fraction of pod time that was slowed by a saturated node.
     pub starved: f64,
-    /// The seconds that its requests waited for the limit, all together.
+    /// The total time that requests waited because of the CPU limit, in seconds.
     pub limit_wait_s: f64,
-    /// The seconds that they waited for a core.
+    /// The total time that requests waited for a core, in seconds.
     pub node_wait_s: f64,
-    /// The number of the node that held its pods back most, if one did.
+    /// The number of the node that slowed the pods down most, if any did.
     pub worst_node: Option<u32>,
-    /// The largest share of its requests that one pod took.
+    /// The largest fraction of the workload's requests that one pod received.
     pub busiest_pod_share: Option<f64>,
-    /// How many pods it had during the run.
+    /// The number of pods that existed during the run.
     pub pod_count: u32,
-    /// Those that ran for ten seconds or more, at less than a tenth of the mean rate of requests.
+    /// The number of pods that ran for ten seconds or more at under a tenth of the mean request rate.
     pub idle_pods: u32,
-    /// The seconds that the starts of its pods lost for lack of CPU, all together.
+    /// The total pod startup delay due to CPU contention, in seconds.
     pub start_delay_s: f64,
     /// Its busiest pods, the busiest first.
     pub pods: Vec<PodLoad>,
 }
 
-/// What one pod did.
+/// The CPU usage and request rate of one pod.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct PodLoad {
-    /// Which of its workload's pods it is, in the order of their creation.
+    /// The pod's number within its workload, in creation order.
     pub number: u32,
     /// The number of its node.
     pub node: u32,
     /// Its mean use in millicores.
     pub milli_cpu: f64,
-    /// Its mean requests a second.
+    /// The mean request rate, per second.
     pub requests_per_s: f64,
 }
 
@@ -128,18 +128,18 @@ impl CpuRecord {
 }
 
 impl NodeLoad {
-    /// Whether it was saturated for longer than a burst or the start of some pods takes.
+    /// Whether the node was saturated for ten seconds in a row, which is longer than a burst or pod startup.
     pub fn was_saturated(&self) -> bool {
         self.longest_saturation.as_secs_f64() >= 10.0
     }
 
-    /// Its peak traffic as a share of its baseline bandwidth.
+    /// Returns the peak traffic as a fraction of the baseline bandwidth.
     pub fn network_utilization(&self) -> f64 {
         self.peak_mbps / self.baseline_mbps.max(1) as f64
     }
 }
 
-/// The names of the metrics of a whole cluster that a run has if [`crate::Model::uses_cpu`].
+/// Returns the names of the cluster-wide CPU metrics, which a run has if [`crate::Model::uses_cpu`].
 pub fn cpu_measures() -> impl Iterator<Item = &'static str> + Clone {
     crate::measures::cpu::CLUSTER.iter().map(|row| row.name)
 }

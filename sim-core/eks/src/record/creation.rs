@@ -1,4 +1,4 @@
-//! What a record tells of the creation of its cluster: each task of eksctl, and what stood when it ended.
+//! The results of cluster creation: eksctl's tasks, and the cluster's objects when eksctl exited.
 
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimTime;
@@ -6,45 +6,45 @@ use sim_kernel::SimTime;
 /// The creation of a cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct CreationRecord {
-    /// When eksctl ended; `None` if it had not.
+    /// The time at which eksctl exited; `None` if it was still running.
     pub ended: Option<SimTime>,
-    /// What it failed of; empty if it did not.
+    /// The error message; empty if eksctl did not fail.
     pub failure: String,
     /// Its tasks, in the order of the plan.
     pub tasks: Vec<TaskRecord>,
-    /// What stood when it ended; `None` if it had not.
+    /// The cluster's objects when eksctl exited; `None` if it was still running.
     pub listing: Option<Listing>,
 }
 
-/// A task.
+/// The result of one eksctl task.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TaskRecord {
-    /// What it does.
+    /// The task's description.
     pub what: String,
-    /// How it ended: `done`, `failed`, `running`, `not begun`.
+    /// The final state: `done`, `failed`, `running` or `not begun`.
     pub state: String,
     /// When it began.
     pub begun: Option<SimTime>,
     /// When it ended.
     pub ended: Option<SimTime>,
-    /// What happened in it at the provider.
+    /// The task's phases within AWS.
     pub phases: Vec<PhaseRecord>,
-    /// Why it failed; empty otherwise.
+    /// The error message; empty if the task did not fail.
     pub why: String,
 }
 
 /// A part of a task.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PhaseRecord {
-    /// What happens.
+    /// The phase's description.
     pub what: String,
-    /// When it begins.
+    /// The start time.
     pub begun: SimTime,
-    /// When it ends; `None` if it had not at the end of the run.
+    /// The end time; `None` if the phase outlasted the run.
     pub ended: Option<SimTime>,
 }
 
-/// What `kubectl get` lists.
+/// The cluster's objects, as `kubectl get` would list them.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Listing {
     /// Nodes.
@@ -60,7 +60,7 @@ pub struct Listing {
 /// A node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NodeLine {
-    /// Its name, after its address.
+    /// The node's name, which is derived from its IP address.
     pub name: String,
     /// `Ready`, `NotReady`, `Unknown`.
     pub status: String,
@@ -77,7 +77,7 @@ pub struct NodeLine {
 pub struct DaemonSetLine {
     /// Its name.
     pub name: String,
-    /// Pods that it wants.
+    /// The desired number of pods.
     pub desired: u32,
     /// Pods that are Ready.
     pub ready: u32,
@@ -88,7 +88,7 @@ pub struct DaemonSetLine {
 pub struct PodLine {
     /// Its namespace.
     pub namespace: String,
-    /// Its name, with the hash of its ReplicaSet and letters of its own.
+    /// The pod's name, with its ReplicaSet's hash and a random suffix.
     pub name: String,
     /// Whether it is Ready.
     pub ready: bool,
@@ -107,7 +107,7 @@ pub struct ServiceLine {
     pub namespace: String,
     /// Its name.
     pub name: String,
-    /// Its address in the cluster.
+    /// The cluster IP.
     pub address: String,
     /// Its ports.
     pub ports: String,

@@ -1,4 +1,4 @@
-//! What happened to the dependencies outside the cluster in one run.
+//! The outages of external dependencies in one run.
 
 use super::FailureCause;
 use crate::measures::dependency::EACH;
@@ -16,40 +16,41 @@ pub const DEPENDENCY_DOWNTIME: &str = "dependency.downtime";
 pub struct DependencyRecord {
     /// Its name.
     pub name: String,
-    /// The index by which [`super::FailedRequests`] refer to it. It lies beyond the plan's servers.
+    /// The server index that [`super::FailedRequests`] uses for the dependency. Dependencies are numbered after the
+    /// plan's servers.
     pub server: usize,
     /// The zone of its primary when the run began; `None` for a regional service.
     pub zone: Option<String>,
-    /// The times in which clients could not use it, in order.
+    /// The outages, in time order.
     pub outages: Vec<DependencyOutage>,
 }
 
-/// A time in which clients could not use a dependency.
+/// A period in which clients could not use a dependency.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct DependencyOutage {
-    /// Why it began.
+    /// The cause of the outage.
     pub cause: OutageCause,
     /// The zone of the primary that was lost.
     pub zone: Option<String>,
     /// When it began.
     pub from: SimTime,
-    /// When the service last began to take writes; `None` if it took none at the end of the run.
+    /// The last time at which the service resumed accepting writes; `None` if it accepted none at the end of the run.
     pub restored: Option<SimTime>,
-    /// When clients could use it again; `None` if they could not at the end of the run.
+    /// The time at which clients recovered; `None` if they had not by the end of the run.
     pub until: Option<SimTime>,
     /// Whether a failover began.
     pub fails_over: bool,
     /// The zone of the standby that was promoted.
     pub promoted: Option<String>,
-    /// Whether clients waited longest for their dead connections, rather than for DNS, after the service was back.
+    /// Whether dead connections, rather than DNS, delayed the clients most after the service recovered.
     pub kept_dead_connections: bool,
     /// The ids of its timeline events.
     pub events: Vec<u32>,
 }
 
-/// Why a dependency stopped taking writes.
+/// The reason why a dependency stopped accepting writes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -66,18 +67,18 @@ pub enum OutageCause {
 }
 
 impl DependencyOutage {
-    /// Its length as clients saw it, in a run that ends at `end`.
+    /// Returns the outage's duration as clients saw it, in a run that ends at `end`.
     pub fn length(&self, end: SimTime) -> SimDuration {
         self.until.unwrap_or(end).saturating_since(self.from)
     }
 
-    /// The part of it in which the service took writes again and clients had not reconnected.
+    /// Returns the time from the service's recovery until clients reconnected.
     pub fn reconnection(&self, end: SimTime) -> SimDuration {
         self.until.unwrap_or(end).saturating_since(self.restored.unwrap_or(end))
     }
 }
 
-/// Why calls to a dependency fail, as a clause.
+/// Describes why calls to a dependency fail, as a clause.
 pub fn dependency_failure_in_words(cause: FailureCause, name: &str) -> String {
     match cause {
         FailureCause::ZoneDark | FailureCause::Network | FailureCause::NodeUnreachable => {
@@ -95,6 +96,7 @@ pub fn is_about_dependencies(measure: &str) -> bool {
 
 /// The names of the metrics that a run with these dependencies has.
 pub fn dependency_measures(dependencies: &[Dependency]) -> Vec<String> {
-    let each = dependencies.iter().flat_map(|of| EACH.iter().map(|row| row.name.replace('*', &of.name)));
+    let each =
+        dependencies.iter().flat_map(|dependency| EACH.iter().map(|row| row.name.replace('*', &dependency.name)));
     dependencies.first().map(|_| DEPENDENCY_DOWNTIME.to_owned()).into_iter().chain(each).collect()
 }

@@ -1,4 +1,4 @@
-//! What a run reports in addition to its [`Record`]: the objects and values of its timeline events, and its baseline.
+//! The results of a run in addition to its [`Record`], such as event details and the baseline.
 
 use super::{EventKind, Record, TimelineEvent};
 use serde::{Deserialize, Serialize};
@@ -34,14 +34,13 @@ pub struct Details {
     /// filters. Empty unless a node group lacked capacity.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub fitting_groups: BTreeMap<String, Vec<String>>,
-    /// How long the pods of each of those workloads stay on an unreachable node; `None` if they are never evicted.
+    /// The time for which those workloads' pods tolerate an unreachable node; `None` if they are never evicted.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub unreachable_tolerations: BTreeMap<String, Option<SimDuration>>,
-    /// What the missing replicas of each workload waited for, in the order of the workloads. `None` in the records of
-    /// earlier versions.
+    /// The waits of each workload's missing replicas, in workload order. `None` in records of earlier versions.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pod_waits: Option<Vec<super::WorkloadWaits>>,
-    /// The zone of the failed NAT gateway that closed each of [`Record::closed_ways`], by its index, where one did.
+    /// The zone of the failed NAT gateway that blocked a path, keyed by the index in [`Record::closed_ways`].
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub closed_by_nat_gateway: BTreeMap<usize, String>,
     /// The indices of the [`Record::places`] that use the private API endpoint when the run ends.
@@ -53,7 +52,7 @@ pub struct Details {
     /// The indices of the plan's servers that are ingress controllers or gateways.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub gateways: Vec<usize>,
-    /// The calls that are guessed, or that reach only some pods.
+    /// The calls that were inferred, or that reach only some pods.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub calls: Vec<super::CallRecord>,
     /// The dependencies outside the cluster, with their outages.
@@ -72,7 +71,7 @@ pub struct Details {
 #[serde(default)]
 #[non_exhaustive]
 pub struct Baseline {
-    /// When they were counted.
+    /// The time of the snapshot.
     pub at: SimTime,
     /// The pods that have a node, by the name of its zone.
     pub pods_by_zone: BTreeMap<String, u32>,

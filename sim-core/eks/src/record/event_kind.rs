@@ -4,7 +4,7 @@ use std::fmt;
 
 macro_rules! event_kinds {
     ($($variant:ident = $name:literal,)+) => {
-        /// What a timeline event is about. Code tests the kind; an event's text is only for people.
+        /// The kind of a timeline event. Code matches on the kind; an event's text is only for display.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         #[non_exhaustive]
         pub enum EventKind {

@@ -1,38 +1,38 @@
-//! The pod that a recovery waited for.
+//! The last pod to recover, which determines the recovery time.
 
 use serde::{Deserialize, Serialize};
 use sim_kernel::{SimDuration, SimTime};
 
-/// The way of the last pod to serve after the longest recovery, or of one that does not when the run ends: what took the time
-/// from a fault until every Deployment served with all its pods.
+/// The startup timestamps of the last pod to serve in the longest recovery, or of a pod that was still not serving when
+/// the run ended. They break down the time from a fault until all replicas were serving.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct LastPod {
-    /// Its Deployment or StatefulSet, with the namespace.
+    /// The pod's Deployment or StatefulSet, as `namespace/name`.
     pub workload: String,
-    /// The fault, or its end, that cost the first of the missed pods.
+    /// The time of the fault, or of the fault's end, that caused the first missing replica.
     pub missed_since: SimTime,
-    /// When it was created; `None` if no pod was created in the place of a lost one.
+    /// The creation time; `None` if no replacement pod was created.
     pub created: Option<SimTime>,
-    /// When it had a node.
+    /// The time at which the pod was bound to a node.
     pub bound: Option<SimTime>,
-    /// When it had its volume and its address there, so that its containers began to start.
+    /// The time at which the pod had its volume and IP address, so that its containers could start.
     pub starts: Option<SimTime>,
-    /// When they ran and passed their probes.
+    /// The time at which the containers were running and had passed their probes.
     pub runs: Option<SimTime>,
-    /// When it served; `None` if it does not when the run ends.
+    /// The time at which the pod started to serve; `None` if it had not by the end of the run.
     pub serves: Option<SimTime>,
-    /// How long it waited for images and init containers.
+    /// The time spent on image pulls and init containers.
     pub images: SimDuration,
-    /// The fact of the timeline that says why it was created.
+    /// The ID of the timeline event that caused the pod's creation.
     pub story: Option<u32>,
-    /// The fact that says what kept it on its node.
+    /// The ID of the timeline event that explains the pod's delay on its node.
     pub kept_by: Option<u32>,
-    /// Pods that do not serve when the run ends, itself included; 0 if all do.
+    /// The number of pods, including this one, that were not serving when the run ended.
     pub missing: u32,
 }
 
 impl LastPod {
-    /// A pod of a workload that is missed since a time and of which nothing else is known.
+    /// Creates an entry without timestamps for a replica that has been missing since `missed_since`.
     pub(crate) fn of(workload: String, missed_since: SimTime) -> Self {
         LastPod {
             workload,

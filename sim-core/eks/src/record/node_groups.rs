@@ -16,9 +16,9 @@ pub struct NodeGroupUse {
     pub zones: BTreeMap<String, u32>,
     /// Their allocatable millicores, MiB, GPUs and pod slots.
     pub allocatable: [i64; 4],
-    /// How much of each their pods request, DaemonSets included.
+    /// The total requests of the nodes' pods, including DaemonSets, in the same order and units.
     pub requested: [i64; 4],
-    /// The most instances at a time, without those that are being terminated.
+    /// The peak number of instances, excluding terminating ones.
     pub peak: u32,
 }
 

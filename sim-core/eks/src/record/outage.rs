@@ -6,16 +6,16 @@ use sim_kernel::{SimDuration, SimTime};
 
 /// The longest time for which any service is completely down.
 pub const DOWNTIME: &str = "workload.downtime";
-/// The same of services with at least two replicas.
+/// The longest downtime of any service with at least two replicas.
 pub const REPLICATED_DOWNTIME: &str = "workload.replicated_downtime";
 /// The number of services that go down completely.
 pub const SERVICES_DOWN: &str = "workload.down";
 /// The longest time for which any service lacks a replica.
 pub const DEGRADED: &str = "workload.degraded";
-/// What is measured of each service by its name: `workload.web.downtime`.
+/// The suffixes of the per-service metrics, as in `workload.web.downtime`.
 pub const SERVICE_MEASURES: [&str; 2] = ["downtime", "degraded"];
 
-/// What happened to one service that lost a replica or never had one.
+/// The impact on one service that lost a replica or never had one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -26,7 +26,7 @@ pub struct ServiceImpact {
     pub metric_name: String,
     /// The workloads whose pods serve it, as `namespace/name`.
     pub workloads: Vec<String>,
-    /// The replicas that it wanted when its longest outage began, or else when it first lost one.
+    /// The desired replicas at the start of the longest outage, or else at the first loss of a replica.
     pub replicas: u32,
     /// Whether it counts in the metrics of all services. See [`crate::objects::MonitoredService::is_service`].
     pub is_service: bool,
@@ -46,7 +46,7 @@ pub struct ServiceImpact {
     pub degraded_periods: Vec<(SimTime, SimTime)>,
 }
 
-/// A time in which a service wanted replicas and none served.
+/// A period in which a service had desired replicas but none was serving.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -57,7 +57,7 @@ pub struct ServiceOutage {
     pub until: Option<SimTime>,
     /// Whether the service was not running in the first place, so that no fault took it down.
     pub never_served: bool,
-    /// The last replicas that it lost, in order. The last one took it down.
+    /// The last replicas that were lost, in order. The final one caused the outage.
     pub lost: Vec<LostReplica>,
 }
 
@@ -74,13 +74,13 @@ pub struct LostReplica {
     pub zone: String,
     /// When it stopped serving.
     pub at: SimTime,
-    /// Why it did.
+    /// The reason why the pod stopped serving.
     pub how: ReplicaLoss,
     /// The [`super::TimelineEvent::id`] of the latest event that had affected the pod or its node.
     pub event: Option<u32>,
 }
 
-/// Why a pod stopped serving.
+/// The reason why a pod stopped serving.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -97,7 +97,7 @@ pub enum ReplicaLoss {
     Deleted,
     /// Its containers stopped.
     Crashed,
-    /// It ran on, but was removed from the endpoints.
+    /// The pod kept running but was removed from the endpoints.
     #[default]
     #[serde(other)]
     NotReady,
@@ -111,8 +111,8 @@ impl ServiceImpact {
 }
 
 impl Details {
-    /// The service whose downtime or degraded time is the value of a metric; `None` if that is zero, or another metric.
-    /// For the number of services that go down it is the one that is down longest.
+    /// Returns the service that determines a downtime or degraded-time metric, or `None` if the value is zero or the
+    /// metric is of another kind. For [`SERVICES_DOWN`], returns the service with the longest downtime.
     pub fn deciding_service(&self, metric: &str) -> Option<&ServiceImpact> {
         let named = service_metric(metric);
         let time = |impact: &ServiceImpact| match (metric, named) {
@@ -127,7 +127,7 @@ impl Details {
     }
 }
 
-/// The service and the entry of [`SERVICE_MEASURES`] in a metric such as `workload.web.downtime`.
+/// Splits a metric name such as `workload.web.downtime` into the service name and an entry of [`SERVICE_MEASURES`].
 pub fn service_metric(metric: &str) -> Option<(&str, &str)> {
     let (name, measure) = metric.strip_prefix("workload.")?.rsplit_once('.')?;
     (!name.is_empty() && SERVICE_MEASURES.contains(&measure)).then_some((name, measure))

@@ -1,4 +1,4 @@
-//! A flow of the cluster as it stands at one moment: which way it takes, and what opens or closes it.
+//! Snapshots of network paths: their hops, and the rules that allow or block them.
 
 use crate::engine::network::trace::Hop;
 use crate::plan::{Family, ZoneId};
@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Flow {
-    /// A client, a kubelet or kube-proxy to the endpoint's name.
+    /// From a client, a kubelet or kube-proxy to the API endpoint.
     Endpoint,
-    /// A pod to the service `kubernetes`.
+    /// From a pod to the `kubernetes` Service.
     Service,
     /// An API server to a kubelet: exec, logs.
     Kubelet,
@@ -20,7 +20,7 @@ pub enum Flow {
     Aws,
     /// Pods to pods on other nodes.
     Pods,
-    /// A host that people log in to, to nodes.
+    /// From a bastion host to the nodes, over SSH.
     Ssh,
 }
 
@@ -33,29 +33,29 @@ pub struct NodesAt {
     pub zone: ZoneId,
 }
 
-/// A flow: from whom, to what, and what becomes of it.
+/// The network path of one flow, and whether it is open.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Path {
-    /// What kind of flow it is.
+    /// The kind of flow.
     pub flow: Flow,
-    /// The nodes at one of its ends, if there are some.
+    /// The nodes at one end of the path, if any.
     pub nodes: Option<NodesAt>,
-    /// Who begins it.
+    /// The source.
     pub from: String,
-    /// What it is for.
+    /// The destination.
     pub to: String,
-    /// The family of its addresses.
+    /// The IP family.
     pub family: Family,
-    /// The hops of its way. Where there are several addresses, those to the first one that answers.
+    /// The hops. If the destination has several addresses, these lead to the first reachable one.
     pub way: Vec<Hop>,
-    /// Whether it gets through.
+    /// Whether the destination is reachable.
     pub open: bool,
-    /// How many addresses there are to try, and how many of them answer; `None` where there is only one.
+    /// The total and reachable numbers of destination addresses; `None` if there is only one.
     pub addresses: Option<(u32, u32)>,
-    /// The rule or route that lets it pass, or what closes it.
+    /// The rule or route that allows or blocks the flow.
     pub decided_by: String,
-    /// What would open it; empty where it is open.
+    /// The change that would open the path; empty if it is open.
     pub opened_by: String,
-    /// Mean round trip of an open way without queueing, seconds; `None` where it is closed, or not known.
+    /// The mean round-trip time without queueing, in seconds; `None` if the path is blocked or the time is unknown.
     pub round_trip_s: Option<f64>,
 }

@@ -1,4 +1,4 @@
-//! What each missing replica waited for, from the loss of a pod until it or its replacement served.
+//! The wait phases of each missing replica, from the loss of a pod until it or its replacement served.
 
 use crate::engine::scheduler::framework::DecidingFilter;
 use crate::plan::ZoneId;
@@ -16,7 +16,7 @@ pub struct WorkloadWaits {
     pub waits: Vec<PodWait>,
     /// The number of shorter waits that are not listed.
     pub unlisted: u64,
-    /// The longest times in which fewer replicas served than it wanted, in the order in which they began.
+    /// The longest periods with fewer serving replicas than desired, sorted by start time.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub shortages: Vec<Shortage>,
     /// The sum over its replicas of the time in which each was missing after the warm-up, in seconds.
@@ -25,24 +25,24 @@ pub struct WorkloadWaits {
     pub pending_at_end: u32,
     /// Whether a PodDisruptionBudget selects it.
     pub has_disruption_budget: bool,
-    /// Why its pods were unschedulable. Steps refer to these by index.
+    /// The reasons why the pods were unschedulable. Steps refer to these by index.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rejections: Vec<SchedulingFailure>,
 }
 
-/// A time in which fewer replicas served than a workload wanted.
+/// A period in which a workload had fewer serving replicas than desired.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Shortage {
     /// When it began.
     pub from: SimTime,
-    /// When it ended, or the run did.
+    /// The end of the period, or of the run.
     pub until: SimTime,
-    /// When the fewest replicas served.
+    /// The time at which the fewest replicas were serving.
     pub worst_at: SimTime,
-    /// The replicas that served then.
+    /// The serving replicas at `worst_at`.
     pub serving: u32,
-    /// The replicas that it wanted then.
+    /// The desired replicas at `worst_at`.
     pub wanted: u32,
 }
 
@@ -53,12 +53,12 @@ pub struct Shortage {
 pub struct PodWait {
     /// Its phases in order. Each lasts until the next one begins.
     pub steps: Vec<WaitStep>,
-    /// When the replica served or was no longer wanted, or the run ended.
+    /// The time at which the replica served or was no longer desired, or at which the run ended.
     pub until: SimTime,
     /// Whether the run ended first.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_unfinished: bool,
-    /// The timeline event that cost the pod, or that asked for it.
+    /// The timeline event that caused the pod's loss, or the scale-up that added it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub origin: Option<u32>,
     /// The node, by its number in the run, and the zone in which the replica had served; `None` for an added one.
@@ -75,9 +75,9 @@ pub struct PodWait {
 pub struct WaitStep {
     /// When it began.
     pub at: SimTime,
-    /// What the replica waited for.
+    /// The phase that the replica entered.
     pub phase: WaitPhase,
-    /// The latest timeline event about the pod's node while that had failed, or else about what held the pod up.
+    /// The latest timeline event about the pod's node if that had failed, or else about the cause of the delay.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub event: Option<u32>,
     /// The index in [`WorkloadWaits::rejections`], while the pod was unschedulable.
@@ -85,16 +85,16 @@ pub struct WaitStep {
     pub rejection: Option<u16>,
 }
 
-/// What a replica that does not serve waits for.
+/// The phase of a replica that is not serving.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum WaitPhase {
-    /// Its node has failed, and is still Ready in the API.
+    /// The pod's node has failed, but is still Ready in the API.
     Detection,
-    /// Its node is NotReady, and has no NoExecute taint.
+    /// The pod's node is NotReady, but has no NoExecute taint yet.
     TaintQueue,
-    /// It tolerates that taint.
+    /// The pod is tolerating its node's NoExecute taint.
     Toleration,
     /// Its Node is deleted, and the pod garbage collector has yet to delete it.
     Orphaned,
@@ -126,17 +126,17 @@ pub enum WaitPhase {
     Unready,
     /// It runs, and a zonal shift keeps it out of the endpoints.
     ShiftedAway,
-    /// It runs, and has yet to become an endpoint. Also the phases of later versions.
+    /// The pod is running, but is not an endpoint yet. Unknown phases from later versions also deserialize to this.
     #[serde(other)]
     Endpoint,
 }
 
-/// Why the scheduler found no node for a pod, and whether nodes could be added for it.
+/// The reason why a pod was unschedulable, and whether nodes could be added for it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct SchedulingFailure {
-    /// The filter that decides.
+    /// The deciding scheduler filter.
     pub filter: DecidingFilter,
     /// Whether that filter would reject every node even if all were empty.
     pub rejects_empty_nodes: bool,
@@ -146,7 +146,7 @@ pub struct SchedulingFailure {
     pub groups: Vec<usize>,
     /// Whether a node autoscaler manages any of them.
     pub is_autoscaled: bool,
-    /// One of those, if each is a node group at its maximum size or a NodePool with limits.
+    /// One of those groups, if all of them are node groups at their maximum size or NodePools with limits.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub limited_group: Option<usize>,
 }
@@ -166,7 +166,7 @@ impl PodWait {
 }
 
 impl WaitPhase {
-    /// Whether the pod is on a node that has failed, or that the control plane takes for failed.
+    /// Whether the pod's node has failed, or the control plane considers it failed.
     pub fn is_on_failed_node(self) -> bool {
         self <= WaitPhase::Orphaned
     }

@@ -5,7 +5,7 @@ use crate::engine::network::trace::Closure;
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimTime;
 
-/// What a diagnosis needs to trace failed and slow requests to a setting. All of it is counted after the warm-up.
+/// The data that a diagnosis needs to trace failed and slow requests to a setting. It excludes the warm-up.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -29,11 +29,11 @@ pub struct RequestDetails {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum RunPhase {
-    /// Before the first begins.
+    /// Before the first fault or change.
     Before,
-    /// Until the last has ended.
+    /// From the first fault or change until the end of the last.
     During,
-    /// After that.
+    /// After the last fault or change has ended.
     After,
 }
 
@@ -69,7 +69,7 @@ pub struct ServerState {
     pub desired: u32,
     /// The ready endpoints.
     pub ready: u32,
-    /// Those of them that can be reached and accept requests.
+    /// The ready endpoints that are reachable and accept requests.
     pub answering: u32,
     /// The healthy pod targets of its load balancer, if it has one with `ip` targets.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -77,15 +77,15 @@ pub struct ServerState {
     /// Whether it has a load balancer whose controller cannot change targets.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_frozen_targets: bool,
-    /// How its last pod stopped serving, if any has.
+    /// The reason why a pod last stopped serving, if any has.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_exit: Option<PodExit>,
-    /// The timeline event behind that.
+    /// The timeline event that caused `last_exit`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub exit_event: Option<u32>,
 }
 
-/// How a pod stopped serving.
+/// The reason why a pod stopped serving.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -103,9 +103,9 @@ pub enum PodExit {
 #[serde(default)]
 #[non_exhaustive]
 pub struct ServerLoad {
-    /// Attempts a second.
+    /// Attempts per second.
     pub attempts_per_s: f64,
-    /// The same if neither its own clients nor theirs had retried.
+    /// Attempts per second, excluding those caused by retries anywhere upstream.
     pub without_retries_per_s: f64,
 }
 
@@ -129,7 +129,7 @@ pub struct FlowRecord {
     pub queued_s: f64,
     /// Attempts that waited for CPU.
     pub throttled: u64,
-    /// The window in which they waited most, if any waited.
+    /// The window with the most waiting, if there was any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub busiest: Option<BusyWindow>,
 }
@@ -143,7 +143,7 @@ pub struct BusyWindow {
     pub from: SimTime,
     /// The state of the server.
     pub server: ServerState,
-    /// The load on it.
+    /// The load on the server.
     pub load: ServerLoad,
 }
 
@@ -163,7 +163,7 @@ pub struct ApiFailures {
     /// The timeline event that the requests ran into, if the run knows one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub event: Option<u32>,
-    /// What blocked the network path, if a setting or a NAT gateway did.
+    /// The setting or NAT gateway that blocked the network path, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocked_by: Option<Blockage>,
     /// The number of requests.
@@ -174,14 +174,14 @@ pub struct ApiFailures {
     pub last: SimTime,
 }
 
-/// What blocks a client's network path to the API endpoint.
+/// The obstacle on a client's network path to the API endpoint.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Blockage {
     /// A rule, a route or the endpoint's access mode.
     Setting(Closure),
-    /// The client has cached an address that DNS no longer publishes, and that is closed to it.
+    /// The client has cached a stale DNS address that it cannot reach.
     CachedAddress,
     /// The NAT gateway in the zone of this name is down.
     NatGateway(String),
@@ -211,7 +211,7 @@ impl RunPhase {
     /// All phases, in order.
     pub const ALL: [RunPhase; 3] = [RunPhase::Before, RunPhase::During, RunPhase::After];
 
-    /// The last word of its metrics' names.
+    /// Returns the phase's suffix in metric names.
     pub fn name(self) -> &'static str {
         match self {
             RunPhase::Before => "before",

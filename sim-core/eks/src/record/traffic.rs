@@ -1,4 +1,4 @@
-//! Why the requests of applications failed, and the names of their measures.
+//! The causes of failed application requests, and the names of the request metrics.
 
 use crate::measures::traffic::TOTAL;
 use crate::plan::traffic::Traffic;
@@ -9,7 +9,7 @@ pub use sim_traffic::{Cause as FailureCause, Symptom};
 /// Requests of one source or call that failed for the same reason, after the warm-up.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailedRequests {
-    /// The sender, as its measures begin: `traffic.web`, `call.web-cart`.
+    /// The sender's metric prefix, such as `traffic.web` or `call.web-cart`.
     pub sender: String,
     /// The workload that they were sent to: an index in the plan's servers.
     pub to: usize,
@@ -17,19 +17,19 @@ pub struct FailedRequests {
     pub at: usize,
     /// The root cause.
     pub cause: FailureCause,
-    /// What the sender saw.
+    /// The error that the sender saw.
     pub symptom: Symptom,
-    /// How many there were.
+    /// The number of requests.
     pub count: u64,
     /// When the first was sent.
     pub first: SimTime,
     /// When the last was sent.
     pub last: SimTime,
-    /// The fact of the timeline that tells of them.
+    /// The ID of the timeline event that reports the failures.
     pub fact: Option<u32>,
 }
 
-/// Why requests fail at a service, as a clause.
+/// Describes why requests fail at a service, as a clause.
 pub fn failure_in_words(cause: FailureCause, service: &str) -> String {
     match cause {
         FailureCause::PortClosed => format!("{service} pods still receive traffic after closing their port"),
@@ -58,33 +58,33 @@ pub fn failure_in_words(cause: FailureCause, service: &str) -> String {
     }
 }
 
-/// What is measured of any set of requests: the ends of the measures' names, such as `latency.p99`.
+/// Returns the suffixes of the request metrics, such as `latency.p99`.
 pub fn request_measures() -> impl Iterator<Item = &'static str> + Clone {
     TOTAL.iter().copied().flatten().map(|row| &row.name["traffic.".len()..])
 }
 
-/// Whether a name is in one of the families of measures about requests.
+/// Whether a metric is about application requests.
 pub fn is_about_requests(measure: &str) -> bool {
     ["traffic.", "service.", "call."].iter().any(|family| measure.starts_with(family))
 }
 
-/// How the measures of each source and then of each call begin.
+/// Returns the metric prefix of each source, then of each call.
 pub fn senders(traffic: &Traffic) -> impl Iterator<Item = String> {
     let sources = traffic.sources.iter().map(|source| format!("traffic.{}", source.name));
     sources.chain(traffic.calls().map(|call| format!("call.{}", call.name)))
 }
 
-/// The names of all measures about requests that objectives may bound.
+/// Returns the names of all request metrics that objectives may use.
 pub fn traffic_measures(traffic: &Traffic) -> Vec<String> {
     let services = traffic.addressed_servers().map(|(_, server)| format!("service.{}", server.name));
-    let whose = std::iter::once("traffic".to_owned()).chain(senders(traffic)).chain(services);
-    let of_pods = traffic.addressed_servers().map(|(_, server)| format!("service.{}.busiest_pod", server.name));
-    let of_proxies = traffic.calls().map(|call| format!("call.{}.ejections", call.name));
-    let of_requests = whose.flat_map(|whose| request_measures().map(move |what| format!("{whose}.{what}")));
-    of_requests.chain(of_pods).chain(of_proxies).collect()
+    let prefix = std::iter::once("traffic".to_owned()).chain(senders(traffic)).chain(services);
+    let pod_metrics = traffic.addressed_servers().map(|(_, server)| format!("service.{}.busiest_pod", server.name));
+    let proxy_metrics = traffic.calls().map(|call| format!("call.{}.ejections", call.name));
+    let request_metrics = prefix.flat_map(|prefix| request_measures().map(move |suffix| format!("{prefix}.{suffix}")));
+    request_metrics.chain(pod_metrics).chain(proxy_metrics).collect()
 }
 
-/// The last word of the metric that counts a symptom.
+/// Returns the suffix of the metric that counts a symptom.
 pub fn symptom_in_metrics(symptom: Symptom) -> &'static str {
     match symptom {
         Symptom::Http500 => "http_500",

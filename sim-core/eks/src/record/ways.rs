@@ -1,95 +1,95 @@
-//! What a record tells of places and ways: each client with its own, whose way was closed, and how the network stood.
+//! Reachability results: each client's path to the API endpoint, blocked paths and network snapshots.
 
 use super::{NodesAt, Path};
 use crate::plan::{AwsService, EndpointAccess, ZoneId};
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimTime;
 
-/// What one kind of client of the plan saw, after the warm-up, and by which way.
+/// The request results after the warm-up and the network path of one of the plan's clients.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PlacedClient {
     /// Its name.
     pub name: String,
-    /// Where it is, in words.
+    /// A description of the client's location.
     pub place: String,
-    /// How many of them there are.
+    /// The number of identical clients.
     pub count: u32,
-    /// Its way to the API endpoint when the run began.
+    /// The path to the API endpoint at the start of the run.
     pub way_at_start: WayRecord,
-    /// Its way to the API endpoint at the end.
+    /// The path to the API endpoint at the end of the run.
     pub way_at_end: WayRecord,
-    /// Requests that succeeded, as the client counts its attempts.
+    /// The number of successful attempts.
     pub succeeded: u64,
-    /// Requests that failed.
+    /// The number of failed attempts.
     pub failed: u64,
-    /// Latency of the successful ones, seconds: median, 99th percentile.
+    /// The median and 99th percentile latency of successful requests, in seconds.
     pub latency_s: Option<[f64; 2]>,
-    /// Longest time in which one of them had nothing but failures, seconds.
+    /// The longest period in which all requests of one client failed, in seconds.
     pub outage_s: f64,
 }
 
-/// A way to the API endpoint at one moment.
+/// A snapshot of a network path to the API endpoint.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct WayRecord {
-    /// Whether it is open.
+    /// Whether the endpoint is reachable.
     pub open: bool,
-    /// Its hops, or what closes it.
+    /// A description of the hops, or of what blocks the path.
     pub text: String,
-    /// What would open it; empty where it is open.
+    /// The change that would open the path; empty if it is open.
     pub opened_by: String,
-    /// Mean round trip of an open way without queueing, seconds.
+    /// The mean round-trip time of an open path without queueing, in seconds.
     pub round_trip_s: Option<f64>,
 }
 
-/// A place whose way to the API endpoint was closed for a time, as seen once in each window of the series.
+/// A source that could not reach the API endpoint for some time. Reachability is sampled once per series window.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ClosedWay {
-    /// Who was there.
+    /// A description of the source.
     pub from: String,
-    /// The nodes that are meant, if it is nodes.
+    /// The affected nodes, if the source is a node group.
     pub nodes: Option<NodesAt>,
-    /// When it was closed, and when it was open again; `None` for not before the end.
+    /// The start and end of each blocked period. The end is `None` if the period lasted to the end of the run.
     pub closed: Vec<(SimTime, Option<SimTime>)>,
-    /// What closed it, the last time.
+    /// The reason for the most recent blockage.
     pub why: String,
 }
 
-/// How the network stood at a few moments of a run.
+/// Snapshots of the network during a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NetworkRecord {
-    /// When the run began; when most ways were closed, if any were closed later; at the end, if that is different again.
+    /// The snapshots: at the start, at the time when most paths were blocked, and at the end if the state differs
+    /// again.
     pub moments: Vec<NetworkMoment>,
 }
 
-/// How the network stood at one moment.
+/// A snapshot of the network.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NetworkMoment {
-    /// The moment.
+    /// The time of the snapshot.
     pub at: SimTime,
-    /// Which moment that is, in words.
+    /// The snapshot's label.
     pub called: String,
-    /// How the API endpoint could be reached.
+    /// The API endpoint access.
     pub access: EndpointAccess,
     /// Free addresses of each subnet, in the order of the plan.
     pub free_addresses: Vec<u32>,
-    /// Whether each NAT gateway let traffic through, in the order of the plan.
+    /// Whether each NAT gateway was up, in the order of the plan.
     pub nat_lives: Vec<bool>,
-    /// AWS services whose endpoint in the VPC did not answer.
+    /// The AWS services whose VPC endpoint was down.
     pub endpoints_dead: Vec<AwsService>,
-    /// The interfaces of EKS.
+    /// The EKS-managed network interfaces.
     pub interfaces: Vec<InterfaceRecord>,
     /// Zones with a node of the load balancer.
     pub balancer: Vec<ZoneId>,
-    /// API servers: the zone of each, and whether it took connections.
+    /// The zone of each API server, and whether it accepted connections.
     pub servers: Vec<(ZoneId, bool)>,
     /// Zones without power.
     pub dark: Vec<ZoneId>,
-    /// The flows of all clients, and those of nodes; of node groups that lie in the same subnet and have the same ways, those
-    /// of one.
+    /// The paths of all clients and nodes. Node groups with the same subnet and the same paths are listed once.
     pub paths: Vec<Path>,
 }
 
-/// An interface of EKS at one moment.
+/// A snapshot of an EKS-managed network interface.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct InterfaceRecord {
     /// Its subnet: index in the plan.
@@ -100,8 +100,8 @@ pub struct InterfaceRecord {
     pub address: String,
     /// The zone of the API server that it leads to.
     pub leads_to: ZoneId,
-    /// Whether a dial of it would be heard.
+    /// Whether the interface accepts connections.
     pub works: bool,
-    /// Whether the private answer for the endpoint's name has it.
+    /// Whether the endpoint's private DNS record includes the interface.
     pub is_named: bool,
 }

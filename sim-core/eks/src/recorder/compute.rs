@@ -126,8 +126,8 @@ fn node_state(world: &World, id: NodeId) -> NodeState {
     } else if node.is_retired() && node.is_emptied_by_will() {
         NodeStatus::Terminating
     } else if is_ready {
-        let works = node.lives() && !world.cluster.cut_off.contains(node.zone) && !world.is_isolated(id);
-        if works { NodeStatus::Ready } else { NodeStatus::Failed }
+        let is_reachable = node.lives() && !world.cluster.cut_off.contains(node.zone) && !world.is_isolated(id);
+        if is_reachable { NodeStatus::Ready } else { NodeStatus::Failed }
     } else if !node.has_been_ready() && !is_terminated && node.instance() != Instance::Dark {
         NodeStatus::Launching
     } else {

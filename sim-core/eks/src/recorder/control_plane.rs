@@ -14,8 +14,8 @@ use crate::replay::{
     EtcdState, Health,
 };
 
-/// The world has its control plane from the start, even if the run creates the cluster. It counts as existing once the
-/// API server is available or the cluster's stack is complete.
+/// Whether the replay should show the control plane. The engine has one from the start even if the run creates the
+/// cluster, so it is hidden until the API server is available or the cluster's stack is complete.
 pub(super) fn exists(world: &World) -> bool {
     let (Some(planned), Some(progress)) = (&world.model.creation, &world.creation) else { return true };
     let stack = planned.tasks.iter().position(|task| matches!(task.work, Work::ClusterStack { .. }));
@@ -87,8 +87,8 @@ fn sample_etcd(world: &World, ms: u64, recorded: &mut ControlPlane) {
     }
     let voters = || raft.ids().filter(|id| raft.serves(*id));
     let majority = if has_journal { 1 } else { raft.voters().1 };
-    let has_quorum =
-        voters().any(|own| voters().filter(|other| *other == own || raft.is_linked(own, *other)).count() >= majority);
+    let has_quorum = voters()
+        .any(|voter| voters().filter(|other| *other == voter || raft.is_linked(voter, *other)).count() >= majority);
     let has_leader = has_quorum && (has_journal || leader.is_some());
     recorded.etcd.set(ms, EtcdState { has_quorum, has_leader, is_out_of_space: world.etcd.database.alarm().is_some() });
 }

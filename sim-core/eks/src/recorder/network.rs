@@ -11,9 +11,9 @@ use crate::replay::{
 use std::net::IpAddr;
 
 pub(super) struct NetworkRecorder {
-    /// Where each of the replay's paths starts.
+    /// The source of each of the replay's paths.
     sites: Vec<SiteId>,
-    /// What identifies each of the replay's interfaces. The world reuses their places.
+    /// The server and address that identify each recorded interface. The engine reuses interface slots.
     interfaces: Vec<(usize, IpAddr)>,
 }
 
@@ -173,7 +173,8 @@ fn load_balancers(world: &World) -> Vec<LoadBalancer> {
     traffic.load_balancers.iter().map(describe).collect()
 }
 
-/// The traffic catches up at least once a second by itself, so the recorder does not have to make it.
+/// Samples the load balancers' targets. The traffic model already advances at least once a second, so it is current
+/// enough.
 fn sample_targets(world: &World, ms: u64, balancers: &mut [LoadBalancer]) {
     let Some(serving) = &world.serving else { return };
     let zones = world.model.cluster.zones.len();

@@ -1,4 +1,4 @@
-//! Samples pods. Only those that wait or have changed are looked at, so that large clusters can be sampled often.
+//! Samples pods. Only waiting or changed pods are visited, so that large clusters can be sampled often.
 
 use crate::engine::cluster::node::{Node, Ready};
 use crate::engine::cluster::pod::{Object, Pod};
@@ -24,7 +24,7 @@ struct State {
     message: Option<u32>,
 }
 
-/// What the replay has of a pod.
+/// The last recorded state of a pod.
 #[derive(Clone, Copy, Default)]
 struct Tracked {
     /// Its node at the last sample.
@@ -37,11 +37,11 @@ struct Tracked {
 #[derive(Clone, Copy)]
 struct Waiting {
     id: PodId,
-    /// Its node at the last sample, if it waits only because that has failed.
+    /// The pod's node and its condition at the last sample, if the node's failure is the only reason for the wait.
     failed_node: Option<(NodeId, Condition)>,
 }
 
-/// Whether a node lives, is deleted, is tainted NoExecute, and has the Ready condition Unknown.
+/// Whether a node is running, is deleted, is tainted NoExecute, and has the Ready condition Unknown.
 type Condition = [bool; 4];
 
 /// A workload, the node group and zone of a node, and an index in [`Replay::pod_states`].
@@ -49,9 +49,9 @@ type RowKey = (usize, Option<(usize, usize)>, usize);
 
 #[derive(Default)]
 pub(super) struct PodRecorder {
-    /// By pod.
+    /// The recorded state of each pod.
     tracked: Vec<Tracked>,
-    /// By pod: its edits at the last sample.
+    /// Each pod's edit count at the last sample.
     edits: Vec<u32>,
     waiting: Vec<Waiting>,
     /// The index in [`Replay::pods`] of each pod that is listed.
@@ -104,9 +104,9 @@ impl PodRecorder {
         }
     }
 
-    /// The pods that may have changed since the last sample, in order. They no longer count as waiting.
+    /// Returns the pods that may have changed since the last sample, sorted, and removes them from `waiting`.
     fn take_outdated(&mut self, edits: &[u32], conditions: &[Condition]) -> Vec<PodId> {
-        /// Most groups of this many pods have no edit.
+        /// The chunk size for comparing edit counts. Most chunks are unchanged and are skipped.
         const GROUP: usize = 64;
         let mut outdated = Vec::new();
         self.waiting.retain(|Waiting { id, failed_node }| {

@@ -14,7 +14,10 @@ impl Replay {
             ("zones", self.zones.iter().all(|zone| self.is_ordered(&zone.states))),
             ("balancers", plane.balancers.iter().all(|node| node.zone < zones && self.is_ordered(&node.states))),
             ("servers", plane.servers.iter().all(|server| server.zone < zones && self.is_ordered(&server.states))),
-            ("etcd_members", plane.etcd_members.iter().all(|own| self.holds(&own.states, |now| now.zone < zones))),
+            (
+                "etcd_members",
+                plane.etcd_members.iter().all(|item| self.holds(&item.states, |state| state.zone < zones)),
+            ),
             ("etcd", self.is_ordered(&plane.etcd)),
             ("controllers_leader", self.holds(&plane.controllers_leader, is_leader)),
             ("scheduler_leader", self.holds(&plane.scheduler_leader, is_leader)),
@@ -31,18 +34,20 @@ impl Replay {
         });
         let mut gateways = network.nat_gateways.iter();
         let gateways =
-            gateways.all(|nat| nat.zone < zones && self.holds(&nat.states, |now| are_below(&now.used_by, zones)));
+            gateways.all(|nat| nat.zone < zones && self.holds(&nat.states, |state| are_below(&state.used_by, zones)));
         let paths = network.paths.iter().all(|path| {
             is_below(path.zone, zones)
                 && are_below(&path.groups, self.groups.len())
-                && self.holds(&path.states, |now| is_below(now.nat_gateway, network.nat_gateways.len()))
+                && self.holds(&path.states, |state| is_below(state.nat_gateway, network.nat_gateways.len()))
         });
         let balancers = self.load_balancers.iter().all(|balancer| {
             are_below(&balancer.workloads, self.workloads.len())
-                && self.holds(&balancer.targets, |now| now.healthy.len() == zones && now.registered.len() == zones)
+                && self
+                    .holds(&balancer.targets, |state| state.healthy.len() == zones && state.registered.len() == zones)
         });
         let mut databases = self.databases.iter();
-        let databases = databases.all(|own| self.holds(&own.states, |now| is_below(now.primary, own.instances.len())));
+        let databases =
+            databases.all(|item| self.holds(&item.states, |state| is_below(state.primary, item.instances.len())));
         [
             ("interfaces", interfaces),
             ("nat_gateways", gateways),
@@ -55,7 +60,8 @@ impl Replay {
     fn compute_checks(&self) -> [(&'static str, bool); 7] {
         let (zones, groups) = (self.zones.len(), self.groups.len());
         let (workloads, states) = (self.workloads.len(), self.pod_states.len());
-        let nodes = self.nodes.iter().all(|own| own.group < groups && own.zone < zones && self.is_ordered(&own.states));
+        let nodes =
+            self.nodes.iter().all(|item| item.group < groups && item.zone < zones && self.is_ordered(&item.states));
         let pods = self.pods.iter().all(|pod| {
             pod.workload < workloads
                 && self.holds(&pod.states, |now| now.state < states && is_below(now.node, self.nodes.len()))

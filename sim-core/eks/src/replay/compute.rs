@@ -11,11 +11,11 @@ use serde::{Deserialize, Serialize};
 pub struct NodeGroup {
     /// Its name.
     pub name: String,
-    /// Which of these it is.
+    /// The group's kind.
     pub kind: NodeGroupKind,
 }
 
-/// What launches a node.
+/// The kind of a node group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -54,7 +54,7 @@ pub struct Node {
 #[serde(default)]
 #[non_exhaustive]
 pub struct NodeState {
-    /// What it is doing.
+    /// The node's status.
     pub status: NodeStatus,
     /// Whether its Ready condition is True. The series `nodes.ready` counts these.
     #[serde(skip_serializing_if = "super::is_false")]
@@ -64,7 +64,7 @@ pub struct NodeState {
     pub is_cordoned: bool,
 }
 
-/// What a node is doing.
+/// The status of a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -108,7 +108,7 @@ pub struct Workload {
     pub name: String,
     /// Its kind.
     pub kind: WorkloadKind,
-    /// Its replicas; empty unless it is a Deployment or StatefulSet, or stands for some.
+    /// The replica counts; empty unless this is a Deployment, a StatefulSet or a merged group of them.
     pub replicas: Track<Replicas>,
 }
 
@@ -167,7 +167,7 @@ pub struct Pod {
     pub states: Track<PodPlace>,
 }
 
-/// Where a pod is, and in which state.
+/// A pod's node and state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -184,7 +184,7 @@ pub struct PodPlace {
 #[serde(default)]
 #[non_exhaustive]
 pub struct PodState {
-    /// What it is doing.
+    /// The pod's status.
     pub status: PodStatus,
     /// Whether it is an endpoint and responds. The series `pods.serving` counts these.
     #[serde(skip_serializing_if = "super::is_false")]
@@ -192,7 +192,7 @@ pub struct PodState {
     /// Whether its phase is Pending. The series `pods.pending` counts these.
     #[serde(skip_serializing_if = "super::is_false")]
     pub is_pending: bool,
-    /// What it waits for, unless it is running or has been deleted.
+    /// The wait phase, unless the pod is running or has been deleted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wait: Option<WaitPhase>,
     /// kube-scheduler's message, while it is unschedulable.
@@ -206,7 +206,7 @@ pub struct PodState {
     pub lacks_address: bool,
 }
 
-/// What a pod is doing.
+/// The status of a pod.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -218,7 +218,7 @@ pub enum PodStatus {
     Starting,
     /// It serves, or runs if no Service selects it.
     Running,
-    /// It has started, but crashes, hangs, fails its readiness probe or is shifted away from.
+    /// The pod has started, but crashes, hangs, fails its readiness probe or is excluded by a zonal shift.
     Unready,
     /// Its node has failed or is unreachable.
     Lost,

@@ -67,13 +67,13 @@ pub struct ApiServer {
 #[serde(default)]
 #[non_exhaustive]
 pub struct ApiServerState {
-    /// How far its process is.
+    /// The server's lifecycle status.
     pub status: ApiServerStatus,
     /// Its minor version of Kubernetes: 33 for 1.33.
     pub minor: u32,
 }
 
-/// How far the process of an API server is.
+/// The lifecycle status of an API server.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]

@@ -49,7 +49,7 @@ pub enum ZoneStatus {
 #[serde(default)]
 #[non_exhaustive]
 pub struct Network {
-    /// Which endpoints are enabled.
+    /// The enabled endpoints.
     pub access: Track<EndpointAccess>,
     /// The cross-account network interfaces (ENIs) behind the private endpoint.
     pub interfaces: Vec<Interface>,
@@ -59,7 +59,7 @@ pub struct Network {
     pub paths: Vec<ApiPath>,
 }
 
-/// Which API endpoints are enabled.
+/// The enabled API endpoints.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -116,7 +116,7 @@ pub struct NatState {
 pub struct ApiPath {
     /// The name of the client; `None` for nodes.
     pub client: Option<String>,
-    /// Where it starts, in words.
+    /// A description of the source.
     pub place: String,
     /// The zone that it starts in; `None` outside the VPC.
     pub zone: Option<usize>,
@@ -140,7 +140,7 @@ pub struct PathState {
     /// The NAT gateway that it passes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub nat_gateway: Option<usize>,
-    /// Why it is closed.
+    /// The reason why the path is blocked.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }
@@ -178,7 +178,7 @@ pub struct Targets {
 pub struct Database {
     /// Its name.
     pub name: String,
-    /// What it is, such as `RDS Multi-AZ instance`.
+    /// The service type, such as `RDS Multi-AZ instance`.
     pub kind: String,
     /// The zone name of each instance, which may not be among [`super::Replay::zones`]. Empty for a regional service.
     pub instances: Vec<String>,
@@ -202,7 +202,7 @@ pub struct DatabaseState {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum DatabaseStatus {
-    /// They can.
+    /// Clients can use the database.
     #[default]
     Available,
     /// A standby is being promoted.

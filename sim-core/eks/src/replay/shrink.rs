@@ -28,7 +28,7 @@ impl io::Write for ByteLimit {
 }
 
 impl Replay {
-    /// Drops the single nodes and pods, and keeps their counts.
+    /// Drops the individual nodes and pods, and keeps their counts.
     pub(crate) fn aggregate(&mut self, nodes: usize, pods: usize) {
         (self.is_aggregated, self.nodes, self.pods) = (true, Vec::new(), Vec::new());
         self.limits.push(Limit::Aggregated { nodes: nodes as u64, pods: pods as u64 });
@@ -99,7 +99,7 @@ impl Replay {
             return;
         }
         let new_index: BTreeMap<usize, usize> = kept.iter().copied().zip(0..).collect();
-        let (own, merged): (Vec<_>, Vec<_>) =
+        let (retained, merged): (Vec<_>, Vec<_>) =
             std::mem::take(&mut self.workloads).into_iter().enumerate().partition(|(index, _)| kept.contains(index));
         let swap = |sum: Replicas, old: Replicas, new: Replicas| Replicas {
             desired: sum.desired.saturating_sub(old.desired).saturating_add(new.desired),
@@ -108,7 +108,7 @@ impl Replay {
         let replicas = Track::sum(merged.iter().map(|(_, workload)| &workload.replicas), swap);
         let name = if count == 1 { "1 other workload".to_owned() } else { format!("{count} other workloads") };
         let others = Workload { name, kind: WorkloadKind::Others, replicas };
-        self.workloads = own.into_iter().map(|(_, workload)| workload).chain([others]).collect();
+        self.workloads = retained.into_iter().map(|(_, workload)| workload).chain([others]).collect();
 
         let renumber = |workloads: &mut Vec<usize>| {
             *workloads = workloads.iter().filter_map(|old| new_index.get(old).copied()).collect();
@@ -150,7 +150,7 @@ impl Replay {
         self.limits.push(Limit::Coarsened { interval_ms });
     }
 
-    /// Also joins equal states.
+    /// Removes unused pod states and merges equal ones.
     fn drop_unused_pod_states(&mut self) {
         let (old, mut new_index) = (std::mem::take(&mut self.pod_states), BTreeMap::new());
         for row in &mut self.pod_counts {

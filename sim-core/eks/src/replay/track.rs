@@ -33,7 +33,7 @@ impl<T> Track<T> {
 }
 
 impl<T: PartialEq> Track<T> {
-    /// Sets the value from a time on, which is not before the last change.
+    /// Sets the value from `ms` onwards. `ms` must not precede the last change.
     pub(crate) fn set(&mut self, ms: u64, value: T) {
         self.0.pop_if(|(since, _)| *since == ms);
         if self.0.last().is_none_or(|(_, last)| *last != value) {
@@ -82,7 +82,7 @@ impl<T: Copy + Default + PartialEq> Track<T> {
 }
 
 impl Track<u32> {
-    /// Changes a count from a time on.
+    /// Adds `by` to the count from `ms` onwards.
     pub(crate) fn add(&mut self, ms: u64, by: i32) {
         self.set(ms, self.0.last().map_or(0, |(_, count)| *count).saturating_add_signed(by));
     }

@@ -1,4 +1,5 @@
-//! The baseline: how the pods stand just before the first fault or change. Problems that exist then are not its effects.
+//! The baseline: a snapshot of the pods just before the first fault or change, which separates existing problems from
+//! the fault's effects.
 
 use crate::engine::cluster::node::Ready;
 use crate::engine::world::World;
@@ -59,7 +60,7 @@ impl PodCensus {
         census
     }
 
-    /// The census with names in the place of ids, and the peak of each node group in the finished run.
+    /// Returns the baseline with IDs resolved to names, and with each node group's peak size in the finished run.
     pub(super) fn named(&self, world: &World, timeline: &[TimelineEvent], events: &[EventDetails]) -> Baseline {
         let plan = &world.model;
         let groups = self.node_groups.iter().zip(&world.cluster.groups);
@@ -83,7 +84,7 @@ impl PodCensus {
             let event = &timeline[details.id as usize];
             event.first <= self.at && event.is_any(&[EventKind::PodNoRoom, EventKind::PodBoundToZone])
         };
-        let own = events.iter().filter(|details| details.workload.as_deref() == Some(workload));
-        own.rev().find(is_rejection)?.reason.clone()
+        let workload_events = events.iter().filter(|details| details.workload.as_deref() == Some(workload));
+        workload_events.rev().find(is_rejection)?.reason.clone()
     }
 }

@@ -1,10 +1,10 @@
 //! Estimates the availability of the API to external clients with less variance, by branching a run at its first fault.
 //!
-//! A zone outage fails about one command of an administrator in two runs, nearly always within seconds of the fault. Counting
-//! those takes many runs. So the run is copied just before the fault, and each copy goes on for a short time with random
-//! numbers of its own. The mean of the copies and the run replaces what the run alone counted in that time. All of them have
-//! the same distribution, so the expected value stays the same. This is known as splitting.
-//! The run itself is not affected.
+//! In a zone outage, about one administrator command fails in every two runs, nearly always within seconds of the
+//! fault. Measuring that takes many runs. So the run is cloned just before the fault, and each copy continues briefly
+//! with its own random numbers. For that period, the mean over the copies and the run replaces the run's own counts.
+//! All have the same distribution, so the expected value is unchanged. This technique is known as splitting. The run
+//! itself is not affected.
 
 use crate::api_op::ClientClass;
 use crate::engine::Engine;
@@ -24,7 +24,8 @@ pub(super) struct Branches {
     classes: Vec<ClientClass>,
     fault: SimTime,
     stage: Stage,
-    /// By class: the successes and failures of all copies at their end, less as many times those of the run at that time.
+    /// The successes and failures by class, summed over all copies, minus `COPIES` times those of the run at the same
+    /// time.
     excess: Vec<[i64; 2]>,
     /// The events of the copies.
     pub events: u64,
@@ -40,11 +41,12 @@ enum Stage {
 }
 
 impl Branches {
-    /// `None` if no objective gains from it.
+    /// Returns `None` if no objective benefits from splitting.
     pub fn of(model: &Model) -> Option<Branches> {
-        let is_about_mean = |it: &&Objective| it.share_of_runs.is_none() && it.threshold < 1.0;
-        let is_judged =
-            |class: &ClientClass| model.objectives.iter().filter(is_about_mean).any(|it| it.measure == metric(*class));
+        let is_about_mean = |objective: &&Objective| objective.share_of_runs.is_none() && objective.threshold < 1.0;
+        let is_judged = |class: &ClientClass| {
+            model.objectives.iter().filter(is_about_mean).any(|objective| objective.measure == metric(*class))
+        };
         let classes: Vec<ClientClass> = CLASSES.into_iter().filter(is_judged).collect();
         if classes.is_empty() {
             return None;
@@ -58,7 +60,7 @@ impl Branches {
         is_possible.then_some(Branches { classes, fault, stage: Stage::Before, excess, events: 0 })
     }
 
-    /// When the run has to stop for [`Branches::advance`].
+    /// Returns the next time at which the run must call [`Branches::advance`].
     pub fn due(&self) -> Option<SimTime> {
         match self.stage {
             Stage::Before => Some(self.fault - LEAD),
@@ -98,7 +100,7 @@ impl Branches {
         }
     }
 
-    /// The run gets a change that its copies did not have.
+    /// Discards the copies if the run is changed during the period that they cover.
     pub fn on_change(&mut self) {
         if self.stage == Stage::Copied {
             self.stage = Stage::Abandoned;
@@ -109,10 +111,10 @@ impl Branches {
     pub fn measures(&self, world: &World) -> impl Iterator<Item = Measure> {
         let weight = if self.stage == Stage::Compared { 1.0 / f64::from(COPIES + 1) } else { 0.0 };
         self.classes.iter().zip(&self.excess).map(move |(class, excess)| {
-            let own = world.metrics.requests.outcomes(*class);
-            let [good, bad] = [0, 1].map(|index| own[index] as f64 + weight * excess[index] as f64);
+            let counts = world.metrics.requests.outcomes(*class);
+            let [good, bad] = [0, 1].map(|index| counts[index] as f64 + weight * excess[index] as f64);
             let name = format!("{}{}", metric(*class), Findings::EXPECTED);
-            measure(name, (own != [0, 0]).then(|| good / (good + bad)))
+            measure(name, (counts != [0, 0]).then(|| good / (good + bad)))
         })
     }
 }

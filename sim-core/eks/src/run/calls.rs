@@ -3,7 +3,7 @@
 use crate::model::Model;
 use crate::record::CallRecord;
 
-/// The calls that are guessed, or that reach only some pods.
+/// Returns the calls that were inferred, or that reach only some pods.
 pub(super) fn notable_calls(model: &Model) -> Vec<CallRecord> {
     let mut records = Vec::new();
     for server in &model.full_traffic().servers {

@@ -1,4 +1,4 @@
-//! API requests that hang when the run ends. Leaving them out would report an API that answers nothing as available.
+//! API requests that are still hanging when the run ends. Ignoring them would report an unresponsive API as available.
 
 use crate::api_op::{Outcome, Verb, Work};
 use crate::engine::api_server::requests::Standing;
@@ -23,7 +23,8 @@ impl World {
         // An outage begins with the first request that fails.
         hung.sort_by_key(|request| request.begun);
         for request in hung {
-            // The service levels are measured at the API server, so they count what a running one still works on.
+            // The SLOs are measured at the API server, so they include requests that a running server is still
+            // processing.
             let is_inside = !matches!(request.standing, Standing::Outside | Standing::Arriving);
             if is_inside && self.api.servers[request.server.index()].is_up() {
                 self.metrics.slo.answered(end, request.arrived, request.aim);

@@ -1,5 +1,5 @@
-//! Stories of the whole model: one scenario, one test; and the rules of the code itself. One binary, since each costs its
-//! own copy of the simulation to build.
+//! Scenario tests of the whole model, and checks of the code's structure. They share one binary, because each test
+//! binary compiles its own copy of the simulation.
 
 #[path = "../story/mod.rs"]
 mod story;

@@ -1,10 +1,10 @@
-//! What the model leaves out is told of those plans that it matters to.
+//! Model limitations are reported only for the plans that they affect.
 
 use crate::story::story;
 use sim_eks::OMISSIONS;
 use sim_eks::plan::{AmiFamily, Change, Plan, ZoneId};
 
-/// Whether what is left out of the model and matters to a plan names a word.
+/// Whether an omission that mentions `word` affects the plan.
 fn misses(plan: &Plan, word: &str) -> bool {
     let all: Vec<&str> = OMISSIONS.iter().map(|omission| omission.what).filter(|what| what.contains(word)).collect();
     assert!(!all.is_empty(), "no omission names {word}");
@@ -12,7 +12,7 @@ fn misses(plan: &Plan, word: &str) -> bool {
 }
 
 #[test]
-fn a_plan_misses_nothing_of_what_it_does_not_have() {
+fn omissions_of_unused_features_are_not_reported() {
     let mut plan = story(3).plan;
     for word in
         ["Fargate", "NodePool", "webhook", "Windows", "rollback of a control plane", "partitioned zone", "indexed Jobs"]
@@ -28,7 +28,7 @@ fn a_plan_misses_nothing_of_what_it_does_not_have() {
 }
 
 #[test]
-fn what_happens_in_a_run_decides_too() {
+fn faults_and_changes_add_their_omissions() {
     let cut = Change::ZoneCut { zone: ZoneId(0), internet: true, lasts: None };
     assert!(misses(&story(3).at(5, cut).plan, "partitioned zone"));
     assert!(misses(&story(3).at(5, Change::UpgradeControlPlane).plan, "rollback of a control plane"));

@@ -1,4 +1,4 @@
-//! One way to tell a story: a small plan, told in code, run to its end.
+//! The harness of the scenario tests: builds a small plan in code and runs it.
 #![allow(dead_code)] // each test file uses its part
 
 use sim_eks::plan::{
@@ -16,7 +16,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::sync::{Arc, LazyLock};
 
-/// A plan under construction: three zones, one node group over them, one deployment, nobody outside.
+/// A builder for a test plan.
 #[derive(Clone)]
 pub struct Story {
     pub plan: Plan,
@@ -24,7 +24,8 @@ pub struct Story {
     replication: u32,
 }
 
-/// `nodes` nodes of two cores in zones a, b and c, with ten small pods each; an hour long.
+/// Returns a one-hour scenario with `nodes` two-core nodes across zones a, b and c, one Deployment with ten small pods
+/// per node, and no external clients.
 pub fn story(nodes: u32) -> Story {
     let zone = |letter| Zone { name: format!("eu-west-1{letter}"), in_cluster: true };
     let group = NodeGroup {
@@ -108,22 +109,22 @@ pub fn story(nodes: u32) -> Story {
     Story { plan, seed: 1, replication: 0 }
 }
 
-/// `nodes` nodes in each of three zones, with two pods each; at minute 10 a share of those in zone a stops for good.
-/// Nobody replaces instances, and nothing happens to the control plane.
+/// Returns a scenario with `nodes` nodes per zone and two pods per node. At minute 10, a fraction of the nodes in zone
+/// a fails permanently. Instances are not replaced, and the control plane is unaffected.
 pub fn loss_in_zone_a(nodes: u32, share: f64) -> Story {
-    let mut story = story(3 * nodes).placed("b,c", "b", "b").set("node_group.replace_instances", "false");
-    story.plan.deployments[0].replicas = 6 * nodes;
-    story.at(10, Change::NodeLoss { zone: ZoneId(0), share, lasts: None })
+    let mut scenario = story(3 * nodes).placed("b,c", "b", "b").set("node_group.replace_instances", "false");
+    scenario.plan.deployments[0].replicas = 6 * nodes;
+    scenario.at(10, Change::NodeLoss { zone: ZoneId(0), share, lasts: None })
 }
 
-/// A VPC with addresses for any number of nodes and pods.
+/// Enlarges every subnet to a /8, so that IP addresses never run out.
 pub fn roomy(network: &mut Network) {
     for (index, subnet) in (0u8..).zip(&mut network.subnets) {
         subnet.cidr = format!("{}.0.0.0/8", 64 + index).parse().expect("a range");
     }
 }
 
-/// A deployment of pods of 100 millicores and 128 MiB.
+/// Returns a Deployment whose pods request 100 millicores and 128 MiB.
 pub fn deployment(name: &str, replicas: u32) -> Deployment {
     Deployment {
         namespace: "default".to_owned(),
@@ -143,7 +144,7 @@ pub fn at_minute(minutes: u64) -> SimTime {
 }
 
 impl Story {
-    /// With a Cluster Autoscaler in one pod.
+    /// Adds a single-replica Cluster Autoscaler.
     pub fn with_autoscaler(mut self) -> Self {
         let control = Control { priority: SYSTEM_CLUSTER_CRITICAL, ..Control::default() };
         let namespace = "kube-system".to_owned();
@@ -166,24 +167,24 @@ impl Story {
             .set("placement.controllers_zone", controllers)
     }
 
-    /// Something happens at a minute.
+    /// Schedules a fault or change at `minute`.
     pub fn at(mut self, minute: u64, change: Change) -> Self {
         self.plan.steps.push(Step { at: at_minute(minute), change });
         self
     }
 
-    /// Zone a loses power at minute 10, for half an hour.
+    /// Schedules a 30-minute power loss in zone a at minute 10.
     pub fn zone_a_goes_dark(self) -> Self {
         self.at(10, Change::ZonePowerLoss { zone: ZoneId(0), lasts: Some(SimDuration::from_mins(30)) })
     }
 
-    /// Lasts so many minutes.
+    /// Sets the run's duration in minutes.
     pub fn minutes(mut self, minutes: u64) -> Self {
         self.plan.duration = SimDuration::from_mins(minutes);
         self
     }
 
-    /// With an administrator and a CI system on the internet.
+    /// Adds an administrator and a CI system on the internet.
     pub fn with_externals(mut self) -> Self {
         for (name, class) in [("admin", ExternalClient::Admin), ("ci", ExternalClient::Ci)] {
             self.plan.clients.push(Client {
@@ -197,84 +198,84 @@ impl Story {
         self
     }
 
-    /// Every law at its median, no jitter.
+    /// Replaces every distribution with its median and disables jitter.
     pub fn still(mut self) -> Self {
         self.plan.parameters = self.plan.parameters.still();
         self
     }
 
-    /// Carried out in another way.
+    /// Changes the execution modes.
     pub fn mode(mut self, change: impl FnOnce(&mut Modes)) -> Self {
         change(&mut self.plan.modes);
         self
     }
 
-    /// Another seed.
+    /// Sets the seed.
     pub fn seed(mut self, seed: u64) -> Self {
         self.seed = seed;
         self
     }
 
-    /// The run at its beginning.
+    /// Starts the run without advancing it.
     pub fn start(&self) -> Run {
         Run::start(&Arc::new(self.plan.clone()), self.seed, self.replication)
     }
 
-    /// The record of the whole run.
+    /// Runs to the end and returns the record.
     pub fn record(&self) -> Record {
         let mut run = self.start();
-        run.run_until(self.plan.end()).expect("time goes on");
+        run.run_until(self.plan.end()).expect("simulated time advances");
         let record = run.finish();
-        assert_eq!(sim_study::Outcome::contradiction(&record), None, "the books balance");
+        assert_eq!(sim_study::Outcome::contradiction(&record), None, "conservation checks pass");
         record
     }
 
-    /// The records of several seeds.
+    /// Runs once per seed and returns the records.
     pub fn records(&self, seeds: std::ops::Range<u64>) -> Vec<Record> {
         seeds.map(|seed| self.clone().seed(seed).record()).collect()
     }
 }
 
-/// A measure of a record.
+/// Returns a metric's value. Panics if it has none.
 pub fn measure(record: &Record, name: &str) -> f64 {
     value(record, name).unwrap_or_else(|| panic!("{name} has no value"))
 }
 
-/// A measure of a record, if it has a value.
+/// Returns a metric's value, if it has one.
 pub fn value(record: &Record, name: &str) -> Option<f64> {
     record.measures.iter().find(|measure| measure.name == name).unwrap_or_else(|| panic!("no measure {name}")).value
 }
 
-/// The requests of a class with a verb.
+/// Returns the request counts for a client class and verb.
 pub fn verb<'a>(record: &'a Record, class: &str, verb: &str) -> &'a VerbRecord {
     let client =
         record.clients.iter().find(|client| client.class == class).unwrap_or_else(|| panic!("no class {class}"));
     client.verbs.iter().find(|entry| entry.verb == verb).unwrap_or_else(|| panic!("no verb {verb}"))
 }
 
-/// How many requests of a verb ended with an error.
+/// Returns the number of requests that failed with `error`.
 pub fn failed(verb: &VerbRecord, error: &str) -> u64 {
     verb.failed.iter().filter(|(name, _)| name == error).map(|(_, count)| count).sum()
 }
 
-/// The first fact of a kind, such as `node/not-ready`, whose text has the words after it: `node/not-ready eu-west-1a`. Where one
-/// kind tells several reasons, a part of its text finds the one.
+/// Finds the first timeline event that matches `query`. The query is either a kind followed by words that the text must
+/// contain, such as `node/not-ready eu-west-1a`, or a substring of the text.
 ///
 /// # Panics
-/// If the model has no such kind, so that a misspelt one is not taken for something that did not happen.
-pub fn fact<'a>(record: &'a Record, wanted: &str) -> Option<&'a TimelineEvent> {
-    let mut words = wanted.split(' ');
+/// Panics if the kind does not exist, so that a typo is not mistaken for a missing event.
+pub fn fact<'a>(record: &'a Record, query: &str) -> Option<&'a TimelineEvent> {
+    let mut words = query.split(' ');
     let kind = words.next().filter(|kind| kind.contains('/') && !kind.starts_with('/'));
     let Some(kind) = kind else {
-        return record.timeline.iter().find(|fact| fact.text.contains(wanted));
+        return record.timeline.iter().find(|event| event.text.contains(query));
     };
-    assert!(KINDS.contains(&format!("\"{kind}\"")), "the model notes nothing of the kind {kind}");
+    assert!(KINDS.contains(&format!("\"{kind}\"")), "unknown timeline event kind {kind}");
     let words: Vec<&str> = words.collect();
-    let mut facts = record.timeline.iter().filter(|fact| fact.kind == kind);
-    facts.find(|fact| words.iter().all(|word| fact.text.contains(word)))
+    let mut events = record.timeline.iter().filter(|event| event.kind == kind);
+    events.find(|event| words.iter().all(|word| event.text.contains(word)))
 }
 
-/// The source of the model, which has the kinds of its facts.
+/// The crate's source text, in which event kinds are looked up.
 static KINDS: LazyLock<String> = LazyLock::new(|| {
     let mut folders = vec![PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/src"))];
     let mut source = String::new();

@@ -1,6 +1,6 @@
-//! C10: failover of a leader lease of 15 s, renew deadline 10 s, retry period 2 s and jitter 1.2, by the death of the API
-//! server instance beside its holder. The reference figures come from our own simulation of the rule alone; here the candidates
-//! ask real API servers, which adds some milliseconds.
+//! C10: leader election failover after the leader's API server instance fails, with a 15 s lease, a 10 s renew
+//! deadline, a 2 s retry period and a jitter factor of 1.2. The reference values come from our own simulation of the
+//! algorithm alone. Here the candidates call simulated API servers, which adds a few milliseconds.
 
 use crate::sources;
 use crate::story::{fact, story};
@@ -13,24 +13,24 @@ const FAILOVER: Evidence = rule("C10", sources::LEADER_ELECTION);
 
 const DIES: SimTime = SimTime::from_nanos(12_000_000_000);
 
-/// Failover times of the three components over many short runs, in seconds and in order.
+/// Returns the sorted failover times of the three components over many short runs, in seconds.
 fn failovers(api_servers: &str, runs: u64) -> Vec<f64> {
-    let mut lost = story(0).placed(api_servers, "c", "a").set("leader_election.informer_sync", "0s");
+    let mut scenario = story(0).placed(api_servers, "c", "a").set("leader_election.informer_sync", "0s");
     let count = api_servers.split(',').count().to_string();
-    lost = lost.set("api_server.count", &count);
-    lost.plan.duration = SimDuration::from_secs(40);
-    lost.plan.warm_up = SimDuration::ZERO;
+    scenario = scenario.set("api_server.count", &count);
+    scenario.plan.duration = SimDuration::from_secs(40);
+    scenario.plan.warm_up = SimDuration::ZERO;
     let change = Change::ApiServerLoss { zone: Some(ZoneId(0)), lasts: None };
-    lost.plan.steps.push(Step { at: DIES, change });
-    let of_run = |record: Record| {
+    scenario.plan.steps.push(Step { at: DIES, change });
+    let failover_times = |record: Record| {
         ["kube-controller-manager", "cloud-controller-manager", "kube-scheduler"].map(|component| {
-            let acts = ["b", "c"].iter().filter_map(|zone| {
-                fact(&record, &format!("{component} in eu-west-1{zone} becomes the leader")).map(|fact| fact.first)
+            let takeovers = ["b", "c"].iter().filter_map(|zone| {
+                fact(&record, &format!("{component} in eu-west-1{zone} becomes the leader")).map(|event| event.first)
             });
-            acts.min().expect("a standby takes over").saturating_since(DIES).as_secs_f64()
+            takeovers.min().expect("a standby takes over").saturating_since(DIES).as_secs_f64()
         })
     };
-    let mut times: Vec<f64> = (0..runs).flat_map(|seed| of_run(lost.clone().seed(seed).record())).collect();
+    let mut times: Vec<f64> = (0..runs).flat_map(|seed| failover_times(scenario.clone().seed(seed).record())).collect();
     times.sort_by(f64::total_cmp);
     times
 }
@@ -49,26 +49,26 @@ fn rows(standbys: &str, times: &[f64], published: &[(&str, f64)], range: [f64; 2
         };
         rows.push(row(what, *published, found, Allowed::Off(0.1)));
     }
-    // Extremes grow with the sample: that of which one in 5,000 lies beyond.
-    let few = times.len() / 5000;
-    rows.push(row("0.02nd percentile", range[0], times[few], Allowed::Between(range[0], range[0] + 1.0)));
+    // The extremes grow with the sample size, so compare the 1-in-5,000 quantiles instead.
+    let tail = times.len() / 5000;
+    rows.push(row("0.02nd percentile", range[0], times[tail], Allowed::Between(range[0], range[0] + 1.0)));
     rows.push(row(
         "99.98th percentile",
         range[1],
-        times[times.len() - 1 - few],
+        times[times.len() - 1 - tail],
         Allowed::Between(range[1] - 1.5, range[1]),
     ));
     check(&rows);
 }
 
-/// 36,000 failovers: standard errors of the mean 0.009 s, of the 99th percentile about 0.03 s.
+/// With 36,000 failovers, the standard error is 0.009 s for the mean and about 0.03 s for the 99th percentile.
 #[test]
-fn one_standby_takes_over_as_the_rule_says() {
+fn failover_time_with_one_standby_matches_the_algorithm() {
     let published = [("mean", 17.36), ("p5", 14.84), ("p50", 17.31), ("p95", 20.06), ("p99", 21.1)];
     rows("one standby", &failovers("a,b", 12_000), &published, [13.0, 23.0]);
 }
 
 #[test]
-fn of_two_standbys_the_first_takes_over_as_the_rule_says() {
+fn failover_time_with_two_standbys_matches_the_algorithm() {
     rows("two standbys", &failovers("a,b,c", 3000), &[("mean", 16.5), ("p95", 18.7)], [13.0, 22.0]);
 }

@@ -1,4 +1,4 @@
-//! C1: etcd's published performance, from 1 to 1000 clients, puts and reads, out of one set of parameters.
+//! C1: etcd's published put and read performance with 1 to 1000 clients, reproduced with one set of parameters.
 //! Source: etcd-io/website, content/en/docs/v3.6/op-guide/performance.md (etcd 3.2, three members of 8 vCPU in one zone).
 //! The CPU costs of etcd and of the bench's clients were fitted to these rates.
 
@@ -8,7 +8,7 @@ use crate::table::{Allowed, Evidence, calibration, check};
 
 const FITTED: Evidence = calibration("C1", sources::ETCD_PERFORMANCE);
 
-/// Requests under way on average, by Little's law.
+/// Returns the mean number of requests in flight, by Little's law.
 fn busy(measured: Measured) -> f64 {
     measured.rate * measured.latency
 }
@@ -19,7 +19,7 @@ fn one_set_of_parameters_gives_every_published_rate() {
     let one_put = Bench::new(Operation::Put, 1).leader().run();
     let puts_leader = Bench::new(Operation::Put, 1000).leader().run();
     let puts_all = Bench::new(Operation::Put, 1000).run();
-    // One connection is to one member; with the first of the list that is the leader.
+    // A single client connects to the first member, which is the leader.
     let one_read = Bench::new(Operation::Linearizable, 1).run();
     let one_local = Bench::new(Operation::Serializable, 1).run();
     let reads = Bench::new(Operation::Linearizable, 1000).run();
@@ -76,15 +76,15 @@ fn one_set_of_parameters_gives_every_published_rate() {
     assert!(puts_leader.rate < puts_all.rate, "the leader's cores also handle what all clients ask");
 }
 
-/// Where reads are held up by the clients' machine, etcd itself could do more.
+/// The published read rates are limited by the client machine, so etcd itself can serve more.
 #[test]
-fn with_a_larger_machine_for_the_clients_reads_are_faster_than_published_and_puts_are_not() {
+fn larger_client_machine_speeds_up_reads_but_not_puts() {
     let unlimited = |operation| {
         let mut bench = Bench::new(operation, 4000);
         bench.client_cores = 1000;
         bench.run().rate
     };
-    // Nobody measured this set-up, so it has no rows.
+    // This setup was not measured, so it has no rows.
     assert!(unlimited(Operation::Linearizable) >= 2.0 * 141_578.0);
     assert!(unlimited(Operation::Serializable) >= 2.0 * 185_758.0);
     assert!((unlimited(Operation::Put) / 50_104.0 - 1.0).abs() <= 0.05);

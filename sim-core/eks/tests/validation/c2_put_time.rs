@@ -1,4 +1,4 @@
-//! C2: where one put's time goes, and the slopes that only the mechanism gives.
+//! C2: the latency breakdown of an etcd put, and its dependence on round-trip and fsync times.
 //! Source: etcd-io/etcd issue 7156 (puts of 256 B, one client, SSD).
 
 use crate::etcd_bench::{Bench, Operation, US};
@@ -15,7 +15,7 @@ fn latency(bench: Bench) -> f64 {
     bench.run().latency
 }
 
-/// One member; the client on its machine, or on another.
+/// Returns a single-member benchmark with the given client round-trip time.
 fn alone(client_rtt: SimDuration) -> Bench {
     let mut bench = Bench::new(Operation::Put, 1).leader();
     (bench.members, bench.client_rtt) = (1, client_rtt);
@@ -23,12 +23,12 @@ fn alone(client_rtt: SimDuration) -> Bench {
 }
 
 #[test]
-fn the_order_of_five_set_ups_is_as_measured() {
+fn put_rates_of_five_setups_rank_as_measured() {
     let row = |what: &str, reference: f64, found| FITTED.row(what, reference, found, Allowed::Share(0.2));
     let three = Bench::new(Operation::Put, 1).leader().run().rate;
     let local = alone(US * 80).run().rate;
     let remote = alone(US * 300).run().rate;
-    // The sum of the components that were measured apart: an fsync, a round trip, an exchange by gRPC.
+    // The sum of the separately measured components: an fsync, a round trip and a gRPC exchange.
     let sum = 1e6 / (600.0 + 300.0 + 300.0);
     let zookeeper = 700.0;
     check(&[
@@ -40,8 +40,8 @@ fn the_order_of_five_set_ups_is_as_measured() {
     assert!(falling.is_sorted_by(|a, b| a > b), "{falling:?}");
 }
 
-/// For round trips of 0 to 5 ms between members: one more through the leader, two through a follower, none for a
-/// serializable read.
+/// With member round-trip times of 0 to 5 ms, a request needs one round trip through the leader and two through a
+/// follower. A serializable read needs none.
 #[test]
 fn latency_rises_by_the_round_trips_that_a_request_takes() {
     let slope = |operation, follower: bool| {
@@ -68,9 +68,9 @@ fn latency_rises_by_the_round_trips_that_a_request_takes() {
     ]);
 }
 
-/// The leader's fsync and the faster follower's overlap: the longer way counts, not the sum.
+/// The leader's fsync overlaps with the faster follower's, so the slower of the two counts, not their sum.
 #[test]
-fn one_slow_follower_changes_nothing_and_one_slow_leader_everything() {
+fn slow_leader_disk_delays_puts_but_one_slow_follower_does_not() {
     let with = |fsync: [u64; 3]| {
         let mut bench = Bench::new(Operation::Put, 1).leader().still();
         bench.fsync = fsync.map(|us| US * us).to_vec();
@@ -86,31 +86,31 @@ fn one_slow_follower_changes_nothing_and_one_slow_leader_everything() {
     assert!((slow_followers - even - 10e-3).abs() < 1e-6, "{slow_followers} and {even}");
 }
 
-/// At saturation the rate is that of cores and batches: a longer way and slower disks only mean larger batches.
+/// At saturation, CPU and batching set the rate. Longer round trips and slower disks only increase the batch size.
 #[test]
-fn at_saturation_the_rate_is_set_by_cpu_and_batching_and_not_by_the_round_trip() {
-    let busy = |change: fn(&mut Bench)| {
+fn saturated_put_rate_depends_on_cpu_not_round_trip_time() {
+    let saturated_rate = |change: fn(&mut Bench)| {
         let mut bench = Bench::new(Operation::Put, 1000).leader();
         change(&mut bench);
         let measured = bench.clone().run();
-        let own = bench.client_cpu.as_secs_f64();
-        let clients = measured.rate * (measured.latency + own);
+        let client_time = bench.client_cpu.as_secs_f64();
+        let clients = measured.rate * (measured.latency + client_time);
         assert!((clients / 1000.0 - 1.0).abs() < 0.03, "Little's law: {clients} of 1000 clients");
         measured.rate
     };
-    let base = busy(|_| ());
-    let far = busy(|bench| bench.member_rtt = US * 5000);
+    let base = saturated_rate(|_| ());
+    let far = saturated_rate(|bench| bench.member_rtt = US * 5000);
     assert!((far / base - 1.0).abs() < 0.05, "{far} at 5 ms and {base} at 0.3 ms");
-    let slow = busy(|bench| bench.fsync = vec![US * 5000; 3]);
+    let slow = saturated_rate(|bench| bench.fsync = vec![US * 5000; 3]);
     assert!((slow / base - 1.0).abs() < 0.05, "{slow} at fsyncs of 5 ms and {base} at 0.6 ms");
-    let fewer = busy(|bench| bench.etcd.cores = 4);
+    let fewer = saturated_rate(|bench| bench.etcd.cores = 4);
     assert!((fewer / base - 3.0 / 7.0).abs() < 0.05, "{fewer} with 4 cores and {base} with 8");
 }
 
-/// An object of 1 MB costs copies, the network, the log and the database, of which the last two share a disk.
+/// A 1 MB put pays for memory copies, the network, the WAL and the database. The last two share a disk.
 /// Source: gardener/etcd-druid docs/benchmark/etcd-network-latency.md (eu-west-1, members in one zone).
 #[test]
-fn a_put_of_a_megabyte_takes_twenty_milliseconds_and_many_at_once_wait_for_the_disk() {
+fn one_megabyte_puts_take_20_ms_and_are_disk_bound_under_load() {
     let large = |clients, members| {
         let mut bench = Bench::new(Operation::Put, clients).leader();
         bench.members = members;

@@ -24,7 +24,7 @@ fn with_seats(seats: u64) -> FlowControl {
 }
 
 #[test]
-fn nominal_seats_are_those_that_aws_prints() {
+fn nominal_seats_match_aws_documentation() {
     let flow = with_seats(600);
     let printed = [
         (Level::CatchAll, 13),
@@ -42,7 +42,8 @@ fn nominal_seats_are_those_that_aws_prints() {
     check(&rows);
 }
 
-/// Hand, queues, probability that one, four and sixteen elephants squish a mouse.
+/// Rows of hand size, queue count, and the probabilities that 1, 4 and 16 heavy flows ("elephants") share all queues of
+/// a light flow (a "mouse"), as in the Kubernetes documentation.
 const SQUISHED: [(u64, u64, f64, f64, f64); 11] = [
     (12, 32, 4.4288e-09, 0.114313, 0.993509),
     (10, 32, 1.5501e-08, 0.062648, 0.975310),
@@ -62,8 +63,8 @@ fn ways(from: u64, chosen: u64) -> f64 {
     (0..chosen).fold(1.0, |product, card| product * (from - card) as f64 / (card + 1) as f64)
 }
 
-/// Probability that the elephants hold every queue of a mouse, if every hand is as likely: a chain over the number of
-/// queues that they hold.
+/// Returns the probability that the elephants cover all queues of a mouse if all hands are equally likely. Computed as
+/// a Markov chain over the number of covered queues.
 fn chance_of_squishing(hand: u64, queues: u64, elephants: u64) -> f64 {
     let mut held = vec![0.0; queues as usize + 1];
     held[0] = 1.0;
@@ -80,10 +81,10 @@ fn chance_of_squishing(hand: u64, queues: u64, elephants: u64) -> f64 {
     (hand..=queues).map(|old| held[old as usize] * ways(old, hand) / ways(queues, hand)).sum()
 }
 
-/// A hand that is dealt is as likely as any other (a test of the dealer shows it), so that the whole table is arithmetic;
-/// one elephant squishes the mouse that has its hand: 1 in all hands. This checks the table, not the model, and has no rows.
+/// The dealer's own test shows that all hands are equally likely, so the published table follows by arithmetic. This
+/// checks the table rather than the model, and has no rows.
 #[test]
-fn the_published_table_is_that_of_equally_likely_hands() {
+fn published_shuffle_sharding_table_assumes_uniform_hands() {
     for (hand, queues, one, four, sixteen) in SQUISHED {
         for (elephants, published) in [(1, one), (4, four), (16, sixteen)] {
             let found = chance_of_squishing(hand, queues, elephants);
@@ -92,8 +93,8 @@ fn the_published_table_is_that_of_equally_likely_hands() {
     }
 }
 
-/// The share of a million deals, to elephants and mice, in which the elephants hold every queue of their mouse; and how
-/// many mice there were.
+/// Deals a million hands. Returns the fraction of mice whose queues are all covered by elephants, and the number of
+/// mice.
 fn squished(hand: u64, queues: u64, elephants: u64) -> (f64, f64) {
     let mice = 1_000_000 / (elephants + 1);
     let key = RunKey::new(3, 0);
@@ -113,12 +114,12 @@ fn squished(hand: u64, queues: u64, elephants: u64) -> (f64, f64) {
 }
 
 #[test]
-fn elephants_squish_a_mouse_as_often_as_published() {
+fn shuffle_sharding_collision_rates_match_published_table() {
     let mut rows = Vec::new();
     for (hand, queues, _, four, sixteen) in SQUISHED {
         for (elephants, published) in [(4, four), (16, sixteen)] {
             if published < 1e-4 {
-                continue; // a million deals do not show it
+                continue; // too rare to observe in a million deals
             }
             let what = format!(
                 "probability that {elephants} heavy flows share all queues of a light one, {hand} of {queues} queues"
@@ -132,10 +133,10 @@ fn elephants_squish_a_mouse_as_often_as_published() {
 }
 
 #[test]
-fn requests_are_as_wide_as_upstream_makes_them() {
+fn request_seats_match_upstream_work_estimator() {
     let parameters = Parameters::default().flow_control;
-    let wide = |list| Width::of_list(list, 1000, &parameters).initial.into();
-    let by_bytes = |bytes, streamed| wide(Listed { objects: 30_000, bytes, streamed, by_bytes: true });
+    let seats_of = |list| Width::of_list(list, 1000, &parameters).initial.into();
+    let by_bytes = |bytes, streamed| seats_of(Listed { objects: 30_000, bytes, streamed, by_bytes: true });
     let mut rows = vec![
         LISTS.row(
             "seats of a LIST of 25 MB from etcd, since 1.34",
@@ -151,13 +152,13 @@ fn requests_are_as_wide_as_upstream_makes_them() {
         ),
     ];
     for (objects, seats) in [(450, 5.0), (2500, 10.0)] {
-        let found = wide(Listed { objects, bytes: 0, streamed: false, by_bytes: false });
+        let found = seats_of(Listed { objects, bytes: 0, streamed: false, by_bytes: false });
         let what = format!("seats of a LIST of {objects} objects, up to 1.33");
         rows.push(LISTS.row(what, seats, found, Allowed::Exactly));
     }
     for (watchers, seats, ms) in [(9, 0.0, 0.0), (10, 1.0, 5.0), (100, 10.0, 5.0), (250, 10.0, 12.5)] {
         let width = Width::of_write(watchers, 1000, &parameters);
-        let what = |of| format!("{of} after a write with {watchers} watchers");
+        let what = |quantity| format!("{quantity} after a write with {watchers} watchers");
         rows.push(WRITES.row(what("seats"), seats, width.last.into(), Allowed::Exactly));
         rows.push(WRITES.row(what("milliseconds"), ms, width.after.as_secs_f64() * 1e3, Allowed::Exactly));
         let held = f64::max(seats, 1.0);
@@ -172,7 +173,7 @@ fn requests_are_as_wide_as_upstream_makes_them() {
 }
 
 #[test]
-fn a_queue_takes_fifty_and_a_sustained_flood_climbs_the_ladder() {
+fn queue_holds_fifty_requests_and_retry_after_doubles_under_overload() {
     let mut parameters = Parameters::default().flow_control;
     (parameters.system_queues, parameters.system_hand_size) = (1, 1);
     let mut flow = FlowControl::new(&parameters);
@@ -186,29 +187,29 @@ fn a_queue_takes_fifty_and_a_sustained_flood_climbs_the_ladder() {
     let queued = 1 + (0..).take_while(|_| matches!(arrive(&mut flow, start), Admission::Queued(_))).count();
     assert_eq!(seated as u64, flow.seats(Level::System));
     let mut rows = vec![QUEUE.row("requests in one queue before a 429", 50.0, queued as f64, Allowed::Exactly)];
-    let mut ladder = Vec::new();
+    let mut delays = Vec::new();
     for tenth in 0..1_000 {
         let now = start + SimDuration::from_millis(100) * tenth;
-        let told = flow.retry_after(now, Level::System);
-        if ladder.last() != Some(&told) {
-            ladder.push(told);
+        let retry_after = flow.retry_after(now, Level::System);
+        if delays.last() != Some(&retry_after) {
+            delays.push(retry_after);
         }
     }
-    for (step, told) in [1.0, 2.0, 4.0, 8.0, 16.0, 32.0].into_iter().zip(&ladder) {
-        rows.push(RETRIES.row("Retry-After under sustained drops, s", step, *told as f64, Allowed::Exactly));
+    for (step, retry_after) in [1.0, 2.0, 4.0, 8.0, 16.0, 32.0].into_iter().zip(&delays) {
+        rows.push(RETRIES.row("Retry-After under sustained drops, s", step, *retry_after as f64, Allowed::Exactly));
     }
-    assert_eq!(ladder.len(), 6, "{ladder:?}");
+    assert_eq!(delays.len(), 6, "{delays:?}");
     check(&rows);
 }
 
-/// Servers and seats of each come from the tier, seats of a level from its share.
+/// The tier sets the number of servers and the seats per server. Each priority level gets seats by its shares.
 #[test]
-fn the_seats_of_a_tiers_servers_add_up_to_its_concurrency() {
+fn server_seats_sum_to_tier_concurrency() {
     let tiers =
         [("XL", 2, 850, 1_700.0), ("2XL", 2, 1_700, 3_400.0), ("4XL", 3, 2_267, 6_800.0), ("8XL", 6, 2_267, 13_600.0)];
     let rows = tiers.map(|(tier, servers, seats, published)| {
         let flow = with_seats(seats);
-        // Rounded up for each level, so some seats more than the total.
+        // Each level's seats are rounded up, so the sum slightly exceeds the total.
         let nominal: u64 = Level::ALL.map(|level| flow.nominal_seats(level)).iter().sum();
         let found = (servers * nominal) as f64;
         TIERS.row(

@@ -1,18 +1,21 @@
-//! C4: how many pods a scheduler places in a second, with and without a limit at its client.
+//! C4: scheduler throughput, with and without a client rate limit.
 //!
-//! (a) The floors of upstream's own test, at the commit of 2025 that has them: 5,000 nodes of 4 cores, pods of 100m, no
-//! limit at the client (kubernetes/kubernetes, test/integration/scheduler_perf/misc/performance-config.yaml). The scheduler's
-//! costs were fitted to them. Sizes that the list of results leaves open, from that file: unschedulable pods of 9 cores come
-//! at 5/s beside 10,000 measured ones, with 100 or 20,000 pods there before.
+//! Part (a) uses the thresholds of upstream's `scheduler_perf` test as of 2025: 5,000 nodes with 4 cores, pods that
+//! request 100m, and no client rate limit (kubernetes/kubernetes,
+//! test/integration/scheduler_perf/misc/performance-config.yaml). The scheduler's costs were fitted to these
+//! thresholds. The cases follow that file:
 //!
-//! The daemon set's 30,000 pods of 15,000 nodes are those of two DaemonSets; 20,000 low pods of 0.9 cores fill 5,000
-//! nodes before the measured ones come beside pods of 3 cores and higher priority at 5/s; 20,000 pods go at 50/s while
-//! 10,000 others are gated; in the mixed churn a node comes each second, and a pod of 9 cores is tried about once a second
-//! (upstream's is created anew each second; no node goes, and Services cost the scheduler nothing).
+//! - Unschedulable: 9-core pods arrive at 5/s alongside 10,000 measured pods, with 100 or 20,000 initial pods.
+//! - DaemonSet: two DaemonSets create 30,000 pods on 15,000 nodes.
+//! - Preemption: 20,000 low-priority pods of 0.9 cores fill the nodes; 3-core preemptors then arrive at 5/s.
+//! - Gated: 20,000 pods are deleted at 50/s while 10,000 others are gated.
+//! - Deletion: 5,000 pods are deleted at 100/s alongside 5,000 measured pods.
+//! - Mixed churn: one node joins per second, and a 9-core pod is retried about once a second.
+//! - Extended resources: every search visits all 5,000 nodes and finds one that fits.
 //!
-//! 5,000 pods are deleted at 100/s beside 5,000 measured ones; upstream's stay for their finalizers, of which the scheduler
-//! takes no notice. In the row of extended resources each of 5,000 nodes has a resource of its own name and each pod
-//! asks for one of these: every search goes over all nodes and finds one. Here one node has all that pods ask for.
+//! Three cases differ from upstream. Its deleted pods linger because of finalizers, which the scheduler ignores. Its
+//! mixed churn recreates the large pod every second; here no node is removed, and Services cost the scheduler nothing.
+//! It gives each node a unique extended resource, whereas here one node has all that the pods request.
 
 use crate::sources;
 use crate::story::{Story, deployment, measure, roomy, story};
@@ -26,7 +29,7 @@ const BURST: Evidence = rule("C4 (b)", sources::SCHEDULER_DEFAULTS);
 const LIMIT: Evidence = rule("C4 (c)", sources::CONTROL_PLANE_TIERS);
 const GKE: Evidence = prediction("C4 (c)", sources::GKE_BENCHMARK);
 
-/// Empty nodes of 4 cores and 32 GiB, and an API that holds nobody up.
+/// Returns a cluster of empty nodes with 4 cores and 32 GiB, whose API server is never the bottleneck.
 fn cluster(nodes: u32) -> Story {
     let mut cluster = story(nodes)
         .set("api_server.cores", "64")
@@ -42,18 +45,18 @@ fn cluster(nodes: u32) -> Story {
     cluster
 }
 
-/// Bursts of bare pods: of so many millicores each, so many, so many a second, from one second on.
+/// Adds bursts of bare pods, starting at second 1. Each burst is (millicores per pod, pod count, pods per second).
 fn with_pods(mut cluster: Story, bursts: &[(u64, u32, f64)]) -> Story {
     let first_shape = cluster.plan.deployments.len() as u32;
     let mut rows = Vec::new();
-    for (shape, &(milli_cpu, pods, a_second)) in (0..).zip(bursts) {
+    for (shape, &(milli_cpu, pods, per_second)) in (0..).zip(bursts) {
         let requests = Resources { milli_cpu, memory_mib: 250 };
         cluster
             .plan
             .deployments
             .push(sim_eks::plan::Deployment { requests, ..deployment(&format!("shape-{shape}"), 0) });
         rows.extend((0..pods).map(|pod| TracePod {
-            arrival: SimTime::ZERO + SimDuration::from_secs_f64(1.0 + f64::from(pod) / a_second),
+            arrival: SimTime::ZERO + SimDuration::from_secs_f64(1.0 + f64::from(pod) / per_second),
             duration: SimDuration::from_mins(60),
             shape,
         }));
@@ -68,7 +71,7 @@ fn throughput(cluster: Story) -> f64 {
 }
 
 #[test]
-fn without_a_limit_the_rate_follows_from_the_nodes_that_are_looked_at() {
+fn unthrottled_throughput_depends_on_nodes_evaluated() {
     let free = |nodes, bursts: &[(u64, u32, f64)]| {
         let free = with_pods(cluster(nodes), bursts);
         throughput(free.set("scheduler.qps", "100000").set("scheduler.burst", "100000"))
@@ -105,14 +108,14 @@ fn without_a_limit_the_rate_follows_from_the_nodes_that_are_looked_at() {
     assert!(few_nodes > basic && basic > many_nodes, "{few_nodes}, {basic}, {many_nodes} pods/s");
 }
 
-/// No limit at the clients of the scheduler and of controllers.
+/// Returns the throughput without client rate limits on the scheduler or the controllers.
 fn unlimited(cluster: Story) -> f64 {
     let cluster = cluster.set("scheduler.qps", "100000").set("scheduler.burst", "100000");
     throughput(cluster.set("controllers.qps", "100000").set("controllers.burst", "100000"))
 }
 
 #[test]
-fn a_pod_that_names_its_node_costs_no_look_at_the_others() {
+fn daemon_set_pods_skip_filtering_of_other_nodes() {
     let mut rolled_out = cluster(15_000);
     for name in ["agent", "monitor"] {
         rolled_out.plan.cluster.daemon_sets.push(DaemonSet {
@@ -131,9 +134,9 @@ fn a_pod_that_names_its_node_costs_no_look_at_the_others() {
 }
 
 #[test]
-fn preemption_holds_up_those_that_find_room_for_its_dry_runs_alone() {
+fn preemption_delays_other_pods_only_by_its_dry_runs() {
     let full = cluster(5_000).set("pod.termination_grace", "0s");
-    // The measured ones come once the nodes are full, and more of them than the run has time for.
+    // The measured pods arrive once the nodes are full. There are more of them than the run can schedule.
     let mut full = with_pods(full, &[(900, 20_000, 5_000.0), (3_000, 100, 5.0), (100, 30_000, 5_000.0)]);
     full.plan.deployments[2].control.priority = 10;
     let trace = full.plan.pod_trace.as_mut().expect("it has one");
@@ -147,7 +150,7 @@ fn preemption_holds_up_those_that_find_room_for_its_dry_runs_alone() {
 }
 
 #[test]
-fn gated_pods_cost_nothing_while_others_leave() {
+fn gated_pods_do_not_slow_scheduling_during_deletions() {
     let mut gated = cluster(1).set("pod.sandbox_time", "10ms");
     let node = &mut gated.plan.cluster.node_groups[0].offerings[0];
     node.allocatable = Resources { milli_cpu: 10_000_000, memory_mib: 100_000_000 };
@@ -186,7 +189,7 @@ fn deleted_pods_cost_the_scheduler_nothing() {
 }
 
 #[test]
-fn a_pod_that_fits_on_one_node_alone_is_looked_for_on_all() {
+fn pod_that_fits_one_node_requires_filtering_all_nodes() {
     let mut rare = with_pods(cluster(5_000), &[(0, 5_000, 5_000.0)]);
     let groups = &mut rare.plan.cluster.node_groups;
     let mut special = NodeGroup { name: "special".to_owned(), desired: 1, ..groups[0].clone() };
@@ -204,7 +207,7 @@ fn a_pod_that_fits_on_one_node_alone_is_looked_for_on_all() {
 }
 
 #[test]
-fn nodes_that_come_wake_the_unschedulable_and_hold_up_nobody_else() {
+fn new_nodes_requeue_unschedulable_pods_without_slowing_others() {
     let mut mixed = with_pods(cluster(5_000), &[(100, 10_000, 5_000.0), (9_000, 4, 4.0)]);
     for second in 1..15 {
         let at = SimTime::ZERO + SimDuration::from_secs(second);
@@ -216,9 +219,9 @@ fn nodes_that_come_wake_the_unschedulable_and_hold_up_nobody_else() {
 }
 
 #[test]
-fn the_limit_of_the_schedulers_client_is_the_rate_of_binding() {
+fn scheduler_qps_limits_the_binding_rate() {
     let thousand = with_pods(cluster(100), &[(10, 1_000, 100_000.0)]).minutes(1).record();
-    // The 990th of a thousand, of which 100 go at once.
+    // The 99th percentile is the 990th of 1,000 pods, of which the first 100 are bound in a burst.
     let p99 = measure(&thousand, "scheduler.latency.p99");
     let limited = |qps: f64| {
         let mut limited = with_pods(cluster(10_000), &[(100, (qps * 90.0) as u32, qps * 1.5)]);
@@ -236,7 +239,7 @@ fn the_limit_of_the_schedulers_client_is_the_rate_of_binding() {
         Allowed::Share(0.05),
     )];
     for (limit, found) in limits.into_iter().zip(found) {
-        // One more pod may fall at the edge of the forty seconds that count.
+        // One extra pod may fall on the boundary of the 40 s measurement window.
         rows.push(LIMIT.row(
             format!("pods/s at saturation, limit {limit}"),
             limit,

@@ -1,9 +1,9 @@
-//! C5: the death of a node, and of nodes of a zone: when they are NotReady, tainted and rid of their pods, with defaults,
-//! instance replacement off and the controllers' leader elsewhere.
+//! C5: the times until failed nodes are NotReady, tainted and have their pods evicted. Parameters have their defaults,
+//! instance replacement is off, and the kube-controller-manager leader is in another zone.
 //!
-//! (a) is for Kubernetes 1.34 and later: 40 to 55 s until the node is NotReady, then 300 s of toleration, 340 to 355 s in
-//! all; a talk puts it at about 350 s. The look that finds a node dead queues it for its taint, and the queue is looked at
-//! ten times a second (`kubernetes/kubernetes` pull 120816).
+//! Part (a) is for Kubernetes 1.34 and later: 40 to 55 s until NotReady plus 300 s of toleration, or 340 to 355 s in
+//! total. A conference talk reports about 350 s. The health check that detects the failure queues the node for
+//! tainting, and that queue is processed ten times a second (`kubernetes/kubernetes` pull 120816).
 
 use crate::sources;
 use crate::story::{at_minute, fact, loss_in_zone_a, measure, value};
@@ -14,7 +14,7 @@ const ONE_NODE: Evidence = rule("C5 (a)", sources::NODE_TIMERS);
 const ZONE: Evidence = rule("C5 (b)", sources::NODE_TIMERS);
 
 #[test]
-fn a_single_dead_node_is_not_ready_after_its_grace_and_its_pods_leave_five_minutes_later() {
+fn failed_node_is_not_ready_after_grace_period_and_evicted_five_minutes_later() {
     let records = loss_in_zone_a(5, 0.2).minutes(20).records(1..40);
     let all = |name: &str| records.iter().map(|record| measure(record, name)).collect::<Vec<f64>>();
     let (not_ready, evicted) = (all("nodes.last_not_ready"), all("pods.last_evicted"));
@@ -30,7 +30,7 @@ fn a_single_dead_node_is_not_ready_after_its_grace_and_its_pods_leave_five_minut
     ]);
 }
 
-/// One row of the table of zones: the last node tainted and the last pod evicted, at worst over four runs.
+/// Checks the times of the last taint and the last eviction in a zone failure, using the worst of four runs.
 fn is_row(nodes: u32, share: f64, minutes: u64, [tainted, evicted, tolerance]: [f64; 3]) {
     let mut rows = Vec::new();
     let records = loss_in_zone_a(nodes, share).minutes(minutes).records(1..5);
@@ -50,12 +50,12 @@ fn is_row(nodes: u32, share: f64, minutes: u64, [tainted, evicted, tolerance]: [
 }
 
 #[test]
-fn a_dark_zone_of_ten_nodes_is_tainted_at_a_tenth_of_a_node_a_second() {
+fn failed_zone_of_ten_nodes_is_tainted_at_one_node_per_ten_seconds() {
     is_row(10, 1.0, 30, [140.0, 440.0, 15.0]);
 }
 
 #[test]
-fn a_dark_zone_of_a_hundred_nodes_takes_seventeen_minutes() {
+fn failed_zone_of_100_nodes_takes_seventeen_minutes_to_taint() {
     is_row(100, 1.0, 40, [1040.0, 1340.0, 15.0]);
 }
 
@@ -65,19 +65,19 @@ fn a_large_zone_that_is_partly_disrupted_is_tainted_ten_times_as_slowly() {
 }
 
 #[test]
-fn a_zone_of_which_half_is_dead_counts_as_normal() {
+fn half_failed_zone_uses_the_normal_eviction_rate() {
     is_row(100, 0.5, 30, [540.0, 840.0, 15.0]);
 }
 
-/// "Never": only what the normal rate allows is tainted before a look has found the threshold crossed, and none after.
+/// Nodes are tainted at the normal rate until the controller detects that the threshold is crossed, and not afterwards.
 #[test]
-fn small_zones_that_are_partly_disrupted_and_clusters_that_are_dark_are_not_tainted() {
+fn tainting_stops_in_small_partly_disrupted_zones_and_in_full_outages() {
     let mut all = loss_in_zone_a(30, 1.0).minutes(40);
     for zone in [1, 2] {
         let zone = sim_eks::plan::ZoneId(zone);
         all = all.at(10, sim_eks::plan::Change::NodeLoss { zone, share: 1.0, lasts: None });
     }
-    for (what, told, zones, threshold) in [
+    for (what, scenario, zones, threshold) in [
         (
             "60 % of 40 nodes in a zone fail",
             loss_in_zone_a(40, 0.6).minutes(60),
@@ -87,14 +87,14 @@ fn small_zones_that_are_partly_disrupted_and_clusters_that_are_dark_are_not_tain
         ("all nodes in all zones fail", all, 3.0, "evictions/stop"),
     ] {
         let (mut later, mut beyond) = (f64::MIN, f64::MIN);
-        for record in told.records(1..5) {
+        for record in scenario.records(1..5) {
             let since_the_fault = |text: &str| {
                 let found = fact(&record, text).unwrap_or_else(|| panic!("{what}: {text}"));
                 found.first.saturating_since(at_minute(10)).as_secs_f64()
             };
             let (first, crossed) = (since_the_fault("node/not-ready"), since_the_fault(threshold));
             let allowed = zones * (1.0 + ((crossed - first) / 10.0).floor());
-            // What was ordered before may wait for the controller's client.
+            // Taints requested earlier may still be waiting for the controller's client rate limit.
             later = later.max(value(&record, "nodes.last_tainted").map_or(0.0, |last| last - crossed));
             beyond = beyond.max(measure(&record, "nodes.tainted") - allowed);
         }

@@ -1,6 +1,6 @@
-//! C6: durations of EKS operations and the lock-out. Here (c), the change of the endpoint's access, (d), an upgrade, and (f); (a)
-//! is in `d1_creation.rs`. The law of (c) is an input that spans its measurements; what is tested is that the
-//! operation as a whole, with the replacement of the API servers in it, takes the time that people measured.
+//! C6: EKS operations: (c) an endpoint access update, (d) a version upgrade and (f) an administrator lockout. Part (a)
+//! is in `d1_creation.rs`. The duration distribution in (c) is an input that spans the measurements. The test checks
+//! that the whole operation, including the replacement of the API servers, takes the measured time.
 
 use crate::sources;
 use crate::story::{Story, fact, story};
@@ -17,17 +17,17 @@ const LOCK_OUT: Evidence = rule("C6 (f)", sources::SECURITY_GROUPS);
 
 fn switched(access: EndpointAccess, minutes: u64) -> Story {
     let group = story(3).plan.cluster.network.security_groups.len();
-    let mut story = story(3).at(10, Change::EndpointAccess { access }).minutes(minutes);
-    story.plan.cluster.network.add_group("admin-host".to_owned(), Vec::new());
+    let mut scenario = story(3).at(10, Change::EndpointAccess { access }).minutes(minutes);
+    scenario.plan.cluster.network.add_group("admin-host".to_owned(), Vec::new());
     let address = "192.168.1.100".parse().expect("an address");
     let place = ClientPlace::Subnet { subnet: 0, address, groups: vec![group] };
     let class = ExternalClient::Admin;
-    story.plan.clients.push(Client { name: "admin host".to_owned(), class, place, count: 1, oidc: false });
-    story.plan.warm_up = SimDuration::from_mins(30);
-    story
+    scenario.plan.clients.push(Client { name: "admin host".to_owned(), class, place, count: 1, oidc: false });
+    scenario.plan.warm_up = SimDuration::from_mins(30);
+    scenario
 }
 
-/// Minutes from the call to the end of the update.
+/// Returns the duration of the endpoint access update, in minutes.
 fn lasted(record: &Record) -> f64 {
     let (began, ended) = ("endpoint access update from", "endpoint/updated");
     let at = |text: &str| fact(record, text).unwrap_or_else(|| panic!("{text}")).first;
@@ -35,7 +35,7 @@ fn lasted(record: &Record) -> f64 {
 }
 
 #[test]
-fn c_the_change_of_the_endpoints_access_takes_minutes() {
+fn c_endpoint_access_update_takes_minutes() {
     let restricted = "198.51.100.1/32".parse().expect("a range");
     let access = EndpointAccess { public: true, private: true, public_cidrs: vec![restricted] };
     let mut minutes: Vec<f64> = switched(access, 40).records(0..200).iter().map(lasted).collect();
@@ -47,17 +47,16 @@ fn c_the_change_of_the_endpoints_access_takes_minutes() {
     ]);
 }
 
-/// Two upgrades that people logged, five years apart: the replacement of the API servers as a whole takes as short and as
-/// long.
+/// Compares the shortest and longest upgrades with two logged ones, from 2025 and 2020.
 #[test]
-fn d_an_upgrade_takes_as_long_as_people_saw() {
+fn d_upgrade_duration_matches_published_logs() {
     let upgraded = story(3).at(6, Change::UpgradeControlPlane).minutes(45);
-    let lasted = |record: &Record| {
+    let upgrade_minutes = |record: &Record| {
         let at = |text: &str| fact(record, text).unwrap_or_else(|| panic!("{text}")).first;
         let took = at("control-plane/updated 1.35").saturating_since(at("control-plane/update 1.35"));
         took.as_secs_f64() / 60.0
     };
-    let mut minutes: Vec<f64> = upgraded.records(0..200).iter().map(lasted).collect();
+    let mut minutes: Vec<f64> = upgraded.records(0..200).iter().map(upgrade_minutes).collect();
     minutes.sort_by(f64::total_cmp);
     let what = |rank: &str| format!("version upgrade, {rank} of 200, min (circular: `control_plane.upgrade_time`)");
     check(&[
@@ -66,14 +65,14 @@ fn d_an_upgrade_takes_as_long_as_people_saw() {
     ]);
 }
 
-/// Private only and a security group without the administrator: all its calls time out, also the tool's that deletes; 443
-/// from the host's /32 on the control plane's security group repairs it.
+/// With only the private endpoint and no security group rule for the administrator, all of its calls time out. Allowing
+/// port 443 from its /32 on the control plane's security group restores access.
 #[test]
-fn f_the_lock_out_and_its_repair() {
+fn f_security_group_rule_ends_admin_lockout() {
     let private = EndpointAccess { public: false, private: true, public_cidrs: Vec::new() };
     let locked = switched(private, 60);
-    let succeeded = |story: &Story| {
-        let record = story.record();
+    let succeeded = |scenario: &Story| {
+        let record = scenario.record();
         let admin = record.clients.iter().find(|client| client.class == "admin").expect("the class");
         let (sent, succeeded) = admin.verbs.iter().fold((0, 0), |(a, b), verb| (a + verb.sent, b + verb.succeeded));
         succeeded as f64 / sent as f64

@@ -1,4 +1,4 @@
-//! C7: round trips between zones, by the survey of June 2019 (richardimaoka/aws-ping).
+//! C7: round-trip times between zones, compared with a survey from June 2019 (richardimaoka/aws-ping).
 
 use crate::sources;
 use crate::story::story;
@@ -10,7 +10,7 @@ use sim_kernel::{Purpose, RunKey};
 
 const FITTED: Evidence = calibration("C7", sources::PING_SURVEY);
 
-/// The means of all pairs of `zones` zones of a region, milliseconds, as one run has them.
+/// Returns the mean round-trip time of each zone pair in one run, in milliseconds.
 fn pairs_ms(region: &str, zones: u8, seed: u64) -> Vec<f64> {
     let key = RunKey::new(seed, 0);
     let distances = Distances::of(region, zones.into(), key);
@@ -23,9 +23,10 @@ fn row(what: &str, published: f64, found: f64, allowed: Allowed) -> Row {
     FITTED.row(format!("{what} (circular: the survey is the model's input)"), published, found, allowed)
 }
 
-/// Where no pair was measured: 20,000 runs of three pairs each; standard error of the median 2 µs, of the share 0.0012.
+/// Uses an unmeasured region. With 20,000 runs of three pairs each, the standard error is 2 µs for the median and
+/// 0.0012 for the fraction.
 #[test]
-fn the_general_law_of_pairs_agrees_with_the_survey() {
+fn default_latency_distribution_matches_the_survey() {
     let mut pairs: Vec<f64> = (0..20_000).flat_map(|seed| pairs_ms("me-south-1", 3, seed)).collect();
     pairs.sort_by(f64::total_cmp);
     let inside = pairs.iter().filter(|pair| (0.65..1.6).contains(*pair)).count() as f64 / pairs.len() as f64;
@@ -36,7 +37,7 @@ fn the_general_law_of_pairs_agrees_with_the_survey() {
 }
 
 #[test]
-fn measured_regions_have_the_distances_of_their_pairs() {
+fn surveyed_regions_use_their_measured_latencies() {
     let mean = |region, zones| {
         let pairs = pairs_ms(region, zones, 7);
         pairs.iter().sum::<f64>() / pairs.len() as f64
@@ -51,9 +52,9 @@ fn measured_regions_have_the_distances_of_their_pairs() {
     ]);
 }
 
-/// Single pings between the two zones of Seoul: smallest and largest of the survey's.
+/// Compares individual pings between the two Seoul zones with the survey's minimum and maximum.
 #[test]
-fn messages_vary_within_a_pair_as_pings_do() {
+fn latency_jitter_matches_measured_pings() {
     let key = RunKey::new(1, 0);
     let zones = Zones::new(2, &[], &Distances::of("ap-northeast-2", 2, key), &Parameters::default().network, key);
     let ping = |n: u64| {
@@ -69,17 +70,16 @@ fn messages_vary_within_a_pair_as_pings_do() {
     ]);
 }
 
-/// A cluster has its region's distances, unless the user sets others.
 #[test]
-fn the_region_of_the_cluster_decides_unless_the_user_does() {
+fn region_sets_zone_latencies_unless_overridden() {
     let mean_ms = |region: &str, setting: Option<(&str, &str)>| {
-        let mut calm = story(3).placed("a,b", "a", "a").minutes(8);
-        calm.plan.cluster.region = region.to_owned();
-        let calm = setting.map_or(calm.clone(), |(path, value)| calm.set(path, value));
+        let mut scenario = story(3).placed("a,b", "a", "a").minutes(8);
+        scenario.plan.cluster.region = region.to_owned();
+        let scenario = setting.map_or(scenario.clone(), |(path, value)| scenario.set(path, value));
         let renewals = |record: &sim_eks::Record| {
             crate::story::verb(record, "controllers", "renew leadership").latency_s.expect("renewals")[0]
         };
-        calm.records(0..12).iter().map(renewals).sum::<f64>() / 12.0 * 1e3
+        scenario.records(0..12).iter().map(renewals).sum::<f64>() / 12.0 * 1e3
     };
     let (far, near) = (mean_ms("ap-northeast-1", None), mean_ms("us-east-1", None));
     assert!(far > near + 0.5, "the fastest of two followers, and two calls in three through a follower: {far}, {near}");

@@ -1,11 +1,12 @@
-//! C8: the official service levels, at their thresholds (kubernetes/community, sig-scalability/slos/slos.md and
+//! C8: the Kubernetes SLOs at the scalability thresholds (kubernetes/community, sig-scalability/slos/slos.md and
 //! configs-and-limits/thresholds.md): 5,000 nodes, 150,000 pods, a churn of 20 pods a second, default parameters.
-//! The levels are upper limits, not measurements. They say nothing about accuracy, so these tests have no rows.
+//! The SLOs are upper limits, not measurements. They say nothing about accuracy, so these tests have no rows.
 
 use crate::story::{deployment, measure, roomy, story};
 use sim_eks::Record;
 
-/// A cluster at the thresholds, ten minutes after five of warm-up, with `churn` pods created and deleted in a second.
+/// Runs a cluster at the thresholds for ten minutes after a five-minute warm-up, with `churn` pod creations and
+/// deletions per second.
 fn at_the_thresholds(churn: f64, sets: &[(&str, &str)]) -> Record {
     let mut large = story(5_000).minutes(15);
     let node = &mut large.plan.cluster.node_groups[0].offerings[0];
@@ -21,7 +22,7 @@ fn at_the_thresholds(churn: f64, sets: &[(&str, &str)]) -> Record {
 }
 
 #[test]
-fn a_cluster_at_the_thresholds_meets_the_levels() {
+fn cluster_at_scalability_thresholds_meets_slos() {
     let record = at_the_thresholds(20.0, &[]);
     for (metric, limit) in [("slo.mutating", 1.0), ("slo.read.resource", 1.0), ("pods.start.p99.worst", 5.0)] {
         let found = measure(&record, metric);
@@ -29,10 +30,10 @@ fn a_cluster_at_the_thresholds_meets_the_levels() {
     }
 }
 
-/// Beyond the thresholds the levels need not be met, and then the resource that limits is named: with controllers that
-/// create pods at once, ten times the churn is more than the scheduler's client may bind.
+/// Beyond the thresholds, the SLOs may be missed, and the run names the bottleneck. With unthrottled controllers, ten
+/// times the churn exceeds the scheduler's client rate limit.
 #[test]
-fn at_ten_times_the_churn_pods_start_late_and_the_limit_is_named() {
+fn tenfold_churn_delays_pod_startup_and_reports_the_bottleneck() {
     let sets = [("controllers.qps", "1000"), ("controllers.burst", "1000")];
     let record = at_the_thresholds(200.0, &sets);
     let start = measure(&record, "pods.start.p99.worst");

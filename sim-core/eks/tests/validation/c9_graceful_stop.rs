@@ -1,6 +1,6 @@
-//! C9: a graceful stop against the health check. A server fails its readiness at T0 and serves on for D; the balancer
-//! finds out within (n + 1) I when its time-out is I. Sources: openshift/installer pull 1537,
-//! openshift/cluster-kube-apiserver-operator pulls 411, 1070 and 1079.
+//! C9: graceful shutdown and load balancer health checks. A server fails its readiness check at T0 and keeps serving
+//! for a delay D. With interval and timeout I and threshold n, the load balancer notices within (n + 1) I. Sources:
+//! openshift/installer pull 1537, openshift/cluster-kube-apiserver-operator pulls 411, 1070 and 1079.
 
 use crate::sources;
 use crate::story::{Story, story};
@@ -12,10 +12,11 @@ const REFUSALS: Evidence = rule("C9", sources::GRACEFUL_STOP);
 const THREE_CHECKS: Evidence = rule("C9", sources::THREE_CHECKS);
 const FAIL_OPEN: Evidence = rule("C9", sources::RESTART_GAP);
 
-/// Two servers behind one address, which both nodes send to, and an administrator who opens a new flow ten times a second.
+/// Returns a rolling restart of two servers behind a cross-zone NLB, with an administrator that opens ten connections
+/// per second.
 fn restarts(delay: &str, threshold: &str, lag: &str) -> Story {
-    let mut story = story(0).placed("a,b", "c", "b").with_externals().minutes(20).set("admin.interval", "100ms");
-    story.plan.clients.pop();
+    let mut scenario = story(0).placed("a,b", "c", "b").with_externals().minutes(20).set("admin.interval", "100ms");
+    scenario.plan.clients.pop();
     for (path, value) in [
         ("nlb.cross_zone", "true"),
         ("nlb.health_check_interval", "10s"),
@@ -27,24 +28,24 @@ fn restarts(delay: &str, threshold: &str, lag: &str) -> Story {
         ("control_plane.restart_gap", "120s"),
         ("api_server.restart_time", "20s"),
     ] {
-        story = story.set(path, value);
+        scenario = scenario.set(path, value);
     }
-    story.at(10, Change::RestartApiServers)
+    scenario.at(10, Change::RestartApiServers)
 }
 
-/// Flows that met a refusal: at an address, whether the client then found another one or not.
+/// Counts refused connections, including those that then succeeded at another address.
 fn refusals(record: &Record) -> f64 {
-    let met = record.timeline.iter().filter(|fact| fact.text.contains("refuses new connections"));
-    met.map(|fact| fact.count as f64).sum()
+    let events = record.timeline.iter().filter(|event| event.text.contains("refuses new connections"));
+    events.map(|event| event.count as f64).sum()
 }
 
-fn mean(story: &Story) -> f64 {
-    let records = story.records(0..12);
+fn mean(scenario: &Story) -> f64 {
+    let records = scenario.records(0..12);
     records.iter().map(refusals).sum::<f64>() / records.len() as f64
 }
 
 #[test]
-fn c9_no_flow_is_refused_where_the_shutdown_delay_covers_checks_and_lag() {
+fn c9_no_connection_is_refused_if_shutdown_delay_covers_checks_and_lag() {
     let row = |what: &str, found, allowed| REFUSALS.row(what, 0.0, found, allowed);
     check(&[
         THREE_CHECKS.row(
@@ -71,11 +72,12 @@ fn c9_no_flow_is_refused_where_the_shutdown_delay_covers_checks_and_lag() {
     ]);
 }
 
-/// A node turns away from a stopping server between I and 2 I after T0, so it sends flows to one that refuses for a
-/// deficit W = U(10 s, 20 s) - D. Of ten flows a second half come to each node, which sends half of them to the stopping
-/// server; a refused one tries the other node. Per stop that is 10 (E(W1 + W2) / 4 + E(min(W1, W2)) / 4), and two stop.
+/// An NLB node stops routing to a server between I and 2 I after T0, so the server refuses connections for W = U(10 s,
+/// 20 s) - D. Each node gets half of the ten connections per second and sends half of those to that server. A refused
+/// client tries the other node. That gives 10 (E(W1 + W2) / 4 + E(min(W1, W2)) / 4) refusals per restart, and two
+/// servers restart.
 #[test]
-fn c9_refusals_are_proportional_to_the_deficit() {
+fn c9_refusals_grow_as_the_shutdown_delay_shrinks() {
     let expected = |mean: f64, smaller: f64| 2.0 * 10.0 * (2.0 * mean + smaller) / 4.0;
     let rows = [("10s", 5.0, 10.0 / 3.0), ("5s", 10.0, 25.0 / 3.0), ("0s", 15.0, 40.0 / 3.0)];
     let rows = rows.map(|(delay, deficit, smaller)| {
@@ -86,11 +88,12 @@ fn c9_refusals_are_proportional_to_the_deficit() {
     assert!(mean(&restarts("35s", "2", "40s")) > 0.0, "the lag counts too");
 }
 
-/// The second hazard: B stops before the balancer has seen A healthy, all targets look dead, and the balancer fails open.
+/// If the second server stops before the first is healthy again, all targets are unhealthy and the load balancer fails
+/// open.
 #[test]
-fn c9_the_second_hazard_appears_without_a_gap_and_vanishes_with_one() {
-    let fails_open = |record: &&Record| record.timeline.iter().any(|fact| fact.text.contains("fails open"));
-    let hazard = |gap: &str| {
+fn c9_load_balancer_fails_open_without_a_restart_gap() {
+    let fails_open = |record: &&Record| record.timeline.iter().any(|event| event.text.contains("fails open"));
+    let runs_failing_open = |gap: &str| {
         let records = restarts("35s", "2", "0s").set("control_plane.restart_gap", gap).records(0..12);
         records.iter().filter(fails_open).count() as f64
     };
@@ -98,7 +101,7 @@ fn c9_the_second_hazard_appears_without_a_gap_and_vanishes_with_one() {
         FAIL_OPEN.row(
             format!("restarts (of 12) in which the load balancer fails open, gap {gap}"),
             reference,
-            hazard(gap),
+            runs_failing_open(gap),
             allowed,
         )
     };

@@ -1,5 +1,5 @@
-//! D10: cost arithmetic, with prices and bills of us-east-1 and ap-northeast-2; and the worked costs of an hour of a small
-//! cluster: three m5.large, the control plane, three NAT gateways and an idle load balancer.
+//! D10: cost calculations, compared with prices and bills from us-east-1 and ap-northeast-2. Also checks the hourly
+//! cost of a small cluster: three m5.large, the control plane, three NAT gateways and an idle load balancer.
 
 use crate::sources;
 use crate::story::{Story, measure, story};
@@ -15,7 +15,7 @@ const EC2: Evidence = rule("D10", sources::EC2_PRICES);
 const EKS: Evidence = rule("D10", sources::EKS_PRICES);
 const NAT: Evidence = rule("D10", sources::VPC_PRICES);
 
-/// Figures agree in all the digits that were published.
+/// Values must match to all published digits.
 const EXACT: Allowed = Allowed::Off(1e-9);
 
 fn fargate(gib: f64, region: &str) -> f64 {
@@ -28,7 +28,7 @@ fn fargate(gib: f64, region: &str) -> f64 {
 /// Three m5.large in a region for an hour after the warm-up, with a NAT gateway in each zone and a load balancer.
 fn small(region: &str) -> Story {
     let mut small = story(3).minutes(65).set("cost.load_balancers", "1").set("cost.nat_gb_per_hour", "0");
-    small = small.set("cost.date", "2026-12-01"); // the last day of its version in standard support
+    small = small.set("cost.date", "2026-12-01"); // the last day of standard support for the cluster's version
     small.plan.cluster.region = region.to_owned();
     small.plan.cluster.network.set_nat(NatMode::HighlyAvailable);
     small.plan.cluster.node_groups[0].offerings[0].usd_per_hour =
@@ -52,16 +52,16 @@ fn fargate_rounds_up_and_bills_by_vcpu_and_memory() {
 }
 
 #[test]
-fn an_hour_of_a_small_cluster_costs_what_was_worked_out() {
+fn hourly_cost_of_small_cluster_matches_price_list() {
     check(&[
         EC2.row("3 m5.large, 3 NAT, 1 ALB, us-east-1, USD/h", 0.5455, hour_of("us-east-1"), EXACT),
         EC2.row("3 m5.large, 3 NAT, 1 ALB, ap-northeast-2, USD/h", 0.6535, hour_of("ap-northeast-2"), EXACT),
     ]);
 }
 
-/// Both bills are for hours that no run has: they are scaled from an hour, as a month is.
+/// Both bills cover more hours than any run, so they are scaled up from one hour, like the monthly cost.
 #[test]
-fn bills_of_extended_support_and_of_a_nat_gateway_come_out() {
+fn extended_support_and_nat_gateway_costs_match_published_bills() {
     let extended = small("ap-northeast-2").set("cost.date", "2026-12-02").set("cost.month", "38h").record();
     let mut nat = small("ap-northeast-2").set("cost.month", "611h");
     nat.plan.cluster.network.set_nat(NatMode::Single);

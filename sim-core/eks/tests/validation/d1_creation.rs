@@ -1,7 +1,7 @@
-//! C6 (a), D1 and the profile of D2: how long `eksctl create cluster` takes, as a log of July 2022 has it:
-//! eksctl 0.105 in Seoul, an existing VPC with two private subnets, one managed group of two m5.large; and the same with
-//! a Fargate profile in its place. In 2022 EKS put CoreDNS into the cluster as soon as its API answered, so
-//! `creation.provider_addons` is on. Medians of 100 runs; their spread within a region is an assumption.
+//! C6 (a), D1 and part of D2: the duration of `eksctl create cluster`, compared with a log from July 2022. The log is
+//! of eksctl 0.105 in Seoul, with an existing VPC with two private subnets and either a managed group of two m5.large
+//! or a Fargate profile. In 2022, EKS installed CoreDNS as soon as the API was up, so `creation.provider_addons` is on.
+//! Values are medians of 100 runs; the spread within a region is assumed.
 
 use crate::sources;
 use crate::story::{Story, deployment, story};
@@ -21,33 +21,33 @@ const FARGATE_START: Evidence = prediction("D2", sources::EKSCTL_LOG);
 
 const RUNS: std::ops::Range<u64> = 1..101;
 
-fn seoul(wishes: Wishes, nodes: u32) -> Story {
-    let mut story = story(nodes).minutes(60).set("creation.provider_addons", "true");
-    story.plan.warm_up = SimDuration::from_secs(0);
+fn seoul(options: Wishes, nodes: u32) -> Story {
+    let mut scenario = story(nodes).minutes(60).set("creation.provider_addons", "true");
+    scenario.plan.warm_up = SimDuration::from_secs(0);
     let cni =
-        DaemonSet { name: "aws-node".to_owned(), brings_network: true, ..story.plan.cluster.daemon_sets[0].clone() };
-    story.plan.cluster.daemon_sets.push(cni);
-    story.plan.cluster.region = "ap-northeast-2".to_owned();
+        DaemonSet { name: "aws-node".to_owned(), brings_network: true, ..scenario.plan.cluster.daemon_sets[0].clone() };
+    scenario.plan.cluster.daemon_sets.push(cni);
+    scenario.plan.cluster.region = "ap-northeast-2".to_owned();
     let mut coredns = deployment("coredns", 2);
     coredns.namespace = "kube-system".to_owned();
-    story.plan.deployments = vec![coredns];
-    story.plan.deployments[0].control.max_unavailable = Some(1);
+    scenario.plan.deployments = vec![coredns];
+    scenario.plan.deployments[0].control.max_unavailable = Some(1);
     if nodes == 0 {
-        let cluster = &mut story.plan.cluster;
+        let cluster = &mut scenario.plan.cluster;
         cluster.node_groups.clear();
         let zones: Vec<ZoneId> = (0..2).map(ZoneId).collect();
         let private = |zone: &ZoneId| cluster.network.subnet_in(*zone, false).expect("a private subnet");
         let subnets = zones.iter().map(private).collect();
-        let of = |namespace: &str| FargateSelector { namespace: namespace.to_owned(), labels: BTreeMap::new() };
-        let selectors = vec![of("default"), of("kube-system")];
+        let selector = |namespace: &str| FargateSelector { namespace: namespace.to_owned(), labels: BTreeMap::new() };
+        let selectors = vec![selector("default"), selector("kube-system")];
         cluster.fargate_profiles.push(FargateProfile { name: "fp-default".to_owned(), selectors, zones, subnets });
     }
-    story.plan.creation = Some(Creation::of(&story.plan.cluster, &Wishes { no_default_addons: true, ..wishes }));
-    story
+    scenario.plan.creation = Some(Creation::of(&scenario.plan.cluster, &Wishes { no_default_addons: true, ..options }));
+    scenario
 }
 
-fn runs(story: &Story) -> Vec<CreationRecord> {
-    let records = story.records(RUNS);
+fn runs(scenario: &Story) -> Vec<CreationRecord> {
+    let records = scenario.records(RUNS);
     records.into_iter().map(|record| record.creation.expect("it is created in the run")).collect()
 }
 
@@ -73,11 +73,11 @@ fn whole(creation: &CreationRecord) -> f64 {
 }
 
 #[test]
-fn d1_a_cluster_with_a_managed_group() {
+fn d1_creation_with_managed_group_matches_eksctl_log() {
     let runs = runs(&seoul(Wishes { vpc_is_given: true, ..Wishes::default() }, 2));
-    let of = |what: &dyn Fn(&CreationRecord) -> f64| median(runs.iter().map(what).collect());
-    let cluster = of(&|creation| ended(creation, "control plane"));
-    let group = of(&|creation| took(creation, "nodegroup"));
+    let median_of = |what: &dyn Fn(&CreationRecord) -> f64| median(runs.iter().map(what).collect());
+    let cluster = median_of(&|creation| ended(creation, "control plane"));
+    let group = median_of(&|creation| took(creation, "nodegroup"));
     let late = |creation: &CreationRecord| {
         let nodes = &creation.listing.as_ref().expect("eksctl has ended").nodes;
         let oldest = nodes.iter().map(|node| node.age_s).fold(0.0, f64::max);
@@ -95,25 +95,25 @@ fn d1_a_cluster_with_a_managed_group() {
         NODES.row(
             "nodes Ready after the node group phase, s",
             "at most 1",
-            of(&nodes_late),
+            median_of(&nodes_late),
             Allowed::Between(0.0, 1.0),
         ),
-        NODES.row("total, s", 1014.0, of(&whole), Allowed::Off(90.0)),
+        NODES.row("total, s", 1014.0, median_of(&whole), Allowed::Off(90.0)),
         NODES.row(
             "CoreDNS Pending before the first node joins, s (circular: `creation.api_share`)",
             525.0,
-            of(&late),
+            median_of(&late),
             Allowed::Off(30.0),
         ),
-        NODES_RULE.row("running CoreDNS pods at the end", 2.0, of(&running), Allowed::Exactly),
+        NODES_RULE.row("running CoreDNS pods at the end", 2.0, median_of(&running), Allowed::Exactly),
     ]);
 }
 
 #[test]
-fn d2_a_fargate_profile() {
+fn d2_creation_with_fargate_profile_matches_eksctl_log() {
     let runs = runs(&seoul(Wishes { vpc_is_given: true, ..Wishes::default() }, 0));
-    let of = |what: &dyn Fn(&CreationRecord) -> f64| median(runs.iter().map(what).collect());
-    let profile = of(&|creation| took(creation, "Fargate profile"));
+    let median_of = |what: &dyn Fn(&CreationRecord) -> f64| median(runs.iter().map(what).collect());
+    let profile = median_of(&|creation| took(creation, "Fargate profile"));
     let moved = |creation: &CreationRecord| took(creation, "move CoreDNS to Fargate");
     let pods = |creation: &CreationRecord| {
         let listing = creation.listing.as_ref().expect("eksctl has ended");
@@ -128,36 +128,36 @@ fn d2_a_fargate_profile() {
     };
     check(&[
         FARGATE.row("Fargate profile, s (circular: `creation.fargate_profile`)", 259.0, profile, Allowed::Share(0.1)),
-        FARGATE_RULE.row("Fargate nodes with a pod each", 2.0, of(&pods), Allowed::Exactly),
-        FARGATE_RULE.row("desired DaemonSet pods", 0.0, of(&daemons), Allowed::Exactly),
-        FARGATE.row("total, s", 1136.0, of(&whole), Allowed::Off(90.0)),
+        FARGATE_RULE.row("Fargate nodes with a pod each", 2.0, median_of(&pods), Allowed::Exactly),
+        FARGATE_RULE.row("desired DaemonSet pods", 0.0, median_of(&daemons), Allowed::Exactly),
+        FARGATE.row("total, s", 1136.0, median_of(&whole), Allowed::Off(90.0)),
         FARGATE_START.row(
             "time from the Fargate profile to CoreDNS scheduled, with eksctl's 30 s wait, s",
             93.0,
-            of(&moved),
+            median_of(&moved),
             Allowed::Share(0.1),
         ),
     ]);
 }
 
-/// The region's figure is an input; what comes out is when eksctl learns of it, and the sum of the phases.
+/// The regional creation time is an input. The test checks when eksctl observes completion, and that the phases add up.
 #[test]
-fn c6_a_regions_and_questions() {
-    let wishes = Wishes { no_default_addons: true, ..Wishes::default() };
-    let of_region = |region: &str| {
-        let mut story = seoul(wishes.clone(), 0).still();
-        story.plan.cluster.fargate_profiles.clear();
-        story.plan.creation = Some(Creation::of(&story.plan.cluster, &wishes));
-        story.plan.parameters.creation.provider_addons = false;
-        story.plan.cluster.region = region.to_owned();
-        story.record().creation.expect("it is created in the run")
+fn c6_a_creation_time_follows_region_and_polling_interval() {
+    let options = Wishes { no_default_addons: true, ..Wishes::default() };
+    let create_in = |region: &str| {
+        let mut scenario = seoul(options.clone(), 0).still();
+        scenario.plan.cluster.fargate_profiles.clear();
+        scenario.plan.creation = Some(Creation::of(&scenario.plan.cluster, &options));
+        scenario.plan.parameters.creation.provider_addons = false;
+        scenario.plan.cluster.region = region.to_owned();
+        scenario.record().creation.expect("it is created in the run")
     };
-    let all: Vec<CreationRecord> = REGIONS.iter().map(|(region, _)| of_region(region)).collect();
+    let all: Vec<CreationRecord> = REGIONS.iter().map(|(region, _)| create_in(region)).collect();
     let mean = all.iter().map(|creation| ended(creation, "control plane")).sum::<f64>() / all.len() as f64;
     let off_grid = |creation: &CreationRecord| {
-        // A question takes a moment; 30 s, 30 s, and then a minute each.
-        let asked = ended(creation, "stack") / 60.0;
-        (asked - asked.floor()) * 60.0
+        // eksctl polls after 30 s, after another 30 s and then every minute. Each poll takes a moment.
+        let minutes = ended(creation, "stack") / 60.0;
+        (minutes - minutes.floor()) * 60.0
     };
     let gaps = |creation: &CreationRecord| {
         let tasks = creation.tasks.windows(2);

@@ -1,5 +1,5 @@
-//! D2: two pods of CoreDNS on Fargate, in a cluster without nodes, as a log of eksctl has them (2022). The creation of the
-//! profile and of the cluster is another matter: here both are there, and the pods become eligible.
+//! D2: scheduling two CoreDNS pods on Fargate in a cluster without nodes, compared with an eksctl log from 2022. The
+//! cluster and the profile already exist; `d1_creation.rs` covers their creation.
 
 use crate::sources;
 use crate::story::{Story, deployment, fact, measure, story};
@@ -10,30 +10,30 @@ use std::collections::BTreeMap;
 const START: Evidence = prediction("D2", sources::EKSCTL_LOG);
 const RULE: Evidence = rule("D2", sources::EKSCTL_LOG);
 
-/// A cluster without nodes and with a profile for a namespace, whose one Deployment wants no pods.
+/// Returns a cluster without nodes, with a Fargate profile for `namespace` and one Deployment with zero replicas.
 pub fn without_nodes(namespace: &str) -> Story {
-    let mut story = story(0).placed("b,c", "b", "b");
+    let mut scenario = story(0).placed("b,c", "b", "b");
     let zones = vec![ZoneId(0), ZoneId(1), ZoneId(2)];
-    let subnets = story.plan.cluster.network.subnets_in(&zones, false);
+    let subnets = scenario.plan.cluster.network.subnets_in(&zones, false);
     let selectors = vec![FargateSelector { namespace: namespace.to_owned(), labels: BTreeMap::new() }];
     let name = "fp-default".to_owned();
-    story.plan.cluster.fargate_profiles = vec![FargateProfile { name, selectors, zones, subnets }];
-    let mut own = deployment("coredns", 0);
-    own.namespace = namespace.to_owned();
-    story.plan.deployments = vec![own];
-    story
+    scenario.plan.cluster.fargate_profiles = vec![FargateProfile { name, selectors, zones, subnets }];
+    let mut coredns = deployment("coredns", 0);
+    coredns.namespace = namespace.to_owned();
+    scenario.plan.deployments = vec![coredns];
+    scenario
 }
 
 #[test]
 fn d2_two_pods_are_placed_on_two_nodes_within_a_minute() {
-    let story = without_nodes("kube-system").at(10, Change::ScaleDeployment { deployment: 0, replicas: 2 });
-    let records = story.minutes(15).records(0..20);
+    let scenario = without_nodes("kube-system").at(10, Change::ScaleDeployment { deployment: 0, replicas: 2 });
+    let records = scenario.minutes(15).records(0..20);
     let placed = records.iter().map(|record| measure(record, "fargate.placed.max"));
     let mean = placed.sum::<f64>() / records.len() as f64;
     let record = &records[0];
     let ready = fact(record, "node/fargate-ready").map_or(0, |_| {
-        let facts = record.timeline.iter().filter(|fact| fact.kind == "node/fargate-ready");
-        facts.map(|fact| fact.count).sum()
+        let facts = record.timeline.iter().filter(|event| event.kind == "node/fargate-ready");
+        facts.map(|event| event.count).sum()
     });
     check(&[
         START.row(

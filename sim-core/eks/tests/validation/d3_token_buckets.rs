@@ -1,4 +1,4 @@
-//! D3: token buckets and rests, as EC2 and the VPC CNI document them.
+//! D3: token buckets and cooldowns, as documented for EC2 and the VPC CNI.
 
 use crate::d2_fargate::without_nodes;
 use crate::d4_warm_pool::defaults;
@@ -54,22 +54,22 @@ fn d3_no_address_is_used_again_within_30_s() {
     check(&[exact(CNI, "29 IP addresses released at once: time until the first is available, s", 30.0, first)]);
 }
 
-/// Three thousand instances are wanted at minute 1, in a run of so many seconds after that.
+/// Returns a scenario that requests 3,000 instances at minute 1 and ends `seconds_after` later.
 fn launching(seconds_after: f64) -> Story {
-    let mut story = story(0).at(1, Change::scaled_to(0, 3000));
-    story.plan.cluster.node_groups[0].max = 3000;
-    roomy(&mut story.plan.cluster.network);
-    (story.plan.warm_up, story.plan.cluster.daemon_sets) = (SimDuration::ZERO, Vec::new());
-    story.plan.duration = SimDuration::from_mins(1) + SimDuration::from_secs_f64(seconds_after);
-    story
+    let mut scenario = story(0).at(1, Change::scaled_to(0, 3000));
+    scenario.plan.cluster.node_groups[0].max = 3000;
+    roomy(&mut scenario.plan.cluster.network);
+    (scenario.plan.warm_up, scenario.plan.cluster.daemon_sets) = (SimDuration::ZERO, Vec::new());
+    scenario.plan.duration = SimDuration::from_mins(1) + SimDuration::from_secs_f64(seconds_after);
+    scenario
 }
 
 #[test]
 fn three_thousand_instances_take_a_thousand_seconds() {
     let at_once = measure(&launching(0.4).record(), "nodes.launched");
     let record = launching(1001.0).record();
-    let launches = record.timeline.iter().filter(|fact| fact.text.starts_with("instance launched"));
-    let last = launches.map(|fact| fact.last).max().expect("instances are launched");
+    let launches = record.timeline.iter().filter(|event| event.text.starts_with("instance launched"));
+    let last = launches.map(|event| event.last).max().expect("instances are launched");
     check(&[
         exact(EC2, "3000 instances requested: launched immediately", 1000.0, at_once),
         exact(EC2, "3000 instances requested: launched in total", 3000.0, measure(&record, "nodes.launched")),
@@ -82,13 +82,13 @@ fn three_thousand_instances_take_a_thousand_seconds() {
     ]);
 }
 
-/// When the last of 3,500 pods is launched that are wanted at once, s.
-fn last_of_3500(burst: &str, of_cluster: Option<&str>) -> f64 {
-    let mut story = without_nodes("default").set("fargate.launch_burst", burst);
-    if let Some(rate) = of_cluster {
-        story = story.set("fargate.cluster_rate", rate).set("fargate.cluster_burst", "1000");
+/// Returns the launch time of the last of 3,500 pods that are requested at once, in seconds.
+fn last_of_3500(burst: &str, cluster_rate: Option<&str>) -> f64 {
+    let mut scenario = without_nodes("default").set("fargate.launch_burst", burst);
+    if let Some(rate) = cluster_rate {
+        scenario = scenario.set("fargate.cluster_rate", rate).set("fargate.cluster_burst", "1000");
     }
-    let mut fargate = Fargate::new(&story.plan);
+    let mut fargate = Fargate::new(&scenario.plan);
     let (mut now, mut last) = (SimTime::ZERO, SimTime::ZERO);
     for pod in 0..3500 {
         fargate.asks(now, PodId(pod));
@@ -117,7 +117,7 @@ fn d3_fargate_launches_3500_pods_in_three_minutes() {
             170.0,
             last_of_3500("100", Some("1000")),
         ),
-        // Ready after 8.5 minutes, the first after one: what lies between are the launches.
+        // In the source, the first pod is Ready after 1 minute and the last after 8.5, so the launches span 450 s.
         FARGATE_MEASURED.row(
             "3500 pods on Fargate in one cluster: time to the last launch, s (circular: `fargate.cluster_rate`)",
             450.0,
@@ -127,9 +127,9 @@ fn d3_fargate_launches_3500_pods_in_three_minutes() {
     ]);
 }
 
-/// A kubelet asks for 60 images, each as soon as it may.
+/// A kubelet starts 60 image pulls as fast as its rate limit allows.
 #[test]
-fn d3_the_last_of_60_images_is_asked_for_after_ten_seconds() {
+fn d3_last_of_60_image_pulls_starts_after_ten_seconds() {
     let (bandwidth, image_rate, unpack_rate) = (1e9, 1e9, 1e9);
     let settings = PullSettings { parallel: None, bandwidth, image_rate, unpack_rate, qps: 5.0, burst: 10 };
     let mut store = ImageStore::new(settings);

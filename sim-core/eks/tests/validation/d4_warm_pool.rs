@@ -1,4 +1,4 @@
-//! D4: how many addresses the VPC CNI keeps on a node. Source: aws/amazon-vpc-cni-k8s, docs/eni-and-ip-target.md and
+//! D4: the size of the VPC CNI's warm pool. Source: aws/amazon-vpc-cni-k8s, docs/eni-and-ip-target.md and
 //! docs/prefix-and-ip-target.md.
 
 use crate::sources;
@@ -9,7 +9,7 @@ use sim_kernel::SimDuration;
 const ADDRESSES: Evidence = rule("D4", sources::CNI_ADDRESSES);
 const PREFIXES: Evidence = rule("D4", sources::CNI_PREFIXES);
 
-/// The defaults on an instance with so many interfaces of so many addresses.
+/// Returns the default settings for an instance with `enis` interfaces of `ipv4_per_eni` addresses each.
 pub fn defaults(enis: u32, ipv4_per_eni: u32) -> PoolSettings {
     let seconds = SimDuration::from_secs;
     PoolSettings {
@@ -28,7 +28,7 @@ pub fn defaults(enis: u32, ipv4_per_eni: u32) -> PoolSettings {
     }
 }
 
-/// The rows of one case: interfaces, addresses, those that no pod has.
+/// Returns the rows of one case: interfaces, total addresses and unused addresses.
 fn rows(name: &str, settings: &PoolSettings, pods: u32, [enis, total, unused]: [u32; 3]) -> [Row; 3] {
     let (pool, given) = AddressPool::settled(pods, settings, |_| true);
     assert_eq!(given.len() as u32, pods, "every pod has an address");
@@ -43,11 +43,11 @@ fn rows(name: &str, settings: &PoolSettings, pods: u32, [enis, total, unused]: [
     ]
 }
 
-/// Pods, then interfaces, addresses and unused addresses, then addresses by interface.
+/// A test case: the pod count; the interfaces, total addresses and unused addresses; and the addresses per interface.
 type Case<'a> = (u32, [u32; 3], &'a [u32]);
 
 #[test]
-fn d4_a_t3_small_keeps_what_its_targets_say() {
+fn d4_t3_small_pool_follows_warm_targets() {
     let targets = |warm_ips, minimum_ips| PoolSettings { warm_ips, minimum_ips, ..defaults(3, 4) };
     let cases: [(&str, PoolSettings, [Case; 3]); 3] = [
         ("WARM_ENI 1", targets(0, 0), [(0, [1, 3, 3], &[3]), (5, [3, 9, 4], &[3, 3, 3]), (9, [3, 9, 0], &[3, 3, 3])]),
@@ -73,7 +73,7 @@ fn d4_a_t3_small_keeps_what_its_targets_say() {
 }
 
 #[test]
-fn d4_a_p3dn_24xlarge_keeps_what_its_targets_say() {
+fn d4_p3dn_24xlarge_pool_follows_warm_targets() {
     let by_ips = PoolSettings { warm_ips: 5, minimum_ips: 10, ..defaults(15, 50) };
     for (pods, wanted) in [(0, [1, 49, 49]), (3, [2, 98, 95]), (95, [3, 147, 52])] {
         check(&rows("p3dn.24xlarge, WARM_ENI 1", &defaults(15, 50), pods, wanted));
@@ -84,7 +84,7 @@ fn d4_a_p3dn_24xlarge_keeps_what_its_targets_say() {
 }
 
 #[test]
-fn d4_prefixes_come_sixteen_addresses_at_a_time() {
+fn d4_each_prefix_adds_sixteen_addresses() {
     let prefixes = PoolSettings { prefixes: true, max_pods: 110, ..defaults(3, 4) };
     let by_ips = PoolSettings { warm_ips: 1, minimum_ips: 1, ..prefixes };
     for (pods, wanted) in [(0, [1, 1, 16]), (5, [1, 2, 27]), (16, [1, 2, 16]), (17, [1, 3, 31]), (58, [2, 5, 22])] {

@@ -1,4 +1,4 @@
-//! D5: how the nodes of a cluster use up the addresses of their subnet. The first case is published
+//! D5: IP address exhaustion in a subnet. The first case is published
 //! (aws/aws-eks-best-practices, vpc-cni); the others follow from the rules of the VPC CNI's code.
 
 use crate::sources;
@@ -10,22 +10,22 @@ use sim_eks::plan::{Change, Network, ZoneId};
 const PUBLISHED: Evidence = rule("D5", sources::CNI_GUIDE);
 const COMPUTED: Evidence = rule("D5", sources::CNI_RULES);
 
-/// So many nodes c5.large in one subnet, with so many pods each. The control plane has its interfaces elsewhere.
+/// Returns `nodes` c5.large nodes with `pods` pods in total, in one subnet that has no control plane interfaces.
 fn in_one_subnet(nodes: u32, pods: u32, cidr: &str) -> Story {
-    let mut story = story(nodes).placed("b,c", "b", "b").minutes(20);
-    story.plan.deployments[0].replicas = pods;
-    let group = &mut story.plan.cluster.node_groups[0];
+    let mut scenario = story(nodes).placed("b,c", "b", "b").minutes(20);
+    scenario.plan.deployments[0].replicas = pods;
+    let group = &mut scenario.plan.cluster.node_groups[0];
     (group.zones, group.subnets) = (vec![ZoneId(0)], vec![0]);
     group.max = 100;
-    let network: &mut Network = &mut story.plan.cluster.network;
+    let network: &mut Network = &mut scenario.plan.cluster.network;
     network.subnets[0].cidr = cidr.parse().expect("a range");
     network.control_plane_subnets.retain(|subnet| *subnet != 0);
-    story
+    scenario
 }
 
-/// Addresses that the subnet has left, at the least.
-fn left(story: &Story) -> f64 {
-    measure(&story.record(), "subnet.free.min")
+/// Returns the subnet's minimum number of free addresses during the run.
+fn left(scenario: &Story) -> f64 {
+    measure(&scenario.record(), "subnet.free.min")
 }
 
 fn row(what: &str, published: f64, found: f64) -> Row {
@@ -44,7 +44,7 @@ fn d5_three_nodes_with_two_pods_take_fifty_addresses() {
 }
 
 #[test]
-fn d5_a_fourth_node_in_a_26_takes_what_is_left_one_by_one_and_a_fifth_is_not_launched() {
+fn d5_fourth_node_exhausts_a_slash_26_and_fifth_fails_to_launch() {
     let grows = |desired| in_one_subnet(3, 2, "192.168.0.0/26").at(2, Change::scaled_to(0, desired));
     let record = grows(4).record();
     check(&[
@@ -61,12 +61,12 @@ fn d5_a_fourth_node_in_a_26_takes_what_is_left_one_by_one_and_a_fifth_is_not_lau
 }
 
 fn facts(record: &Record, text: &str) -> u64 {
-    record.timeline.iter().filter(|fact| fact.text.contains(text)).map(|fact| fact.count).sum()
+    record.timeline.iter().filter(|event| event.text.contains(text)).map(|event| event.count).sum()
 }
 
 #[test]
-fn d5_a_24_is_enough_for_twelve_nodes_with_defaults_and_for_seventeen_with_targets() {
-    let targets = |story: Story| story.set("vpc_cni.warm_ip_target", "2").set("vpc_cni.minimum_ip_target", "10");
+fn d5_slash_24_fits_twelve_nodes_by_default_and_seventeen_with_warm_targets() {
+    let targets = |scenario: Story| scenario.set("vpc_cni.warm_ip_target", "2").set("vpc_cni.minimum_ip_target", "10");
     let with = |nodes, pods| in_one_subnet(nodes, nodes * pods, "192.168.0.0/24");
     check(&[
         row("a /24, 12 c5.large with a pod each: addresses left", 11.0, left(&with(12, 1))),
@@ -80,18 +80,18 @@ fn d5_a_24_is_enough_for_twelve_nodes_with_defaults_and_for_seventeen_with_targe
     ]);
 }
 
-/// Every address of the only node is in use: the pods of a rolling update get those of the old ones, when these have
-/// rested. The update takes at least that rest longer than where addresses need none.
+/// All addresses of the only node are in use, so a rolling update must reuse the old pods' addresses after their
+/// cooldown. The update takes at least one cooldown longer than it would without.
 #[test]
-fn d5_a_replacement_waits_until_an_address_has_rested() {
-    let update = |rest: &str| {
-        let mut full = in_one_subnet(1, 27, "192.168.0.0/24").still().set("vpc_cni.ip_cooldown", rest);
+fn d5_replacement_pod_waits_for_ip_cooldown() {
+    let update = |cooldown: &str| {
+        let mut full = in_one_subnet(1, 27, "192.168.0.0/24").still().set("vpc_cni.ip_cooldown", cooldown);
         full.plan.deployments[0].requests.milli_cpu = 10;
         full.at(6, Change::UpdateDeployment { deployment: 0 }).record()
     };
-    let (rested, at_once) = (update("30s"), update("0s"));
-    assert!(measure(&rested, "pods.without_address") > 0.0);
-    let longer = measure(&rested, "deployments.rollout") - measure(&at_once, "deployments.rollout");
+    let (with_cooldown, at_once) = (update("30s"), update("0s"));
+    assert!(measure(&with_cooldown, "pods.without_address") > 0.0);
+    let longer = measure(&with_cooldown, "deployments.rollout") - measure(&at_once, "deployments.rollout");
     let what = "a node whose 27 addresses are in use: time that the IP cooldown adds to a rolling update, s";
     check(&[COMPUTED.row(what, "30 for each batch of pods", longer, Allowed::Between(150.0, 210.0))]);
 }

@@ -1,6 +1,5 @@
-//! D6: pods that a node may hold. Source: aws/amazon-vpc-cni-k8s misc/eni-max-pods.txt; awslabs/amazon-eks-ami,
-//! max-pods-calculator. That the formula gives the published figure for each of the 1,391 types of the catalogue is
-//! tested with the catalogue.
+//! D6: `maxPods` by instance type. Source: aws/amazon-vpc-cni-k8s misc/eni-max-pods.txt; awslabs/amazon-eks-ami,
+//! max-pods-calculator. The catalogue's own tests check the formula against the published values for all 1,391 types.
 
 use crate::sources;
 use crate::table::{Allowed, Evidence, Row, check, rule};

@@ -1,5 +1,6 @@
-//! D7: the update of a managed node group (EKS user guide), and how long it took others: aws/containers-roadmap issue 1560,
-//! aws-quickstart/quickstart-amazon-eks-cluster-resource-provider issue 377. Pods leave within their grace of 30 s.
+//! D7: managed node group updates, compared with the EKS user guide and with user reports: aws/containers-roadmap issue
+//! 1560, aws-quickstart/quickstart-amazon-eks-cluster-resource-provider issue 377. Pods stop within their 30 s grace
+//! period.
 
 use crate::sources;
 use crate::story::{Story, fact, story};
@@ -12,9 +13,9 @@ const SMALL: Evidence = calibration("D7", sources::SMALL_UPDATE);
 const LARGE: Evidence = calibration("D7", sources::LARGE_UPDATE);
 
 fn updated(nodes: u32, minutes: u64) -> Story {
-    let mut story = story(nodes).minutes(minutes);
-    story.plan.deployments[0].replicas = nodes * 3;
-    story.at(10, Change::UpdateNodeGroup { node_group: 0, max_unavailable: 1, force: false })
+    let mut scenario = story(nodes).minutes(minutes);
+    scenario.plan.deployments[0].replicas = nodes * 3;
+    scenario.at(10, Change::UpdateNodeGroup { node_group: 0, max_unavailable: 1, force: false })
 }
 
 fn between(record: &Record, from: &str, to: &str) -> f64 {
@@ -27,7 +28,7 @@ fn median(mut values: Vec<f64>) -> f64 {
     values[values.len() / 2]
 }
 
-/// Three zones, six nodes, one at a time: 6 x (30 + 60 + 45) s, where EKS looks at once.
+/// Six nodes in three zones, replaced one at a time, take 6 x (30 + 60 + 45) s if EKS polls without delay.
 #[test]
 fn the_upgrade_is_the_sum_of_its_parts() {
     let exact = updated(6, 60).set("node_group.terminate_time", "45s").set("node_group.update_look", "100ms");
@@ -48,13 +49,13 @@ fn the_upgrade_is_the_sum_of_its_parts() {
 /// Both reports are from 2021, when one of them saw an unexplained wait of 20 min before the first drain. The model agrees
 /// with them only with that wait, which is off by default.
 #[test]
-fn whole_updates_take_as_long_as_others_saw() {
-    let whole = |record: &Record| between(record, "update/begins", "update/ends") / 60.0;
+fn update_duration_matches_user_reports_only_with_initial_wait() {
+    let total_minutes = |record: &Record| between(record, "update/begins", "update/ends") / 60.0;
     let with_wait = |nodes, minutes| {
         let update = updated(nodes, minutes).set("node_group.update_wait", "20m");
-        median(update.records(1..8).iter().map(whole).collect())
+        median(update.records(1..8).iter().map(total_minutes).collect())
     };
-    let by_default = |nodes, minutes| median(updated(nodes, minutes).records(1..8).iter().map(whole).collect());
+    let by_default = |nodes, minutes| median(updated(nodes, minutes).records(1..8).iter().map(total_minutes).collect());
     let what = |nodes: u32| format!("update of {nodes} nodes with `node_group.update_wait=20m` (not the default), min");
     check(&[
         SMALL.row("update of 3 nodes with the defaults, min", 30.0, by_default(3, 60), Allowed::Miss(12.0, 18.0)),

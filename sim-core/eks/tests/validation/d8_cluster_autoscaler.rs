@@ -1,4 +1,4 @@
-//! D8: the Cluster Autoscaler: from a pod without room to the call to the cloud, and how many nodes may be not Ready.
+//! D8: Cluster Autoscaler's scale-up latency, its scale-down delay and its limit on NotReady nodes.
 
 use crate::sources;
 use crate::story::{Story, fact, measure, story};
@@ -10,12 +10,12 @@ use sim_kernel::{SimDuration, SimTime};
 const FAQ: Evidence = rule("D8", sources::AUTOSCALER_FAQ);
 const COMPUTED: Evidence = rule("D8", sources::FORMULA);
 
-/// Ten pods a node, and twice a dozen nodes' worth of pods more at some moment.
+/// Returns a cluster with ten pods per node, which scales up at minute 7 to need about a dozen more nodes.
 fn growing(nodes: u32) -> Story {
     let more = nodes * 18 + 200;
-    let mut story = story(nodes).with_autoscaler().minutes(12);
-    story.plan.cluster.node_groups[0].max = nodes + 30;
-    story.at(7, Change::ScaleDeployment { deployment: 0, replicas: more })
+    let mut scenario = story(nodes).with_autoscaler().minutes(12);
+    scenario.plan.cluster.node_groups[0].max = nodes + 30;
+    scenario.at(7, Change::ScaleDeployment { deployment: 0, replicas: more })
 }
 
 fn latency(records: &[Record]) -> (f64, f64) {
@@ -25,7 +25,7 @@ fn latency(records: &[Record]) -> (f64, f64) {
 }
 
 #[test]
-fn a_pod_without_room_waits_half_a_scan_for_the_call_to_the_cloud() {
+fn unschedulable_pod_triggers_scale_up_after_half_a_scan_interval() {
     let (mean, most) = latency(&growing(12).records(1..61));
     let (slow_mean, slow) = latency(&growing(12).set("cluster_autoscaler.scan_interval", "60s").records(1..61));
     let (large_mean, large) = latency(&growing(120).records(1..4));
@@ -69,19 +69,19 @@ fn a_pod_without_room_waits_half_a_scan_for_the_call_to_the_cloud() {
     ]);
 }
 
-/// A node of a group of its own that stands idle from the start on, and at minute 9 pods that need more nodes of another.
+/// Returns a cluster with an idle node in its own group. If `grows`, another group must scale up at minute 9.
 fn with_an_idle_node(grows: bool) -> Story {
-    let mut story = story(3).with_autoscaler().minutes(25);
-    let general = story.plan.cluster.node_groups[0].clone();
-    (story.plan.deployments[0].replicas, story.plan.warm_up) = (45, SimDuration::ZERO);
+    let mut scenario = story(3).with_autoscaler().minutes(25);
+    let general = scenario.plan.cluster.node_groups[0].clone();
+    (scenario.plan.deployments[0].replicas, scenario.plan.warm_up) = (45, SimDuration::ZERO);
     let taints = vec![Taint { key: "idle".to_owned(), value: String::new(), effect: TaintEffect::NoSchedule }];
     let idle = NodeGroup { name: "idle".to_owned(), desired: 1, max: 2, taints, ..general };
-    story.plan.cluster.node_groups.push(idle);
+    scenario.plan.cluster.node_groups.push(idle);
     let more = Change::ScaleDeployment { deployment: 0, replicas: 60 };
-    if grows { story.at(9, more) } else { story }
+    if grows { scenario.at(9, more) } else { scenario }
 }
 
-/// From the start, or from the growth, to the end of the idle node: the shortest and the longest time.
+/// Returns the minimum and maximum time until the idle node is removed, counted from the start or from the scale-up.
 fn idle_until_gone(grows: bool) -> (f64, f64) {
     let records = with_an_idle_node(grows).records(1..31);
     let times = records.iter().map(|record| {
@@ -94,9 +94,9 @@ fn idle_until_gone(grows: bool) -> (f64, f64) {
 }
 
 #[test]
-fn an_idle_node_goes_ten_minutes_after_it_was_found_so_and_after_the_last_growth() {
+fn idle_node_is_removed_ten_minutes_after_detection_and_last_scale_up() {
     let ((least, most), (after_least, after_most)) = (idle_until_gone(false), idle_until_gone(true));
-    // The call to AWS itself is not among what the FAQ adds up.
+    // The FAQ's total excludes the AWS API call.
     check(&[
         FAQ.row("idle node: time to removal, shortest, s", 605.0, least, Allowed::Off(3.0)),
         FAQ.row("idle node: time to removal, longest, s", 615.0, most, Allowed::Off(3.0)),
@@ -115,18 +115,18 @@ fn an_idle_node_goes_ten_minutes_after_it_was_found_so_and_after_the_last_growth
     ]);
 }
 
-/// Nodes over so many zones, one of which loses power for good; nobody replaces instances.
+/// Runs a cluster across `zones` zones, in one of which all nodes fail permanently. Instances are not replaced.
 fn one_zone_lost(nodes: u32, zones: usize) -> Record {
-    let mut story = story(nodes).with_autoscaler().set("node_group.replace_instances", "false").minutes(30);
-    let group = &mut story.plan.cluster.node_groups[0];
+    let mut scenario = story(nodes).with_autoscaler().set("node_group.replace_instances", "false").minutes(30);
+    let group = &mut scenario.plan.cluster.node_groups[0];
     group.zones.truncate(zones);
     group.subnets.truncate(zones);
-    story.plan.deployments[0].replicas = nodes * 16;
-    story.placed("b,c", "b", "b").at(7, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: None }).record()
+    scenario.plan.deployments[0].replicas = nodes * 16;
+    scenario.placed("b,c", "b", "b").at(7, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: None }).record()
 }
 
 #[test]
-fn it_stops_acting_beyond_three_nodes_and_45_percent_that_are_not_ready() {
+fn autoscaler_halts_above_three_nodes_and_45_percent_not_ready() {
     let stops = |record: &Record| f64::from(u8::from(fact(record, "autoscaler/unhealthy").is_some()));
     let (third, few, half) = (one_zone_lost(9, 3), one_zone_lost(4, 2), one_zone_lost(10, 2));
     check(&[

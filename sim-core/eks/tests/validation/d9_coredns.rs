@@ -1,4 +1,4 @@
-//! D9: what saturates CoreDNS, as its scaling guide measured it, and the limit of the VPC's resolver.
+//! D9: CoreDNS capacity as measured in its scaling guide, and the VPC resolver's packet limit.
 
 use crate::sources;
 use crate::table::{Allowed, Evidence, calibration, check, rule};
@@ -10,7 +10,8 @@ use sim_eks::internal::{dns_settings, offered};
 const FITTED: Evidence = calibration("D9", sources::COREDNS_SCALING);
 const RESOLVER: Evidence = rule("D9", sources::VPC_RESOLVER);
 
-/// Most names in a second of which one replica loses none, if this share of them is outside the cluster.
+/// Returns the highest lookup rate per second that one replica serves without loss, given the fraction of external
+/// names.
 fn most_names(external_share: f64) -> f64 {
     let mut parameters = Parameters::default().coredns;
     (parameters.external_share, parameters.both_families, parameters.cache_hits) = (external_share, false, 1.0);
@@ -21,7 +22,7 @@ fn most_names(external_share: f64) -> f64 {
 }
 
 #[test]
-fn d9_one_replica_answers_what_the_scaling_guide_measured() {
+fn d9_replica_capacity_matches_scaling_guide() {
     let (internal, external) = (most_names(0.0), most_names(1.0));
     check(&[
         FITTED.row(

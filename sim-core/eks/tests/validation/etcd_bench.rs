@@ -1,5 +1,5 @@
-//! A load generator against etcd alone: so many clients, each of which sends its next request when the last is answered.
-//! It drives the stations that the simulator's requests go through.
+//! A closed-loop load generator for etcd alone. Each client sends its next request when it has received a response. It
+//! drives the same etcd components as the simulator's API requests.
 
 use sim_eks::Parameters;
 use sim_eks::ids::MemberId;
@@ -12,42 +12,46 @@ pub const US: SimDuration = SimDuration::from_micros(1);
 pub const LEADER: MemberId = MemberId(0);
 const PACE: Purpose = Purpose::new("bench/pace");
 
-/// What the clients ask for.
+/// The request type.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Operation {
     Put,
-    /// A range read that sees every put that was answered before it.
+    /// A range read that reflects every put that completed before it.
     Linearizable,
     /// A range read from the member's own store.
     Serializable,
 }
 
-/// The set-up of C1: three members of 8 cores in one zone, an fsync of 0.6 ms, a round trip of 0.2 ms; every other
-/// parameter has its default. There a ping took 0.3 ms, and so did an exchange by gRPC, of which gRPC was 0.2 (etcd-io/etcd
-/// issue 7156): who answers a ping must be woken too, which is an overhead of the members here. The clients' machine has 16 cores and takes 95 us for a request: of 1,000 clients that read
-/// serializably, 591 were busy with themselves at 185,758 requests/s, which leaves at most 86 us for one.
+/// A benchmark configuration. The defaults are the setup of C1: three 8-core members in one zone, a 0.6 ms fsync and a
+/// 0.2 ms round trip.
+///
+/// In the source (etcd-io/etcd issue 7156), a ping took 0.3 ms. So did a gRPC exchange, of which gRPC itself took 0.2
+/// ms. A ping includes waking the receiver, which the model counts as member overhead.
+///
+/// The client machine has 16 cores and spends 95 us per request. At 185,758 serializable reads per second, 591 of 1,000
+/// clients were busy on the client side, which implies at most 86 us per request.
 #[derive(Clone)]
 pub struct Bench {
     pub operation: Operation,
     pub clients: u32,
-    /// Every client has its own member, in turn; otherwise all ask this one.
+    /// The member that all clients use; `None` assigns members round-robin.
     pub member: Option<MemberId>,
     pub members: u8,
-    /// Round trip between clients and members, and between two members.
+    /// The round-trip time between a client and a member.
     pub client_rtt: SimDuration,
     pub member_rtt: SimDuration,
-    /// Length of an fsync by member.
+    /// The fsync time of each member.
     pub fsync: Vec<SimDuration>,
     pub client_cores: u64,
     pub client_cpu: SimDuration,
-    /// What the bytes of an object add.
+    /// The extra times due to the object's size.
     pub object: ObjectTimes,
     pub etcd: EtcdParameters,
-    /// Requests after which the count begins, and after which it ends.
+    /// The request counts at which measurement starts and ends.
     pub counted: (u64, u64),
 }
 
-/// What lies between and below the members.
+/// The members' network and disks.
 struct Site<'a> {
     rtt: SimDuration,
     overhead: SimDuration,
@@ -78,17 +82,17 @@ impl Ground for Site<'_> {
     }
 }
 
-/// What was measured.
+/// The benchmark results.
 #[derive(Clone, Copy, Debug)]
 pub struct Measured {
-    /// Requests answered in a second.
+    /// The throughput, in requests per second.
     pub rate: f64,
-    /// Mean time from a request that is sent to its answer, seconds.
+    /// The mean latency, in seconds.
     pub latency: f64,
-    /// Its median and 99th percentile, seconds.
+    /// The median latency, in seconds.
     pub p50: f64,
     pub p99: f64,
-    /// CPU time that the first member's process took for a request, seconds.
+    /// The first member's CPU time per request, in seconds.
     pub cpu: f64,
 }
 
@@ -112,19 +116,19 @@ impl Bench {
         }
     }
 
-    /// All clients ask the leader.
+    /// Sends all requests to the leader.
     pub fn leader(mut self) -> Self {
         self.member = Some(LEADER);
         self
     }
 
-    /// All clients ask a follower.
+    /// Sends all requests to a follower.
     pub fn follower(mut self) -> Self {
         self.member = Some(MemberId(1));
         self
     }
 
-    /// Every request costs the members what half of all cost at most.
+    /// Fixes the members' per-request overhead at its median.
     pub fn still(mut self) -> Self {
         self.etcd.overhead = self.etcd.overhead.still();
         self
@@ -151,7 +155,7 @@ impl Bench {
             let at = SimTime::ZERO + SimDuration::from_nanos(1_000_000 / u64::from(clients) * u64::from(client));
             simulation.future().schedule(at, Step::Begins(client));
         }
-        simulation.run_until(SimTime::ZERO + SimDuration::from_secs(100)).expect("time goes on");
+        simulation.run_until(SimTime::ZERO + SimDuration::from_secs(100)).expect("simulated time advances");
         let running = &simulation.model;
         let counted = (to - from) as f64;
         assert!(running.answered >= to, "{} of {to} requests in 100 s", running.answered);
@@ -181,13 +185,13 @@ struct Running {
     machines: EtcdMachines,
     client: FifoCores,
     sent: Vec<SimTime>,
-    /// By client: which of its requests is under way.
+    /// The sequence number of each client's current request.
     number: Vec<u64>,
     answered: u64,
     began: SimTime,
     ended: SimTime,
     waited: Vec<f64>,
-    /// CPU time of the first member when the count began.
+    /// The first member's CPU time when measurement started.
     worked: SimDuration,
 }
 

@@ -1,6 +1,6 @@
-//! M1: what an API request costs the API server, and how long it takes. M2: when watchers learn of a change. Measured on
-//! Kubernetes 1.36.2 and etcd 3.6.13: one client, one request after another, JSON with gzip, everything on one machine with 2 vCPUs.
-//! The CPU costs of the API server were fitted to these measurements. The model compresses large responses here too.
+//! M1: the API server's CPU cost and latency per request. M2: watch event delay. Measured on Kubernetes 1.36.2 and etcd
+//! 3.6.13 with one sequential client and gzipped JSON, all on one machine with 2 vCPUs. The API server's CPU costs were
+//! fitted to these measurements. The model compresses large responses here too.
 
 use crate::sources;
 use crate::story::{Story, story, verb};
@@ -17,21 +17,21 @@ const WATCHES: Evidence = calibration("M2", sources::OWN_MEASUREMENT);
 
 const KIB: u64 = 1024;
 
-/// The mean CPU time that an idle API server spends for a request: on its way, on waking up for it, and on the change that
-/// comes back from etcd.
-fn cpu_ms(aim: ApiOp, objects: u64, bytes: u64) -> f64 {
+/// Returns an idle API server's mean CPU time per request, in milliseconds. It includes handling the request, waking
+/// up, and caching the resulting etcd event.
+fn cpu_ms(op: ApiOp, objects: u64, bytes: u64) -> f64 {
     let parameters = Parameters::default();
     let key = RunKey::new(1, 0);
     let one = |number| {
         let draw = &mut key.draw(Purpose::new("m1/cpu"), number, 0);
-        let wakes = parameters.api_server.wake_up_cpu * if aim.work() == Work::Write { 2 } else { 1 };
-        aim.cpu(Caller::External(0), (objects, bytes), &parameters, draw) + wakes + aim.caching_cpu(bytes, &parameters)
+        let wakes = parameters.api_server.wake_up_cpu * if op.work() == Work::Write { 2 } else { 1 };
+        op.cpu(Caller::External(0), (objects, bytes), &parameters, draw) + wakes + op.caching_cpu(bytes, &parameters)
     };
     (0..10_000).map(|number| one(number).as_secs_f64() * 1e3).sum::<f64>() / 10_000.0
 }
 
 #[test]
-fn m1_a_request_costs_an_idle_api_server_what_was_measured() {
+fn m1_request_cpu_cost_matches_measurement() {
     let (create, update, patch) = (ApiOp::SubmitPod(0), ApiOp::RenewLease(NodeId(0)), ApiOp::Apply(0));
     let rows = [
         ("POST, 1 KiB", create, 1, KIB, 1.10),
@@ -48,18 +48,18 @@ fn m1_a_request_costs_an_idle_api_server_what_was_measured() {
         ("LIST of 10, 1 KiB each", ApiOp::List(0), 10, KIB, 0.70),
         ("LIST of 1,000, 1 KiB each", ApiOp::List(0), 1_000, KIB, 8.0),
     ];
-    check(&rows.map(|(what, aim, objects, bytes, published)| {
-        REQUESTS.row(format!("CPU ms, {what}"), published, cpu_ms(aim, objects, bytes), Allowed::Share(0.25))
+    check(&rows.map(|(what, op, objects, bytes, published)| {
+        REQUESTS.row(format!("CPU ms, {what}"), published, cpu_ms(op, objects, bytes), Allowed::Share(0.25))
     }));
 }
 
-/// A client in the cluster that sends ten requests a second, each by itself.
-fn client(does: WorkloadCall) -> WorkloadClient {
+/// Returns an in-cluster client that sends ten sequential requests per second.
+fn client(call: WorkloadCall) -> WorkloadClient {
     WorkloadClient {
-        name: format!("{does:?}"),
+        name: format!("{call:?}"),
         replicas: Some(1),
         workers: 1,
-        does,
+        does: call,
         interval: SimDuration::from_millis(100),
         qps: 1_000,
         burst: 1_000,
@@ -69,18 +69,18 @@ fn client(does: WorkloadCall) -> WorkloadClient {
     }
 }
 
-/// Objects of one size, `pods` of them, and clients, API server and etcd on one machine: a message takes 20 us.
+/// Returns a scenario with `pods` pods of `bytes` each that emulates a single machine, where a message takes 20 us.
 fn one_machine(pods: u32, bytes: u64, calls: &[WorkloadCall]) -> Story {
     let nodes = pods.div_ceil(25);
-    let mut calm = story(nodes).minutes(15);
-    calm.plan.deployments[0].replicas = pods - nodes;
+    let mut scenario = story(nodes).minutes(15);
+    scenario.plan.deployments[0].replicas = pods - nodes;
     let fixed = AutoscalerBounds { min: pods - nodes, max: pods - nodes, target: 0.5 };
-    calm.plan.deployments[0].control.autoscaler = Some(fixed); // asks for metrics, and changes nothing
-    calm.plan.churn = 1.0;
-    calm.plan.workloads = calls.iter().copied().map(client).collect();
+    scenario.plan.deployments[0].control.autoscaler = Some(fixed); // reads metrics but never scales
+    scenario.plan.churn = 1.0;
+    scenario.plan.workloads = calls.iter().copied().map(client).collect();
     let size = bytes.to_string();
     for object in ["object_bytes.pod", "object_bytes.lease", "object_bytes.applied"] {
-        calm = calm.set(object, &size);
+        scenario = scenario.set(object, &size);
     }
     for (path, value) in [
         ("network.rtt_in_zone", "40us"),
@@ -89,23 +89,23 @@ fn one_machine(pods: u32, bytes: u64, calls: &[WorkloadCall]) -> Story {
         ("nlb.added_latency", "0s"),
         ("etcd.fsync", "lognormal(median 0.14ms, p95 0.21ms)"),
         ("api_server.protobuf_speedup", "1"),
-        ("etcd.network_mb_per_s", "100000"), // the memory's speed, and that of a disk beside it
+        ("etcd.network_mb_per_s", "100000"), // memory bandwidth and a local disk
         ("etcd.disk_throughput", "1000"),
     ] {
-        calm = calm.set(path, value);
+        scenario = scenario.set(path, value);
     }
-    calm
+    scenario
 }
 
 #[test]
-fn m1_a_request_takes_as_long_as_was_measured() {
+fn m1_request_latency_matches_measurement() {
     let calls = [WorkloadCall::Get, WorkloadCall::Apply];
     let [few, large] = [KIB, 100 * KIB].map(|size| one_machine(10, size, &calls).record());
-    // Nobody else writes: the watch cache is seldom behind, and no pod is there beside its successor.
+    // Without churn, the watch cache is rarely stale, and no terminating pod inflates the list.
     let [ten, many] = [10, 1_000].map(|pods| {
-        let mut calm = one_machine(pods, KIB, &[WorkloadCall::List]);
-        calm.plan.churn = 0.0;
-        calm.record()
+        let mut scenario = one_machine(pods, KIB, &[WorkloadCall::List]);
+        scenario.plan.churn = 0.0;
+        scenario.record()
     });
     let rows = [
         ("POST, 1 KiB", &few, "controllers", "create pod", 1.52),
@@ -127,9 +127,9 @@ fn m1_a_request_takes_as_long_as_was_measured() {
     }));
 }
 
-/// The event leaves when the change is committed, and so does the answer to the write.
+/// The watch event and the write's response are both sent when the change is committed.
 #[test]
-fn m2_the_first_watchers_learn_of_a_change_with_the_answer_and_a_thousand_take_turns() {
+fn m2_watch_event_delay_grows_with_watcher_count() {
     let parameters = Parameters::default().api_server;
     let median_ms = |watchers| {
         let cores = Cores::new(2, parameters.time_slice);

@@ -1,4 +1,4 @@
-//! M3: what requests cost an unloaded etcd, and how long a defragmentation takes.
+//! M3: request costs on an idle etcd, and defragmentation time.
 //! Source: measured on etcd 3.6.13, one client, loopback, 2 vCPUs. The parameters of etcd's costs were chosen from the same
 //! measurement: these rows are a calibration.
 
@@ -14,7 +14,8 @@ const FITTED: Evidence = calibration("M3", sources::OWN_MEASUREMENT);
 
 const QUARTER: Allowed = Allowed::Share(0.25);
 
-/// One client beside its members, which write to one disk: an exchange over the loopback takes 80 us, an fsync 140.
+/// Returns a benchmark with one client and all members on one machine. A loopback round trip takes 80 us, and an fsync
+/// 140 us.
 fn loopback(operation: Operation, members: u8) -> Bench {
     let mut bench = Bench::new(operation, 1).leader();
     (bench.members, bench.client_rtt, bench.member_rtt) = (members, US * 80, US * 80);
@@ -24,7 +25,7 @@ fn loopback(operation: Operation, members: u8) -> Bench {
 }
 
 #[test]
-fn a_request_to_an_unloaded_etcd_takes_what_was_measured() {
+fn idle_etcd_latency_matches_measurement() {
     let rows = |what: &str, [p50, p99]: [f64; 2], found: Measured| {
         let row = |rank: &str, reference: f64, found: f64| {
             FITTED.row(format!("{what}, one client, {rank}, ms"), reference, found * 1e3, QUARTER)
@@ -41,9 +42,9 @@ fn a_request_to_an_unloaded_etcd_takes_what_was_measured() {
     check(&all.into_iter().flatten().collect::<Vec<_>>());
 }
 
-/// By what the API server asks of one member: objects of 1 KiB, and of 100 KiB.
+/// Uses the requests that an API server sends to one member, with objects of 1 KiB and 100 KiB.
 #[test]
-fn a_request_alone_costs_etcd_the_cpu_time_that_was_measured() {
+fn etcd_cpu_per_request_matches_measurement() {
     let cpu = |operation, kib: f64| {
         let etcd = Parameters::default().etcd;
         let mut bench = loopback(operation, 1);
@@ -76,7 +77,7 @@ fn a_request_alone_costs_etcd_the_cpu_time_that_was_measured() {
 
 /// The defaults are the line that was fitted to the measurement. This compares that line with itself, so it has no rows.
 #[test]
-fn a_defragmentation_takes_a_quarter_of_a_second_and_its_live_data() {
+fn defragmentation_takes_250_ms_plus_time_for_live_data() {
     let etcd = Parameters::default().etcd;
     for megabytes in [10.0, 100.0, 1000.0] {
         let found = defragmentation_time(&etcd, (megabytes * 1e6) as u64).as_secs_f64();

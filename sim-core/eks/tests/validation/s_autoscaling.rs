@@ -12,28 +12,28 @@ use sim_kernel::Law;
 const ONE_STEP: Evidence = rule("S8", sources::HPA_WALKTHROUGH);
 const LATE: Evidence = prediction("S18", sources::SLOW_HPA);
 
-/// Pods that request 200m, and requests of 10 ms of CPU: each request a second uses 10m.
+/// Returns a scenario whose pods request 200m. A request takes 10 ms of CPU, so one request per second uses 10m.
 fn autoscaled(bounds: AutoscalerBounds, rates: &[(f64, f64)], poisson: bool) -> Story {
-    let mut story = web(0.0, None);
-    let (deployment, traffic) = (&mut story.plan.deployments[0], &mut story.plan.traffic);
+    let mut scenario = web(0.0, None);
+    let (deployment, traffic) = (&mut scenario.plan.deployments[0], &mut scenario.plan.traffic);
     (deployment.replicas, deployment.requests.milli_cpu, deployment.control.autoscaler) =
         (bounds.min, 200, Some(bounds));
     (traffic.servers[0].service_time, traffic.servers[0].cpu_per_request) =
         (Some(Law::constant(0.01)), Some(secs(0.01)));
     let rates = rates.iter().map(|&(time, rate)| (secs(time), rate)).collect();
     traffic.sources[0].demand = Demand::Open { rates, period: None, poisson, clients: None };
-    story
+    scenario
 }
 
 /// Source: kubernetes.io/docs/tasks/run-application/horizontal-pod-autoscale-walkthrough.
 #[test]
-fn s8_a_load_of_305_percent_makes_seven_replicas_of_one() {
+fn s8_load_of_305_percent_scales_one_replica_to_seven() {
     let bounds = AutoscalerBounds { min: 1, max: 10, target: 0.5 };
     let record = autoscaled(bounds, &[(300.0, 61.0), (300.0, 0.0)], false).minutes(14).record();
-    let scalings = record.timeline.iter().filter(|fact| fact.kind == "deployment/autoscaled");
+    let scalings = record.timeline.iter().filter(|event| event.kind == "deployment/autoscaled");
     let replicas = |text: &str| text.rsplit(' ').find_map(|word| word.parse::<f64>().ok()).expect("a number of pods");
     let (up, down): (Vec<_>, Vec<_>) =
-        scalings.map(|fact| (fact.first.as_secs_f64(), replicas(&fact.text))).partition(|&(time, _)| time < 300.0);
+        scalings.map(|event| (event.first.as_secs_f64(), replicas(&event.text))).partition(|&(time, _)| time < 300.0);
     check(&[
         ONE_STEP.row("305 % against a target of 50 %: replicas", 7.0, up[up.len() - 1].1, Allowed::Exactly),
         ONE_STEP.row("305 % against a target of 50 %: steps", 1.0, up.len() as f64, Allowed::Miss(2.0, 2.0)),
@@ -57,15 +57,15 @@ fn slow_minutes(record: &Record) -> f64 {
 /// Source: mirfmaster.pages.dev, "Why our HPA was scaling too slowly". Assumed: traffic triples from 65 % of the pods'
 /// CPU requests, and their limit is 1.5 times their request.
 #[test]
-fn s18_latency_stays_high_until_metrics_and_new_pods_have_come() {
+fn s18_latency_stays_high_until_hpa_adds_ready_pods() {
     let slow = |metrics: &str, start: f64| {
         let bounds = AutoscalerBounds { min: 2, max: 10, target: 0.7 };
-        let mut story =
+        let mut scenario =
             autoscaled(bounds, &[(120.0, 26.0), (120.0, 78.0)], true).minutes(8).set("hpa.metrics_period", metrics);
-        story.plan.traffic.servers[0].cpu_limit_milli = Some(300);
+        scenario.plan.traffic.servers[0].cpu_limit_milli = Some(300);
         let readiness = Readiness { answers_after: secs(start), initial_delay: secs(0.0), period: secs(1.0) };
-        story.plan.deployments[0].control.start.readiness = Some(readiness);
-        mean(story.records(1..7).iter().map(slow_minutes))
+        scenario.plan.deployments[0].control.start.readiness = Some(readiness);
+        mean(scenario.records(1..7).iter().map(slow_minutes))
     };
     let what = "metrics every 60 s: duration of high p99 latency, min (the spike and a pod start of 45 s are assumed)";
     check(&[LATE.row(what, 3.5, slow("60s", 45.0), Allowed::Between(2.0, 5.0))]);

@@ -10,7 +10,7 @@ const RETRIES: Evidence = rule("S6", sources::FORMULA);
 const FAN_OUT: Evidence = rule("S7", sources::FORMULA);
 const CLOSED_LOOP: Evidence = calibration("S10", sources::CLOSED_LOOP);
 
-/// A chain of services with workers to spare; each calls the next as the clients call the first.
+/// Builds a chain of services with spare workers. Each calls the next with the same client settings as the source.
 fn chain(mut layout: Layout, services: u16, fan_out: f64) -> Layout {
     (layout.services[0].workers, layout.services[0].service_time) = (10_000, Law::constant(0.001));
     layout.services = vec![layout.services[0].clone(); services.into()];
@@ -20,7 +20,7 @@ fn chain(mut layout: Layout, services: u16, fan_out: f64) -> Layout {
     layout
 }
 
-/// Tries at the last service for each request, if every layer retries three times.
+/// Returns the attempts that reach the last service per request, if every layer retries three times.
 fn tries(rate: f64, layers: u16, errors: f64, budget: Option<RetryBudget>) -> f64 {
     let mut layout = layout(rate, None);
     let client = &mut layout.sources[0].client;

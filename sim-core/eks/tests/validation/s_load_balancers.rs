@@ -20,14 +20,14 @@ const COLD: Evidence = prediction("S19", sources::COLD_CLASSIC);
 
 const POD: PodId = PodId(0);
 
-/// When a target first had an event, in seconds.
-fn time_of(traffic: &mut Traffic, until: f64, wanted: TargetEvent) -> f64 {
+/// Returns the time of the first matching target event, in seconds.
+fn time_of(traffic: &mut Traffic, until: f64, expected: TargetEvent) -> f64 {
     let moments = traffic.take_moments(at(until));
-    let found = moments.iter().find(|(_, moment)| matches!(moment, Moment::Target(.., event) if *event == wanted));
+    let found = moments.iter().find(|(_, moment)| matches!(moment, Moment::Target(.., event) if *event == expected));
     found.expect("the event has happened").0.as_secs_f64()
 }
 
-/// The windows follow from the controllers' intervals, time-outs and thresholds. All 200 runs time the ejection; the
+/// The windows follow from the controllers' intervals, timeouts and thresholds. All 200 runs time the ejection. The
 /// first 10 also send requests, and show that the last failure coincides with it.
 #[test]
 fn s9_health_checks_eject_a_dead_target_within_their_window() {
@@ -82,7 +82,7 @@ fn s9_health_checks_eject_a_dead_target_within_their_window() {
 
 /// Sources: kubernetes-sigs/aws-load-balancer-controller issue 2366; aws/containers-roadmap issue 470.
 #[test]
-fn s14_an_nlb_goes_on_sending_whatever_the_deregistration_delay() {
+fn s14_nlb_keeps_sending_regardless_of_deregistration_delay() {
     let lag = |delay: f64, change: Change, event| {
         mean((0..10).map(|seed| {
             let front = LoadBalancer { deregistration_delay: Some(secs(delay)), ..balancer(LoadBalancerKind::Nlb) };
@@ -143,7 +143,7 @@ fn s16_a_task_stopped_at_its_deregistration_fails_every_second_request() {
 
 /// Source: shuheikagawa.com/blog/2019/04/25/keep-alive-timeout. Rate and round trip are assumed.
 #[test]
-fn s17_a_keep_alive_below_the_idle_time_out_causes_rare_502s() {
+fn s17_keep_alive_below_idle_timeout_causes_rare_502s() {
     let percent = |keep_alive: f64| {
         let front = LoadBalancer { check_interval: Some(secs(300.0)), ..balancer(LoadBalancerKind::Alb) };
         let mut layout = layout(0.2, Some(front));
@@ -168,7 +168,7 @@ fn s17_a_keep_alive_below_the_idle_time_out_causes_rare_502s() {
 /// Source: tocker.ca, December 2011: 20,000 requests a minute, and 242,000 after pre-warming. Here at a hundredth of
 /// those rates.
 #[test]
-fn s19_a_load_balancer_that_has_not_grown_refuses_part_of_a_jump() {
+fn s19_cold_load_balancer_rejects_part_of_a_spike() {
     let run = |capacity, rates| {
         let mut layout = layout(0.0, Some(LoadBalancer { capacity, ..balancer(LoadBalancerKind::ClassicHttp) }));
         (layout.window, layout.sources[0].load) = (secs(60.0), Load::Open { rates, period: None, poisson: false });

@@ -1,7 +1,8 @@
 //! S1 to S3: pods as queues, against Erlang C, Pollaczek-Khinchine, and Mitzenmacher's power of two choices.
 //!
-//! Near saturation a mean to 2 % takes tens of millions of requests. The short runs therefore also pass within three
-//! standard errors (20 batch means after one of warm-up); the ignored long runs have no such allowance.
+//! Near saturation, estimating a mean to within 2 % takes tens of millions of requests. The short runs therefore also
+//! pass within three standard errors (20 batch means after one warm-up batch). The ignored long runs have no such
+//! allowance.
 
 use crate::service::{at, balancer, ideal, layout, mean, secs, start};
 use crate::sources;
@@ -59,12 +60,20 @@ impl Batches {
         self.0.iter().sum()
     }
 
-    fn row(&self, evidence: Evidence, what: String, published: f64, share: f64, of: impl Fn(&Counts) -> f64) -> Row {
-        let centre = mean(self.0.iter().map(&of));
-        let error = (mean(self.0.iter().map(|batch| (of(batch) - centre).powi(2))) / (BATCHES - 1) as f64).sqrt();
+    fn row(
+        &self,
+        evidence: Evidence,
+        what: String,
+        published: f64,
+        share: f64,
+        statistic: impl Fn(&Counts) -> f64,
+    ) -> Row {
+        let centre = mean(self.0.iter().map(&statistic));
+        let error =
+            (mean(self.0.iter().map(|batch| (statistic(batch) - centre).powi(2))) / (BATCHES - 1) as f64).sqrt();
         let is_noisy = self.1 == Length::Short && 3.0 * error > share * published;
         let allowed = if is_noisy { Allowed::Off(3.0 * error) } else { Allowed::Share(share) };
-        evidence.row(what, published, of(&self.all()), allowed)
+        evidence.row(what, published, statistic(&self.all()), allowed)
     }
 }
 
@@ -100,9 +109,9 @@ fn many_workers(workers: u32, load: f64, length: Length) -> Vec<Row> {
     ];
     if (workers, load) == (1, 0.9) {
         rows.extend([(50.0, 346.6), (95.0, 1497.9), (99.0, 2302.6)].map(|(percent, published)| {
-            let of =
+            let statistic =
                 |counts: &Counts| 1000.0 * counts.latencies.quantile(percent / 100.0).expect("answers").as_secs_f64();
-            batches.row(ERLANG, what(&format!("response p{percent}, ms")), published, 0.02, of)
+            batches.row(ERLANG, what(&format!("response p{percent}, ms")), published, 0.02, statistic)
         }));
     }
     rows

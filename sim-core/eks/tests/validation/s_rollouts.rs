@@ -17,34 +17,34 @@ const UNPREPARED: Evidence = prediction("S20", sources::UNPREPARED_UPDATE);
 
 /// A rolling update at minute 1. The server exits a second after SIGTERM.
 fn rollout(front: LoadBalancer, replicas: u32, rate: f64, pre_stop: f64, grace: f64) -> Story {
-    let mut story = web(rate, Some(front)).minutes(5).at(1, Change::UpdateDeployment { deployment: 0 });
-    let deployment = &mut story.plan.deployments[0];
+    let mut scenario = web(rate, Some(front)).minutes(5).at(1, Change::UpdateDeployment { deployment: 0 });
+    let deployment = &mut scenario.plan.deployments[0];
     deployment.replicas = replicas;
     deployment.control.start.stop =
         PodStop { pre_stop: secs(pre_stop), ends_after: Some(secs(1.0)), grace: Some(secs(grace)) };
-    story
+    scenario
 }
 
 fn gated(kind: LoadBalancerKind) -> LoadBalancer {
     LoadBalancer { readiness_gate: true, ..balancer(kind) }
 }
 
-fn mean_of(story: &Story, name: &str) -> f64 {
-    mean(story.records(1..4).iter().map(|record| measure(record, name)))
+fn mean_of(scenario: &Story, name: &str) -> f64 {
+    mean(scenario.records(1..4).iter().map(|record| measure(record, name)))
 }
 
 /// Source: EclipseFdn/open-vsx.org pull request 12422. Pods, rate, long requests and the gate are assumed.
 #[test]
 fn s11_a_pre_stop_of_25_s_fails_only_if_the_alb_sends_until_its_delay_ends() {
-    let story = |pre_stop| {
+    let scenario = |pre_stop| {
         let front = LoadBalancer { deregistration_delay: Some(secs(30.0)), ..gated(LoadBalancerKind::Alb) };
-        let mut story = rollout(front, 12, 300.0, pre_stop, 75.0).minutes(4);
+        let mut scenario = rollout(front, 12, 300.0, pre_stop, 75.0).minutes(4);
         let times = vec![(0.99, Law::constant(0.02)), (0.01, Law::uniform(5.0, 10.0))];
-        story.plan.traffic.servers[0].service_time = Some(Law::mixture(times));
-        story
+        scenario.plan.traffic.servers[0].service_time = Some(Law::mixture(times));
+        scenario
     };
-    let failed = |story: Story| measure(&story.record(), "traffic.failed");
-    let late = |pre_stop| failed(story(pre_stop).set("alb.deregistration_time", "30s"));
+    let failed = |scenario: Story| measure(&scenario.record(), "traffic.failed");
+    let late = |pre_stop| failed(scenario(pre_stop).set("alb.deregistration_time", "30s"));
     let what = |pre_stop: u32| {
         format!("ALB with `alb.deregistration_time=30s` (not the default), preStop {pre_stop} s: failed requests")
     };
@@ -53,7 +53,7 @@ fn s11_a_pre_stop_of_25_s_fails_only_if_the_alb_sends_until_its_delay_ends() {
         BURSTS.row(
             "ALB, preStop 25 s: failed requests (pods, rate and readiness gate are assumed)",
             bursts,
-            failed(story(25.0)),
+            failed(scenario(25.0)),
             Allowed::Miss(0.0, 0.0),
         ),
         BURSTS_FITTED.row(what(25), bursts, late(25.0), Allowed::Between(900.0, 1800.0)),
@@ -124,16 +124,19 @@ fn s13_instance_targets_need_a_pre_stop_and_no_deregistration_delay() {
 #[test]
 fn s15_a_readiness_gate_does_not_protect_the_old_pods_behind_an_nlb() {
     let front = LoadBalancer { healthy_threshold: Some(2), cross_zone: Some(true), ..gated(LoadBalancerKind::Nlb) };
-    let mut story = rollout(front, 3, 20.0, 0.0, 30.0).minutes(10);
-    story.plan.deployments[0].control.max_surge = Some(3);
-    let records = story.records(1..6);
-    let of = |name| mean(records.iter().map(|record| measure(record, name)));
+    let mut scenario = rollout(front, 3, 20.0, 0.0, 30.0).minutes(10);
+    scenario.plan.deployments[0].control.max_surge = Some(3);
+    let records = scenario.records(1..6);
+    let mean_metric = |name| mean(records.iter().map(|record| measure(record, name)));
     assert!(records.iter().flat_map(|record| &record.failed_requests).all(|failed| failed.first > at_minute(1)));
-    assert!(of("traffic.failed.timeout") > 0.9 * of("traffic.failed") && of("traffic.worst_minute") > 0.1);
+    assert!(
+        mean_metric("traffic.failed.timeout") > 0.9 * mean_metric("traffic.failed")
+            && mean_metric("traffic.worst_minute") > 0.1
+    );
     check(&[NLB_ROLLOUT.row(
         "NLB with a readiness gate: duration of connection timeouts, s (three pods, replaced together, are assumed)",
         60.0,
-        of("traffic.error_burst"),
+        mean_metric("traffic.error_burst"),
         Allowed::Miss(145.0, 185.0),
     )]);
 }

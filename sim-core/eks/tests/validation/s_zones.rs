@@ -1,4 +1,4 @@
-//! S4 and S5: how traffic divides between zones.
+//! S4 and S5: the distribution of traffic across zones.
 
 use crate::service::{at, balancer, last_failure, layout, share, start, total};
 use crate::sources;
@@ -9,7 +9,7 @@ use sim_traffic::{Change, Counts, Distribution, Endpoint, Moment, PodId, Traffic
 const BALANCER: Evidence = rule("S4", sources::HOW_ELB_WORKS);
 const PREFER_CLOSE: Evidence = rule("S5", sources::VIRTUAL_IPS);
 
-/// The requests that a pod has accepted, and those that were sent.
+/// Returns the number of requests that a pod accepted, and the total number sent.
 fn part(traffic: &mut Traffic, seconds: f64, pod: u32) -> (u64, u64) {
     (traffic.at(at(seconds)).pod(PodId(pod)).expect("a pod").accepted, total(traffic, seconds).sent)
 }
@@ -40,7 +40,7 @@ fn s4_without_cross_zone_each_zone_gets_the_same_share() {
 }
 
 #[test]
-fn s4_half_of_the_clients_fail_until_a_dark_zone_has_left_dns_and_caches() {
+fn s4_half_of_clients_fail_until_failed_zone_leaves_dns_and_caches() {
     let mut traffic = two_and_eight(false);
     traffic.change(at(0.0), Change::Zone { zone: ZoneId(0), dark: true });
     let moments = traffic.take_moments(at(200.0));
@@ -61,7 +61,7 @@ fn s4_half_of_the_clients_fail_until_a_dark_zone_has_left_dns_and_caches() {
 
 /// Source: kubernetes.io/docs/reference/networking/virtual-ips. The choice is random, so shares have a sampling error.
 #[test]
-fn s5_prefer_close_keeps_traffic_in_its_zone_while_that_has_a_pod() {
+fn s5_prefer_close_keeps_traffic_in_zones_that_have_a_pod() {
     let cases = [
         ("no preference", Distribution::Any, Endpoint::Ready, [1.0 / 6.0; 3], 2.0 / 3.0),
         ("PreferClose", Distribution::SameZone, Endpoint::Ready, [1.0 / 3.0, 1.0 / 6.0, 1.0 / 9.0], 0.0),

@@ -1,4 +1,4 @@
-//! The set-up of S1 to S20: one service with the default parameters, in a whole cluster or with scripted pods.
+//! The fixtures for S1 to S20: one service with the default parameters, in a full cluster or with scripted pods.
 
 use crate::story::{Story, story};
 use crate::table::{Allowed, Evidence, Row};
@@ -20,9 +20,9 @@ pub fn balancer(kind: LoadBalancerKind) -> LoadBalancer {
 
 /// Poisson traffic to `web` on six nodes, through a load balancer or the ClusterIP; each request opens a connection.
 pub fn web(rate: f64, front: Option<LoadBalancer>) -> Story {
-    let mut story = story(6);
-    story.plan.warm_up = SimDuration::ZERO;
-    let traffic = &mut story.plan.traffic;
+    let mut scenario = story(6);
+    scenario.plan.warm_up = SimDuration::ZERO;
+    let traffic = &mut scenario.plan.traffic;
     traffic.servers.push(Server { name: "web".to_owned(), ..Server::default() });
     traffic.sources.push(Source {
         name: "web".to_owned(),
@@ -38,15 +38,15 @@ pub fn web(rate: f64, front: Option<LoadBalancer>) -> Story {
         client: ClientPolicy { connections: Reuse::PerRequest, ..ClientPolicy::default() },
     });
     traffic.load_balancers.extend(front);
-    story
+    scenario
 }
 
-/// The same without the cluster.
+/// Returns the traffic layout of [`web`], without the cluster.
 pub fn layout(rate: f64, front: Option<LoadBalancer>) -> Layout {
     web(rate, front).plan.traffic_layout()
 }
 
-/// What formulas assume: a network that takes no time, and no limit on queues or patience.
+/// Applies the assumptions of queueing formulas: no network latency, no queue limits and no timeouts.
 pub fn ideal(mut layout: Layout) -> Layout {
     let network = &mut layout.network;
     (network.round_trip_in_zone, network.round_trip_across_zones, network.round_trip_outside) = Default::default();
@@ -79,7 +79,7 @@ pub fn total(traffic: &mut Traffic, seconds: f64) -> Counts {
     traffic.at(at(seconds)).flows()[0].total()
 }
 
-/// When the last failed request was sent, in seconds.
+/// Returns the send time of the last failed request, in seconds.
 pub fn last_failure(counts: &Counts) -> f64 {
     counts.losses.iter().map(|loss| loss.last).max().expect("a request failed").as_secs_f64()
 }
@@ -89,8 +89,8 @@ pub fn mean(values: impl IntoIterator<Item = f64>) -> f64 {
     sum / count
 }
 
-/// A share of independent trials, held to three standard errors.
-pub fn share(evidence: Evidence, what: impl Into<String>, published: f64, count: u64, of: u64) -> Row {
-    let error = (published * (1.0 - published) / of as f64).sqrt();
-    evidence.row(what, published, count as f64 / of as f64, Allowed::Off(3.0 * error))
+/// Returns a row for a fraction of independent trials, with a tolerance of three standard errors.
+pub fn share(evidence: Evidence, what: impl Into<String>, published: f64, count: u64, trials: u64) -> Row {
+    let error = (published * (1.0 - published) / trials as f64).sqrt();
+    evidence.row(what, published, count as f64 / trials as f64, Allowed::Off(3.0 * error))
 }

@@ -30,7 +30,7 @@ fn rows(results: &str) -> Vec<Cells<'_>> {
     rows.collect()
 }
 
-/// The summary's words for the errors of the rows of one kind in these groups, known misses included.
+/// Formats the error statistics of the rows of one kind in `groups` as the summary does, including known misses.
 fn errors(rows: &[Cells], kind: &str, groups: &[&str]) -> String {
     let selected = rows.iter().filter(|row| row.kind == kind && groups.contains(&row.group));
     let mut errors: Vec<f64> = selected.filter_map(|row| row.error).collect();

@@ -3,7 +3,7 @@
 use crate::sources::Source;
 use std::io::Write;
 
-/// What a row shows about the model, and where its reference comes from.
+/// A row's kind of evidence and the source of its reference value.
 #[derive(Clone, Copy)]
 pub struct Evidence {
     /// The group in the page's key, such as `C3 (a)`.
@@ -12,7 +12,7 @@ pub struct Evidence {
     source: Source,
 }
 
-/// The reference is a formula, a documented rule or arithmetic on documented values. Nobody measured it.
+/// The reference is a formula, a documented rule or arithmetic on documented values, rather than a measurement.
 pub const fn rule(group: &'static str, source: Source) -> Evidence {
     Evidence { group, kind: "rule", source }
 }
@@ -27,7 +27,7 @@ pub const fn prediction(group: &'static str, source: Source) -> Evidence {
     Evidence { group, kind: "prediction", source }
 }
 
-/// What the source says.
+/// The reference value from the source.
 pub enum Reference {
     Figure(f64),
     /// A range or a qualitative statement. It needs [`Allowed::Between`] or [`Allowed::Miss`].
@@ -115,7 +115,7 @@ impl Row {
     }
 }
 
-/// Four significant digits, or whole numbers as they are.
+/// Formats a value with four significant digits, or exactly if it is an integer.
 fn short(value: f64) -> String {
     if value == value.trunc() && value.abs() < 1e9 {
         return format!("{value}");

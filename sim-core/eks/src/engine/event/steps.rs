@@ -2,253 +2,253 @@
 
 use crate::ids::{ApiServerId, GroupId, MemberId, NodeId, PodId};
 
-/// What has just happened to an API request. Steps in etcd name the try that they belong to: an API server may have given
-/// that one up.
+/// A step in an API request. The etcd steps carry an attempt number, because the API server may have abandoned that
+/// attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum RequestStep {
-    /// It reached the API server.
+    /// The request reaches the API server.
     Arrives,
-    /// STS has vouched for its caller.
+    /// STS has authenticated the caller.
     Authenticated,
-    /// Nobody has vouched for its caller.
+    /// Authentication has failed.
     Refused,
-    /// The webhooks that match it have let it pass.
+    /// All matching admission webhooks have admitted the request.
     Reviewed,
-    /// A webhook that must answer has not.
+    /// A required admission webhook has not responded.
     NotAdmitted,
-    /// The kubelet that it leads to has answered: a stream is open to it.
+    /// The target kubelet has responded, and a stream to it is open.
     StreamOpens(NodeId),
-    /// The kubelet that it leads to could not be reached.
+    /// The target kubelet is unreachable.
     StreamFails,
-    /// It reached the etcd member that was asked.
+    /// The request reaches the chosen etcd member.
     AtMember(u8),
-    /// The member's leader has it.
+    /// The request reaches the etcd leader.
     AtLeader(u8),
-    /// etcd's answer to a read reached the API server.
+    /// etcd's response to a read reaches the API server.
     Read(u8),
-    /// etcd's answer to a write reached the API server.
+    /// etcd's response to a write reaches the API server.
     Committed(u8),
-    /// The API server's or the member's patience with etcd ends, or the connection to the member is given up.
+    /// The etcd call times out at the API server or the member, or the connection to the member is closed.
     EtcdFailed(u8),
-    /// The answer reached the client.
+    /// The response reaches the client.
     Answered,
 }
 
-/// What has just happened to a stream of `kubectl exec`.
+/// An event of a `kubectl exec` stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum StreamStep {
-    /// Its user has done.
+    /// The user ends the session.
     Ends,
-    /// Nothing was sent on it for as long as the load balancer remembers.
+    /// The load balancer's idle timeout expires.
     Idle,
-    /// TCP has repeated for as long as it does.
+    /// TCP retransmission times out.
     GivenUp,
 }
 
-/// What has just happened in an update of the endpoint's access.
+/// A step in an update of the cluster's endpoint access.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum AccessStep {
-    /// The name has its new answers.
+    /// DNS returns the endpoint's new addresses.
     Named,
-    /// The old ways take no new connections.
+    /// The disabled endpoint stops accepting connections.
     Closed,
-    /// The update is over.
+    /// The update is complete.
     Ended,
 }
 
-/// What follows from what has happened to an interface of EKS.
+/// A delayed effect of a change to an EKS-managed network interface.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum InterfaceStep {
-    /// The private answer has its address.
+    /// The interface's address is added to the private DNS record.
     Named,
-    /// The private answer no longer has its address.
+    /// The interface's address is removed from the private DNS record.
     Unnamed,
-    /// The endpoints of the service `kubernetes` have it.
+    /// The address is added to the endpoints of the `kubernetes` Service.
     Joins,
-    /// The endpoints of the service `kubernetes` no longer have it.
+    /// The address is removed from the endpoints of the `kubernetes` Service.
     Leaves,
 }
 
-/// What a regional NAT gateway has just done for a zone.
+/// A change in how a regional NAT gateway serves a zone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum NatStep {
-    /// It works there.
+    /// The gateway has expanded to the zone.
     Arrives,
-    /// It serves the zone from another one, or again from its own.
+    /// The zone's traffic is rerouted through another zone, or back.
     Reroutes,
 }
 
-/// What has just happened to a connection.
+/// An event of a client connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ConnectionStep {
-    /// The resolver answered.
+    /// The DNS lookup has completed.
     Resolved,
-    /// The address that was tried last stayed silent for its share of the dial time.
+    /// The current address has not responded within its part of the dial timeout.
     AddressSilent,
-    /// The address that was tried last refused the connection.
+    /// The current address has refused the connection.
     AddressRefused,
-    /// TCP and TLS have made their round trips.
+    /// The TCP and TLS handshakes are complete.
     Opened,
-    /// The server has not ended the TLS handshake in time.
+    /// The TLS handshake times out.
     HandshakeSilent,
-    /// Nothing was read for the read-idle time (only where these timers are not elided).
+    /// The HTTP/2 read-idle timeout expires. Scheduled only if these timers are not elided.
     ReadIdle,
-    /// A ping stayed unanswered: the connection is given up.
+    /// The HTTP/2 ping times out, which closes the connection.
     GivenUp,
-    /// A reset arrived.
+    /// A TCP reset arrives.
     Reset,
-    /// After a silence, what TCP repeats gets through again.
+    /// A TCP retransmission succeeds after an outage.
     Resumed,
-    /// The server has said GOAWAY: running requests may end, new ones go over another connection.
+    /// The server sends GOAWAY. Requests in flight may finish, and new ones use another connection.
     GoAway,
 }
 
-/// A kubelet's clocks.
+/// A kubelet timer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum KubeletClock {
-    /// Time to renew the lease, or to try again.
+    /// The node lease is due for renewal or a retry.
     RenewLease,
-    /// Time to compare the node's status with what the API says.
+    /// The kubelet checks whether the node's status has changed.
     CompareStatus,
-    /// Time to report the status though it is unchanged.
+    /// The kubelet reports the node's status even if it is unchanged.
     ReportStatus,
-    /// Time to try to register again.
+    /// The kubelet retries node registration.
     Register,
 }
 
-/// What has just happened to watches.
+/// An event of a kubelet's watches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum WatchStep {
-    /// The server has ended them, as their time is over.
+    /// The server closes the watches at their timeout.
     Ended,
-    /// The pause after a failure is over.
+    /// The backoff after a failure ends.
     Again,
-    /// Their server learns again of what etcd commits, and passes it on.
+    /// The API server receives etcd's commits again and forwards them to the watches.
     Informed,
 }
 
-/// What has just happened to a worker of a workload client.
+/// An event of an API client's worker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum WorkloadStep {
-    /// Its next round is due.
+    /// The worker's next request is due.
     Due,
-    /// The rate limit of its process lets its request go.
+    /// The client-side rate limiter releases the request.
     Turn,
-    /// The server has ended its watch, as its time is over.
+    /// The server closes the watch at its timeout.
     WatchEnded,
 }
 
-/// What has just happened among the members of etcd.
+/// A raft event among the etcd members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum EtcdStep {
-    /// A message between two members is there: its place in their table.
+    /// A raft message arrives. Payload: its index in the message table.
     Message(u32),
-    /// A member has not heard of a leader for its randomised patience: the member, the generation of its clock.
+    /// A member's randomized election timeout expires. Payload: member, timer generation.
     PatienceEnds(MemberId, u32),
-    /// A leader asks itself if it has heard a quorum: the leader, the generation of the question.
+    /// The leader checks that it can still reach a quorum. Payload: leader, timer generation.
     CheckQuorum(MemberId, u32),
-    /// A leader's loop begins to hang in an fsync, or has hung in one.
+    /// The leader's raft loop starts or stops blocking on an fsync.
     Hangs(MemberId),
-    /// A connection between two members carries on after a cut: the generation of the way between them.
+    /// The link between two members resumes after a partition. Payload: both members, link generation.
     Meet(MemberId, MemberId, u32),
-    /// A connection between two members that a cut has silenced is given up.
+    /// The stream between two partitioned members times out.
     StreamClosed(MemberId, MemberId),
     /// A new leader's first entry is committed.
     Decided,
-    /// A leader sends heartbeats (only where they are not elided): the leader, its term.
+    /// The leader sends heartbeats. Scheduled only if heartbeats are not elided. Payload: leader, term.
     Heartbeat(MemberId, u32),
 }
 
-/// What has just happened around etcd's database.
+/// An event of etcd's storage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum StorageStep {
-    /// Time to look at its size.
+    /// The database size is polled.
     Polled,
-    /// Time for an API server to compact.
+    /// An API server requests a compaction.
     Compacts,
-    /// A runaway client creates an object: the client, the object's number.
+    /// A runaway client creates an object. Payload: client index, object number.
     Creates(u32, u32),
-    /// Somebody at the provider begins to make room after the alarm with this number.
+    /// EKS starts to free space after a NOSPACE alarm. Payload: alarm number.
     RepairBegins(u32),
-    /// The superfluous objects are deleted.
+    /// The excess objects have been deleted.
     Deleted,
-    /// A member's file is written anew.
+    /// A member has been defragmented.
     Defragmented(u8),
 }
 
-/// What has just happened to an API server's connection to an etcd member.
+/// An event of an API server's connection to an etcd member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum LinkStep {
-    /// It was silent for too long and is given up.
+    /// The connection times out.
     GivenUp,
-    /// It is open again.
+    /// The connection is reestablished.
     Reconnected,
 }
 
-/// What has just happened to a candidate for the lease of a component.
+/// An event of a leader election candidate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum CandidateStep {
-    /// Time to renew, or to look at the lease.
+    /// The candidate tries to acquire or renew the lease.
     Tries,
-    /// A holder's time to renew is over: it gives up and restarts.
+    /// The leader misses its renew deadline and restarts.
     GivesUp,
-    /// It runs again, as a standby.
+    /// The candidate has restarted as a standby.
     Restarted,
-    /// A new holder's time for its first lists is over.
+    /// The new leader's informer caches have synced.
     Synced,
-    /// A new holder asks for its first lists, or does so again.
+    /// The new leader sends or retries its initial LIST requests.
     Lists,
 }
 
-/// What has just happened around a node of the load balancer.
+/// An event of an NLB node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum NlbStep {
-    /// The check of this zone's address has found its NLB node dead (generation: the zone's losses of power).
+    /// The DNS health check finds the zone's NLB node down. The generation counts the zone's power losses.
     AddressDead,
-    /// A new DNS answer is published, as the verdicts are then.
+    /// A new DNS record is published, based on the current health check results.
     Published,
 }
 
-/// What has just happened to a target of the load balancer.
+/// An event of a load balancer target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum TargetStep {
     /// A health check begins.
     CheckBegins,
-    /// A health check has waited long enough: for the target, or the target for etcd.
+    /// A health check times out, or the target's own etcd check does.
     CheckEnds,
-    /// Routing follows the latest verdict.
+    /// The latest health status takes effect in routing.
     Routed,
     /// A new target's first health check is due.
     Registered,
-    /// Its deregistration has reached the nodes.
+    /// The deregistration has propagated to the NLB nodes.
     Closed,
     /// The deregistration delay is over.
     Removed,
 }
 
-/// What has just happened to an API server.
+/// A step in an API server's lifecycle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ServerStep {
-    /// The provider has found its machine dead.
+    /// EKS detects that the instance has failed.
     FoundDead,
-    /// The shutdown delay is over: it stops listening.
+    /// The shutdown delay ends, and the server stops listening.
     DelayOver,
-    /// It looks whether its running requests have ended.
+    /// The server checks whether its in-flight requests have finished.
     Drains,
-    /// In a restart of all servers one after another: the next one's turn.
+    /// A rolling restart moves on to the next server.
     NextRestarts,
 }
 
-/// What has just happened to an etcd member that is dead, or new.
+/// A step in the replacement of an etcd member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum MemberStep {
-    /// Its Auto Scaling group has found its machine dead.
+    /// The Auto Scaling group detects that the instance has failed.
     FoundDead,
-    /// The machine that takes its place runs.
+    /// The replacement instance is running.
     Launched,
-    /// It is looked whether the change of the members that it needs can go on.
+    /// The replacement checks whether its membership change can proceed.
     Looked,
-    /// Its group looks whether it can go back to the zone that it came from.
+    /// The Auto Scaling group checks whether the member can return to its original zone.
     GoesHome,
 }
 
@@ -261,195 +261,195 @@ pub enum Part {
     EtcdMember(MemberId),
 }
 
-/// The clocks of the node lifecycle controller.
+/// A timer of the node lifecycle controller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum NodeLifecycleClock {
-    /// Time to look at all nodes.
+    /// The controller checks the health of all nodes.
     Monitor,
-    /// Time to look at the queues of nodes to taint.
+    /// The controller processes its queues of nodes to taint.
     Evict,
 }
 
-/// The scheduler's clocks.
+/// A scheduler timer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum SchedulerClock {
-    /// The scheduler is done with a pod, and takes the next.
+    /// The scheduling cycle ends, and the next one starts.
     Next,
-    /// Time to look through its queues.
+    /// The scheduler flushes its backoff and unschedulable queues.
     Look,
 }
 
-/// What has just happened to a pod on its node.
+/// A step in a pod's lifecycle on its node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum PodStep {
-    /// The kubelet has learnt that the pod is bound to its node.
+    /// The kubelet observes the pod's binding.
     Seen,
-    /// Its sandbox is there, or an init container has done its work, or a pause is over: it needs its next image.
+    /// The pod needs its next image: the sandbox is ready, an init container has finished, or a backoff has ended.
     NeedsImage,
-    /// Its containers run; its readiness probe has not passed yet.
+    /// The containers are running, but the readiness probe has not passed yet.
     Started,
-    /// Its containers run and its readiness probe passes.
+    /// The readiness probe passes.
     Ready,
-    /// Its readiness has reached the kube-proxies.
+    /// The pod's readiness has propagated to kube-proxy.
     Published,
-    /// The kubelet has learnt that the pod is to go.
+    /// The kubelet observes the pod's deletion.
     DeletionSeen,
-    /// Its containers are gone.
+    /// The containers have stopped.
     Stopped,
-    /// Its end has reached the kube-proxies.
+    /// The pod's removal has propagated to kube-proxy.
     Withdrawn,
-    /// The client that submitted it has heard that it has done its work.
+    /// The submitting client observes that the pod has finished.
     FinishSeen,
-    /// Whoever set its scheduling gate takes it away.
+    /// The pod's scheduling gate is removed.
     Ungated,
 }
 
-/// What is due between the cluster and the requests of applications.
+/// An event that links the cluster to application traffic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum TrafficStep {
-    /// Time for probes, readiness gates and metrics.
+    /// Probes, readiness gates and metrics are synced.
     Sync,
-    /// A pod's preStop hook is over: the pod, the life of its containers.
+    /// A pod's preStop hook ends. Payload: pod, container generation.
     Sigterm(PodId, u32),
 }
 
-/// What has just happened to the addresses of a node.
+/// An event of a node's IP address pool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum PoolStep {
-    /// Time to look if they are what is wanted.
+    /// ipamd compares the pool with its warm targets.
     Looks,
-    /// EC2 has given what it was asked for.
+    /// EC2 has assigned the requested addresses.
     Gains,
-    /// The kubelet tries again to start a pod that had found no address, and there is one.
+    /// The kubelet retries a pod that was waiting for an IP address, and one is available.
     Turn,
 }
 
-/// What has just happened around the Cluster Autoscaler.
+/// A Cluster Autoscaler event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ScalerStep {
     /// A scan is due.
     Scans,
-    /// Its call to set the desired size of a group is carried out.
+    /// The call to set a group's desired capacity completes.
     SizeSet(GroupId, u32),
-    /// A node that it does not need has been tainted for long enough: its pods are evicted.
+    /// The delay after tainting an unneeded node ends, and the drain starts.
     Drains(NodeId),
-    /// The time is over for which it tries to evict a node's pods.
+    /// A node's drain times out.
     DrainEnds(NodeId),
-    /// Its call to terminate the instance of an empty node is carried out.
+    /// The call to terminate an empty node's instance completes.
     Removes(NodeId),
 }
 
-/// What has just happened around Karpenter.
+/// A Karpenter event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum KarpenterStep {
-    /// The pods without room that came together are a batch.
+    /// The provisioning batch window closes.
     Batched,
-    /// Pods that are still without room are looked at again.
+    /// Pods that are still unschedulable are requeued.
     Requeued,
-    /// It looks for nodes that are not needed.
+    /// The disruption controller searches for candidates.
     Looks,
-    /// What it had found to disrupt has stayed so for a while.
+    /// The validation delay of a disruption command ends.
     Validates,
-    /// It finds the AMI of the control plane's new version.
+    /// Karpenter discovers the AMI for the control plane's new version.
     FindsAmi,
-    /// It asks EC2 which instances fail their status checks.
+    /// Karpenter polls EC2 for failed instance status checks.
     ChecksInstances,
-    /// It hears away from which zone the cluster is shifted.
+    /// Karpenter observes a zonal shift.
     HearsOfShift,
-    /// It works out how much room the capacity buffers are to have.
+    /// Karpenter recomputes the sizes of the capacity buffers.
     SizesBuffers,
 }
 
-/// What has just happened to a volume.
+/// A step in a volume's lifecycle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum VolumeStep {
-    /// EBS has created it.
+    /// EBS has created the volume.
     Created,
-    /// It is attached to a node.
+    /// The volume is attached to a node.
     Attached,
-    /// It is attached nowhere.
+    /// The volume is detached.
     Detached,
-    /// A kubelet has mounted it.
+    /// The kubelet has mounted the volume.
     Mounted,
-    /// A kubelet has unmounted it.
+    /// The kubelet has unmounted the volume.
     Unmounted,
 }
 
-/// What has just happened around the Fargate scheduler.
+/// A Fargate scheduler event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum FargateStep {
-    /// It has heard of a pod that is to run on Fargate.
+    /// The scheduler observes a pending Fargate pod.
     Hears(PodId),
-    /// The next launch has its turn.
+    /// The next launch may start.
     Turn,
-    /// Launches that were refused are tried again.
+    /// Rejected launches are retried.
     TriesAgain,
-    /// It has heard that the node of a micro-VM is Ready.
+    /// The scheduler observes that a micro-VM's node is Ready.
     NodeReady(NodeId),
 }
 
-/// What has just happened in a patch of Fargate.
+/// A step in Fargate OS patching.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum PatchStep {
-    /// The next zone has its turn.
+    /// Patching moves on to the next zone.
     NextZone,
-    /// The pods of the zone with this turn have had their time to leave.
+    /// The evictions in a zone time out. Payload: the zone's position in the patching order.
     GivesUp(u32),
-    /// The day has come on which the pod of a micro-VM is deleted.
+    /// The deadline passes, and the pod on this micro-VM is deleted.
     Deletes(NodeId),
 }
 
-/// What has just happened to an instance.
+/// A step in an EC2 instance's lifecycle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum InstanceStep {
-    /// The launch order was accepted and the instance boots.
+    /// The launch has succeeded, and the instance boots.
     Launched,
     /// The kubelet runs and registers.
     KubeletStarts,
     /// The node's network is ready.
     NetworkReady,
-    /// The Auto Scaling group has noticed that the instance is gone.
+    /// The Auto Scaling group detects that the instance has failed.
     FoundImpaired,
-    /// Power is back: the instance boots again.
+    /// Power is restored, and the instance reboots.
     PowerReturns,
-    /// EC2 takes a Spot instance back.
+    /// EC2 reclaims a Spot Instance.
     Reclaimed,
-    /// Its pods had their time to go: the instance, one too many, is terminated.
+    /// The drain period of a surplus instance ends, and the instance is terminated.
     Drained,
 }
 
-/// What has just happened in the update of a managed node group.
+/// A step in a managed node group update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum UpdateStep {
-    /// EKS looks how far it is.
+    /// EKS checks the update's progress.
     Looks,
-    /// New nodes have had their time to join.
+    /// The timeout for new nodes to join expires.
     GivesUp,
-    /// A node's pods have had their time to leave.
+    /// A node's drain times out.
     DrainLimit(NodeId),
-    /// An empty node has waited for load balancers to forget it: its instance is to be terminated.
+    /// A drained node has waited for load balancer deregistration and can be terminated.
     Settled(NodeId),
     /// The instance of an old node is terminated.
     Terminated(NodeId),
 }
 
-/// What has just happened to a task of the cluster's creation.
+/// A step in a cluster creation task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum CreationStep {
-    /// What it needs first is there.
+    /// The task's prerequisites are ready.
     Prepared,
-    /// What it brings is in the API; or a node group launches.
+    /// The task's objects are applied, or its node group starts to launch instances.
     Applied,
-    /// EKS looks at the nodes of a group.
+    /// EKS checks the nodes of a node group.
     Looks,
-    /// What it asked for is made.
+    /// The requested resource has been created.
     Made,
-    /// Its failed stack is rolled back.
+    /// The failed stack has been rolled back.
     RolledBack,
-    /// eksctl asks how far it is.
+    /// eksctl polls the task's status.
     Asks,
-    /// eksctl's patience ends.
+    /// eksctl times out.
     GivesUp,
-    /// The API has not answered eksctl.
+    /// eksctl cannot reach the API server.
     Unreachable,
 }

@@ -1,4 +1,4 @@
-//! Faults and changes in words.
+//! Human-readable descriptions of faults and changes.
 
 use super::{Change, PartitionTarget, StsTrouble};
 use crate::plan::{Deployment, Plan, WebhookTrouble, ZoneId};
@@ -6,7 +6,7 @@ use crate::quantity::counted;
 use sim_kernel::SimDuration;
 
 impl Plan {
-    /// What a change does, for people: `zone eu-west-1a loses power for 30m`. Names that the plan lacks show as `?`.
+    /// Describes a change, such as `zone eu-west-1a loses power for 30m`. Unknown names are shown as `?`.
     pub fn describe(&self, change: &Change) -> String {
         let what = self.summarise(change);
         match change.lasts() {
@@ -30,7 +30,7 @@ impl Plan {
         }
     }
 
-    /// What a change does, without its duration.
+    /// Describes a change without its duration.
     pub(crate) fn summarise(&self, change: &Change) -> String {
         let zone = |id: &ZoneId| self.cluster.zones.get(id.index()).map_or("?", |zone| zone.name.as_str());
         let place = |at: &Option<ZoneId>| at.as_ref().map_or(String::new(), |id| format!(" in {}", zone(id)));
@@ -105,17 +105,17 @@ impl Plan {
             }
             Change::CapacityShortage { zone: at, node_group, instance_type, spot, .. } => {
                 let (what, place) = (if *spot { "Spot capacity" } else { "capacity" }, place(at));
-                let of = instance_type.as_ref().map_or_else(String::new, |short| format!("{short} "));
-                format!("EC2 has insufficient {of}{what}{place}{}", group("for", node_group))
+                let type_name = instance_type.as_ref().map_or_else(String::new, |short| format!("{short} "));
+                format!("EC2 has insufficient {type_name}{what}{place}{}", group("for", node_group))
             }
             Change::SpotReclaim { zone: at, node_group, share, recommended } => {
-                let does = if recommended.is_some() {
+                let verb = if recommended.is_some() {
                     "sends a rebalance recommendation, then interrupts"
                 } else {
                     "interrupts"
                 };
                 let (percent, place) = (share * 100.0, place(at));
-                format!("EC2 {does} {percent:.0} % of the Spot Instances{place}{}", group("of", node_group))
+                format!("EC2 {verb} {percent:.0} % of the Spot Instances{place}{}", group("of", node_group))
             }
             Change::ServiceEndpointLoss { service, .. } => {
                 format!("the VPC endpoint for {} stops responding", service.name())
@@ -143,8 +143,8 @@ impl Plan {
             }
             Change::LeakMemory { deployment, mib_per_minute, up_to_mib } => {
                 let name = self.deployments.get(*deployment).map_or("?", |found| found.name.as_str());
-                let most = up_to_mib.map_or(String::new(), |most| format!(", up to {most} MiB"));
-                format!("each {name} pod starts leaking {mib_per_minute} MiB of memory per minute{most}")
+                let limit = up_to_mib.map_or(String::new(), |limit| format!(", up to {limit} MiB"));
+                format!("each {name} pod starts leaking {mib_per_minute} MiB of memory per minute{limit}")
             }
             Change::UpdateNodeGroup { node_group, max_unavailable, force } => {
                 let name = self.cluster.node_groups.get(*node_group).map_or("?", |group| group.name.as_str());

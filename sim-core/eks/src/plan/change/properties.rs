@@ -1,4 +1,4 @@
-//! What kind of step a change is: whether it is a fault, how long it lasts, and where it strikes.
+//! Properties of a change: whether it is a fault, its duration and its zone.
 
 use super::Change;
 use crate::plan::{Disturbance, StorageChange, ZoneId};
@@ -31,7 +31,7 @@ macro_rules! with_duration {
 }
 
 impl Change {
-    /// Whether the cluster is to be larger or smaller from then on, and with it what it costs.
+    /// Whether the change resizes the cluster, and therefore changes its cost.
     pub fn resizes(&self) -> bool {
         matches!(
             self,
@@ -42,7 +42,7 @@ impl Change {
         )
     }
 
-    /// Whether it makes pods or nodes use memory that no pod has requested.
+    /// Whether the change makes pods or nodes use memory beyond the pods' requests.
     pub fn takes_memory(&self) -> bool {
         match self {
             Change::Disturbance { what, .. } => what.takes_memory(),
@@ -50,7 +50,7 @@ impl Change {
         }
     }
 
-    /// Whether an administrator makes it by a write to the Kubernetes API.
+    /// Whether an administrator applies the change through the Kubernetes API.
     pub fn is_a_write(&self) -> bool {
         matches!(
             self,
@@ -66,7 +66,7 @@ impl Change {
         )
     }
 
-    /// How long it lasts; `None` for good, and for changes that have no end.
+    /// Returns the duration, or `None` if the change is permanent or instantaneous.
     pub fn lasts(&self) -> Option<SimDuration> {
         match self {
             with_duration!(lasts) | Change::SpotReclaim { recommended: lasts, .. } => *lasts,
@@ -96,7 +96,7 @@ impl Change {
         }
     }
 
-    /// Ends a fault after so long. Returns whether it would have lasted longer.
+    /// Limits a fault's duration to `after`. Returns whether that shortened it.
     pub(crate) fn cut_short(&mut self, after: SimDuration) -> bool {
         let is_fault = self.is_fault();
         match self {
@@ -109,7 +109,7 @@ impl Change {
         }
     }
 
-    /// The zone that it strikes as a whole, or whose nodes it strikes.
+    /// Returns the zone of a fault that affects a whole zone or its nodes.
     pub fn zone(&self) -> Option<ZoneId> {
         match self {
             Change::ZonePowerLoss { zone, .. }
@@ -121,7 +121,7 @@ impl Change {
         }
     }
 
-    /// The same in another zone: what it does to `a` it does to `b`, and the other way round.
+    /// Returns the change with zones `a` and `b` swapped.
     pub fn exchanged(mut self, a: ZoneId, b: ZoneId) -> Change {
         match self.zone_mut() {
             Some(zone) if *zone == a => *zone = b,
@@ -131,7 +131,8 @@ impl Change {
         self
     }
 
-    /// The zone that it is limited to, if any. Unlike [`Change::zone`], also that of a NAT gateway, a shortage and the like.
+    /// Returns the zone that the change is limited to, if any. Unlike [`Change::zone`], this also covers NAT gateway
+    /// failures, capacity shortages and similar changes.
     pub fn limited_to(&self) -> Option<ZoneId> {
         self.clone().zone_mut().copied()
     }
@@ -159,7 +160,7 @@ impl Change {
         }
     }
 
-    /// Whether it is a fault, rather than a planned change.
+    /// Whether this is a fault rather than a planned change.
     pub fn is_fault(&self) -> bool {
         match self {
             Change::EtcdStorage { what, .. } => what.is_fault(),
@@ -209,7 +210,7 @@ impl Change {
         }
     }
 
-    /// What happens to the storage of etcd, if that is what happens.
+    /// Returns the etcd storage change, if this is one.
     pub fn storage(&self) -> Option<&StorageChange> {
         match self {
             Change::EtcdStorage { what, .. } => Some(what),

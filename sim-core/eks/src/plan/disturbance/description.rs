@@ -1,4 +1,4 @@
-//! Disturbances in words.
+//! Human-readable descriptions of dependency, node and pod faults.
 
 use super::Disturbance;
 use crate::plan::victims::{percent, place};
@@ -7,7 +7,7 @@ use crate::quantity::{Resources, counted, show_duration};
 use sim_kernel::SimDuration;
 
 impl Disturbance {
-    /// What it does, for people.
+    /// Describes the fault for reports.
     pub fn describe(self, plan: &Plan) -> String {
         let (are, s) = if self.victims().is_some_and(Victims::is_one) { ("is", "s") } else { ("are", "") };
         match self {
@@ -66,8 +66,8 @@ impl Disturbance {
                 )
             }
             Self::OomUnderLoad { deployment, in_flight } => {
-                let (name, most) = (plan.workload_name(deployment), counted(in_flight as usize, "request"));
-                format!("{name} pods run out of memory above {most} in flight")
+                let (name, limit) = (plan.workload_name(deployment), counted(in_flight as usize, "request"));
+                format!("{name} pods run out of memory above {limit} in flight")
             }
             Self::HttpFault { pods, abort, delay } => {
                 let aborts = (abort > 0.0).then(|| format!("abort{s} {} of requests", percent(abort)));

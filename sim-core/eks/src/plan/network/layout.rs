@@ -1,4 +1,4 @@
-//! The VPC as eksctl makes it: subnets, routes, NAT gateways and security groups.
+//! The VPC that eksctl creates: subnets, routes, NAT gateways and security groups.
 //!
 //! Source: eksctl-io/eksctl, `pkg/cfn/builder` and `pkg/vpc` (the resources of its CloudFormation stacks).
 
@@ -10,36 +10,36 @@ use crate::plan::{Zone, ZoneId};
 use ipnet::{IpNet, Ipv4Net, Ipv6Net};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-/// How many NAT gateways a VPC has.
+/// The NAT gateway mode of a VPC.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum NatMode {
-    /// One for all zones, in the first one: eksctl's default.
+    /// One gateway in the first zone, shared by all zones. This is eksctl's default.
     #[default]
     Single,
     /// One in each zone.
     HighlyAvailable,
-    /// A regional one, which comes by itself to each zone with hosts. eksctl makes none.
+    /// A regional gateway, which expands automatically to each zone with hosts. eksctl does not create these.
     Regional,
-    /// None.
+    /// No gateway.
     Disable,
 }
 
-/// What a VPC is to look like.
+/// The options for building a VPC.
 #[derive(Clone, Debug)]
 pub struct VpcLayout {
-    /// Its range: /16 to /24.
+    /// The CIDR block, /16 to /24.
     pub cidr: Ipv4Net,
-    /// The family of the addresses of pods and services.
+    /// The IP family of pods and Services.
     pub family: Family,
-    /// Its NAT gateways.
+    /// The NAT gateway mode.
     pub nat: NatMode,
-    /// Whether it has private subnets only, no way out, and endpoints for the services that nodes need.
+    /// Whether the VPC has only private subnets, no internet egress, and endpoints for the services that nodes need.
     pub fully_private: bool,
-    /// How the API endpoint may be reached.
+    /// The API endpoint access.
     pub access: EndpointAccess,
 }
 
-/// What decides the security groups of a node group's nodes.
+/// The options that determine a node group's security groups.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeSecurity {
     /// Whether EKS manages the group.
@@ -48,14 +48,14 @@ pub struct NodeSecurity {
     pub attached: Vec<usize>,
     /// Whether self-managed nodes have the shared group.
     pub with_shared: bool,
-    /// Whether self-managed nodes have a group of their own.
+    /// Whether self-managed nodes get a security group for their node group.
     pub with_local: bool,
-    /// Who may use ssh: nobody where it is empty.
+    /// The sources that may use SSH; empty disables SSH.
     pub ssh: Vec<Peer>,
 }
 
 impl NodeSecurity {
-    /// As eksctl makes them where the user says nothing.
+    /// Returns eksctl's defaults.
     pub fn new(managed: bool) -> Self {
         NodeSecurity { managed, attached: Vec::new(), with_shared: true, with_local: true, ssh: Vec::new() }
     }
@@ -74,12 +74,12 @@ impl Default for VpcLayout {
 }
 
 impl VpcLayout {
-    /// Services with an endpoint in a fully private VPC of eksctl's.
+    /// The services for which eksctl creates endpoints in a fully private VPC.
     pub const PRIVATE_SERVICES: [AwsService; 5] =
         [AwsService::Ec2, AwsService::EcrApi, AwsService::EcrDkr, AwsService::S3, AwsService::Sts];
 
-    /// The length of the prefix of each subnet in a VPC over so many zones. eksctl itself cuts an IPv4 VPC into eight
-    /// blocks, or sixteen where eight are not enough; CloudFormation cuts an IPv6 one and keeps room for two more.
+    /// Returns the subnet prefix length for a VPC with `zones` zones. eksctl splits an IPv4 VPC into eight blocks, or
+    /// sixteen if eight are too few. CloudFormation splits an IPv6 VPC and leaves two spare blocks.
     pub fn subnet_prefix(&self, zones: usize) -> u8 {
         let bits = match self.family {
             Family::IPv4 if 2 * zones <= 8 => 3,
@@ -107,14 +107,14 @@ fn everywhere_v6() -> IpNet {
     IpNet::V6(Ipv6Net::new(Ipv6Addr::UNSPECIFIED, 0).expect("a valid prefix"))
 }
 
-/// The addresses of NAT gateways: of a range that is kept for documentation (RFC 5737).
+/// Returns a NAT gateway address in a range reserved for documentation (RFC 5737).
 fn nat_address(index: usize) -> IpAddr {
     IpAddr::V4(Ipv4Addr::new(203, 0, 113, (index % 250) as u8 + 1))
 }
 
 impl Network {
-    /// The range of a subnet's addresses: the IPv4 one that it was given, or the IPv6 /64 of its place in the VPC's /56,
-    /// which AWS chooses (here of a range that is kept for documentation, RFC 3849).
+    /// Returns a subnet's CIDR block. For IPv6, this is a /64 of the VPC's /56, for which the model uses a range
+    /// reserved for documentation (RFC 3849).
     pub fn subnet_range(&self, subnet: usize, family: Family) -> IpNet {
         const VPC: u128 = 0x2001_0db8_0000_5600 << 64;
         match family {
@@ -126,8 +126,8 @@ impl Network {
         }
     }
 
-    /// The address of this family of a host in a subnet that has this IPv4 address: in an IPv6 cluster, with the same last
-    /// numbers in the subnet's range.
+    /// Converts a host's IPv4 address to `family`. The IPv6 address is the subnet's prefix with the IPv4 address as its
+    /// low bits.
     pub fn address_in(&self, subnet: usize, address: IpAddr, family: Family) -> IpAddr {
         match (self.subnet_range(subnet, family), address) {
             (IpNet::V6(range), IpAddr::V4(four)) => {
@@ -137,12 +137,12 @@ impl Network {
         }
     }
 
-    /// A VPC over the cluster's zones as eksctl makes it.
+    /// Builds the VPC that eksctl would create in the cluster's zones.
     pub fn new(zones: &[Zone], layout: &VpcLayout) -> Self {
-        let own: Vec<(ZoneId, &Zone)> = own_zones(zones).collect();
-        let prefix = layout.subnet_prefix(own.len());
+        let vpc_zones: Vec<(ZoneId, &Zone)> = own_zones(zones).collect();
+        let prefix = layout.subnet_prefix(vpc_zones.len());
         let blocks: Vec<Ipv4Net> = layout.cidr.subnets(prefix).expect("a longer prefix").collect();
-        let public = if layout.fully_private { 0 } else { own.len() };
+        let public = if layout.fully_private { 0 } else { vpc_zones.len() };
         let subnet = |index: usize, kind: &str, (zone, named): (ZoneId, &Zone)| Subnet {
             name: format!("{kind}-{}", named.name),
             zone,
@@ -151,12 +151,12 @@ impl Network {
             free: None,
             routes: Vec::new(),
         };
-        let publics = own.iter().take(public).enumerate().map(|(index, at)| subnet(index, "public", *at));
-        let privates = own.iter().enumerate().map(|(index, at)| subnet(own.len() + index, "private", *at));
+        let publics = vpc_zones.iter().take(public).enumerate().map(|(index, at)| subnet(index, "public", *at));
+        let privates = vpc_zones.iter().enumerate().map(|(index, at)| subnet(vpc_zones.len() + index, "private", *at));
         Self::of_subnets(publics.chain(privates).collect(), layout)
     }
 
-    /// A VPC of given subnets, with the routes and security groups that eksctl's have.
+    /// Builds a VPC from existing subnets, with eksctl's routes and security groups.
     pub fn of_subnets(subnets: Vec<Subnet>, layout: &VpcLayout) -> Self {
         let service_cidr = match layout.family {
             Family::IPv6 => "fd30:1c53:5f8a::/108".parse().expect("a valid range"),
@@ -185,7 +185,7 @@ impl Network {
         network
     }
 
-    /// Gives the VPC these NAT gateways, and its subnets the routes that go with them.
+    /// Replaces the NAT gateways and updates the subnets' routes.
     pub fn set_nat(&mut self, mode: NatMode) {
         self.nat_gateways.clear();
         self.regional_nat = mode == NatMode::Regional;
@@ -221,7 +221,7 @@ impl Network {
         }
     }
 
-    /// Takes the way out from the private subnets: no NAT gateway, no egress-only gateway.
+    /// Removes internet egress from the private subnets: both NAT gateways and the egress-only gateway.
     pub fn close_private_subnets(&mut self) {
         self.nat_gateways.clear();
         self.regional_nat = false;
@@ -240,12 +240,12 @@ impl Network {
         routes
     }
 
-    /// Connects a network with the VPC: every route table leads there.
+    /// Connects a network to the VPC, adds a route to it in every subnet, and returns its index.
     pub fn connect(&mut self, network: super::ConnectedNetwork) -> usize {
         self.connect_from(network, |_| true)
     }
 
-    /// Connects a network with the VPC: the route tables of some subnets lead there.
+    /// Connects a network to the VPC, adds a route to it in the subnets that `from` selects, and returns its index.
     pub fn connect_from(&mut self, network: super::ConnectedNetwork, from: impl Fn(&Subnet) -> bool) -> usize {
         let index = self.connected.len();
         let destination = IpNet::V4(network.cidr);
@@ -256,14 +256,14 @@ impl Network {
         index
     }
 
-    /// The security groups of a node group as eksctl makes them; `ssh` allows it from everywhere.
+    /// Creates eksctl's default security groups for a node group. `ssh` allows SSH from anywhere.
     pub fn groups_of_nodes(&mut self, name: &str, managed: bool, ssh: bool) -> Vec<usize> {
         let ssh = if ssh { vec![Peer::everywhere()] } else { Vec::new() };
         self.secure_nodes(name, &NodeSecurity { ssh, ..NodeSecurity::new(managed) })
     }
 
-    /// The security groups of a node group. Managed nodes have the cluster's, and a group of their own for ssh;
-    /// self-managed ones have the shared one and a group of their own, which allows ssh as well.
+    /// Creates and returns a node group's security groups. Managed nodes get the cluster security group and a separate
+    /// group for SSH. Self-managed nodes get the shared group and a per-node-group one, which also holds the SSH rules.
     pub fn secure_nodes(&mut self, name: &str, security: &NodeSecurity) -> Vec<usize> {
         let ssh = || security.ssh.iter().map(|peer| Rule::port(Self::SSH_PORT, peer.clone())).collect::<Vec<_>>();
         let mut groups = Vec::new();
@@ -295,13 +295,13 @@ impl Network {
             Rule::port(Self::API_PORT, from_control_plane),
         ];
         inbound.extend(ssh);
-        let own = self.add_group(format!("nodegroup-{name}-SG"), inbound);
-        let to_api = Rule::port(Self::API_PORT, Peer::Group(own));
+        let group = self.add_group(format!("nodegroup-{name}-SG"), inbound);
+        let to_api = Rule::port(Self::API_PORT, Peer::Group(group));
         self.security_groups[Self::CONTROL_PLANE_GROUP].inbound.push(to_api);
-        own
+        group
     }
 
-    /// The VPC's default security group, which instances without any other have.
+    /// Returns the VPC's default security group, which applies to instances that have no other.
     fn default_group(&mut self) -> usize {
         if let Some(known) = self.group("default") {
             return known;
@@ -311,31 +311,31 @@ impl Network {
         index
     }
 
-    /// The group of this name; one without rules inbound, if there is none yet.
+    /// Returns the group named `name`, creating it without inbound rules if it does not exist.
     pub fn group_named(&mut self, name: &str) -> usize {
         self.group(name).unwrap_or_else(|| self.add_group(name.to_owned(), Vec::new()))
     }
 
-    /// A security group with these rules inbound, and all outbound: its index.
+    /// Adds a security group that allows all outbound traffic, and returns its index.
     pub fn add_group(&mut self, name: String, inbound: Vec<Rule>) -> usize {
         self.security_groups.push(SecurityGroup { name, inbound, outbound: to_everywhere(self.family) });
         self.security_groups.len() - 1
     }
 
-    /// eksctl's `vpc.extraCIDRs`: these addresses may reach the control plane's interfaces.
+    /// Allows `cidr` to reach the control plane's network interfaces, like eksctl's `vpc.extraCIDRs`.
     pub fn allow_extra_cidr(&mut self, cidr: IpNet) {
         let rule = Rule::port(Self::API_PORT, Peer::Cidr(cidr));
         self.security_groups[Self::CONTROL_PLANE_GROUP].inbound.push(rule);
     }
 }
 
-/// The rules outbound that AWS gives a new security group.
+/// Returns the default outbound rules of a new security group.
 fn to_everywhere(family: Family) -> Vec<Rule> {
     let six = (family == Family::IPv6).then(everywhere_v6);
     [everywhere()].into_iter().chain(six).map(|all| Rule::all(Peer::Cidr(all))).collect()
 }
 
-/// The groups that every cluster of eksctl's has, in the order of the constants of [`Network`].
+/// Returns the security groups of every eksctl cluster, in the order of the constants in [`Network`].
 fn groups_of_eksctl(family: Family) -> Vec<SecurityGroup> {
     let group = |name: &str, inbound: Vec<Rule>| SecurityGroup {
         name: name.to_owned(),
@@ -350,7 +350,7 @@ fn groups_of_eksctl(family: Family) -> Vec<SecurityGroup> {
     ]
 }
 
-/// EKS takes 172.20.0.0/16 for services where the VPC lies in 10.0.0.0/8.
+/// Whether the VPC is within 10.0.0.0/8, in which case EKS uses 172.20.0.0/16 for Services.
 fn overlaps_ten_hundred(cidr: Ipv4Net) -> bool {
     let ten: Ipv4Net = "10.0.0.0/8".parse().expect("a valid range");
     ten.contains(&cidr)
@@ -365,11 +365,11 @@ mod tests {
     }
 
     #[test]
-    fn a_vpc_of_eksctl_has_a_public_and_a_private_subnet_in_each_zone_and_one_nat_gateway() {
+    fn default_vpc_has_two_subnets_per_zone_and_one_nat_gateway() {
         let network = Network::new(&three_zones(), &VpcLayout::default());
         let cidrs: Vec<String> = network.subnets.iter().map(|subnet| subnet.cidr.to_string()).collect();
-        let wanted = ["0", "32", "64", "96", "128", "160"].map(|third| format!("192.168.{third}.0/19"));
-        assert_eq!(cidrs, wanted);
+        let expected = ["0", "32", "64", "96", "128", "160"].map(|third| format!("192.168.{third}.0/19"));
+        assert_eq!(cidrs, expected);
         assert_eq!(network.subnets.iter().filter(|subnet| subnet.public).count(), 3);
         assert_eq!(network.nat_gateways.len(), 1);
         assert_eq!(network.nat_gateways[0].subnet, Some(0));
@@ -380,7 +380,7 @@ mod tests {
     }
 
     #[test]
-    fn with_a_gateway_in_each_zone_private_subnets_use_their_own() {
+    fn highly_available_nat_routes_within_each_zone() {
         let layout = VpcLayout { nat: NatMode::HighlyAvailable, ..VpcLayout::default() };
         let network = Network::new(&three_zones(), &layout);
         for subnet in network.subnets.iter().filter(|subnet| !subnet.public) {
@@ -390,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fully_private_vpc_has_no_way_out_but_endpoints() {
+    fn fully_private_vpc_has_endpoints_and_no_egress() {
         let layout = VpcLayout { fully_private: true, ..VpcLayout::default() };
         let network = Network::new(&three_zones(), &layout);
         assert!(network.subnets.iter().all(|subnet| !subnet.public && subnet.routes.is_empty()));
@@ -398,37 +398,42 @@ mod tests {
     }
 
     #[test]
-    fn an_ipv6_vpc_has_egress_only_routes_and_room_for_two_more_subnets() {
+    fn ipv6_vpc_has_egress_only_routes_and_two_spare_blocks() {
         let layout = VpcLayout { family: Family::IPv6, ..VpcLayout::default() };
         assert_eq!([2, 3, 4].map(|zones| layout.subnet_prefix(zones)), [19, 19, 20]);
         assert_eq!([2, 4, 5].map(|zones| VpcLayout::default().subnet_prefix(zones)), [19, 19, 20]);
-        let of = |layout: &VpcLayout| {
+        let route_targets = |layout: &VpcLayout| {
             let network = Network::new(&three_zones(), layout);
             let private = network.subnets.iter().find(|subnet| !subnet.public).expect("there is one");
             private.routes.iter().map(|route| route.target).collect::<Vec<_>>()
         };
-        assert_eq!(of(&layout), [RouteTarget::Nat(0), RouteTarget::EgressOnlyGateway]);
-        assert_eq!(of(&VpcLayout { fully_private: true, ..layout }), []);
+        assert_eq!(route_targets(&layout), [RouteTarget::Nat(0), RouteTarget::EgressOnlyGateway]);
+        assert_eq!(route_targets(&VpcLayout { fully_private: true, ..layout }), []);
     }
 
     #[test]
-    fn managed_nodes_have_a_group_for_ssh_and_self_managed_ones_allow_it_in_their_own() {
+    fn ssh_gets_a_separate_security_group_only_on_managed_nodes() {
         let mut network = Network::new(&three_zones(), &VpcLayout::default());
         let names = |network: &Network, groups: &[usize]| -> Vec<String> {
             groups.iter().map(|group| network.security_groups[*group].name.clone()).collect()
         };
         let managed = network.groups_of_nodes("m", true, true);
         assert_eq!(names(&network, &managed), ["eks-cluster-sg", "nodegroup-m-remoteAccess"]);
-        let own = network.groups_of_nodes("s", false, true);
-        assert_eq!(names(&network, &own), ["ClusterSharedNodeSecurityGroup", "nodegroup-s-SG"]);
-        assert!(network.security_groups[own[1]].inbound.iter().any(|rule| rule.has_port(22) && rule.from_port == 22));
+        let self_managed = network.groups_of_nodes("s", false, true);
+        assert_eq!(names(&network, &self_managed), ["ClusterSharedNodeSecurityGroup", "nodegroup-s-SG"]);
+        assert!(
+            network.security_groups[self_managed[1]]
+                .inbound
+                .iter()
+                .any(|rule| rule.has_port(22) && rule.from_port == 22)
+        );
         let bare = NodeSecurity { with_shared: false, with_local: false, ..NodeSecurity::new(false) };
         let bare = network.secure_nodes("b", &bare);
         assert_eq!(names(&network, &bare), ["default"]);
     }
 
     #[test]
-    fn other_nat_gateways_leave_the_connected_networks() {
+    fn changing_nat_mode_keeps_routes_to_connected_networks() {
         let mut network = Network::new(&three_zones(), &VpcLayout::default());
         let cidr = "10.8.0.0/16".parse().expect("a range");
         let office =
@@ -436,13 +441,13 @@ mod tests {
         network.connect_from(office, |subnet| !subnet.public);
         network.set_nat(NatMode::Disable);
         for subnet in &network.subnets {
-            let leads = subnet.routes.iter().any(|route| route.target == RouteTarget::Connected(0));
-            assert_eq!(leads, !subnet.public, "{}", subnet.name);
+            let has_route = subnet.routes.iter().any(|route| route.target == RouteTarget::Connected(0));
+            assert_eq!(has_route, !subnet.public, "{}", subnet.name);
         }
     }
 
     #[test]
-    fn a_subnet_keeps_five_addresses() {
+    fn subnet_reserves_five_addresses() {
         let network = Network::new(&three_zones(), &VpcLayout::default());
         assert_eq!(network.subnets[0].usable(), 8187);
         assert_eq!(network.subnets[0].address(0).to_string(), "192.168.0.4");

@@ -1,29 +1,29 @@
-//! Faults that only requests notice.
+//! Faults that affect only application traffic.
 
 use crate::plan::Plan;
 use serde::{Deserialize, Serialize};
 
-/// What goes wrong between clients and pods. It has no effect on a plan without traffic.
+/// A fault between clients and pods. It has no effect on a plan without traffic.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum TrafficFault {
     /// No target is registered or deregistered, and no readiness gate opens.
     ControllerDown,
-    /// This share of all health checks fails, 0 to 1, whatever the target does.
+    /// This fraction of all health checks fails, 0 to 1, regardless of the target's health.
     ChecksFail(f64),
-    /// The pods of a workload are slow, or answer with errors.
+    /// A workload's pods respond slowly or with errors.
     Impairment {
         /// Index in [`Plan::deployments`].
         deployment: usize,
         /// The factor on service times, at least 1.
         slowdown: f64,
-        /// The share of requests that end in a 500, 0 to 1.
+        /// The fraction of requests that fail with HTTP 500, 0 to 1.
         errors: f64,
     },
 }
 
 impl TrafficFault {
-    /// What it does, for people.
+    /// Describes the fault for reports.
     pub fn describe(&self, plan: &Plan) -> String {
         let percent = |share: f64| (share * 1e4).round() / 100.0;
         match *self {
@@ -33,8 +33,8 @@ impl TrafficFault {
                 let slow = (slowdown > 1.0).then(|| format!("responds {slowdown} times slower"));
                 let fails =
                     (errors > 0.0 || slow.is_none()).then(|| format!("fails {} % of its requests", percent(errors)));
-                let does: Vec<String> = slow.into_iter().chain(fails).collect();
-                format!("{} {}", plan.workload_name(deployment), does.join(" and "))
+                let effects: Vec<String> = slow.into_iter().chain(fails).collect();
+                format!("{} {}", plan.workload_name(deployment), effects.join(" and "))
             }
         }
     }

@@ -1,4 +1,4 @@
-//! A plan's traffic with the parameters filled in, as `sim-traffic` takes it.
+//! Converts a plan's traffic to a `sim-traffic` layout, applying the defaults from the parameters.
 
 use super::{ClientPolicy, Demand, LoadBalancer, LoadBalancerKind, Reuse, Server, Source};
 use crate::parameters::{AppClientParameters, Parameters};
@@ -11,23 +11,24 @@ use sim_traffic::{
 };
 
 impl Plan {
-    /// Everything that requests meet, apart from pods and nodes. Services, target groups and sources have the indices of
-    /// the plan's servers, load balancers and sources.
+    /// Returns the traffic layout, which excludes pods and nodes. Services, target groups and sources have the same
+    /// indices as the plan's servers, load balancers and sources.
     pub fn traffic_layout(&self) -> Layout {
         self.layout_of(&self.traffic)
     }
 
-    /// The same for traffic that has more servers and calls than the plan's.
+    /// Like [`Plan::traffic_layout`], for `traffic` that extends the plan's with more servers and calls.
     pub(crate) fn layout_of(&self, traffic: &super::Traffic) -> Layout {
         let parameters = &self.parameters;
         let zones = (0..).map(ZoneId).zip(&self.cluster.zones).filter(|(_, zone)| zone.in_cluster);
         let zones: Vec<ZoneId> = zones.map(|(id, _)| id).collect();
         let distinct: Vec<&LoadBalancer> = traffic.distinct_load_balancers().collect();
-        let group = |own: &LoadBalancer| {
-            let shares =
-                |first: &&LoadBalancer| std::ptr::eq(*first, own) || own.group.is_some() && first.group == own.group;
+        let group = |entry: &LoadBalancer| {
+            let shares = |first: &&LoadBalancer| {
+                std::ptr::eq(*first, entry) || entry.group.is_some() && first.group == entry.group
+            };
             let index = distinct.iter().position(shares).expect("a group has a first entry");
-            target_group(own, BalancerId(index as u16), parameters)
+            target_group(entry, BalancerId(index as u16), parameters)
         };
         Layout {
             zones: self.cluster.zones.len() as u8,
@@ -56,20 +57,20 @@ fn network(parameters: &Parameters) -> Network {
 }
 
 fn controller(parameters: &Parameters) -> Controller {
-    let own = &parameters.lb_controller;
+    let settings = &parameters.lb_controller;
     Controller {
-        reconcile: own.reconcile_time.clone(),
-        workers: own.workers as u32,
-        calls_per_second: own.qps,
-        burst: own.burst as u32,
-        targets_per_call: own.targets_per_call as u32,
+        reconcile: settings.reconcile_time.clone(),
+        workers: settings.workers as u32,
+        calls_per_second: settings.qps,
+        burst: settings.burst as u32,
+        targets_per_call: settings.targets_per_call as u32,
     }
 }
 
 fn service(server: &Server, parameters: &Parameters) -> Service {
-    let (usual, clients) = (&parameters.server, &parameters.app_client);
-    let service_time = server.service_time.as_ref().unwrap_or(&usual.service_time).clone();
-    let cpu = server.cpu_per_request.unwrap_or(usual.cpu_per_request);
+    let (default, clients) = (&parameters.server, &parameters.app_client);
+    let service_time = server.service_time.as_ref().unwrap_or(&default.service_time).clone();
+    let cpu = server.cpu_per_request.unwrap_or(default.cpu_per_request);
     let call = |call: &super::Call| Call {
         to: ServiceId(call.to as u16),
         fan_out: call.fan_out,
@@ -77,43 +78,43 @@ fn service(server: &Server, parameters: &Parameters) -> Service {
         client: client(&call.client, clients.call_timeout, clients),
     };
     Service {
-        workers: server.workers.unwrap_or(usual.workers as u32),
-        queue: server.queue.unwrap_or(usual.queue as u32),
+        workers: server.workers.unwrap_or(default.workers as u32),
+        queue: server.queue.unwrap_or(default.queue as u32),
         cpu_share: (cpu.as_secs_f64() / service_time.mean()).min(1.0),
         service_time,
         holds_worker: server.blocking,
         keep_alive: server.keep_alive,
         distribution: server.distribution.unwrap_or(Distribution::Any),
-        bytes: server.bytes.unwrap_or(usual.request_bytes as u32),
+        bytes: server.bytes.unwrap_or(default.request_bytes as u32),
         calls: server.calls.iter().map(call).collect(),
     }
 }
 
-fn client(policy: &ClientPolicy, timeout: SimDuration, usual: &AppClientParameters) -> Client {
-    let backoff = policy.backoff.unwrap_or(usual.backoff);
+fn client(policy: &ClientPolicy, timeout: SimDuration, default: &AppClientParameters) -> Client {
+    let backoff = policy.backoff.unwrap_or(default.backoff);
     Client {
         timeout: policy.timeout.unwrap_or(timeout),
-        connect_timeout: usual.connect_timeout,
+        connect_timeout: default.connect_timeout,
         connections: match policy.connections {
             Reuse::Pooled => {
-                Connections::Pooled { idle_max: usual.idle_connections as u32, idle_timeout: usual.idle_timeout }
+                Connections::Pooled { idle_max: default.idle_connections as u32, idle_timeout: default.idle_timeout }
             }
             Reuse::PerRequest => Connections::PerRequest,
-            Reuse::Multiplexed => Connections::Multiplexed { dead_after: usual.dead_after },
+            Reuse::Multiplexed => Connections::Multiplexed { dead_after: default.dead_after },
         },
         connection_age_max: None,
-        retries: policy.retries.unwrap_or(usual.retries as u32),
+        retries: policy.retries.unwrap_or(default.retries as u32),
         backoff,
-        backoff_max: usual.backoff_max.max(backoff),
-        jitter: usual.jitter,
-        budget: policy.retry_budget.map(|per_request| RetryBudget { per_request, burst: usual.retry_burst }),
+        backoff_max: default.backoff_max.max(backoff),
+        jitter: default.jitter,
+        budget: policy.retry_budget.map(|per_request| RetryBudget { per_request, burst: default.retry_burst }),
     }
 }
 
-fn source(source: &Source, usual: &AppClientParameters) -> sim_traffic::Source {
+fn source(source: &Source, default: &AppClientParameters) -> sim_traffic::Source {
     let (load, clients) = match source.demand.clone() {
         Demand::Open { rates, period, poisson, clients } => {
-            (Load::Open { rates, period, poisson }, clients.unwrap_or(usual.clients as u32))
+            (Load::Open { rates, period, poisson }, clients.unwrap_or(default.clients as u32))
         }
         Demand::Closed { users, think, pace } => (Load::Closed { think, pace }, users),
     };
@@ -122,11 +123,11 @@ fn source(source: &Source, usual: &AppClientParameters) -> sim_traffic::Source {
         None => Entry::ClusterIp(ServiceId(source.server as u16)),
     };
     let client =
-        Client { connection_age_max: Some(usual.connection_age), ..client(&source.client, usual.timeout, usual) };
-    sim_traffic::Source { entry, load, clients, client, dns_cache: usual.dns_cache }
+        Client { connection_age_max: Some(default.connection_age), ..client(&source.client, default.timeout, default) };
+    sim_traffic::Source { entry, load, clients, client, dns_cache: default.dns_cache }
 }
 
-/// The parameters that each type of load balancer has.
+/// The default settings of a load balancer type.
 struct Defaults<'p> {
     kind: BalancerKind,
     check: HealthCheck,
@@ -169,15 +170,15 @@ fn defaults(kind: LoadBalancerKind, parameters: &Parameters) -> Defaults<'_> {
 }
 
 fn balancer(planned: &LoadBalancer, zones: &[ZoneId], parameters: &Parameters) -> Balancer {
-    let (usual, elb) = (defaults(planned.kind, parameters), &parameters.elb);
+    let (default, elb) = (defaults(planned.kind, parameters), &parameters.elb);
     Balancer {
-        kind: usual.kind,
+        kind: default.kind,
         zones: zones.to_vec(),
-        idle_timeout: planned.idle_timeout.unwrap_or(usual.idle_timeout),
+        idle_timeout: planned.idle_timeout.unwrap_or(default.idle_timeout),
         connect_timeout: elb.connect_timeout,
-        registration: usual.registration.clone(),
-        deregistration: usual.deregistration.clone(),
-        ejection: usual.ejection.clone(),
+        registration: default.registration.clone(),
+        deregistration: default.deregistration.clone(),
+        ejection: default.ejection.clone(),
         zone_detection: elb.zone_detection.clone(),
         dns_ttl: elb.dns_ttl,
         capacity: planned.capacity.map(|initial| Capacity { initial, growth: elb.growth, period: elb.growth_period }),
@@ -185,8 +186,8 @@ fn balancer(planned: &LoadBalancer, zones: &[ZoneId], parameters: &Parameters) -
 }
 
 fn target_group(planned: &LoadBalancer, balancer: BalancerId, parameters: &Parameters) -> TargetGroup {
-    let usual = defaults(planned.kind, parameters);
-    let algorithm = match usual.kind {
+    let default = defaults(planned.kind, parameters);
+    let algorithm = match default.kind {
         BalancerKind::Application | BalancerKind::ClassicTcp => Algorithm::RoundRobin,
         BalancerKind::Network => Algorithm::Random,
         BalancerKind::ClassicHttp => Algorithm::LeastOutstanding,
@@ -196,29 +197,29 @@ fn target_group(planned: &LoadBalancer, balancer: BalancerId, parameters: &Param
         service: ServiceId(planned.server as u16),
         target_type: planned.targets(),
         algorithm: planned.algorithm.unwrap_or(algorithm),
-        cross_zone: planned.cross_zone.unwrap_or(usual.cross_zone),
-        check: health_check(planned, usual.check, parameters),
-        deregistration_delay: planned.deregistration_delay.or(usual.deregistration_delay),
+        cross_zone: planned.cross_zone.unwrap_or(default.cross_zone),
+        check: health_check(planned, default.check, parameters),
+        deregistration_delay: planned.deregistration_delay.or(default.deregistration_delay),
         slow_start: planned.slow_start,
     }
 }
 
 /// The defaults of an NLB's check depend on its controller and on `externalTrafficPolicy`.
-fn health_check(planned: &LoadBalancer, usual: HealthCheck, parameters: &Parameters) -> HealthCheck {
+fn health_check(planned: &LoadBalancer, default: HealthCheck, parameters: &Parameters) -> HealthCheck {
     let nlb = &parameters.service_nlb;
     let threshold = nlb.local_threshold as u32;
-    let local = HealthCheck { healthy_threshold: threshold, unhealthy_threshold: threshold, ..usual };
-    let usual = match (planned.kind, planned.targets()) {
+    let local = HealthCheck { healthy_threshold: threshold, unhealthy_threshold: threshold, ..default };
+    let default = match (planned.kind, planned.targets()) {
         (LoadBalancerKind::Nlb, TargetType::InstanceLocal) => HealthCheck { timeout: nlb.local_check_timeout, ..local },
         (LoadBalancerKind::NlbInTree, TargetType::InstanceLocal) => local,
-        (LoadBalancerKind::NlbInTree, _) => HealthCheck { interval: nlb.in_tree_check_interval, ..usual },
-        _ => usual,
+        (LoadBalancerKind::NlbInTree, _) => HealthCheck { interval: nlb.in_tree_check_interval, ..default },
+        _ => default,
     };
     HealthCheck {
-        http: planned.check_http.unwrap_or(usual.http),
-        interval: planned.check_interval.unwrap_or(usual.interval),
-        timeout: planned.check_timeout.unwrap_or(usual.timeout),
-        healthy_threshold: planned.healthy_threshold.unwrap_or(usual.healthy_threshold),
-        unhealthy_threshold: planned.unhealthy_threshold.unwrap_or(usual.unhealthy_threshold),
+        http: planned.check_http.unwrap_or(default.http),
+        interval: planned.check_interval.unwrap_or(default.interval),
+        timeout: planned.check_timeout.unwrap_or(default.timeout),
+        healthy_threshold: planned.healthy_threshold.unwrap_or(default.healthy_threshold),
+        unhealthy_threshold: planned.unhealthy_threshold.unwrap_or(default.unhealthy_threshold),
     }
 }
