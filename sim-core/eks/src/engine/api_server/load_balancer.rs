@@ -149,7 +149,7 @@ impl Nlb {
         self.targets_of(node).filter(move |server| !any_routed || routed(server))
     }
 
-    /// The targets to which some node sends new flows: those of a balancer that looks at all zones.
+    /// Returns the targets to which any node may send a new flow.
     pub fn choices_anywhere(&self) -> Vec<ApiServerId> {
         let mut found: Vec<ApiServerId> = self.zones().flat_map(|node| self.choices(node)).collect();
         found.sort_unstable();

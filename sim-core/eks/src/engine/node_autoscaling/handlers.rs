@@ -104,7 +104,7 @@ impl World {
         let endpoints = self.network.interfaces.endpoints();
         let mut addresses = (0..endpoints.len()).filter_map(|nth| endpoints.nth(nth));
         let mut draw = self.key.draw(CALL, 1 << 32 | u64::from(pod.0), 0);
-        addresses.any(|address| matches!(self.behind(origin, address, &mut draw), Far::Answers(_)))
+        addresses.any(|address| matches!(self.network_view().peer_behind(origin, address, &mut draw), Far::Answers(_)))
     }
 
     fn working_pod_of(&self, scaler: Scaler) -> Option<PodId> {

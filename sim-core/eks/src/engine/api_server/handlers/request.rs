@@ -296,19 +296,4 @@ impl World {
         }
         (caller, op, cause.or(trouble.filter(|_| outcome.is_error())))
     }
-
-    /// Whether a request's API server process is still the one that it was sent to.
-    pub(crate) fn server_lives_on(&self, slot: u32) -> bool {
-        self.api.is_same_process(&self.requests, slot)
-    }
-
-    /// Ends the server side of a request without a response.
-    pub(crate) fn drop_from_server(&mut self, slot: u32) {
-        self.requests.drop_from_server(slot)
-    }
-
-    /// Returns the slots of the requests on a connection, oldest first.
-    pub(crate) fn requests_on(&self, connection: u32) -> Vec<u32> {
-        self.requests.on_connection(&self.connections, connection)
-    }
 }

@@ -230,12 +230,6 @@ impl World {
         }
     }
 
-    /// Returns the peer that a client finds behind an address. It gets no response if rules or routes block the path,
-    /// or if anything on it is down or partitioned.
-    pub(crate) fn behind(&self, origin: Origin, address: Address, draw: &mut Draw) -> Far {
-        self.network_view().peer_behind(origin, address, draw)
-    }
-
     #[cold]
     fn address_silent(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let ConnectionState::Dialing { since, address, rest, .. } = self.connections.at(slot).state else { return };
@@ -387,11 +381,6 @@ impl World {
         }
         let reset = kind == EventKind::ConnectionReset;
         self.watches_break(now, owner, silent.map(|(since, _)| since), reset, calendar);
-    }
-
-    /// Returns the current generations of an address's zone and of an API server.
-    pub(crate) fn lives_on(&self, through: Address, server: ApiServerId) -> (u32, u32) {
-        self.network_view().remote_generations(through, server)
     }
 
     /// Marks every open connection whose path has failed as unresponsive. Its client finds out only through its timers.

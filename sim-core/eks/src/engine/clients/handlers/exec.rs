@@ -24,7 +24,6 @@ use crate::ids::{ApiServerId, NodeId};
 use crate::plan::Network;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
-use sim_study::Measure;
 
 const NODE: Purpose = Purpose::new("exec/node");
 const DIAL: Purpose = Purpose::new("exec/dial");

@@ -73,8 +73,8 @@ impl World {
     /// Handles a write whose entry did not commit at its precomputed time.
     pub(crate) fn commit_fails_to_come(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
-        if !self.server_lives_on(slot) {
-            self.drop_from_server(slot);
+        if !self.api.is_same_process(&self.requests, slot) {
+            self.requests.drop_from_server(slot);
         } else if request.is_in_hand() && self.etcd.raft.life(request.member) != request.member_life {
             self.etcd_failures().fail_with_connection(now, slot, calendar);
         }

@@ -244,8 +244,8 @@ impl World {
             self.write_takes_effect(now, slot, is_precomputed, calendar);
         }
         let request = self.requests.at(slot);
-        if !self.server_lives_on(slot) {
-            self.drop_from_server(slot);
+        if !self.api.is_same_process(&self.requests, slot) {
+            self.requests.drop_from_server(slot);
         } else if request.is_in_hand() && request.etcd_try == attempt {
             self.etcd_has_answered(now, slot, is_precomputed, calendar);
         } else {

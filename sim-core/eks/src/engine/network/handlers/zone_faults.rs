@@ -88,7 +88,7 @@ impl World {
         let ping = Some(given_up - timers.ping_timeout).filter(|ping| *ping <= now);
         let sent = connection.unanswered.into_iter().chain(ping).min();
         let resumes = sent.map_or(now, |sent| self.zones.next_repeat(sent, self.mean_way(slot), now));
-        let is_known = self.connections.is_known(slot, self.lives_on(through, server));
+        let is_known = self.connections.is_known(slot, self.network_view().remote_generations(through, server));
         if resumes >= given_up {
             return;
         }
@@ -127,7 +127,7 @@ impl World {
         }
         let last_read = connection.last_read;
         self.watch_for_silence(last_read, handle, calendar);
-        for request in self.requests_on(slot) {
+        for request in self.requests.on_connection(&self.connections, slot) {
             match self.requests.at(request).passage {
                 Passage::Waits => self.send(now, request, calendar),
                 Passage::AnswerHeld => self.answer_again(answers.unwrap_or(now), request, origin, through, calendar),
