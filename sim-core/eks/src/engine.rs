@@ -1,4 +1,18 @@
-//! The simulation engine.
+//! The simulation engine, with one module for each component of EKS. ARCHITECTURE.md has a diagram.
+//!
+//! A component's state machines own its state and make its decisions. They know neither the calendar nor [`World`]. Its
+//! `handlers` respond to events: they call the state machines, apply the results and schedule the next events. A
+//! component's root file says what it models, what it leaves out, and which handlers other components call.
+//!
+//! | Other modules | Contents |
+//! | --- | --- |
+//! | `world` | the state of all components, their startup order, and the dispatch of events and API responses |
+//! | `event` | every kind of event |
+//! | `settings` | component settings that derive from the model's parameters |
+//! | `conservation`, `object_counts` | the totals that invariant tests check |
+//!
+//! Simultaneous events must not decide a result. Whatever could coincide for two entities therefore has a random delay
+//! of its own, such as a loopback hop, and tests shuffle the remaining ties.
 
 pub(crate) mod api_server;
 pub(crate) mod clients;

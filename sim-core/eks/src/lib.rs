@@ -10,14 +10,14 @@
 //!
 //! | Module | Contents |
 //! | --- | --- |
-//! | [`stations`] | Components ("stations"): state machines such as an API server, an etcd member or the scheduler |
-//! | [`journeys`] | Event handlers ("journeys") of each request flow and controller, which connect the components |
-//! | [`world`] | The state of all components, and the dispatch of events to their handlers |
-//! | [`probes`] | Metrics collectors ("probes"), and the timeline of events ([`record::TimelineEvent`]) with their causes |
-//! | [`measures`] | The name, unit and definition of every metric ("measure") |
+//! | [`plan`], [`objects`] | The input: the cluster, its workloads, faults and objectives |
+//! | [`run`] | One replication, which can be advanced step by step and cloned |
+//! | [`record`], [`replay`] | The results: metrics, time series, and the timeline of events with their causes |
+//! | [`measures`] | The name, unit and definition of every metric |
 //! | [`parameters`] | Every parameter, with its default, range and source |
 //! | [`omissions`] | What the model leaves out, and how that affects results |
 //!
+//! The private module `engine` has the simulation itself, with one folder for each component of EKS.
 //! Application requests are simulated by `sim-traffic`, and replications are run and aggregated by `sim-study`.
 //!
 //! # Example

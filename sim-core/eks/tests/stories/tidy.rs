@@ -1,10 +1,12 @@
-//! The code itself keeps the rules of ARCHITECTURE.md.
+//! Checks that the source code follows the rules of ARCHITECTURE.md.
 
-use std::collections::{BTreeMap, BTreeSet};
+#[path = "../../../../tests/support/module_graph.rs"]
+mod module_graph;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Every source file below a folder, with its text up to its unit tests.
+/// Returns every source file below a folder, without its unit tests.
 fn sources(folder: &str) -> Vec<(PathBuf, String)> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder);
     let mut folders = vec![root];
@@ -25,7 +27,7 @@ fn sources(folder: &str) -> Vec<(PathBuf, String)> {
     files
 }
 
-/// The lines of code, without comments, that contain one of the words.
+/// Returns the lines whose code, ignoring comments, contains one of the words.
 fn lines_with(files: &[(PathBuf, String)], words: &[&str]) -> Vec<String> {
     let mut found = Vec::new();
     for (path, code) in files {
@@ -39,7 +41,7 @@ fn lines_with(files: &[(PathBuf, String)], words: &[&str]) -> Vec<String> {
     found
 }
 
-/// The engine's source files other than the handlers and the files that dispatch events to them.
+/// Returns the engine's source files, except the handlers and the file that dispatches events to them.
 fn state_machines() -> Vec<(PathBuf, String)> {
     let mut files = sources("src/engine");
     let is_handler = |path: &Path| path.iter().any(|part| part == "handlers" || part == "handlers.rs");
@@ -61,69 +63,22 @@ fn state_machines_do_not_know_the_calendar() {
     assert!(found.is_empty(), "{found:#?}");
 }
 
-/// The modules of the crate that import each other, be it by way of others, and why that is so.
-const CYCLES: [(&[&str], &str); 1] = [(
-    &["parameters", "plan", "prices"],
-    "prices that users set are values of parameters; what an instance of the plan costs is asked of both",
-)];
-
-/// By module of the crate, with its folder: the modules that it names.
-fn imports() -> BTreeMap<String, BTreeSet<String>> {
-    let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    for (path, code) in sources("src") {
-        let below = path.strip_prefix(&root).expect("a source of the crate");
-        let module = below.iter().next().expect("a name").to_string_lossy().trim_end_matches(".rs").to_owned();
-        if module == "lib" {
-            continue; // it names all of them
-        }
-        if module == "compat" {
-            imports.entry(module).or_default(); // other modules only re-export it at the released paths
-            continue;
-        }
-        let bare = code.lines().filter_map(|line| line.split("//").next());
-        let named = bare.flat_map(|line| line.split("crate::").skip(1));
-        let names = named.map(|name| name.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect());
-        imports.entry(module).or_default().extend(names);
-    }
-    imports
-}
-
-/// All modules that one imports, be it by way of others.
-fn reached<'a>(imports: &'a BTreeMap<String, BTreeSet<String>>, from: &'a str) -> BTreeSet<&'a str> {
-    let (mut reached, mut next) = (BTreeSet::new(), vec![from]);
-    while let Some(module) = next.pop() {
-        let new = imports.get(module).into_iter().flatten().filter(|other| reached.insert(other.as_str()));
-        next.extend(new.map(String::as_str));
-    }
-    reached
+/// Users set prices through parameters, and the price of a planned instance depends on both.
+#[test]
+fn only_parameters_plan_and_prices_import_each_other() {
+    let cycles = module_graph::cycles(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"));
+    assert_eq!(cycles, [["parameters", "plan", "prices"]]);
 }
 
 #[test]
-fn modules_import_each_other_only_where_a_reason_is_given() {
-    let imports = imports();
-    let names_a_module = |name: &String| imports.contains_key(name);
-    assert!(imports.values().flatten().all(names_a_module), "an import that is no module: {imports:#?}");
-    let reached: BTreeMap<&str, BTreeSet<&str>> =
-        imports.keys().map(|module| (module.as_str(), reached(&imports, module))).collect();
-    let knot_of = |module: &str| -> Vec<&str> {
-        reached[module].iter().copied().filter(|other| reached[other].contains(module)).collect()
-    };
-    let is_knot = |knot: &Vec<&str>| knot.len() > 1;
-    let found: BTreeSet<Vec<&str>> = reached.keys().map(|module| knot_of(module)).filter(is_knot).collect();
-    let known: BTreeSet<Vec<&str>> = CYCLES.iter().map(|(modules, _)| modules.to_vec()).collect();
-    assert_eq!(found, known, "cycles between the modules of sim-eks, and those that are known");
-}
-
-#[test]
-fn the_kernel_and_the_study_name_no_type_of_the_model() {
+fn kernel_and_study_crates_name_no_eks_type() {
     for folder in ["../kernel/src", "../study/src"] {
         let found = lines_with(&sources(folder), &["sim_eks", "kubelet", "Kubelet", "Etcd", "ApiServer"]);
         assert!(found.is_empty(), "{found:#?}");
     }
 }
 
-/// A parameter that nothing reads would promise what the model does not do.
+/// An unused parameter would suggest behavior that the model lacks.
 #[test]
 fn every_parameter_is_read_outside_the_registry() {
     let mut files = sources("src");
@@ -138,17 +93,17 @@ fn every_parameter_is_read_outside_the_registry() {
     }
 }
 
-/// A time in the code is a default that nobody sources: it belongs into `parameters/`, or beside its type in `objects/`. The windows of the series are
-/// no part of the model.
+/// A literal duration is a default without a source. It belongs in `parameters/`, or next to its type in `objects/`.
+/// The windows of the time series in `plan.rs` are not part of the model.
 #[test]
-fn no_default_stands_outside_the_registry() {
+fn defaults_are_defined_only_in_the_registry() {
     let mut found = lines_with(&sources("src"), &["from_secs(", "from_millis(", "from_micros(", "from_mins(", "Law::"]);
     let exempt = ["/plan.rs:", "/parameters/value.rs:", "/objects/"];
     found.retain(|line| !exempt.iter().any(|file| line.contains(file)));
     assert!(found.is_empty(), "{found:#?}");
 }
 
-/// Notes that were taken before the code was written are no source: the repository does not hold them.
+/// Readers must be able to open every cited source.
 #[test]
 fn no_file_cites_a_document_that_the_repository_lacks() {
     let missing = concat!("facts", "/");
