@@ -214,7 +214,8 @@ impl Run {
         let mut series = world.metrics.requests.series(now);
         series.push(world.database_series(now));
         let mut balances = world.control_plane_balances();
-        let (more_measures, more_series, more_balances) = world.cluster_measures(now);
+        let update_began = world.api.fleet.roll().map(|roll| roll.began);
+        let (more_measures, more_series, more_balances) = world.cluster.final_metrics(&world.model, now, update_began);
         measures.extend(more_measures);
         series.extend(more_series);
         balances.extend(more_balances);

@@ -1,6 +1,20 @@
-//! The cluster state: nodes, pods, workloads, node groups and the controllers that act on them.
+//! The cluster state that all components share: nodes, pods, workloads, node groups and the controllers' queues.
 //!
-//! What acts on this state lies in the journeys; `journeys/controllers/objects.rs` says what a committed write changes.
+//! Nodes and pods keep their actual state apart from their API objects, which change only when etcd commits a write. A
+//! run starts in a steady state: observed nodes, pods and volumes are where the input has them, and the scheduler
+//! places the rest, drawn for each replication.
+//!
+//! | file | contents |
+//! | --- | --- |
+//! | `node` | an instance and its Node object |
+//! | `pod` | a pod's object, containers and endpoint status |
+//! | `pod_table` | all pods, with slot reuse and copy-on-write forks |
+//! | `initial` | the state at time 0 |
+//! | `handlers` | the notification of all components when a pod changes |
+//!
+//! Entry points: `on_pod_changed` for a state transition of a pod, `set_pod_readiness` for its Ready condition, and
+//! `update_pod` for changes that only affect traffic and metrics. Committed writes arrive through
+//! `on_cluster_write_committed` of the controllers.
 
 pub(crate) mod handlers;
 pub(crate) mod initial;
@@ -59,106 +73,106 @@ use pod::ZoneSet;
 use pod_table::Pods;
 use sim_kernel::stations::TokenBucket;
 use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
+use sim_study::{Measure, Series};
 
-/// Nodes, pods, Deployments, node groups and controllers.
+/// The state of nodes, pods, workloads, node groups and controllers.
 #[derive(Clone)]
 pub struct ClusterState {
     pub(crate) nodes: Vec<Node>,
     /// The images of the workloads.
     pub(crate) images: Images,
-    /// The images that nodes pull, and the pods that wait for them.
+    /// The image pulls of each node, and the pods that wait for them.
     pub(crate) image_stores: ImageStores,
-    /// The memory that pods use which do not use what they request.
+    /// The memory usage of pods whose usage differs from their request.
     pub(crate) memory: Memory,
-    /// The addresses of each node's pods.
+    /// The VPC CNI's IP address pool on each node.
     pub(crate) pools: Vec<AddressPool>,
     pub(crate) pods: Pods,
     pub(crate) deployments: Vec<Deployment>,
     pub(crate) replica_sets: Vec<ReplicaSet>,
-    /// What the StatefulSets know of their ordinals.
+    /// The ordinals of each StatefulSet, sorted by workload.
     pub(crate) stateful_sets: Vec<StatefulSet>,
-    /// The Jobs of the plan.
+    /// The Jobs, sorted by workload.
     pub(crate) jobs: Vec<Job>,
-    /// The volumes that the pods of StatefulSets claim.
+    /// The EBS volumes that pods claim.
     pub(crate) volumes: Volumes,
-    /// The DaemonSets of the plan.
     pub(crate) daemon_sets: Vec<DaemonSet>,
-    /// The HorizontalPodAutoscalers of the Deployments that have one.
+    /// The HorizontalPodAutoscaler of each workload, unused if it has none.
     pub(crate) autoscalers: Vec<Autoscaler>,
-    /// The demands on the Deployments.
+    /// The CPU load on each workload.
     pub(crate) loads: Vec<Load>,
-    /// The Services in front of the Deployments, by these.
+    /// The Service of each workload.
     pub(crate) services: Vec<Service>,
     pub(crate) groups: Vec<NodeGroup>,
     pub(crate) fargate: Fargate,
     pub(crate) lifecycle: NodeLifecycle,
-    /// What the last look found; kept so that looks allocate nothing.
+    /// The findings of the last node monitor pass, kept to reuse their allocations.
     pub(crate) look: Look,
     pub(crate) cloud_nodes: CloudNodes,
     pub(crate) pod_gc: PodGc,
     pub(crate) drain: Drain,
-    /// The patch of Fargate that is under way.
+    /// The Fargate OS patching in progress.
     pub(crate) patch: FargatePatch,
     /// The updates of managed node groups.
     pub(crate) updates: Vec<GroupUpdate>,
-    /// The zone that the cluster is shifted away from.
+    /// The state of the zonal shift.
     pub(crate) shift: ZonalShift,
     pub(crate) placement: Placement,
     pub(crate) scheduler: SchedulerQueue,
-    /// What the scheduler found for the pod in its cycle.
+    /// The result of the current scheduling cycle.
     pub(crate) found: Found,
-    /// Whom that pod would have to evict.
+    /// The preemption candidate of the current scheduling cycle.
     pub(crate) candidate: Option<Candidate>,
-    /// The pods that are to get the room of others.
+    /// The pods that have preempted others and wait for their nominated node.
     pub(crate) nominations: Vec<Nomination>,
-    /// The lowest priority that any pod has.
+    /// The lowest priority of any pod. Pods at this priority skip the preemption search.
     pub(crate) lowest_priority: i32,
-    /// The controllers' clients, with what each has still to send.
+    /// The API client of each controller, with its queued requests.
     pub(crate) clients: [ControllerClient<(ApiOp, Cause)>; Controller::COUNT],
     /// The controllers' work queues.
     pub(crate) work: [WorkQueue; Controller::COUNT],
-    /// The pods that the workers of the node lifecycle controller have still to mark not ready, by node.
+    /// The pods that the node lifecycle controller still has to mark unready, by node.
     pub(crate) marking: Vec<(NodeId, Vec<PodId>)>,
-    /// When the queues of nodes to taint are looked at next.
+    /// The time of the next poll of the taint queues.
     pub(crate) taint_alarm: Option<SimTime>,
     pub(crate) probe: ClusterProbe,
-    /// How long each service is down or degraded.
+    /// The time that each service is down or degraded.
     pub(crate) outages: Outages,
     pub(crate) pod_counts: PodCounts,
-    /// The pod with which the longest wait of each kind ended.
+    /// The pod that ended the longest wait of each kind.
     pub(crate) last_pods: std::collections::BTreeMap<Wait, LastPod>,
-    /// What the replicas that do not serve wait for.
+    /// The reasons why replicas are not serving.
     pub(crate) pod_waits: PodWaitProbe,
     pub(crate) latency: PodLatency,
-    /// The autoscaler of the nodes, if there is one, whichever it is.
+    /// The state that Karpenter and the Cluster Autoscaler have in common.
     pub(crate) autoscaler: NodeAutoscaler,
-    /// What it remembers where it is Karpenter.
+    /// The state of Karpenter, if it is the node autoscaler.
     pub(crate) karpenter: Karpenter,
-    /// What it remembers where it is the Cluster Autoscaler.
+    /// The state of the Cluster Autoscaler, if it is the node autoscaler.
     pub(crate) scaler: ClusterAutoscaler,
     pub(crate) scaling: ScalingProbe,
-    /// Instances that EC2 lets the account launch.
+    /// The account's EC2 rate limit on instance launches.
     pub(crate) run_instances: TokenBucket,
     pub(crate) spot_at_risk: Vec<AtRisk>,
-    /// Pods of which the kube-proxies of some zones have not heard what the API says of them.
+    /// Pods whose last endpoint change the kube-proxies of these zones have missed.
     pub(crate) unheard: Vec<(ZoneSet, PodId)>,
-    /// The zones that most others do not reach.
+    /// The zones that most other zones cannot reach.
     pub(crate) cut_off: ZoneSet,
     gone: usize,
 }
 
-/// The clocks that a leader winds up.
+/// A periodic timer that a leader starts.
 #[derive(Clone, Copy)]
 pub(crate) enum Clock {
-    /// Looks at all nodes.
+    /// The node monitor pass.
     NodeMonitor,
-    /// Looks at the queues of nodes to taint.
+    /// The poll of the taint queues.
     TaintPoll,
-    /// Looks at NotReady nodes' instances.
+    /// The sync of the cloud node lifecycle controller.
     CloudNodes,
-    /// Looks for pods of nodes that are gone.
+    /// The pass of the pod garbage collector.
     PodGc,
-    /// Looks through the scheduler's queues.
+    /// The flush of the scheduling queues.
     SchedulerQueue,
 }
 
@@ -181,42 +195,39 @@ impl Clock {
     }
 }
 
-/// Who watches what: whose the watch delay is.
+/// The subject of a watch event, which keys the random draw of its delay.
 #[derive(Clone, Copy)]
 pub(crate) enum Watcher {
-    /// A controller, of a node's heartbeat.
+    /// A node's heartbeat, watched by the node lifecycle controller.
     Heartbeat(NodeId),
-    /// A kubelet, a controller or the scheduler, of a pod.
+    /// A pod, watched by a kubelet, a controller or the scheduler.
     Pod(PodId),
-    /// A controller, of a key of its work queue.
+    /// An object with this work queue key, watched by a controller.
     Key(Controller, u32),
 }
 
-/// A pod that is to get the room of others.
+/// The reservation of a node for a pod that has preempted others there (`nominatedNodeName`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Nomination {
-    /// Which.
     pub(crate) pod: PodId,
-    /// Its priority.
     pub(crate) priority: i32,
-    /// Where.
     pub(crate) node: NodeId,
 }
 
 impl ClusterState {
-    /// The cluster in its steady state: every wanted node Ready, every pod where the scheduler puts it and serving, or
-    /// Pending where there is no room.
+    /// Creates the cluster in its steady state: all desired nodes are Ready, and every pod is scheduled and serving, or
+    /// Pending if it fits no node. `joins` returns whether the nodes of a group in a zone can reach the API server.
     pub fn new(plan: &Plan, joins: impl Fn(usize, ZoneId) -> bool) -> Self {
         ClusterState::of_model(&Model::from(plan.clone()), RunKey::new(0, 0), joins)
     }
 
-    /// The same for one replication of a model. `joins` tells whether the nodes of a group in a zone reach the API server.
+    /// Creates the steady state of one replication of a model. See [`ClusterState::new`].
     pub(crate) fn of_model(plan: &Model, key: RunKey, joins: impl Fn(usize, ZoneId) -> bool) -> Self {
         let parameters = &plan.parameters;
         let zones = plan.cluster.zones.len();
-        // A cluster that is created in the run has nothing of what it will have.
-        let begins_empty = plan.creation.is_some();
-        let size = |planned: &crate::plan::Deployment| if begins_empty { 0 } else { planned.replicas };
+        // A cluster that is created during the run starts without nodes or workloads.
+        let starts_empty = plan.creation.is_some();
+        let size = |planned: &crate::plan::Deployment| if starts_empty { 0 } else { planned.replicas };
         let planned = || (0..).zip(&plan.deployments).map(|(id, planned)| (id, planned, size(planned)));
         let mut state = ClusterState {
             nodes: Vec::new(),
@@ -227,15 +238,15 @@ impl ClusterState {
             pods: Pods::default(),
             deployments: planned().map(|(id, _, size)| Deployment::new(size, ReplicaSetId(id))).collect(),
             replica_sets: planned().map(|(id, planned, size)| replica_set(id, planned, size)).collect(),
-            stateful_sets: stateful_sets(plan, begins_empty),
+            stateful_sets: stateful_sets(plan, starts_empty),
             jobs: jobs(plan),
             volumes: Volumes::default(),
-            daemon_sets: plan.cluster.daemon_sets.iter().map(|set| daemon_set(set, begins_empty)).collect(),
+            daemon_sets: plan.cluster.daemon_sets.iter().map(|set| daemon_set(set, starts_empty)).collect(),
             autoscalers: vec![Autoscaler::default(); plan.deployments.len()],
             loads: plan.deployments.iter().map(load).collect(),
             services: vec![Service::default(); plan.deployments.len()],
-            groups: plan.cluster.node_groups.iter().map(|group| node_group(group, plan, begins_empty)).collect(),
-            fargate: fargate_at_start(plan, begins_empty),
+            groups: plan.cluster.node_groups.iter().map(|group| node_group(group, plan, starts_empty)).collect(),
+            fargate: fargate_at_start(plan, starts_empty),
             lifecycle: NodeLifecycle::new(&parameters.node_lifecycle, zones),
             look: Look::default(),
             cloud_nodes: CloudNodes::default(),
@@ -280,37 +291,37 @@ impl ClusterState {
         state
     }
 
-    /// Nodes that there ever were, in the order of their ids.
+    /// Returns the number of nodes ever created, which is also the next id.
     pub fn node_count(&self) -> u32 {
         self.nodes.len() as u32
     }
 
-    /// The zone of a node.
+    /// Returns the zone of a node.
     pub fn zone_of(&self, node: NodeId) -> ZoneId {
         self.nodes[node.index()].zone
     }
 
-    /// Whether the API holds a Node object of it.
+    /// Returns whether a node has a Node object.
     pub fn node_object_exists(&self, node: NodeId) -> bool {
         self.nodes[node.index()].ready().is_some()
     }
 
-    /// Node objects in the API.
+    /// Returns the number of Node objects.
     pub fn node_objects(&self) -> u64 {
         self.nodes.iter().filter(|node| node.ready().is_some()).count() as u64
     }
 
-    /// Pods that are gone.
+    /// Returns the number of pods that have been removed.
     pub fn gone(&self) -> usize {
         self.gone
     }
 
-    /// Pod objects in the API.
+    /// Returns the number of pod objects.
     pub fn pod_objects(&self) -> u64 {
         (self.pods.len() - self.gone) as u64
     }
 
-    /// A node comes into being; its Node object follows once its kubelet registers.
+    /// Adds a node. Its Node object follows once its kubelet registers.
     pub(crate) fn add_node(&mut self, plan: &Plan, node: Node) {
         self.placement.add(node.zone, node.offering, plan.cluster.offering(node.offering));
         self.daemon_sets.iter_mut().for_each(DaemonSet::add_node);
@@ -324,38 +335,39 @@ impl ClusterState {
         self.pools.push(AddressPool::new(SimTime::ZERO));
     }
 
-    /// What the pods of a DaemonSet belong to.
+    /// Returns the workload id of a DaemonSet. DaemonSets follow all other workloads.
     pub(crate) fn daemon_set_id(&self, index: usize) -> WorkloadId {
         WorkloadId((self.deployments.len() + index) as u32)
     }
 
-    /// The DaemonSet that pods belong to.
+    /// Returns the index in `daemon_sets` of a workload that is a DaemonSet.
     pub(crate) fn daemon_set_index(&self, id: WorkloadId) -> usize {
         id.index() - self.deployments.len()
     }
 
-    /// The place of a StatefulSet in the table of its kind.
+    /// Returns the index in `stateful_sets` of a workload, if it is a StatefulSet.
     pub(crate) fn stateful_index(&self, deployment: WorkloadId) -> Option<usize> {
         self.stateful_sets.binary_search_by_key(&deployment, |set| set.deployment).ok()
     }
 
-    /// The ReplicaSet of a pod.
+    /// Returns the ReplicaSet of a pod.
     pub(crate) fn set_of(&self, pod: PodId) -> ReplicaSetId {
         let pod = &self.pods[pod.index()];
         let deployment = &self.deployments[pod.deployment.index()];
-        // A StatefulSet has one set of pods, whatever their template.
+        // A StatefulSet has a single set for all its revisions.
         let newest = deployment.revision();
         deployment.set(pod.revision.min(newest))
     }
 
-    /// A pod's object goes.
+    /// Counts the removal of a pod object.
     pub(crate) fn forget_pod(&mut self, workload: WorkloadId, was_pending: bool) {
         self.pods.loses_object(workload);
         self.gone += 1;
         self.probe.pod_is_gone(was_pending);
     }
 
-    /// Conservation: what came to a station of this half must have left it, been lost, or be inside.
+    /// Returns the conservation checks: everything that entered a queue or table has left it, was dropped, or is still
+    /// in it.
     pub(crate) fn balances(&self, plan: &Plan) -> Vec<Balance> {
         let mut balances = self.probe.balances(&self.nodes, &self.pods);
         if !plan.cluster.fargate_profiles.is_empty() {
@@ -407,6 +419,25 @@ impl ClusterState {
     pub(crate) fn cause_of_set(&self, set: ReplicaSetId) -> Cause {
         self.deployments[self.replica_sets[set.index()].deployment.index()].story
     }
+
+    /// Returns the metrics, time series and conservation checks of nodes, pods and controllers at the end of a run.
+    /// `control_plane_update` is the start of a control plane update that is still in progress.
+    pub(crate) fn final_metrics(
+        &mut self,
+        model: &Model,
+        end: SimTime,
+        control_plane_update: Option<SimTime>,
+    ) -> (Vec<Measure>, Vec<Series>, Vec<Balance>) {
+        let stateful = self.stateful_sets.iter().filter_map(StatefulSet::updating_since);
+        let rollout = self.deployments.iter().filter_map(Deployment::updating_since).chain(stateful).min();
+        self.probe.updates_stay(end, rollout, control_plane_update);
+        let mut measures = self.probe.measures(end, &self.pods);
+        measures.extend(self.latency.measures());
+        measures.extend(self.scaling.measures(end));
+        let series = self.probe.series(model, end);
+        let balances = self.balances(model);
+        (measures, series, balances)
+    }
 }
 
 fn load(planned: &crate::plan::Deployment) -> Load {
@@ -417,18 +448,18 @@ fn load(planned: &crate::plan::Deployment) -> Load {
     load
 }
 
-fn fargate_at_start(plan: &Model, begins_empty: bool) -> Fargate {
+fn fargate_at_start(plan: &Model, starts_empty: bool) -> Fargate {
     let fargate = Fargate::of_spec(Spec::of(plan));
-    if begins_empty { fargate.begins_without_profiles() } else { fargate }
+    if starts_empty { fargate.begins_without_profiles() } else { fargate }
 }
 
-fn node_group(planned: &crate::plan::NodeGroup, plan: &Model, begins_empty: bool) -> NodeGroup {
+fn node_group(planned: &crate::plan::NodeGroup, plan: &Model, starts_empty: bool) -> NodeGroup {
     let kubelet = plan.objects.kubelet_versions.get(&planned.name).copied().unwrap_or(plan.cluster.version.minor);
-    if begins_empty { NodeGroup::unmade(planned, kubelet) } else { NodeGroup::new(planned, kubelet) }
+    if starts_empty { NodeGroup::unmade(planned, kubelet) } else { NodeGroup::new(planned, kubelet) }
 }
 
-fn daemon_set(planned: &crate::plan::DaemonSet, begins_empty: bool) -> DaemonSet {
-    DaemonSet::new(planned.created.is_none() && !begins_empty)
+fn daemon_set(planned: &crate::plan::DaemonSet, starts_empty: bool) -> DaemonSet {
+    DaemonSet::new(planned.created.is_none() && !starts_empty)
 }
 
 fn replica_set(id: u32, planned: &crate::plan::Deployment, size: u32) -> ReplicaSet {
@@ -442,11 +473,11 @@ fn jobs(plan: &Plan) -> Vec<Job> {
     all.filter_map(|(id, planned)| planned.control.job.as_ref().map(|job| Job::new(id, job))).collect()
 }
 
-fn stateful_sets(plan: &Plan, begins_empty: bool) -> Vec<StatefulSet> {
+fn stateful_sets(plan: &Plan, starts_empty: bool) -> Vec<StatefulSet> {
     let all = (0..).map(WorkloadId).zip(&plan.deployments);
-    let own = all.filter(|(_, planned)| planned.control.kind == WorkloadKind::StatefulSet);
-    let size = |planned: &crate::plan::Deployment| if begins_empty { 0 } else { planned.replicas };
-    own.map(|(id, planned)| StatefulSet::new(id, size(planned), planned.control.is_parallel)).collect()
+    let stateful = all.filter(|(_, planned)| planned.control.kind == WorkloadKind::StatefulSet);
+    let size = |planned: &crate::plan::Deployment| if starts_empty { 0 } else { planned.replicas };
+    stateful.map(|(id, planned)| StatefulSet::new(id, size(planned), planned.control.is_parallel)).collect()
 }
 
 fn queue_timing(plan: &Plan) -> QueueTiming {
@@ -477,13 +508,13 @@ fn work_queue(plan: &Plan, controller: Controller) -> WorkQueue {
     let workers = match controller {
         Controller::NodeLifecycle => controllers.node_workers,
         Controller::DaemonSet => controllers.daemon_set_syncs,
-        Controller::AttachDetach => u64::from(u32::MAX), // each volume has its own
+        Controller::AttachDetach => u64::from(u32::MAX), // Each volume has its own worker.
         _ => controllers.concurrent_syncs,
     };
     WorkQueue::new(workers as u32, base, max)
 }
 
-/// Requests per second and burst of a controller's client.
+/// Returns the QPS and burst of a controller's client.
 pub(crate) fn client_rate(parameters: &Parameters, controller: Controller) -> (f64, u64) {
     match controller {
         Controller::Scheduler => (parameters.scheduler.qps, parameters.scheduler.burst),
@@ -492,7 +523,7 @@ pub(crate) fn client_rate(parameters: &Parameters, controller: Controller) -> (f
     }
 }
 
-/// The lowest priority that any pod has.
+/// Returns the lowest priority of any workload.
 fn lowest_priority(plan: &Plan) -> i32 {
     let workloads = plan.deployments.len() + plan.cluster.daemon_sets.len();
     (0..workloads).map(|index| plan.priority(index)).min().unwrap_or(0)

@@ -1,4 +1,30 @@
-//! controllers
+//! The controllers of kube-controller-manager and the cloud controller manager, and `kubectl drain`.
+//!
+//! Each controller follows its upstream package under `pkg/controller`: watch events add keys to a work queue, workers
+//! sync them, and requests go through a rate-limited client. State changes only when etcd commits a request. A new
+//! leader starts from fresh lists, so grace periods, tolerations and unmount waits restart.
+//!
+//! Left out: rollbacks, `maxSurge` of DaemonSets, indexed Jobs, Job deadlines and failure policies, custom HPA metrics,
+//! the delay of a PodDisruptionBudget's status, and the owner garbage collector and namespace controller.
+//!
+//! | files | contents |
+//! | --- | --- |
+//! | `work_queue`, `client` | the queue and the API client of every controller |
+//! | `deployment`, `replica_set`, `scale_down`, `argo_rollout` | rollouts and replicas |
+//! | `stateful_set`, `daemon_set`, `daemon_set_view`, `job`, `cron_job` | the other workload kinds |
+//! | `pod_autoscaler` | the HorizontalPodAutoscaler and its metrics |
+//! | `endpoint_slice`, `volumes` | EndpointSlices; the attach-detach controller |
+//! | `node_lifecycle`, `taint_queue`, `taint_eviction`, `cloud_node`, `pod_gc` | the response to failed nodes |
+//! | `budgets`, `budget_view`, `disruption_budget`, `drain`, `quotas` | evictions and ResourceQuota admission |
+//! | `state`, `events` | policies compiled from the model; timeline events |
+//!
+//! Entry points:
+//!
+//! - `on_started_leading` and `on_stopped_leading`, from leader election;
+//! - `on_cluster_write_committed` and `on_cluster_response`, from the API server;
+//! - `on_replica_changed` and the `on_daemon_pod_*` and `on_job_pod_*` handlers, when a pod changes;
+//! - `queue_request`, `request_pod_deletion` and `request_eviction`, for components that send requests;
+//! - `budget_view` and `daemon_set_view`, for read-only queries.
 
 pub(crate) mod argo_rollout;
 pub(crate) mod budget_view;

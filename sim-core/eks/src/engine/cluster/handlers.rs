@@ -13,6 +13,7 @@ use crate::engine::metrics::recovery::Wait;
 use crate::engine::metrics::{last_pod, replica_loss};
 use crate::engine::network::pod_link::PodLink;
 use crate::engine::scheduler::framework::PodKey;
+use crate::engine::scheduler::queue::Reasons;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
 use crate::plan::ZoneId;
@@ -271,8 +272,10 @@ impl World {
         };
         let node = self.cluster.pods[pod.index()].node.filter(|_| frees_resources);
         match node {
-            Some(node) if self.cluster.placement.is_open(node) => self.room_appears(now, calendar),
-            Some(_) => self.topology_changes(now, calendar),
+            Some(node) if self.cluster.placement.is_open(node) => {
+                self.requeue_unschedulable_pods(now, Reasons::ROOM, calendar)
+            }
+            Some(_) => self.requeue_unschedulable_pods(now, Reasons::PODS, calendar),
             None => {}
         }
     }

@@ -1,4 +1,4 @@
-//! Event handlers.
+//! The event handlers of each controller. `control_loop` has the work queue and request handling that they share.
 
 pub(crate) mod budgets;
 pub(crate) mod cloud_node;

@@ -77,7 +77,7 @@ impl World {
                 key: self.key,
                 cluster: &self.cluster,
                 joined: &self.metrics.creation.joined,
-                should_run_daemon: &|daemon_set, node| self.daemon_may_run(daemon_set, node),
+                should_run_daemon: &|daemon_set, node| self.daemon_set_view().should_run(daemon_set, node),
             };
             let listing = kubectl.listing(now);
             self.metrics.creation.at_end = Some((now, listing));

@@ -310,7 +310,7 @@ impl World {
         }
         let Request { standing, server, aim: op, cause, .. } = *self.requests.at(request.slot);
         match standing {
-            Standing::OnCores(_) if self.budget_refuses(op) || self.quota_refuses(now, op, cause) => {
+            Standing::OnCores(_) if self.budget_view().refuses(op) || self.quota_refuses(now, op, cause) => {
                 self.leave_server(now, request.slot, Outcome::Withheld, calendar);
             }
             Standing::OnCores(seat) => {

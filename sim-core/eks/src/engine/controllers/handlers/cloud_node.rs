@@ -9,6 +9,7 @@ use crate::cause::Cause;
 use crate::engine::cluster::Clock;
 use crate::engine::cluster::node::{Instance, Ready};
 use crate::engine::event::{Calendar, Event};
+use crate::engine::scheduler::queue::Reasons;
 use crate::engine::world::World;
 use crate::ids::{Component, NodeId};
 use crate::record::{EventKind, Weight};
@@ -53,7 +54,7 @@ impl World {
         self.cluster.lifecycle.condition(node, None);
         self.cluster.placement.exists(node, false);
         self.cluster.placement.set_open(node, false);
-        self.topology_changes(now, calendar);
+        self.requeue_unschedulable_pods(now, Reasons::PODS, calendar);
         self.cluster.probe.node_is_deleted(now, previous);
         self.observe_pods_on(now, node);
         let zone = self.cluster.zone_of(node);
@@ -76,6 +77,6 @@ impl World {
             self.end_daemon_without_node(now, index, node, calendar);
         }
         // A zone without Nodes no longer counts for a `DoNotSchedule` topology spread constraint.
-        self.room_appears(now, calendar);
+        self.requeue_unschedulable_pods(now, Reasons::ROOM, calendar);
     }
 }

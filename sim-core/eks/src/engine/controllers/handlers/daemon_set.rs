@@ -242,20 +242,4 @@ impl World {
     pub(crate) fn daemon_set_view(&self) -> DaemonSetView<'_> {
         DaemonSetView { model: &self.model, cluster: &self.cluster }
     }
-
-    pub(crate) fn daemon_may_run(&self, id: WorkloadId, node: NodeId) -> bool {
-        self.daemon_set_view().should_run(id, node)
-    }
-
-    pub(crate) fn brings_network(&self, pod: &Pod) -> bool {
-        self.daemon_set_view().provides_network(pod)
-    }
-
-    pub(crate) fn is_in_host_network(&self, pod: &Pod) -> bool {
-        self.daemon_set_view().uses_host_network(pod)
-    }
-
-    pub(crate) fn network_comes_with_a_pod(&self, node: NodeId) -> bool {
-        self.daemon_set_view().has_network_provider(node)
-    }
 }

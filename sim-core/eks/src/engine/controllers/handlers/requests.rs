@@ -12,15 +12,11 @@ use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
 use crate::engine::api_server::fleet::Kind;
 use crate::engine::cluster::{Watcher, client_rate};
-use crate::engine::conservation::Balance;
-use crate::engine::controllers::deployment::Deployment;
 use crate::engine::controllers::events::EventRecorder;
-use crate::engine::controllers::stateful_set::StatefulSet;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{Component, Controller, ReplicaSetId, VolumeId, WorkloadId};
 use sim_kernel::SimTime;
-use sim_study::{Measure, Series};
 
 impl World {
     /// Starts the controllers of a component's new leader, from fresh lists and without the previous leader's state. At
@@ -333,19 +329,6 @@ impl World {
     /// Returns whether `generation` identifies a component's current leader.
     pub(crate) fn acts(&self, component: Component, generation: u32) -> bool {
         self.leader(component).is_some_and(|(_, current)| current == generation)
-    }
-
-    /// Returns the metrics, time series and conservation checks of nodes, pods and controllers.
-    pub(crate) fn cluster_measures(&mut self, end: SimTime) -> (Vec<Measure>, Vec<Series>, Vec<Balance>) {
-        let stateful = self.cluster.stateful_sets.iter().filter_map(StatefulSet::updating_since);
-        let rollout = self.cluster.deployments.iter().filter_map(Deployment::updating_since).chain(stateful).min();
-        self.cluster.probe.updates_stay(end, rollout, self.api.fleet.roll().map(|roll| roll.began));
-        let mut measures = self.cluster.probe.measures(end, &self.cluster.pods);
-        measures.extend(self.cluster.latency.measures());
-        measures.extend(self.cluster.scaling.measures(end));
-        let series = self.cluster.probe.series(&self.model, end);
-        let balances = self.cluster.balances(&self.model);
-        (measures, series, balances)
     }
 
     /// Returns the recorder of the controllers' timeline events.

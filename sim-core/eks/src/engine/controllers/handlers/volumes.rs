@@ -240,7 +240,14 @@ impl World {
     }
 
     /// Schedules a step of a volume after a duration drawn from `distribution`.
-    fn volume_takes(&mut self, now: SimTime, id: VolumeId, distribution: &Law, step: VolumeStep, calendar: &mut Calendar) {
+    fn volume_takes(
+        &mut self,
+        now: SimTime,
+        id: VolumeId,
+        distribution: &Law,
+        step: VolumeStep,
+        calendar: &mut Calendar,
+    ) {
         let volume = self.cluster.volumes.at_mut(id);
         let (entity, generation) = (u64::from(volume.deployment.0) << 32 | u64::from(volume.ordinal), volume.life());
         let ordinal = volume.next_draw();
@@ -251,7 +258,14 @@ impl World {
     }
 
     /// Completes a step of a volume, or retries it if a fault blocks EBS.
-    pub(crate) fn volume(&mut self, now: SimTime, id: VolumeId, generation: u32, step: VolumeStep, calendar: &mut Calendar) {
+    pub(crate) fn volume(
+        &mut self,
+        now: SimTime,
+        id: VolumeId,
+        generation: u32,
+        step: VolumeStep,
+        calendar: &mut Calendar,
+    ) {
         let is_zone_down = self.cluster.volumes.at(id).zone.is_some_and(|zone| !self.zones.has_power(zone));
         let stuck = self.volumes_are_stuck(self.cluster.volumes.at(id).zone);
         let is_stale = self.cluster.volumes.at(id).life() != generation;
@@ -313,9 +327,5 @@ impl World {
                 self.order(now, ApiOp::BindPod(pod, node), cause, calendar);
             }
         }
-    }
-
-    pub(crate) fn volumes_die_with(&mut self, node: NodeId) {
-        self.cluster.volumes.on_kubelet_lost(node);
     }
 }

@@ -106,7 +106,7 @@ impl World {
     fn network_may_follow(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.is_micro_vm(node) {
             self.network_is_ready(now, node, calendar);
-        } else if !self.network_comes_with_a_pod(node) {
+        } else if !self.daemon_set_view().has_network_provider(node) {
             let distribution = self.model.parameters.node_group.cni_time.clone();
             self.after(now, node, &distribution, CNI, InstanceStep::NetworkReady, calendar);
         }
@@ -128,7 +128,7 @@ impl World {
     /// Brings up a node's network if this running pod is its CNI pod.
     pub(crate) fn network_may_come(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
-        let Some(node) = state.node.filter(|_| self.brings_network(state)) else { return };
+        let Some(node) = state.node.filter(|_| self.daemon_set_view().provides_network(state)) else { return };
         if self.cluster.nodes[node.index()].lives() && !self.cluster.nodes[node.index()].has_network() {
             self.network_is_ready(now, node, calendar);
         }
@@ -300,7 +300,7 @@ impl World {
             self.stateful_pod_is_missed(now, pod, self.cluster.nodes[node.index()].story);
         }
         self.pool_loses_all_pods(now, node);
-        self.volumes_die_with(node);
+        self.cluster.volumes.on_kubelet_lost(node);
         self.cluster.image_stores.stops(node);
     }
 

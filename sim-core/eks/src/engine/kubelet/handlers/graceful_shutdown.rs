@@ -35,8 +35,9 @@ impl World {
         self.kubelet_reports_ready(now, node, event.or(cause), calendar);
         let parameters = &self.model.parameters.node_group;
         let (all, last, end) = (parameters.shutdown_grace, parameters.shutdown_grace_critical, parameters.shutdown_end);
-        let is_critical =
-            |pod: &PodId| self.admitted_priority(&self.cluster.pods[pod.index()]) >= SYSTEM_CLUSTER_CRITICAL;
+        let is_critical = |pod: &PodId| {
+            self.faults.priority_of(&self.model, &self.cluster.pods[pod.index()]) >= SYSTEM_CLUSTER_CRITICAL
+        };
         let (critical, others): (Vec<PodId>, Vec<PodId>) = pods.into_iter().partition(is_critical);
         let first = SimDuration::from_nanos(all.as_nanos().saturating_sub(last.as_nanos()));
         let stopped = self.pods_stop(now, SimDuration::ZERO, (node, &others), first, calendar);

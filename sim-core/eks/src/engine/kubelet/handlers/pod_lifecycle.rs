@@ -60,7 +60,7 @@ impl World {
         let state = &self.cluster.pods[pod.index()];
         let Some(node) = state.node else { return };
         let host = &self.cluster.nodes[node.index()];
-        let has_network = host.has_network() || host.lives() && self.is_in_host_network(state);
+        let has_network = host.has_network() || host.lives() && self.daemon_set_view().uses_host_network(state);
         if state.reports || !has_network || !self.kubelet_hears(node) {
             return;
         }
@@ -112,7 +112,7 @@ impl World {
         if self.lacks_volume(now, pod, node, calendar) {
             return;
         }
-        if self.brings_network(&self.cluster.pods[pod.index()]) {
+        if self.daemon_set_view().provides_network(&self.cluster.pods[pod.index()]) {
             return match self.unmet_need(pod, node) {
                 Some(service) => self.retry_pod_start(now, pod, node, service, calendar),
                 None => self.start_network(now, pod, node, calendar),

@@ -96,7 +96,7 @@ impl World {
         let mut records = self.cluster.pod_waits.finish(end, |pod| pods[pod.index()].deployment);
         for record in &mut records {
             record.pending_at_end = pending[record.workload];
-            record.has_disruption_budget = !self.budgets_of(WorkloadId(record.workload as u32)).is_empty();
+            record.has_disruption_budget = !self.budget_view().of(WorkloadId(record.workload as u32)).is_empty();
         }
         Some(records)
     }

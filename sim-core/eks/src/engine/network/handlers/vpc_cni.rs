@@ -75,8 +75,11 @@ impl World {
     fn pool_is_settled(&mut self, node: NodeId, subnet: usize) {
         let settings = self.ipam().settings_of(node);
         let state = &self.cluster.nodes[node.index()];
-        let with_address =
-            state.pods().iter().copied().filter(|pod| !self.is_in_host_network(&self.cluster.pods[pod.index()]));
+        let with_address = state
+            .pods()
+            .iter()
+            .copied()
+            .filter(|pod| !self.daemon_set_view().uses_host_network(&self.cluster.pods[pod.index()]));
         let pods: Vec<PodId> = with_address.collect();
         let count = pods.len() as u32;
         let interfaces = &mut self.network.interfaces;
@@ -155,7 +158,7 @@ impl World {
         calendar: &mut Calendar,
     ) -> bool {
         let state = &self.cluster.pods[pod.index()];
-        if state.eni.is_some() || self.is_in_host_network(state) || !self.has_pool(node) {
+        if state.eni.is_some() || self.daemon_set_view().uses_host_network(state) || !self.has_pool(node) {
             return true;
         }
         let settings = self.ipam().settings_of(node);

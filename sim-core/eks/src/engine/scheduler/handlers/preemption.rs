@@ -11,7 +11,6 @@
 
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
-use crate::engine::cluster::pod::Pod;
 use crate::engine::event::Calendar;
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::scheduler::preemption::Candidate;
@@ -50,10 +49,5 @@ impl World {
             || format!("{} pod is preempted by a higher-priority {} pod", victim.map_or("?", name), name(deployment));
         let subject = Involved::from(deployment).with_key(victim.map_or(0, |victim| u64::from(victim.0)));
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodPreempted, subject, message).or(cause)
-    }
-
-    /// Returns the priority that admission gave a pod when it was created.
-    pub(crate) fn admitted_priority(&self, pod: &Pod) -> i32 {
-        self.faults.priority_of(&self.model, pod)
     }
 }

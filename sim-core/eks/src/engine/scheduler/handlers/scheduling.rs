@@ -113,22 +113,13 @@ impl World {
         }
     }
 
-    /// Requeues the pods that lacked resources, after a pod has left a node.
-    pub(crate) fn room_appears(&mut self, now: SimTime, calendar: &mut Calendar) {
-        self.scheduler_is_helped(now, Reasons::ROOM, calendar);
-    }
-
     /// Requeues all unschedulable pods, after a node has become schedulable.
     pub(crate) fn node_opens(&mut self, now: SimTime, calendar: &mut Calendar) {
-        self.scheduler_is_helped(now, Reasons::ROOM.and(Reasons::NODE).and(Reasons::PODS), calendar);
+        self.requeue_unschedulable_pods(now, Reasons::ROOM.and(Reasons::NODE).and(Reasons::PODS), calendar);
     }
 
-    /// Requeues the pods that topology spread or anti-affinity blocked, after a pod or a Node was removed.
-    pub(crate) fn topology_changes(&mut self, now: SimTime, calendar: &mut Calendar) {
-        self.scheduler_is_helped(now, Reasons::PODS, calendar);
-    }
-
-    fn scheduler_is_helped(&mut self, now: SimTime, change: Reasons, calendar: &mut Calendar) {
+    /// Requeues the unschedulable pods that a cluster event of these kinds may help.
+    pub(crate) fn requeue_unschedulable_pods(&mut self, now: SimTime, change: Reasons, calendar: &mut Calendar) {
         if self.leader(SCHEDULER).is_some() {
             let flush_at = self.cluster.scheduler.may_help(now, change);
             self.await_queues(flush_at, calendar);

@@ -198,13 +198,13 @@ impl World {
         let flags = &self.model.objects.node_autoscaling.cluster_autoscaler;
         let is_bare = rules.is_unmanaged || matches!(state.owner(), Owner::Nobody(_));
         let is_unguarded_system_pod = self.model.namespace_of(state.deployment.index()) == "kube-system"
-            && self.budgets_of(state.deployment).is_empty();
+            && self.budget_view().of(state.deployment).is_empty();
         let is_safe = rules.safe_to_evict.unwrap_or(
             !(is_bare
                 || flags.skip_nodes_with_system_pods && is_unguarded_system_pod
                 || flags.skip_nodes_with_local_storage && rules.has_local_storage),
         );
-        !is_safe || self.budget_refuses(ApiOp::EvictPod(pod))
+        !is_safe || self.budget_view().refuses(ApiOp::EvictPod(pod))
     }
 
     /// Returns whether a workload's priority is below `--expendable-pods-priority-cutoff`.

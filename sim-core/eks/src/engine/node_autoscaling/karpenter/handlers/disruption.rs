@@ -240,7 +240,7 @@ impl World {
     fn stakes_of(&self, node: &Node) -> Stakes {
         let pods = node.pods().iter().map(|pod| &self.cluster.pods[pod.index()]);
         let moved = pods.filter(|pod| pod.is_active() && !pod.is_daemon());
-        Stakes::of(self.price_of(node.offering), moved.map(|pod| self.admitted_priority(pod)))
+        Stakes::of(self.price_of(node.offering), moved.map(|pod| self.faults.priority_of(&self.model, pod)))
     }
 
     /// Returns the total costs of each NodePool, indexed by node group. All are zero unless a NodePool is `Balanced`.
@@ -302,7 +302,7 @@ impl World {
     /// Returns whether neither a PodDisruptionBudget nor `do-not-disrupt` blocks the eviction of a node's pods.
     pub(crate) fn pods_may_leave(&self, node: &Node) -> bool {
         let mut pods = node.pods().iter().filter(|pod| !self.cluster.pods[pod.index()].is_daemon());
-        !self.has_do_not_disrupt_pod(node) && pods.all(|pod| !self.budget_refuses(ApiOp::EvictPod(*pod)))
+        !self.has_do_not_disrupt_pod(node) && pods.all(|pod| !self.budget_view().refuses(ApiOp::EvictPod(*pod)))
     }
 
     /// Returns the command that consolidates `nodes`, if their pods fit on the other nodes plus at most one cheaper

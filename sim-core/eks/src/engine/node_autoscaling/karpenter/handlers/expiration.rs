@@ -87,6 +87,6 @@ impl World {
 
     fn is_kept_for_good(&self, pod: PodId) -> bool {
         self.disruption_rules_of(pod).do_not_disrupt
-            || self.is_never_evictable(self.cluster.pods[pod.index()].deployment)
+            || self.budget_view().is_never_evictable(self.cluster.pods[pod.index()].deployment)
     }
 }
