@@ -37,7 +37,7 @@ pub(crate) struct WorkloadCounts {
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Scale {
     Replicas(u32),
-    /// Its pods have no controller.
+    /// The pods have no controller.
     Unmanaged,
     /// Jobs and DaemonSets have no such subresource.
     Unsupported,

@@ -1,4 +1,4 @@
-//! The timeline events of the controllers that need more than a line to describe.
+//! Timeline events of the controllers: their messages and causes.
 
 use crate::cause::Cause;
 use crate::engine::cluster::ClusterState;
@@ -15,7 +15,7 @@ use crate::quantity::show_elapsed;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{SimDuration, SimTime};
 
-/// Records the controllers' timeline events, and stores each on its object as the cause of what follows.
+/// Records the controllers' timeline events, and updates the causes that objects refer to.
 pub(crate) struct EventRecorder<'a> {
     pub(crate) model: &'a Model,
     pub(crate) cluster: &'a mut ClusterState,

@@ -23,7 +23,7 @@ pub type Amounts = [i64; 4];
 pub struct Resident {
     /// The pod.
     pub pod: PodId,
-    /// Its priority.
+    /// The pod's priority.
     pub priority: i32,
     /// The pod's start time.
     pub since: SimTime,

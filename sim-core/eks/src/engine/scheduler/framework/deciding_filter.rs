@@ -22,11 +22,11 @@ pub enum DecidingFilter {
     TopologySpread,
     /// Required pod affinity or anti-affinity.
     PodAffinity,
-    /// Its CPU request.
+    /// The pod's CPU request.
     Cpu,
-    /// Its memory request.
+    /// The pod's memory request.
     Memory,
-    /// Its GPU request.
+    /// The pod's GPU request.
     Gpus,
     /// The nodes' `maxPods`.
     PodSlots,

@@ -13,13 +13,13 @@ use crate::plan::{Offering, ZoneId};
 pub enum Obstacle {
     /// A taint that it does not tolerate.
     Taints,
-    /// Its node selector or node affinity.
+    /// The pod's node selector or node affinity.
     Labels,
-    /// Its GPU request.
+    /// The pod's GPU request.
     Gpus,
-    /// Its memory request.
+    /// The pod's memory request.
     Memory,
-    /// Its CPU request.
+    /// The pod's CPU request.
     Cpu,
     /// Another resource, or other pods.
     Other,

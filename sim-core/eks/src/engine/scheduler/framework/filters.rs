@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 const INSUFFICIENT: [&str; 4] =
     ["Insufficient cpu", "Insufficient memory", "Insufficient nvidia.com/gpu", "Too many pods"];
 
-/// Why a node was rejected.
+/// The reason why a filter rejected a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Rejection {
     Cordoned,

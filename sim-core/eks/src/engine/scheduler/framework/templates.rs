@@ -10,7 +10,7 @@ use crate::plan::WorkloadKind;
 use crate::spec::{Pods, Spec, SpreadSpec, WorkloadSpec};
 use std::collections::BTreeMap;
 
-/// What a container without a request counts as in scores, in millicores and MiB (`GetNonzeroRequests`).
+/// The requests that scores assume for a container without any, in millicores and MiB (`GetNonzeroRequests`).
 const DEFAULT_REQUESTS: [i64; 2] = [100, 200];
 
 /// The topology key and `maxSkew` of the constraints for pods that have none (`systemDefaultConstraints`).
@@ -58,7 +58,7 @@ pub(super) struct Template {
     /// An index into [`Classes::profiles`].
     pub profile: usize,
     pub tolerated: SystemTaints,
-    /// How many of the profile's tolerations, from the first, never run out.
+    /// The number of leading tolerations of the profile that have no time limit.
     pub permanent_tolerations: usize,
     /// The groups that count its pods.
     pub member_of: Vec<usize>,
@@ -69,7 +69,7 @@ pub(super) struct Template {
     pub anti_affinity: Vec<Term>,
     /// The pods whose required anti-affinity selects this template.
     pub repelled_by: Vec<Term>,
-    /// Its preferred terms and the terms of other pods that select it, each with a signed weight.
+    /// The pod's preferred terms and the terms of other pods that select it, each with a signed weight.
     pub preferences: Vec<(Term, i32)>,
 }
 
