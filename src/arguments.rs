@@ -29,7 +29,7 @@ use std::path::PathBuf;
 #[derive(Debug, Parser)]
 #[command(name = "ekssim", version, styles = help::STYLES, after_help = help::EXAMPLES, max_term_width = 100)]
 pub struct Arguments {
-    /// What to do.
+    /// The subcommand.
     #[command(subcommand)]
     pub command: Command,
 
@@ -39,7 +39,7 @@ pub struct Arguments {
     pub color: Color,
 }
 
-/// When to use colour.
+/// The values of `--color`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Color {
     /// If the output is a terminal and the environment does not object.
@@ -184,7 +184,7 @@ impl Command {
 #[derive(Args, Debug)]
 #[command(arg_required_else_help = true)]
 pub struct Import {
-    /// What is read.
+    /// The input files.
     #[command(flatten)]
     pub given: InputFiles,
 
@@ -201,7 +201,7 @@ pub struct Run {
     #[arg(value_hint = ValueHint::FilePath, value_parser = scenario_name())]
     pub scenario: String,
 
-    /// What it is asked about, and how.
+    /// The input, replication and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 
@@ -209,12 +209,12 @@ pub struct Run {
     #[arg(long, value_name = "HOW", default_value = "auto")]
     pub sensitivity: Sensitivity,
 
-    /// For those who check the simulator.
+    /// The hidden options for testing the simulator.
     #[command(flatten)]
     pub debug: DebugOptions,
 }
 
-/// How far the assumptions behind a verdict are tested.
+/// The scope of the sensitivity analysis.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Sensitivity {
     /// Test the few assumptions that are related to the cause, adding at most 50 % to the work
@@ -225,8 +225,7 @@ pub enum Sensitivity {
     Off,
 }
 
-/// Ways to carry out one and the same run; none may change a fact. They are for those who check the simulator, and
-/// so are not in the help.
+/// Hidden options for testing the simulator. They change how a run is executed, and must not change its timeline.
 #[derive(Args, Clone, Debug)]
 pub struct DebugOptions {
     /// `off` measures nothing; the digest must stay the same.
@@ -246,7 +245,7 @@ pub struct DebugOptions {
     pub stats: bool,
 }
 
-/// On or off.
+/// The value of an on/off option.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Switch {
     /// On.
@@ -271,7 +270,7 @@ pub struct Check {
     #[arg(value_hint = ValueHint::FilePath, value_parser = scenario_name(), required_unless_present = "filenames")]
     pub input: Option<String>,
 
-    /// What is checked, alone or under the scenario.
+    /// The input to check, with or without a scenario.
     #[command(flatten)]
     pub inputs: Inputs,
 
@@ -292,7 +291,7 @@ pub struct Check {
     pub format: CheckFormat,
 }
 
-/// What `ekssim check` prints.
+/// The output format of `ekssim check`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum CheckFormat {
     /// The findings by importance
@@ -341,7 +340,7 @@ pub struct Paths {
     pub format: PathsFormat,
 }
 
-/// What `paths` and `create` print.
+/// The output format of `ekssim paths` and `ekssim create`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum PathsFormat {
     /// A table that fits the terminal
@@ -358,7 +357,7 @@ pub struct Create {
     #[arg(help_heading = help::INPUT)]
     pub cluster: Option<PathBuf>,
 
-    /// What is created.
+    /// The files that describe the cluster to create.
     #[command(flatten)]
     pub given: InputFiles,
 
@@ -422,7 +421,7 @@ pub struct Report {
     #[arg(help_heading = help::OUTPUT)]
     pub out: Option<PathBuf>,
 
-    /// What is printed.
+    /// The output options.
     #[command(flatten)]
     pub printing: Printing,
 }
@@ -446,7 +445,7 @@ pub struct Compare {
     #[arg(long)]
     pub pairs: bool,
 
-    /// What the scenarios are asked about.
+    /// The input, replication and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -458,7 +457,7 @@ pub struct Advise {
     #[arg(value_hint = ValueHint::FilePath, value_parser = scenario_name())]
     pub scenario: String,
 
-    /// What the scenario is asked about.
+    /// The input, replication and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 

@@ -5,7 +5,7 @@ use crate::shell;
 use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
 use std::sync::{Mutex, PoisonError};
 
-/// The message and location of the first panic since [`caught`] was called.
+/// The message and location of the first panic since [`catch_panics`] was called.
 static FIRST_PANIC: Mutex<Option<String>> = Mutex::new(None);
 
 /// Runs a command, and converts a panic on any thread to a [`Failure::Internal`] with its location. Cleanup runs as for
@@ -40,9 +40,10 @@ fn first_panic() -> std::sync::MutexGuard<'static, Option<String>> {
 
 fn describe_panic(info: &PanicHookInfo<'_>) -> String {
     let payload = info.payload();
-    let what = payload.downcast_ref::<&str>().copied().or_else(|| payload.downcast_ref::<String>().map(String::as_str));
-    let what = what.unwrap_or("unknown panic");
-    info.location().map_or_else(|| what.to_owned(), |location| format!("{what} ({location})"))
+    let message =
+        payload.downcast_ref::<&str>().copied().or_else(|| payload.downcast_ref::<String>().map(String::as_str));
+    let message = message.unwrap_or("unknown panic");
+    info.location().map_or_else(|| message.to_owned(), |location| format!("{message} ({location})"))
 }
 
 #[cfg(test)]
@@ -51,7 +52,7 @@ mod tests {
 
     fn internal_error_message(result: Result<(), Failure>) -> String {
         match result {
-            Err(Failure::Internal(what)) => what,
+            Err(Failure::Internal(message)) => message,
             other => panic!("{other:?}"),
         }
     }
@@ -60,15 +61,15 @@ mod tests {
     #[test]
     fn panic_on_any_thread_is_an_internal_error_with_its_location() {
         let here = format!("({}:", file!());
-        let told = internal_error_message(catch_panics(|| panic!("the seats are gone")));
-        assert!(told.starts_with("the seats are gone") && told.contains(&here), "{told}");
+        let reported = internal_error_message(catch_panics(|| panic!("the seats are gone")));
+        assert!(reported.starts_with("the seats are gone") && reported.contains(&here), "{reported}");
         let in_a_pool = || {
             let pool = rayon::ThreadPoolBuilder::new().num_threads(2).build().expect("two threads");
             pool.install(|| rayon::join(|| (), || assert!(pool.current_num_threads() > 2, "too few workers")));
             Ok(())
         };
-        let told = internal_error_message(catch_panics(in_a_pool));
-        assert!(told.starts_with("too few workers") && told.contains(&here), "{told}");
+        let reported = internal_error_message(catch_panics(in_a_pool));
+        assert!(reported.starts_with("too few workers") && reported.contains(&here), "{reported}");
         assert!(matches!(catch_panics(|| Err::<(), _>(Failure::Usage("a typo".to_owned()))), Err(Failure::Usage(_))));
         assert!(catch_panics(|| Ok(7)).is_ok_and(|seven| seven == 7));
         let lines = bug_report_details(Some(5));

@@ -23,13 +23,13 @@ impl Stopwatch {
 pub struct RunLog {
     /// The command line.
     pub command: String,
-    /// Hash of the plan.
+    /// The hash of the plan.
     pub plan: String,
     /// The seed.
     pub seed: u64,
-    /// Replications run.
+    /// The number of replications.
     pub replications: u32,
-    /// Threads used.
+    /// The number of threads.
     pub threads: usize,
     /// Wall time of the simulation.
     pub simulated_in: Duration,

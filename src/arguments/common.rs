@@ -6,10 +6,10 @@ use clap::{Arg, Args, ValueEnum, ValueHint};
 use ekssim::{Header, Runs, Shard, Store};
 use std::path::PathBuf;
 
-/// What a scenario is asked about, and how.
+/// The input, replication and output options.
 #[derive(Args, Debug)]
 pub struct CommonArgs {
-    /// What the scenario is asked about.
+    /// The input files and settings.
     #[command(flatten)]
     pub inputs: Inputs,
 
@@ -54,11 +54,11 @@ pub struct CommonArgs {
     #[arg(help_heading = help::OUTPUT)]
     pub quiet: bool,
 
-    /// What is printed.
+    /// The output options.
     #[command(flatten)]
     pub printing: Printing,
 
-    /// What `ekssim merge` has read, if it carries out this command.
+    /// The shards that `ekssim merge` has read, if it executes this command.
     #[arg(skip)]
     pub merged: Option<Merged>,
 }
@@ -72,7 +72,7 @@ pub struct Merged {
     pub store: Store,
 }
 
-/// What is printed.
+/// The output format of a run or study.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Format {
     /// A summary for the terminal

@@ -44,7 +44,7 @@ pub struct Diff {
     #[arg(long, value_name = "USD|PERCENT", allow_hyphen_values = true)]
     pub max_cost_increase: Option<CostLimit>,
 
-    /// What both sides share.
+    /// The options that apply to both sides.
     #[command(flatten)]
     pub common: CommonArgs,
 }

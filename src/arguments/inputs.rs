@@ -9,22 +9,22 @@ use sim_eks::quantity::parse_duration;
 use sim_kernel::SimDuration;
 use std::path::PathBuf;
 
-/// Which plan is meant: a scenario, a cluster under it, and values that differ.
+/// A scenario with its input files and settings.
 #[derive(Args, Clone, Debug, Default)]
 pub struct ScenarioArgs {
     /// A built-in scenario (see `ekssim scenarios`) or a TOML scenario file
     #[arg(value_hint = ValueHint::FilePath, value_parser = scenario_name())]
     pub scenario: String,
 
-    /// What the scenario is asked about.
+    /// The input files and settings.
     #[command(flatten)]
     pub inputs: Inputs,
 }
 
-/// A cluster, what runs on it, and values that differ from the scenario's.
+/// The cluster, its workloads, and the overrides of the scenario's settings.
 #[derive(Args, Clone, Debug, Default)]
 pub struct Inputs {
-    /// What people have.
+    /// The input files.
     #[command(flatten)]
     pub given: InputFiles,
 
@@ -58,7 +58,7 @@ pub struct Inputs {
     #[arg(help_heading = help::SCENARIO)]
     pub traffic: Vec<String>,
 
-    /// What happens in addition to the scenario's own steps, and what must hold.
+    /// The additional faults, changes and objectives.
     #[command(flatten)]
     pub additions: Additions,
 
@@ -156,7 +156,7 @@ impl Additions {
     }
 }
 
-/// What people have, and what a scenario is to be asked about.
+/// The user's input files.
 #[derive(Args, Clone, Debug, Default)]
 pub struct InputFiles {
     /// Your cluster and workloads: manifests, output of kubectl, helm, the AWS CLI or terraform show -json, an eksctl

@@ -4,7 +4,7 @@ use super::{Format, help};
 use crate::exit::Failure;
 use clap::Args;
 
-/// What is printed of a result.
+/// The output format and level of detail.
 #[derive(Args, Clone, Copy, Debug)]
 pub struct Printing {
     /// Output format

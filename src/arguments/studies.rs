@@ -43,7 +43,7 @@ pub struct Size {
     #[arg(long, value_name = "NAME=FACTOR", value_parser = load)]
     pub load: Vec<(String, f64)>,
 
-    /// What the scenario is asked about.
+    /// The input, replication and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -75,7 +75,7 @@ pub struct Sweep {
     #[arg(long = "metric", visible_alias = "measure", value_name = "NAME")]
     pub measures: Vec<String>,
 
-    /// What the scenario is asked about.
+    /// The input, replication and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -98,7 +98,7 @@ pub struct Merge {
     #[arg(help_heading = help::OUTPUT)]
     pub quiet: bool,
 
-    /// What is printed.
+    /// The output options.
     #[command(flatten)]
     pub printing: Printing,
 }
@@ -114,7 +114,7 @@ pub struct Benchmark {
     #[arg(long, value_name = "N", default_value_t = scenarios::SUITE)]
     pub suite: u32,
 
-    /// What runs on all of them.
+    /// The options that apply to every architecture.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -158,7 +158,7 @@ pub struct Calibrate {
     #[arg(value_name = "[METRIC=]VALUE")]
     pub measured: String,
 
-    /// What the scenario is asked about.
+    /// The input, replication and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }

@@ -33,7 +33,7 @@ pub fn advise(arguments: &Advise) -> Result<Completion, Failure> {
         with_assumptions(advice.insert(advisor.advise(study)?), &loader, &arguments.scenario, study)
     };
     let outcome = execute_with(&arguments.common, &fit, Runs::default(), |study| advisor.work(study), search)?;
-    // A shard has no advice.
+    // A shard runs only the unchanged cluster, so it produces no advice.
     if let Some((patcher, advice)) = patcher.zip(advice) {
         patcher.write(&loader, &advice, &arguments.common)?;
     }

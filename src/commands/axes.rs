@@ -22,7 +22,7 @@ impl Axis {
     /// # Errors
     /// If the argument is malformed. The message states the expected syntax.
     pub fn parse(text: &str) -> Result<Axis, Failure> {
-        let invalid = |why: String| Failure::Usage(format!("{text}: {why}"));
+        let invalid = |reason: String| Failure::Usage(format!("{text}: {reason}"));
         let expected = "expected PATH=A..B, PATH=A..B:STEP or PATH=a,b,c, such as nodes=6..12";
         let (path, values) = text.split_once('=').ok_or_else(|| invalid(expected.to_owned()))?;
         let (path, values) = (path.trim(), values.trim());
@@ -35,7 +35,7 @@ impl Axis {
 
     /// Parses the values of an option that is an alias for a path.
     pub fn of_option(option: &str, path: &str, text: &str) -> Result<Axis, Failure> {
-        let values = values_of(text).map_err(|why| Failure::Usage(format!("{option} {text}: {why}")))?;
+        let values = values_of(text).map_err(|reason| Failure::Usage(format!("{option} {text}: {reason}")))?;
         Ok(Axis { path: path.to_owned(), values })
     }
 }

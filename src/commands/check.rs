@@ -36,7 +36,7 @@ const NO_MEASUREMENTS: &str = "--fit needs measurements, but the input has none 
     `ekssim snapshot --prometheus URL -o prod/`, or add traces (OTLP or Jaeger JSON) or the output of \
     `kubectl top pods -A` with -f, or write [[measured]] tables in the scenario";
 
-/// The input after loading.
+/// The loaded input.
 struct Checked {
     name: String,
     /// The lines that summarize the input.

@@ -70,8 +70,8 @@ fn compare_studies(arguments: &Compare) -> Result<Answer, Failure> {
         return Err(Failure::Usage("study results can only be compared two at a time".to_owned()));
     };
     let changes = read_result(second)?.changes_since(&read_result(first)?);
-    changes.map_err(|why| {
-        Failure::Usage(format!("{} and {} cannot be compared: {why}", first.display(), second.display()))
+    changes.map_err(|reason| {
+        Failure::Usage(format!("{} and {} cannot be compared: {reason}", first.display(), second.display()))
     })
 }
 

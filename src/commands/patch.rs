@@ -79,7 +79,7 @@ impl<'a> Patcher<'a> {
             if !self.manifests.are_in_file(index) {
                 filenames.extend(imported.and_then(|imported| imported.argument_of(index)).filter(|_| file.is_file()));
             } else if imported.and_then(Imported::eksctl_path) == Some(file) && file.is_file() {
-                // Only its ClusterConfig is needed.
+                // Only the ClusterConfig of the eksctl file is needed.
                 inputs.cluster = Some(file.clone());
             }
         }

@@ -77,7 +77,7 @@ fn moment(plan: &Plan, text: &str) -> Result<SimTime, Failure> {
     if text == "end" {
         return Ok(plan.end());
     }
-    let invalid = |why: String| Failure::Usage(format!("--at {text}: {why}"));
+    let invalid = |reason: String| Failure::Usage(format!("--at {text}: {reason}"));
     let after = parse_duration(text).map_err(|expected| invalid(format!("expected {expected}, or end")))?;
     if after > plan.duration {
         return Err(invalid(format!("the run ends at {}", show_duration(plan.duration))));

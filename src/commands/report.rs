@@ -93,8 +93,8 @@ fn read_result_and_text(path: &Path) -> Result<(Answer, String), Failure> {
 fn mib_max(file: &Path) -> u64 {
     let mut start = Vec::new();
     let is_read = file.is_file() && File::open(file).and_then(|file| file.take(256).read_to_end(&mut start)).is_ok();
-    let is_ours = is_read && String::from_utf8_lossy(&start).contains("\"ekssim ");
-    if is_ours { reports::Document::FILE_MIB_MAX } else { FOREIGN_MIB_MAX }
+    let is_ekssim_file = is_read && String::from_utf8_lossy(&start).contains("\"ekssim ");
+    if is_ekssim_file { reports::Document::FILE_MIB_MAX } else { FOREIGN_MIB_MAX }
 }
 
 fn folder_of(file: &Path) -> &Path {

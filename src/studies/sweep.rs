@@ -94,7 +94,7 @@ impl PlanStudy for Sweep {
 
 impl Sweep {
     fn tasks(&self, models: &[Arc<Model>], study: &Study<'_>) -> Vec<Task> {
-        // Locating a threshold takes as many verdicts as a bisection, so that many share the error probability.
+        // A threshold depends on as many verdicts as a bisection has steps, so that many share the error probability.
         let verdicts = (self.axis().1 + 1).next_power_of_two().ilog2().max(1);
         let multiplicity = Multiplicity { met: verdicts, missed: verdicts, settings: verdicts };
         models.iter().map(|model| Task { multiplicity, ..Task::new(model, study).with_all_metrics() }).collect()

@@ -40,7 +40,9 @@ pub(super) fn is_covered(objective: &Objective, zone: &Findings, reference: &Fin
         Some(share) => share >= 1.0 && broken == 0,
     };
     let zone_estimate = &zone.total[column];
-    let is_comparable = |there: &Estimate| there.mean.is_some() && is_no_worse(objective, zone_estimate, there);
+    let is_comparable = |other_estimate: &Estimate| {
+        other_estimate.mean.is_some() && is_no_worse(objective, zone_estimate, other_estimate)
+    };
     values.is_empty()
         || is_rare
             && keeps_mean(objective, zone) == Some(true)
@@ -80,16 +82,19 @@ fn excess_of(objective: &Objective, zone: &Findings, other: &Findings) -> f64 {
 /// Returns how much worse a zone's mean is than another's, from -1 to 1. It is 0 within the 95 % interval of the
 /// difference.
 fn excess(metric: &str, is_less_better: bool, threshold: f64, zone: &Findings, other: &Findings) -> f64 {
-    let (Some(here), Some(there)) = (estimate(metric, zone), estimate(metric, other)) else { return 0.0 };
-    excess_between(here, there, is_less_better, threshold)
+    let (Some(this_estimate), Some(other_estimate)) = (estimate(metric, zone), estimate(metric, other)) else {
+        return 0.0;
+    };
+    excess_between(this_estimate, other_estimate, is_less_better, threshold)
 }
 
-fn excess_between(here: &Estimate, there: &Estimate, is_less_better: bool, threshold: f64) -> f64 {
-    let (Some(mean), Some(other_mean)) = (here.mean, there.mean) else { return 0.0 };
-    let best = if !is_less_better && here.unit == Unit::Share { 1.0 } else { 0.0 };
+fn excess_between(this_estimate: &Estimate, other_estimate: &Estimate, is_less_better: bool, threshold: f64) -> f64 {
+    let (Some(mean), Some(other_mean)) = (this_estimate.mean, other_estimate.mean) else { return 0.0 };
+    let best = if !is_less_better && this_estimate.unit == Unit::Share { 1.0 } else { 0.0 };
     let scale = [mean, other_mean, threshold].map(|value| (value - best).abs()).into_iter().fold(0.0, f64::max);
     let difference = if is_less_better { mean - other_mean } else { other_mean - mean };
-    let [first, second] = [here, there].map(|estimate| estimate.half_width.unwrap_or(NEGLIGIBLE_IN_ONE_RUN * scale));
+    let [first, second] =
+        [this_estimate, other_estimate].map(|estimate| estimate.half_width.unwrap_or(NEGLIGIBLE_IN_ONE_RUN * scale));
     let noise = (first * first + second * second).sqrt().max(NEGLIGIBLE * scale);
     if difference.abs() > noise { difference / scale } else { 0.0 }
 }

@@ -4,8 +4,8 @@
 //! chance does not pick the zone. The other zones get the first analysis, and more only while they can still change the
 //! verdict.
 //!
-//! MET needs every zone, so each may use the whole error; MISSED needs one, so they share it (Berger 1982, intersection-union
-//! tests).
+//! MET requires every zone to pass, so each zone is tested at the full significance level. MISSED requires only one
+//! zone to fail, so that level is divided among the zones (Berger 1982, intersection-union tests).
 
 use super::comparison::{is_covered, is_worse};
 use super::sampler::{Executor, ZoneSampler};

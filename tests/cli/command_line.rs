@@ -77,7 +77,8 @@ fn pod_trace_run_reports_pod_startup_latency() {
     let (_, with, err) = Place::new().run(&format!("run az-failure --replications 1 --quiet --pods '{trace}'"));
     assert!(with.contains("pod startup p50") && with.contains("completed trace pods"), "{with}{err}");
     let (_, without, _) = Place::new().run("run az-failure --replications 1 --quiet");
-    assert!(!without.contains("pod start-up"), "{without}");
+    assert!(without.contains("recovery time"), "{without}");
+    assert!(!without.contains("pod startup p50") && !without.contains("completed trace pods"), "{without}");
 }
 
 #[test]
@@ -100,9 +101,9 @@ fn compare_shows_the_differing_settings_of_stored_results() {
 #[test]
 fn quiet_omits_the_list_of_files() {
     let dir = Place::new();
-    let (_, loud, _) = dir.run(&small_run_command());
+    let (_, normal, _) = dir.run(&small_run_command());
     let (_, quiet, err) = dir.run(&format!("{} --quiet", small_run_command()));
-    assert!(loud.starts_with(&quiet) && loud.len() > quiet.len(), "{quiet}");
+    assert!(normal.starts_with(&quiet) && normal.len() > quiet.len(), "{quiet}");
     assert_eq!(err, "");
 }
 

@@ -110,7 +110,7 @@ fn one_service_among_many_is_found_although_another_never_recovers() {
 }
 
 #[test]
-fn cluster_that_is_broken_already_does_not_simply_pass() {
+fn already_unhealthy_cluster_does_not_pass() {
     let dir = changed(&CLUSTER.replace("\"250m\"", "\"3\""), &[("max = 9", "max = 12")]);
     let result = diff(&dir, "old.toml new.toml --scenario suite-2/spot-wave --traffic web=1/s --replications 1");
     let text = sentences(&result);

@@ -149,7 +149,7 @@ fn etcd_election_is_seen_between_regular_samples() {
 }
 
 #[test]
-fn single_nat_gateway_closes_the_paths_of_other_zones() {
+fn losing_the_single_nat_gateway_blocks_the_paths_of_other_zones() {
     let (_, replay) = record(&model(&["[network]\nnat = \"Single\"\n", ZONE_A_FAILS], &["duration=3m"]), AMPLE_BYTES);
     let [gateway] = &replay.network.nat_gateways[..] else { panic!("{:?}", replay.network.nat_gateways) };
     assert_eq!((gateway.zone, &at(&gateway.states, 0).used_by[..]), (0, &[0, 1, 2][..]));

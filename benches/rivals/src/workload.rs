@@ -7,13 +7,13 @@ use serde::{Deserialize, Serialize};
 pub struct Payload {
     pub kind: u64,
     pub number: u64,
-    /// Payload that is only carried along, like `number`.
+    /// Payload that the model does not read, like `number`.
     pub tag: u64,
 }
 
 /// An event that reschedules itself, as in the HOLD model.
 pub const HOLD: u64 = 0;
-/// An event that schedules a burst and the next starter.
+/// An event that schedules a burst, whose last event starts the next burst.
 const STARTER: u64 = 1;
 /// An event in a burst, which schedules nothing.
 const FILLER: u64 = 2;
@@ -101,7 +101,7 @@ pub enum Action {
         delay: u64,
         payload: Payload,
     },
-    /// `count` fillers and one starter, all after `delay`.
+    /// A burst of `count` inert events and one that starts the next burst, all after `delay`.
     Burst {
         count: u64,
         delay: u64,

@@ -67,7 +67,8 @@ impl Step {
             Step::Response(id) => (0, attempts[id].key),
             Step::Wake(server) | Step::WorkerFree(server, _) => (1, server.0.into()),
             Step::Fail(id) => (2, attempts[id].key),
-            // Before `Deadline`, which would fire a shortened deadline only for the attempt at the head of its queue.
+            // Sorts before `Deadline`, which would fire a shortened deadline only for the attempt at the head of its
+            // queue.
             Step::Timers => (3, 0),
             Step::Deadline(flow) => (4, flow.0.into()),
             Step::Send(id) | Step::Call(id) => (5, attempts[id].key),

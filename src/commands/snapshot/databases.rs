@@ -20,15 +20,15 @@ pub fn calls(aws: &Aws<'_>) -> [Call; 6] {
 }
 
 pub fn collect(aws: &Aws<'_>, collector: &mut Collector) -> Result<(), Failure> {
-    for ((what, _, key), call) in LISTS.into_iter().zip(calls(aws)) {
+    for ((resource, _, key), call) in LISTS.into_iter().zip(calls(aws)) {
         match call.run(collector.timeout) {
             Ok(output) => {
                 let count = output[key].as_array().map_or(0, Vec::len);
                 if count > 0 {
-                    write(what, vec![output], count, collector)?;
+                    write(resource, vec![output], count, collector)?;
                 }
             }
-            Err(problem) => collector.failed(what, &call, problem),
+            Err(problem) => collector.failed(resource, &call, problem),
         }
     }
     Ok(())

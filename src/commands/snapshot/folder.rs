@@ -43,8 +43,8 @@ impl Folder {
         let listed = index.iter().filter_map(|index| index["files"].as_array()).flatten().filter_map(Value::as_str);
         // An edited index must not make us delete anything else.
         let earlier: BTreeSet<String> = listed.filter(|name| names.contains(*name)).map(str::to_owned).collect();
-        let mut not_ours = names.difference(&earlier).map(String::as_str).chain(index.is_none().then_some(INDEX));
-        if let Some(name) = not_ours.find(|name| path.join(name).symlink_metadata().is_ok()) {
+        let mut foreign = names.difference(&earlier).map(String::as_str).chain(index.is_none().then_some(INDEX));
+        if let Some(name) = foreign.find(|name| path.join(name).symlink_metadata().is_ok()) {
             return Err(not_overwritten(&path.join(name)));
         }
         let is_new = !path.exists();

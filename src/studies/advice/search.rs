@@ -115,7 +115,7 @@ impl<'a> Search<'a> {
         if !is_promising(&known) {
             return Ok(false);
         }
-        // A miss may occur only in some runs. The samples grow until they have shown each one that has a remedy.
+        // A miss may occur only in some runs, so the samples grow until they include every miss that has a remedy.
         let mut unseen: Vec<Goal> =
             failing.iter().filter(|it| is_promising(&leads_of(&[it], false))).copied().cloned().collect();
         let (zones, max_runs) = (model.zones_judged() as u32, evidence.findings.replications.max(1));

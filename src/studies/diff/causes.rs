@@ -34,7 +34,7 @@ struct Subsets<'a> {
     /// The runs before and after the change.
     sides: &'a [SideRuns; 2],
     fingerprints: Vec<(Digest, Vec<usize>)>,
-    /// The runs for each fingerprint after those of the sides.
+    /// The runs of each distinct subset model, in the order of their fingerprints. The two sides are not included.
     others: Vec<SideRuns>,
     /// The index of each subset's fingerprint; `None` if it does not load.
     loaded: Vec<(Vec<usize>, Option<usize>)>,

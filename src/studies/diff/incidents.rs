@@ -147,7 +147,7 @@ fn of_transition(index: usize, transition: &Transition, source: Source<'_>) -> I
     Incident::new(transition.title.clone(), Kind::Transition(index), sides, None)
 }
 
-/// Loads the model for one course of a transition.
+/// Loads the model for one way of applying a transition.
 pub(super) fn transition_model(transition: &Transition, course: Course, source: Source<'_>) -> Side {
     side_of(with_files(source, &transition.imported).load(&transition.scenario, &transition.sets(course)))
 }

@@ -169,8 +169,8 @@ impl Diff<'_> {
         Ok(Row { lines, replications, runs: runs.count(), usd_a_month, ..Row::default() })
     }
 
-    /// Sets the cause of a transition's lines, accepts a routine transition, and simulates the safer alternative of any
-    /// other.
+    /// Sets the cause of a transition's lines. Accepts a routine transition, and otherwise simulates its safer
+    /// alternative.
     fn explain_transition(
         &self,
         transition: &Transition,

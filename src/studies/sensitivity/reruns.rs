@@ -13,20 +13,21 @@ use sim_study::{Findings, Finished, StudyError, recorded};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
-/// The number of reruns needed to overturn a verdict. Their budget is reserved before an end is started.
+/// The number of reruns needed to overturn a verdict. Their budget is reserved before an end of a range is tested.
 const RESERVED: usize = 3;
-/// The maximum reruns of an end that stays inconclusive, and of one whose estimate gives another verdict.
+/// The maximum reruns for an end of a range that stays inconclusive, and for one whose estimate changes the verdict.
 const INCONCLUSIVE: usize = 6;
 const CLOSE_CALL: usize = 18;
-/// The maximum ends per round of the short check, so that a borderline end gets the budget before less relevant ones.
+/// The maximum number of range ends per round of the short check, so that a borderline one gets the budget before less
+/// relevant ones.
 const ENDS_PER_ROUND: usize = 4;
-/// The reruns of an end in the full analysis: one round of all control plane placements.
+/// The reruns per range end in the full analysis: one round of all control plane placements.
 const FULL: usize = 18;
 /// The work of resolving a model, in events: a fixed part, and a part for each workload and node. Measured on the
 /// built-in scenarios and on imported clusters of up to 116 workloads.
 const RESOLVE: [u64; 3] = [5_000, 1_500, 200];
 
-/// One end of one assumption, and its reruns so far.
+/// The low or high end of an assumption's range, and its reruns so far.
 pub(super) struct Candidate {
     /// Indices into the sensitivity's assumptions, and into their ends.
     pub assumption: usize,

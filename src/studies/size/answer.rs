@@ -257,15 +257,15 @@ impl Chosen<'_> {
     }
 
     fn nodes(&self, running: &RunningNodes<'_>, comparisons: &Comparisons<'_>) -> Option<Sentence> {
-        let today = comparisons
+        let current = comparisons
             .current
             .as_ref()
             .and_then(|trial| Some((RunningNodes::of(trial)?.nodes(), price(&trial.findings))));
-        let today = today.filter(|_| !self.entry.choice.changes.lines.is_empty());
-        let today = today.map(|(nodes, price)| {
+        let current = current.filter(|_| !self.entry.choice.changes.lines.is_empty());
+        let current = current.map(|(nodes, price)| {
             format!(". The cluster currently has {}, at {} a month", counted(nodes as usize, "node"), usd(price))
         });
-        (running.peak > 0).then(|| Label::Nodes.sentence(running.text() + &today.unwrap_or_default()))
+        (running.peak > 0).then(|| Label::Nodes.sentence(running.text() + &current.unwrap_or_default()))
     }
 
     /// Describes the nodes' utilization, and whether the other zones can absorb a zone failure without new nodes.

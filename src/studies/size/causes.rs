@@ -20,8 +20,8 @@ const NOTABLE: f64 = 0.1;
 /// In a zone failure, shorter outages come from healthy nodes that are NotReady until their kubelets reconnect, which
 /// no size prevents. Assumed: no pod of the failed zone is replaced that quickly.
 const RECONNECT_S: f64 = 60.0;
-/// If the largest size has outages too, they depend on random placement. A smaller size may then have the first value
-/// times as many outages per run, plus the second value. Assumed.
+/// The factor and the offset that bound a smaller size's outages per run, relative to those of the largest size. They
+/// allow for random pod placement. Assumed.
 const OUTAGES_ALLOWED: [f64; 2] = [1.25, 0.1];
 
 /// An objective that a trial misses in one zone.

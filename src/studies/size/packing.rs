@@ -1,5 +1,5 @@
 //! Adds nodes to groups until their pods fit, by first-fit decreasing. Each step grows the group that places the most
-//! per dollar.
+//! requested resources per dollar.
 
 use super::bound::{Demand, fitting};
 use super::groups::{GroupSet, is_autoscaled};

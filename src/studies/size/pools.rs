@@ -1,4 +1,4 @@
-//! The sizing options of NodePools, whose nodes follow the pods: their limits, and a capacity buffer.
+//! The sizing options of NodePools, which launch nodes on demand: their limits, and a capacity buffer.
 
 use super::bound::{Demand, pool_limit};
 use super::changes::{Changes, path_segment};

@@ -207,7 +207,7 @@ impl Search {
             let (usd_a_month, unschedulable) = (price(&trial.findings).or(Some(0.0)), pricing::unschedulable(&trial));
             Ok(Entry { choice, usd_a_month, runs: u32::from(row.is_some()), row, limit, unschedulable })
         })?;
-        // Whole cents, so that a candidate that only raises a limit stays behind the one that does not.
+        // Rounds to whole cents, so that a candidate that only raises a limit sorts after the one that does not.
         possible.sort_by_key(|entry| (entry.usd_a_month.unwrap_or(0.0) * 100.0).round() as u64);
         rejected.append(&mut possible);
         Ok(rejected)
@@ -299,19 +299,19 @@ impl<'s> Searcher<'s> {
         entry.limit = limit;
     }
 
-    /// Runs the family's largest size if the trial has a problem that may not depend on size, and excuses what both
-    /// miss.
+    /// Runs the family's largest size if the trial has a problem that may not depend on size, and exempts the
+    /// objectives that both miss.
     fn compare_with_largest(&mut self, at: usize, trial: &Trial) -> Result<(), StudyError> {
         let number = self.entries[at].choice.family;
-        let doubted: Vec<Miss<'_>> = causes::misses(trial).filter(Miss::is_beyond_size).collect();
+        let size_independent: Vec<Miss<'_>> = causes::misses(trial).filter(Miss::is_beyond_size).collect();
         // If the size is already rejected, its outages do not matter.
-        if doubted.is_empty()
+        if size_independent.is_empty()
             && (causes::misses(trial).next().is_some() || self.unschedulable_limit(at, trial).is_some())
         {
             return Ok(());
         }
         let has_outages = self.search.keeps_services_up && !causes::services_down(trial, true).is_empty();
-        if doubted.is_empty() && !has_outages {
+        if size_independent.is_empty() && !has_outages {
             return Ok(());
         }
         let largest = self.largest_of_family(at);
@@ -330,7 +330,9 @@ impl<'s> Searcher<'s> {
         }
         for miss in family.largest.iter().flat_map(|(_, trial)| causes::misses(trial)).filter(Miss::is_beyond_size) {
             let metric = &miss.objective.measure;
-            if !family.excused.contains(metric) && doubted.iter().any(|suspect| suspect.objective.measure == *metric) {
+            if !family.excused.contains(metric)
+                && size_independent.iter().any(|suspect| suspect.objective.measure == *metric)
+            {
                 family.excused.push(metric.clone());
             }
         }

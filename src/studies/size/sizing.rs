@@ -108,13 +108,13 @@ impl<'a> Sizing<'a> {
     /// # Errors
     /// [`SizingError`].
     pub fn new(source: Source<'a>, scenario: &'a str, options: &SizingOptions) -> Result<Self, SizingError> {
-        let today = source.model(scenario, &[])?.without_variants();
-        validate_scenario(&today, scenario)?;
-        let measured = &today.objects.measured;
+        let current = source.model(scenario, &[])?.without_variants();
+        validate_scenario(&current, scenario)?;
+        let measured = &current.objects.measured;
         let at_peak = (!measured.workloads.is_empty() && measured.load.is_none()).then(|| AT_PEAK.to_owned());
         let base = match &at_peak {
             Some(set) => source.model_variation(scenario, std::slice::from_ref(set))?,
-            None => today.clone(),
+            None => current.clone(),
         };
         let is_narrowed = !options.nodes.is_empty() || !options.types.is_empty();
         let missing_requests = MissingRequests::of(&base);
@@ -147,7 +147,7 @@ impl<'a> Sizing<'a> {
             missing_requests,
             may_shrink: builder.may_shrink,
             is_range_given: !options.nodes.is_empty(),
-            current: Some(Arc::new(today)),
+            current: Some(Arc::new(current)),
         };
         let (has_growth, peak) = (options.growth != Growth::default(), PeakLoad::of(&grown, &options.growth));
         Ok(Sizing { source, scenario, has_growth, peak, fit: FitCheck::new(source, scenario, &base)?, search })
@@ -283,9 +283,9 @@ impl CandidateBuilder<'_> {
         let growth = &self.options.growth;
         let growth = growth.single.iter().map(|(_, factor)| *factor).chain(growth.all).fold(1.0, f64::max);
         // Keep at least the current CPU and memory, whatever the instance type.
-        let floor = self.base.cluster.node_groups.iter().zip(&model.cluster.node_groups).map(|(today, new)| {
-            let [old, new] = [today, new].map(|group| group.preferred().allocatable);
-            let nodes = |old: u64, new: u64| (u64::from(today.desired) * old).div_ceil(new.max(1)) as u32;
+        let floor = self.base.cluster.node_groups.iter().zip(&model.cluster.node_groups).map(|(current, new)| {
+            let [old, new] = [current, new].map(|group| group.preferred().allocatable);
+            let nodes = |old: u64, new: u64| (u64::from(current.desired) * old).div_ceil(new.max(1)) as u32;
             nodes(old.milli_cpu, new.milli_cpu).max(nodes(old.memory_mib, new.memory_mib))
         });
         let floor = (!self.may_shrink).then(|| floor.collect());
@@ -407,13 +407,13 @@ impl CandidateBuilder<'_> {
     }
 
     fn notes(&self, grown: &Plan) -> Vec<String> {
-        let [today, then] = [&self.base.plan, grown]
+        let [current, after] = [&self.base.plan, grown]
             .map(|plan| plan.deployments.iter().map(|workload| u64::from(workload.replicas)).sum::<u64>());
         let groups = &self.base.cluster.node_groups;
         let names: Vec<&str> = self.chosen.iter().map(|index| &*groups[*index].name).collect();
         let verb = if names.len() == 1 { "is" } else { "are" };
         let notes = [
-            (today != then).then(|| format!("The workloads grow from {today} to {then} pods.")),
+            (current != after).then(|| format!("The workloads grow from {current} to {after} pods.")),
             (self.options.growth != Growth::default())
                 .then(|| "With growth, the assumptions behind the verdict are not tested.".to_owned()),
             (names.len() < groups.len())

@@ -1,4 +1,4 @@
-//! Finds the cliffs of a sweep, where the verdict changes, and the metrics that change there.
+//! Finds the points of a sweep at which the verdict changes (cliffs), and the metrics that change there.
 
 use super::Line;
 use reports::{Cell, Column, Sentence};

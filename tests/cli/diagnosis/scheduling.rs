@@ -197,7 +197,7 @@ fn volume_omissions_are_relevant_only_if_a_pod_mounts_a_volume() {
 }
 
 #[test]
-fn dependency_fault_counts_as_the_fault_that_pending_pods_predate() {
+fn pods_pending_before_a_dependency_fault_are_not_blamed_on_it() {
     let dir = Place::new();
     let scenario = r#"
 duration = "5m"

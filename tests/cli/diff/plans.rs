@@ -146,8 +146,8 @@ fn node_group_that_is_deleted_first_fails_although_both_sides_are_equal() {
     let result = diff(&write_plan(&cluster(3), &cluster(3), &[GROUP]), &format!("{QUICK} --replications 2"));
     assert_worse(&result, &["deleted before its replacement exists", GROUP]);
     assert_eq!(rows(&result, "worse").len(), 1);
-    let told = sentences(&result);
-    assert!(told.contains("causes an outage while it is applied") && told.contains("create_before_destroy"), "{told}");
+    let text = sentences(&result);
+    assert!(text.contains("causes an outage while it is applied") && text.contains("create_before_destroy"), "{text}");
 }
 
 #[test]

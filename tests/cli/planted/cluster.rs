@@ -5,15 +5,15 @@ use sim_kernel::Draw;
 /// An incident to test a cluster against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Incident {
-    /// Each zone in turn is cut off.
+    /// Each zone in turn is partitioned.
     ZoneOutage,
-    /// A Deployment outgrows the nodes, while one instance type is sold out and a webhook is down.
+    /// A Deployment outgrows the nodes, while one instance type has no capacity and a webhook is down.
     ScaleOut,
     /// A rolling update under traffic.
     Rollout,
     /// The node group is updated.
     NodeUpgrade,
-    /// Traffic and nothing else.
+    /// Steady traffic without a fault.
     SteadyState,
 }
 

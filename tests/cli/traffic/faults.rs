@@ -107,7 +107,7 @@ fn dns_faults_affect_new_connections() {
 }
 
 #[test]
-fn cpu_stress_throttles_a_server_that_needs_more_than_is_left() {
+fn cpu_stress_throttles_a_server_that_needs_more_than_the_remaining_cpu() {
     // Each pod needs 200m.
     let busy = "deployments.web.cpu_per_request=8ms";
     let in_pods = "pod.stress deployment = 'web', cpu = 4";

@@ -114,7 +114,7 @@ fn traffic_scenario_targets_the_workload_that_the_user_names() {
 }
 
 #[test]
-fn traffic_is_the_same_in_a_clone_without_probes_and_with_shuffled_ties() {
+fn traffic_is_unchanged_by_cloning_disabled_metrics_and_shuffled_ties() {
     let plan = plan("rollout", "traffic.web.rate=20/s");
     let (baseline, run_with) = (run(&plan).0, |modes| run(&Plan { modes, ..plan.clone() }).0);
     assert_eq!(run_with(Modes { probes_off: true, ..Modes::default() }).digest, baseline.digest);

@@ -5,8 +5,8 @@ use super::{load_tables, plan, run};
 /// Failed requests = request rate per pod x (deregistration time - time for which the pod keeps accepting requests).
 #[test]
 fn rollout_fails_requests_that_arrive_between_sigterm_and_deregistration() {
-    // Pods are replaced one at a time, so there are seven targets while an old pod terminates. Deregistration takes 1
-    // s + 9 s.
+    // Pods are replaced one at a time, so there are seven targets while an old pod terminates.
+    // Deregistration takes 1 s + 9 s.
     let sets = "deployments.web.max_surge=1; deployments.web.max_unavailable=0; load_balancers.web.readiness_gate=true;
         lb_controller.reconcile_time=1s; alb.deregistration_time=9s; alb.registration_time=12s";
     let with_pre_stop = |seconds: f64| run(&plan("rollout", &format!("{sets}; deployments.web.pre_stop={seconds}s")));

@@ -169,7 +169,7 @@ pub struct CpuShare {
     free_at: SimTime,
     /// The start time of the latest work that had to wait.
     last_start: SimTime,
-    /// The longer-running work, with its CPU time. Some of it may have ended.
+    /// The long-running requests, each with its CPU time. Some may have ended.
     running: VecDeque<(Span, SimDuration)>,
 }
 

@@ -24,7 +24,7 @@ fn resolve_backoff(failures: u8) -> SimDuration {
 
 #[derive(Clone, Debug)]
 pub struct HostList {
-    /// The rotation is up to date before this time.
+    /// The time until which the cached rotation is valid.
     pub valid_until: SimTime,
     pub rotation: Rotation,
     pub hosts: Vec<Host>,

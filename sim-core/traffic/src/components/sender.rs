@@ -20,7 +20,7 @@ pub struct Sender {
     pub frontend: Option<Frontend>,
     /// The state of client-side balancing or of a proxy, if the call has either.
     pub upstream: Option<Box<Upstream>>,
-    /// Whether its clients are the pods of a Service, rather than those of a source.
+    /// Whether the clients are the pods of a Service, rather than those of a source.
     pub is_call: bool,
     /// Whether a failed call fails the calling request.
     pub required: bool,

@@ -27,7 +27,7 @@ pub struct Server {
     pub first_pool: u32,
     pub service: ServiceId,
     pub process: Process,
-    /// Peers have been notified that connections opened before this time are closed.
+    /// The time before which all connections count as closed, with their peers notified.
     pub closed_at: SimTime,
     pub accepted: u64,
     pub cpu_reserved_ns: u64,

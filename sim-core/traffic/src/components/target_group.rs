@@ -37,7 +37,7 @@ pub struct TargetState {
     pub unreachable_from: Zones,
     /// The end of the target's slow start period.
     pub slow_start_end: SimTime,
-    /// The load balancer has reset the connections opened before this time.
+    /// The time before which all connections to the target have been reset by the load balancer.
     pub reset_at: SimTime,
     /// The idle connections of a layer 7 load balancer to the target.
     pub pool: Pool,

@@ -74,7 +74,7 @@ fn idle_cores_add_no_latency_however_small_the_share() {
 fn pod_within_its_share_does_not_wait_behind_an_overloaded_one() {
     let mut traffic = on_one_node(2000, Law::constant(0.01), &[(10.0, 1000), (1000.0, 1000)]);
     assert_within(total(&mut traffic, 60).latencies.mean().unwrap(), ms(10)..=ms(13));
-    // The other pod gets its own share and what the first leaves.
+    // The other pod gets its own share plus the CPU that the first pod does not use.
     assert_within(traffic.at(at(60)).pod_cpu(PodId(1)).unwrap().used, secs(112)..=secs(115));
 }
 

@@ -6,7 +6,7 @@ use super::query::Query;
 use super::requests::API_SERVER;
 use std::ops::Range;
 
-/// The longest step, over which a peak is averaged.
+/// The maximum query step in seconds. A peak is the mean over one step.
 const STEP_MAX: i64 = 300;
 /// The maximum number of intervals in a saved series: one per hour of a week.
 const INTERVALS_MAX: usize = 168;

@@ -6,7 +6,7 @@ use crate::studies::advice::remedies::Proposal;
 use crate::studies::advice::sample::{Sample, Version};
 use sim_study::{Findings, StudyError};
 
-/// A change is kept if the cluster would otherwise use more than this fraction of an allowed loss, which is too close.
+/// A change is kept if, without it, the loss would exceed this fraction of the allowed loss.
 const MARGIN: f64 = 0.9;
 /// If an objective stays missed, a change must reduce its gap by at least this much to be kept.
 const WORTHWHILE: f64 = 0.15;

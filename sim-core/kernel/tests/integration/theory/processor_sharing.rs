@@ -19,8 +19,8 @@ fn sojourn(queue: &Queue) -> Estimate {
     Estimate::of_batches(queue.batches.iter().map(|batch| batch.sojourn.mean().expect("a batch has customers")))
 }
 
-/// M/G/1-PS at rho = 0.7: E[T] = E[S] / (1 - rho) for every service time distribution, and E[T | S = x] = x / (1 -
-/// rho), so short jobs are not blocked by long ones.
+/// M/G/1-PS at rho = 0.7: E[T] = E[S] / (1 - rho) for every service time distribution.
+/// E[T | S = x] = x / (1 - rho), so short jobs are not blocked by long ones.
 #[test]
 fn m_g_1_ps() {
     for (seed, service) in (20..).zip(SERVICE_TIMES) {
