@@ -145,7 +145,7 @@ pub struct Modes {
 /// The cluster at the start of the run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Cluster {
-    /// Its name.
+    /// The name.
     pub name: String,
     /// The AWS region: `eu-west-1`.
     pub region: String,
@@ -179,7 +179,7 @@ pub struct KubernetesVersion {
 /// An availability zone.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Zone {
-    /// Its name: `eu-west-1a`.
+    /// The name: `eu-west-1a`.
     pub name: String,
     /// Whether the cluster has subnets in it; the control plane uses three zones in any case.
     pub in_cluster: bool,
@@ -199,7 +199,7 @@ impl ZoneId {
 /// An Auto Scaling group or a Karpenter NodePool.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NodeGroup {
-    /// Its name, unique in the cluster.
+    /// The name, unique in the cluster.
     pub name: String,
     /// Managed by EKS, or self-managed.
     pub managed: bool,
@@ -250,9 +250,9 @@ pub struct NodeGroup {
 /// A taint of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Taint {
-    /// Its key.
+    /// The key.
     pub key: String,
-    /// Its value, empty if none.
+    /// The value, empty if none.
     pub value: String,
     /// The effect on pods that do not tolerate the taint.
     pub effect: TaintEffect,
@@ -282,7 +282,7 @@ pub enum TaintEffect {
 pub struct Setting {
     /// The parameter's path.
     pub path: String,
-    /// Its value, as a user would write it.
+    /// The value, as a user would write it.
     pub value: String,
     /// The source of the value, such as `--set`, `az-failure.toml:12` or `Kubernetes 1.29`.
     pub origin: String,

@@ -104,12 +104,12 @@ pub struct RunLabel {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Role {
-    /// Its value of the metric is the median of all replications.
+    /// The run's value of the metric is the median of all replications.
     #[default]
     Representative,
-    /// Its value of the metric is the worst of all replications.
+    /// The run's value of the metric is the worst of all replications.
     Worst,
-    /// It runs a variant with the random draws of the representative run.
+    /// A variant, run with the random draws of the representative run.
     Paired,
 }
 
@@ -119,9 +119,9 @@ pub enum Role {
 pub struct MetricValue {
     /// The metric's name, such as `workload.recovery`.
     pub name: String,
-    /// Its unit.
+    /// The unit.
     pub unit: Unit,
-    /// Its value; `None` if the run has none.
+    /// The value; `None` if the run has none.
     pub value: Option<f64>,
     /// Whether the run ended first, so that the true value is larger.
     pub is_unfinished: bool,
@@ -141,7 +141,7 @@ pub enum Limit {
     },
     /// The least affected workloads are counted together, as one of the kind [`WorkloadKind::Others`].
     MergedWorkloads {
-        /// Their number.
+        /// The count.
         count: u64,
     },
     /// The changes of nodes, pods, replicas and targets are kept only once in each interval.
@@ -156,17 +156,17 @@ pub enum Limit {
     },
     /// The least important timeline events are not listed.
     OmittedEvents {
-        /// Their number.
+        /// The count.
         count: u64,
     },
     /// Some variants have no replay. Only the first replay of a report says so.
     OmittedVariants {
-        /// Their number.
+        /// The count.
         count: u64,
     },
     /// The worst run has no replay, because simulating it again would take too long.
     OmittedWorstRun {
-        /// Its replication.
+        /// The replication.
         replication: u32,
     },
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 /// Source: aws/karpenter-provider-aws concepts/capacitybuffers.md; kubernetes-sigs/karpenter pkg/controllers/capacitybuffer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CapacityBuffer {
-    /// Its name.
+    /// The name.
     pub name: String,
     /// The target Deployment or StatefulSet, as an index into `Plan::deployments`.
     pub deployment: usize,

@@ -42,7 +42,7 @@ pub enum Work {
     },
     /// An EKS add-on.
     Addon {
-        /// Its name.
+        /// The name.
         name: String,
         /// Whether eksctl waits until it is ACTIVE.
         is_awaited: bool,
@@ -53,7 +53,7 @@ pub enum Work {
     OidcProvider,
     /// A Fargate profile.
     FargateProfile {
-        /// Its name.
+        /// The name.
         name: String,
     },
     /// Waits after the last Fargate profile, then moves CoreDNS to Fargate if a profile selects it.

@@ -10,7 +10,7 @@ const LABEL: &str = "eks.amazonaws.com/fargate-profile";
 /// A Fargate profile: the pods that it selects run on Fargate, in its subnets.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct FargateProfile {
-    /// Its name, unique in the cluster.
+    /// The name, unique in the cluster.
     pub name: String,
     /// One to five selectors. A pod must match at least one.
     pub selectors: Vec<FargateSelector>,

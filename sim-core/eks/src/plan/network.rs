@@ -21,9 +21,9 @@ pub struct Network {
     pub service_cidr: IpNet,
     /// The VPC's DNS attributes.
     pub dns: VpcDns,
-    /// Its subnets.
+    /// The subnets.
     pub subnets: Vec<Subnet>,
-    /// Its NAT gateways.
+    /// The NAT gateways.
     pub nat_gateways: Vec<NatGateway>,
     /// Whether `nat_gateways` are the zones of one regional NAT gateway, which expands to each zone that has hosts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -32,7 +32,7 @@ pub struct Network {
     pub vpc_endpoints: Vec<AwsService>,
     /// The networks with a private connection to the VPC.
     pub connected: Vec<ConnectedNetwork>,
-    /// Its security groups.
+    /// The security groups.
     pub security_groups: Vec<SecurityGroup>,
     /// The control plane subnets, which contain the EKS-managed network interfaces.
     pub control_plane_subnets: Vec<usize>,
@@ -64,9 +64,9 @@ pub struct VpcDns {
 /// A subnet.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Subnet {
-    /// Its name, unique in the VPC.
+    /// The name, unique in the VPC.
     pub name: String,
-    /// Its zone.
+    /// The zone.
     pub zone: ZoneId,
     /// Whether instances in the subnet get a public IP address.
     pub public: bool,
@@ -107,7 +107,7 @@ pub enum RouteTarget {
 pub struct NatGateway {
     /// The gateway's public subnet, as an index into [`Network::subnets`]; `None` if it is not in a modelled subnet.
     pub subnet: Option<usize>,
-    /// Its zone.
+    /// The zone.
     pub zone: ZoneId,
     /// The gateway's public IP address.
     pub address: IpAddr,
@@ -142,7 +142,7 @@ pub enum AwsService {
 /// A network with a private connection to the VPC.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ConnectedNetwork {
-    /// Its name.
+    /// The name.
     pub name: String,
     /// The connection type.
     pub kind: Connection,
@@ -165,7 +165,7 @@ pub enum Connection {
 /// A stateful security group. It silently drops traffic that no rule allows, and always passes responses.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct SecurityGroup {
-    /// Its name, unique in the VPC.
+    /// The name, unique in the VPC.
     pub name: String,
     /// The inbound rules.
     pub inbound: Vec<Rule>,
@@ -215,16 +215,16 @@ pub enum ClientPlace {
     Connected {
         /// Index in [`Network::connected`].
         network: usize,
-        /// Its address.
+        /// The address.
         address: IpAddr,
     },
     /// On a host in a subnet of the VPC (a bastion).
     Subnet {
         /// Index in [`Network::subnets`].
         subnet: usize,
-        /// Its address.
+        /// The address.
         address: IpAddr,
-        /// Its security groups.
+        /// The security groups.
         groups: Vec<usize>,
     },
 }

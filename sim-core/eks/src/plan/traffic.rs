@@ -186,11 +186,11 @@ pub struct Call {
 /// A load balancer with one target group.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct LoadBalancer {
-    /// Its name.
+    /// The name.
     pub name: String,
     /// The IngressGroup: entries of one group share an ALB. `None` for a load balancer of its own.
     pub group: Option<String>,
-    /// Its type.
+    /// The type.
     pub kind: LoadBalancerKind,
     /// Index in [`Traffic::servers`].
     pub server: usize,

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 /// A DaemonSet, which runs one pod on every matching node.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct DaemonSet {
-    /// Its name.
+    /// The name.
     pub name: String,
     /// The resource requests of one pod.
     pub requests: Resources,
@@ -52,9 +52,9 @@ impl DaemonSet {
 /// A workload (Deployment, StatefulSet or Job) and its Service.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Deployment {
-    /// Its namespace.
+    /// The namespace.
     pub namespace: String,
-    /// Its name, unique in its namespace.
+    /// The name, unique in its namespace.
     pub name: String,
     /// The desired number of replicas.
     pub replicas: u32,
@@ -281,7 +281,7 @@ pub struct PodTrace {
     /// The index of the trace's first pod template. The templates are stored at the end of
     /// [`crate::plan::Plan::deployments`], as Deployments with zero replicas.
     pub first_shape: u32,
-    /// Its pods, in the order of their arrival.
+    /// The pods, in the order of their arrival.
     #[serde(skip)]
     pub rows: Vec<TracePod>,
 }
@@ -311,7 +311,7 @@ pub struct Toleration {
 /// An API client outside the cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Client {
-    /// Its name in reports.
+    /// The name in reports.
     pub name: String,
     /// The client's class. The class's parameters set the request rate.
     pub class: ExternalClient,
@@ -339,7 +339,7 @@ pub enum ExternalClient {
 /// An admission webhook.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Webhook {
-    /// Its name in reports.
+    /// The name in reports.
     pub name: String,
     /// The writes that it reviews.
     pub rules: WebhookRules,
@@ -380,7 +380,7 @@ pub enum WebhookTrouble {
 /// An in-cluster API client, whose processes share one service account.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct WorkloadClient {
-    /// Its name in reports.
+    /// The name in reports.
     pub name: String,
     /// The number of processes, placed on the first nodes; `None` for one per node, like a DaemonSet.
     pub replicas: Option<u32>,

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 #[serde(default)]
 #[non_exhaustive]
 pub struct CallRecord {
-    /// Its name.
+    /// The name.
     pub name: String,
     /// Whether the call was inferred from an address in the caller's configuration.
     pub guessed: bool,

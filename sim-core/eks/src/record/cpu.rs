@@ -23,13 +23,13 @@ pub struct CpuRecord {
 #[serde(default)]
 #[non_exhaustive]
 pub struct NodeLoad {
-    /// Its number in the run.
+    /// The number in the run.
     pub number: u32,
-    /// Its instance type; `None` for a Fargate pod.
+    /// The instance type; `None` for a Fargate pod.
     pub instance_type: Option<String>,
     /// The name of its zone.
     pub zone: String,
-    /// Its vCPUs, in millicores.
+    /// The vCPUs, in millicores.
     pub milli_cpu: u64,
     /// The mean CPU utilization, as a fraction of capacity.
     pub utilization: f64,
@@ -62,7 +62,7 @@ pub struct NodeLoad {
 pub struct CpuUser {
     /// The workload's name; `None` for stress outside the pods.
     pub workload: Option<String>,
-    /// Its mean use in millicores.
+    /// The mean use in millicores.
     pub milli_cpu: f64,
 }
 
@@ -101,7 +101,7 @@ pub struct WorkloadLoad {
     pub idle_pods: u32,
     /// The total pod startup delay due to CPU contention, in seconds.
     pub start_delay_s: f64,
-    /// Its busiest pods, the busiest first.
+    /// The busiest pods, the busiest first.
     pub pods: Vec<PodLoad>,
 }
 
@@ -114,7 +114,7 @@ pub struct PodLoad {
     pub number: u32,
     /// The number of its node.
     pub node: u32,
-    /// Its mean use in millicores.
+    /// The mean use in millicores.
     pub milli_cpu: f64,
     /// The mean request rate, per second.
     pub requests_per_s: f64,

@@ -10,7 +10,7 @@ pub struct CreationRecord {
     pub ended: Option<SimTime>,
     /// The error message; empty if eksctl did not fail.
     pub failure: String,
-    /// Its tasks, in the order of the plan.
+    /// The tasks, in the order of the plan.
     pub tasks: Vec<TaskRecord>,
     /// The cluster's objects when eksctl exited; `None` if it was still running.
     pub listing: Option<Listing>,
@@ -23,9 +23,9 @@ pub struct TaskRecord {
     pub what: String,
     /// The final state: `done`, `failed`, `running` or `not begun`.
     pub state: String,
-    /// When it began.
+    /// The start time.
     pub begun: Option<SimTime>,
-    /// When it ended.
+    /// The end time.
     pub ended: Option<SimTime>,
     /// The task's phases within AWS.
     pub phases: Vec<PhaseRecord>,
@@ -64,9 +64,9 @@ pub struct NodeLine {
     pub name: String,
     /// `Ready`, `NotReady`, `Unknown`.
     pub status: String,
-    /// Its node group.
+    /// The node group.
     pub group: String,
-    /// Its zone.
+    /// The zone.
     pub zone: String,
     /// Seconds since its kubelet registered.
     pub age_s: f64,
@@ -75,7 +75,7 @@ pub struct NodeLine {
 /// A DaemonSet.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct DaemonSetLine {
-    /// Its name.
+    /// The name.
     pub name: String,
     /// The desired number of pods.
     pub desired: u32,
@@ -86,7 +86,7 @@ pub struct DaemonSetLine {
 /// A pod.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PodLine {
-    /// Its namespace.
+    /// The namespace.
     pub namespace: String,
     /// The pod's name, with its ReplicaSet's hash and a random suffix.
     pub name: String,
@@ -103,12 +103,12 @@ pub struct PodLine {
 /// A Service.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ServiceLine {
-    /// Its namespace.
+    /// The namespace.
     pub namespace: String,
-    /// Its name.
+    /// The name.
     pub name: String,
     /// The cluster IP.
     pub address: String,
-    /// Its ports.
+    /// The ports.
     pub ports: String,
 }

@@ -14,7 +14,7 @@ pub const DEPENDENCY_DOWNTIME: &str = "dependency.downtime";
 #[serde(default)]
 #[non_exhaustive]
 pub struct DependencyRecord {
-    /// Its name.
+    /// The name.
     pub name: String,
     /// The server index that [`super::FailedRequests`] uses for the dependency. Dependencies are numbered after the
     /// plan's servers.
@@ -34,7 +34,7 @@ pub struct DependencyOutage {
     pub cause: OutageCause,
     /// The zone of the primary that was lost.
     pub zone: Option<String>,
-    /// When it began.
+    /// The start time.
     pub from: SimTime,
     /// The last time at which the service resumed accepting writes; `None` if it accepted none at the end of the run.
     pub restored: Option<SimTime>,

@@ -14,7 +14,7 @@ pub struct NodeGroupUse {
     pub types: BTreeMap<String, u32>,
     /// The nodes, by the name of their zone.
     pub zones: BTreeMap<String, u32>,
-    /// Their allocatable millicores, MiB, GPUs and pod slots.
+    /// The allocatable millicores, MiB, GPUs and pod slots.
     pub allocatable: [i64; 4],
     /// The total requests of the nodes' pods, including DaemonSets, in the same order and units.
     pub requested: [i64; 4],

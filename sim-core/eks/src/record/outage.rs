@@ -22,7 +22,7 @@ pub const SERVICE_MEASURES: [&str; 2] = ["downtime", "degraded"];
 pub struct ServiceImpact {
     /// The Service, or else the workload, as `namespace/name`.
     pub service: String,
-    /// Its name in metrics such as `workload.NAME.downtime`.
+    /// The name in metrics such as `workload.NAME.downtime`.
     pub metric_name: String,
     /// The workloads whose pods serve it, as `namespace/name`.
     pub workloads: Vec<String>,
@@ -38,7 +38,7 @@ pub struct ServiceImpact {
     pub is_down_at_end: bool,
     /// Whether it lacked a replica when the run ended.
     pub is_degraded_at_end: bool,
-    /// Its longest outages, in the order of their times.
+    /// The longest outages, in the order of their times.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub outages: Vec<ServiceOutage>,
     /// The start and end of its longest degraded periods, in order. The end of the run ends an ongoing one.
@@ -51,9 +51,9 @@ pub struct ServiceImpact {
 #[serde(default)]
 #[non_exhaustive]
 pub struct ServiceOutage {
-    /// When it began.
+    /// The start time.
     pub from: SimTime,
-    /// When a pod served again; `None` if none did at the end of the run.
+    /// The time at which a pod served again; `None` if none did by the end of the run.
     pub until: Option<SimTime>,
     /// Whether the service was not running in the first place, so that no fault took it down.
     pub never_served: bool,
@@ -66,13 +66,13 @@ pub struct ServiceOutage {
 #[serde(default)]
 #[non_exhaustive]
 pub struct LostReplica {
-    /// Its workload, as `namespace/name`.
+    /// The workload, as `namespace/name`.
     pub workload: String,
-    /// Its node, by its number in the run.
+    /// The node, by its number in the run.
     pub node: u32,
     /// The name of that node's zone.
     pub zone: String,
-    /// When it stopped serving.
+    /// The time at which the pod stopped serving.
     pub at: SimTime,
     /// The reason why the pod stopped serving.
     pub how: ReplicaLoss,
@@ -85,17 +85,17 @@ pub struct LostReplica {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum ReplicaLoss {
-    /// Its node lost power or was terminated.
+    /// The pod's node lost power or was terminated.
     NodeDown,
-    /// Its zone was cut off from the others.
+    /// The pod's zone was cut off from the others.
     ZoneCutOff,
-    /// It hung, or no packet reached it.
+    /// The pod hung, or no packet reached it.
     Unresponsive,
     /// A rollout replaced it.
     Replaced,
-    /// It was evicted, preempted or deleted.
+    /// The pod was evicted, preempted or deleted.
     Deleted,
-    /// Its containers stopped.
+    /// The pod's containers stopped.
     Crashed,
     /// The pod kept running but was removed from the endpoints.
     #[default]

@@ -10,9 +10,9 @@ use sim_kernel::SimTime;
 #[serde(default)]
 #[non_exhaustive]
 pub struct WorkloadWaits {
-    /// Its index in [`crate::Plan::deployments`].
+    /// The index in [`crate::Plan::deployments`].
     pub workload: usize,
-    /// Its longest waits, in the order in which they began.
+    /// The longest waits, in the order in which they began.
     pub waits: Vec<PodWait>,
     /// The number of shorter waits that are not listed.
     pub unlisted: u64,
@@ -21,7 +21,7 @@ pub struct WorkloadWaits {
     pub shortages: Vec<Shortage>,
     /// The sum over its replicas of the time in which each was missing after the warm-up, in seconds.
     pub missing_s: f64,
-    /// Its pods that were Pending when the run ended.
+    /// The pods that were Pending when the run ended.
     pub pending_at_end: u32,
     /// Whether a PodDisruptionBudget selects it.
     pub has_disruption_budget: bool,
@@ -34,7 +34,7 @@ pub struct WorkloadWaits {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Shortage {
-    /// When it began.
+    /// The start time.
     pub from: SimTime,
     /// The end of the period, or of the run.
     pub until: SimTime,
@@ -51,7 +51,7 @@ pub struct Shortage {
 #[serde(default)]
 #[non_exhaustive]
 pub struct PodWait {
-    /// Its phases in order. Each lasts until the next one begins.
+    /// The phases in order. Each lasts until the next one begins.
     pub steps: Vec<WaitStep>,
     /// The time at which the replica served or was no longer desired, or at which the run ended.
     pub until: SimTime,
@@ -73,7 +73,7 @@ pub struct PodWait {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct WaitStep {
-    /// When it began.
+    /// The start time.
     pub at: SimTime,
     /// The phase that the replica entered.
     pub phase: WaitPhase,
@@ -96,35 +96,35 @@ pub enum WaitPhase {
     TaintQueue,
     /// The pod is tolerating its node's NoExecute taint.
     Toleration,
-    /// Its Node is deleted, and the pod garbage collector has yet to delete it.
+    /// The pod's Node is deleted, and the pod garbage collector has yet to delete the pod.
     Orphaned,
-    /// Its kubelet has evicted it, or is shutting down.
+    /// The pod's kubelet has evicted it, or is shutting down.
     Stopping,
-    /// It is deleted, and its controller creates no replacement until it is gone.
+    /// The pod is deleted, and its controller creates no replacement until it is gone.
     Terminating,
-    /// No pod exists for it.
+    /// No pod exists for the replica.
     Creation,
-    /// It has a scheduling gate.
+    /// The pod has a scheduling gate.
     Gated,
-    /// The scheduler has yet to try it, or to bind it.
+    /// The pod is waiting to be scheduled or bound.
     Queued,
-    /// The scheduler has found no node for it.
+    /// The scheduler has found no node for the pod.
     Unschedulable,
     /// The instance or Fargate micro-VM that it will run on is being launched.
     NodeLaunch,
-    /// It has a node, and waits for its volume or IP address.
+    /// The pod has a node, and waits for its volume or IP address.
     Attachment,
-    /// Its images are pulled, and its init containers run.
+    /// The pod's images are pulled, and its init containers run.
     ImagePull,
-    /// Its containers start.
+    /// The pod's containers start.
     Starting,
-    /// Its containers were killed, and start again.
+    /// The pod's containers were killed, and start again.
     Restarting,
-    /// It runs, and hangs or is cut off from the network.
+    /// The pod runs, and hangs or is cut off from the network.
     Unresponsive,
-    /// It runs, and fails its readiness probe or waits for its readiness gate.
+    /// The pod runs, and fails its readiness probe or waits for its readiness gate.
     Unready,
-    /// It runs, and a zonal shift keeps it out of the endpoints.
+    /// The pod runs, and a zonal shift keeps it out of the endpoints.
     ShiftedAway,
     /// The pod is running, but is not an endpoint yet. Unknown phases from later versions also deserialize to this.
     #[serde(other)]
@@ -159,7 +159,7 @@ impl WaitStep {
 }
 
 impl PodWait {
-    /// When it began.
+    /// The start time.
     pub fn from(&self) -> SimTime {
         self.steps.first().map_or(self.until, |step| step.at)
     }

@@ -46,9 +46,9 @@ pub struct FailureEpisode {
     pub failure: usize,
     /// The number of requests.
     pub count: u64,
-    /// When the first was sent.
+    /// The send time of the first request.
     pub first: SimTime,
-    /// When the last was sent.
+    /// The send time of the last request.
     pub last: SimTime,
     /// The phase; `None` in a run without faults or changes.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -90,11 +90,11 @@ pub struct ServerState {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum PodExit {
-    /// It was deleted or evicted through the API, and ran its preStop hook.
+    /// The pod was deleted or evicted through the API, and ran its preStop hook.
     Deleted,
-    /// Its container crashed or was killed.
+    /// The pod's container crashed or was killed.
     Killed,
-    /// Its node stopped.
+    /// The pod's node stopped.
     NodeLost,
 }
 
@@ -114,7 +114,7 @@ pub struct ServerLoad {
 #[serde(default)]
 #[non_exhaustive]
 pub struct FlowRecord {
-    /// Its position among the [`super::senders`] of [`crate::Model::full_traffic`].
+    /// The position among the [`super::senders`] of [`crate::Model::full_traffic`].
     pub sender: usize,
     /// The phase; `None` for the whole run.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -139,7 +139,7 @@ pub struct FlowRecord {
 #[serde(default)]
 #[non_exhaustive]
 pub struct BusyWindow {
-    /// When it began.
+    /// The start time.
     pub from: SimTime,
     /// The state of the server.
     pub server: ServerState,
@@ -154,11 +154,11 @@ pub struct ApiFailures {
     /// The name of the client, if it is one of the plan's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client: Option<String>,
-    /// Its class.
+    /// The class.
     pub class: ClientClass,
     /// The priority level of the requests.
     pub level: Level,
-    /// The error that it saw.
+    /// The error that the client saw.
     pub outcome: Outcome,
     /// The timeline event that the requests ran into, if the run knows one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -168,9 +168,9 @@ pub struct ApiFailures {
     pub blocked_by: Option<Blockage>,
     /// The number of requests.
     pub count: u64,
-    /// When the first began.
+    /// The start time of the first request.
     pub first: SimTime,
-    /// When the last failed.
+    /// The time of the last failure.
     pub last: SimTime,
 }
 
@@ -194,7 +194,7 @@ pub struct ApiUser {
     /// The name of the client, if it is one of the plan's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client: Option<String>,
-    /// Its class.
+    /// The class.
     pub class: ClientClass,
     /// The CPU time of its admitted requests, in seconds.
     pub cpu_s: f64,

@@ -21,9 +21,9 @@ pub struct FailedRequests {
     pub symptom: Symptom,
     /// The number of requests.
     pub count: u64,
-    /// When the first was sent.
+    /// The send time of the first request.
     pub first: SimTime,
-    /// When the last was sent.
+    /// The send time of the last request.
     pub last: SimTime,
     /// The ID of the timeline event that reports the failures.
     pub fact: Option<u32>,

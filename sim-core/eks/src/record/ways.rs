@@ -8,7 +8,7 @@ use sim_kernel::SimTime;
 /// The request results after the warm-up and the network path of one of the plan's clients.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PlacedClient {
-    /// Its name.
+    /// The name.
     pub name: String,
     /// A description of the client's location.
     pub place: String,
@@ -92,11 +92,11 @@ pub struct NetworkMoment {
 /// A snapshot of an EKS-managed network interface.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct InterfaceRecord {
-    /// Its subnet: index in the plan.
+    /// The subnet: index in the plan.
     pub subnet: usize,
-    /// Its zone.
+    /// The zone.
     pub zone: ZoneId,
-    /// Its address.
+    /// The address.
     pub address: String,
     /// The zone of the API server that it leads to.
     pub leads_to: ZoneId,

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 #[serde(default)]
 #[non_exhaustive]
 pub struct NodeGroup {
-    /// Its name.
+    /// The name.
     pub name: String,
     /// The group's kind.
     pub kind: NodeGroupKind,
@@ -34,18 +34,18 @@ pub enum NodeGroupKind {
 #[serde(default)]
 #[non_exhaustive]
 pub struct Node {
-    /// Its name in the input, or else its group's name and its number.
+    /// The node's name in the input, or else its group's name and its number.
     pub name: String,
-    /// Its node group.
+    /// The node group.
     pub group: usize,
-    /// Its zone.
+    /// The zone.
     pub zone: usize,
-    /// Its instance type, or the size of the micro-VM.
+    /// The instance type, or the size of the micro-VM.
     pub instance_type: String,
     /// Whether it is a Spot Instance.
     #[serde(skip_serializing_if = "super::is_false")]
     pub is_spot: bool,
-    /// Its state.
+    /// The state.
     pub states: Track<NodeState>,
 }
 
@@ -69,18 +69,18 @@ pub struct NodeState {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum NodeStatus {
-    /// Its instance is starting, and it has not been Ready yet.
+    /// The node's instance is starting, and it has not been Ready yet.
     #[default]
     Launching,
-    /// It works, and is Ready.
+    /// The node works, and is Ready.
     Ready,
-    /// Its instance has failed or is unreachable, but the API still reports it as Ready.
+    /// The node's instance has failed or is unreachable, but the API still reports it as Ready.
     Failed,
     /// The API reports it as NotReady or Unknown.
     NotReady,
-    /// It was drained and terminated, and its Node object has yet to be deleted.
+    /// The node was drained and terminated, and its Node object has yet to be deleted.
     Terminating,
-    /// Its instance is terminated, and it has no Node object.
+    /// The node's instance is terminated, and it has no Node object.
     Gone,
 }
 
@@ -89,13 +89,13 @@ pub enum NodeStatus {
 #[serde(default)]
 #[non_exhaustive]
 pub struct NodeCount {
-    /// Their node group.
+    /// The node group.
     pub group: usize,
-    /// Their zone.
+    /// The zone.
     pub zone: usize,
-    /// Their state, which is never [`NodeStatus::Gone`].
+    /// The state, which is never [`NodeStatus::Gone`].
     pub state: NodeState,
-    /// Their number.
+    /// The count.
     pub counts: Track<u32>,
 }
 
@@ -104,9 +104,9 @@ pub struct NodeCount {
 #[serde(default)]
 #[non_exhaustive]
 pub struct Workload {
-    /// Its name as `namespace/name`.
+    /// The name as `namespace/name`.
     pub name: String,
-    /// Its kind.
+    /// The kind.
     pub kind: WorkloadKind,
     /// The replica counts; empty unless this is a Deployment, a StatefulSet or a merged group of them.
     pub replicas: Track<Replicas>,
@@ -159,11 +159,11 @@ pub struct Service {
 #[serde(default)]
 #[non_exhaustive]
 pub struct Pod {
-    /// Its workload.
+    /// The workload.
     pub workload: usize,
-    /// Its ordinal in a StatefulSet, or else its number among its workload's pods.
+    /// The pod's ordinal in a StatefulSet, or else its number among its workload's pods.
     pub number: u32,
-    /// Its node and state.
+    /// The node and state.
     pub states: Track<PodPlace>,
 }
 
@@ -211,20 +211,20 @@ pub struct PodState {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum PodStatus {
-    /// It has no node.
+    /// The pod has no node.
     #[default]
     Pending,
-    /// It has a node, and does not serve yet.
+    /// The pod has a node, and does not serve yet.
     Starting,
-    /// It serves, or runs if no Service selects it.
+    /// The pod serves, or runs if no Service selects it.
     Running,
     /// The pod has started, but crashes, hangs, fails its readiness probe or is excluded by a zonal shift.
     Unready,
-    /// Its node has failed or is unreachable.
+    /// The pod's node has failed or is unreachable.
     Lost,
-    /// It is being deleted.
+    /// The pod is being deleted.
     Terminating,
-    /// It has finished, or has been deleted.
+    /// The pod has finished, or has been deleted.
     Gone,
 }
 
@@ -233,7 +233,7 @@ pub enum PodStatus {
 #[serde(default)]
 #[non_exhaustive]
 pub struct PodCount {
-    /// Their workload.
+    /// The workload.
     pub workload: usize,
     /// The node group of their nodes; `None` if they have no node.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -243,6 +243,6 @@ pub struct PodCount {
     pub zone: Option<usize>,
     /// The index in [`super::Replay::pod_states`]. The status is never [`PodStatus::Gone`].
     pub state: usize,
-    /// Their number.
+    /// The count.
     pub counts: Track<u32>,
 }

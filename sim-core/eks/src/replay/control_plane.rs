@@ -27,9 +27,9 @@ pub struct ControlPlane {
 #[serde(default)]
 #[non_exhaustive]
 pub struct ApiBalancer {
-    /// Its zone.
+    /// The zone.
     pub zone: usize,
-    /// Its health.
+    /// The health.
     pub states: Track<Health>,
 }
 
@@ -38,16 +38,16 @@ pub struct ApiBalancer {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Health {
-    /// It carries traffic.
+    /// The component carries traffic.
     #[default]
     Healthy,
-    /// It runs, but has no healthy target.
+    /// The component runs, but has no healthy target.
     Unhealthy,
-    /// It runs, but DNS does not return its address.
+    /// The component runs, but DNS does not return its address.
     OutOfDns,
-    /// It has failed, or is unreachable.
+    /// The component has failed, or is unreachable.
     Down,
-    /// It has been deleted.
+    /// The component has been deleted.
     Gone,
 }
 
@@ -56,9 +56,9 @@ pub enum Health {
 #[serde(default)]
 #[non_exhaustive]
 pub struct ApiServer {
-    /// Its zone.
+    /// The zone.
     pub zone: usize,
-    /// Its state.
+    /// The state.
     pub states: Track<ApiServerState>,
 }
 
@@ -69,7 +69,7 @@ pub struct ApiServer {
 pub struct ApiServerState {
     /// The server's lifecycle status.
     pub status: ApiServerStatus,
-    /// Its minor version of Kubernetes: 33 for 1.33.
+    /// The minor version of Kubernetes: 33 for 1.33.
     pub minor: u32,
 }
 
@@ -78,16 +78,16 @@ pub struct ApiServerState {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum ApiServerStatus {
-    /// It serves requests.
+    /// The server serves requests.
     #[default]
     Serving,
-    /// It is being launched, or fills its caches.
+    /// The server is being launched, or fills its caches.
     Starting,
-    /// It is shutting down.
+    /// The server is shutting down.
     Draining,
-    /// It has failed.
+    /// The server has failed.
     Down,
-    /// Its instance has been terminated.
+    /// The server's instance has been terminated.
     Gone,
 }
 
@@ -96,7 +96,7 @@ pub enum ApiServerStatus {
 #[serde(default)]
 #[non_exhaustive]
 pub struct EtcdMember {
-    /// Its state.
+    /// The state.
     pub states: Track<EtcdMemberState>,
 }
 
@@ -105,9 +105,9 @@ pub struct EtcdMember {
 #[serde(default)]
 #[non_exhaustive]
 pub struct EtcdMemberState {
-    /// Its zone.
+    /// The zone.
     pub zone: usize,
-    /// Its role.
+    /// The role.
     pub role: EtcdRole,
 }
 
@@ -116,14 +116,14 @@ pub struct EtcdMemberState {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum EtcdRole {
-    /// It votes, and does not lead a quorum.
+    /// The member votes, and does not lead a quorum.
     #[default]
     Follower,
-    /// It leads a quorum.
+    /// The member leads a quorum.
     Leader,
-    /// It is catching up, and does not vote yet.
+    /// The member is catching up, and does not vote yet.
     Learner,
-    /// It has failed.
+    /// The member has failed.
     Down,
 }
 

@@ -8,11 +8,11 @@ use serde::{Deserialize, Serialize};
 #[serde(default)]
 #[non_exhaustive]
 pub struct Zone {
-    /// Its name, such as `eu-west-1a`.
+    /// The name, such as `eu-west-1a`.
     pub name: String,
     /// Whether the cluster has subnets in it. Other zones hold only parts of the control plane.
     pub in_cluster: bool,
-    /// Its state.
+    /// The state.
     pub states: Track<ZoneState>,
 }
 
@@ -36,11 +36,11 @@ pub enum ZoneStatus {
     /// None.
     #[default]
     Up,
-    /// Its network adds latency or loses packets, or it cannot reach the internet or some other zone.
+    /// The zone's network adds latency or loses packets, or it cannot reach the internet or some other zone.
     Impaired,
-    /// It has power, but reaches no other zone.
+    /// The zone has power, but reaches no other zone.
     Partitioned,
-    /// It has no power.
+    /// The zone has no power.
     PowerLoss,
 }
 
@@ -81,9 +81,9 @@ pub struct Interface {
     pub zone: usize,
     /// The API server that it leads to.
     pub server: usize,
-    /// Its IP address.
+    /// The IP address.
     pub address: String,
-    /// Its health.
+    /// The health.
     pub states: Track<Health>,
 }
 
@@ -92,9 +92,9 @@ pub struct Interface {
 #[serde(default)]
 #[non_exhaustive]
 pub struct NatGateway {
-    /// Its zone.
+    /// The zone.
     pub zone: usize,
-    /// Its state.
+    /// The state.
     pub states: Track<NatState>,
 }
 
@@ -122,7 +122,7 @@ pub struct ApiPath {
     pub zone: Option<usize>,
     /// The node groups whose nodes in that zone take it.
     pub groups: Vec<usize>,
-    /// Its state.
+    /// The state.
     pub states: Track<PathState>,
 }
 
@@ -150,13 +150,13 @@ pub struct PathState {
 #[serde(default)]
 #[non_exhaustive]
 pub struct LoadBalancer {
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// Its type: `ALB`, `NLB` or `Classic Load Balancer`.
+    /// The type: `ALB`, `NLB` or `Classic Load Balancer`.
     pub kind: String,
     /// The workloads behind it.
     pub workloads: Vec<usize>,
-    /// Its targets.
+    /// The targets.
     pub targets: Track<Targets>,
 }
 
@@ -176,13 +176,13 @@ pub struct Targets {
 #[serde(default)]
 #[non_exhaustive]
 pub struct Database {
-    /// Its name.
+    /// The name.
     pub name: String,
     /// The service type, such as `RDS Multi-AZ instance`.
     pub kind: String,
     /// The zone name of each instance, which may not be among [`super::Replay::zones`]. Empty for a regional service.
     pub instances: Vec<String>,
-    /// Its state.
+    /// The state.
     pub states: Track<DatabaseState>,
 }
 
@@ -207,8 +207,8 @@ pub enum DatabaseStatus {
     Available,
     /// A standby is being promoted.
     FailingOver,
-    /// It accepts writes, but clients still use dead connections or an old DNS record.
+    /// The database accepts writes, but clients still use dead connections or an old DNS record.
     Reconnecting,
-    /// It accepts no writes, and no failover is in progress.
+    /// The database accepts no writes, and no failover is in progress.
     Down,
 }

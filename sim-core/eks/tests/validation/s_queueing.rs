@@ -118,12 +118,12 @@ fn many_workers(workers: u32, load: f64, length: Length) -> Vec<Row> {
 }
 
 fn spread_of_service_times(length: Length) -> Vec<Row> {
-    let laws = [
+    let distributions = [
         (0.0, Law::constant(SERVICE_S), 0.02),
         (1.0, Law::exponential(SERVICE_S), 0.02),
         (2.0, Law::gamma(0.25, 4.0 * SERVICE_S), 0.05),
     ];
-    let rows = laws.into_iter().flat_map(|(variation, law, share)| {
+    let rows = distributions.into_iter().flat_map(|(variation, law, share)| {
         [0.5, 0.7, 0.9].map(|load| {
             let wait = 1000.0 * SERVICE_S * load / (1.0 - load) * (1.0 + variation * variation) / 2.0;
             let what = format!("M/G/1 at load {load}, coefficient of variation {variation}: mean wait, ms");
