@@ -2,6 +2,8 @@
 //!
 //! The selection depends only on the findings. A selected replication is simulated again with the recorder. If a study
 //! has so few runs that this would add much time, all runs are recorded the first time instead.
+//!
+//! A rerun must end with the digest of the original run. Studies of several plans record no replay.
 
 mod choice;
 

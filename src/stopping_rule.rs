@@ -1,4 +1,7 @@
 //! The number of replications of a plan, and the interim analyses at which its verdict is evaluated.
+//!
+//! Adding replications in steps gives the same record as running them together. The decisions are stored with the
+//! findings, so a report that is rendered again has the same verdicts.
 
 use sim_eks::{Plan, Run};
 use sim_study::Looks;

@@ -1,5 +1,9 @@
 //! A store of finished runs, for resuming an interrupted study and for merging shards.
 //!
+//! Every run first looks up its plan hash, seed and replication here. Resuming and merging only fill the store in
+//! advance and then execute the ordinary command, so no result depends on what the store holds. Runs that collect fewer
+//! metrics are stored apart from full ones.
+//!
 //! A shard file starts with a line that has the JSON header. Each run follows as a line with its plan hash, replication
 //! and length, and then that many bytes of compressed JSON with the record and its details. The last line is a checksum
 //! of all runs.

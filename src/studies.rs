@@ -1,5 +1,12 @@
 //! Studies that compare several plans, such as the search for the cheapest cluster size or a parameter sweep. Each
 //! returns an [`Answer`], which can be rendered in every output format.
+//!
+//! A study reads its models from a [`Source`], implements [`Inquiry`], and runs all of them on one thread pool. A run
+//! collects only what its objectives need, unless the study asks for all metrics.
+//!
+//! A study stores only its [`Answer`], and no report for each plan. A thousand reports would take gigabytes, and
+//! `ekssim run --set` reproduces any one of them. Alternatives do not fork one warmed-up run, because nearly all of
+//! them change the cluster from its first second on.
 
 mod advice;
 mod availability;

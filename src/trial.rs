@@ -1,4 +1,7 @@
 //! Runs one plan as often as its objectives need, in every zone that it is judged in.
+//!
+//! Studies need not know about zones: if a fault has `zone = "every"`, a [`Task`] returns the results of the worst one.
+//! `zones` chooses the zones that get more runs, `comparison` ranks them, and `sampler` holds the runs of one zone.
 
 mod comparison;
 mod sampler;

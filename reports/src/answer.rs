@@ -1,5 +1,8 @@
 //! The result of a run or a study: sentences, tables, charts and notes. It is stored as `result.json`, and all other
 //! formats are rendered from it.
+//!
+//! Each format has its own file here, and `comment` is the pull request comment of `ekssim diff`. The HTML page is in
+//! `html/study.rs`, its charts are in `chart/diagram/`, and the JSON schema is `templates/result.schema.json`.
 
 mod cell;
 mod changes;

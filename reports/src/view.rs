@@ -3,6 +3,10 @@
 //! A [`View`] holds a headline, a few tables and labeled notes, in order of importance and independent of the output
 //! width. The short summary and the top of both HTML reports are rendered from it. Its texts are raw, so each renderer
 //! must escape them.
+//!
+//! The short summary drops the least important parts until it fits, and counts them. A note that could invalidate the
+//! verdict is always shown or counted. `question` selects a scenario's key metrics, and `headline_sentence` writes the
+//! one-sentence result.
 
 mod headline_sentence;
 mod notes;

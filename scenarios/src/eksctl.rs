@@ -6,6 +6,8 @@
 //! Where eksctl picks zones at random, the reader takes the first ones alphabetically: two in us-east-1, and three
 //! elsewhere. [`Cluster::zones`] always has at least three zones, and the control plane runs in the first three. The
 //! cluster's own zones come first, and Local Zones last.
+//!
+//! `eksctl/fields.txt` lists the fields of eksctl's schema.
 
 mod checks;
 mod control_plane;

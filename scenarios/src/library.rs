@@ -1,4 +1,7 @@
 //! The built-in scenarios.
+//!
+//! Their files are in the crate's `library/`. `studies` has those of `benchmark` and `availability`, from `suite/`,
+//! `architectures/` and `incidents/`. A released suite never changes, so a new question needs a new suite.
 
 mod studies;
 

@@ -3,6 +3,13 @@
 //! ```text
 //!   file --tree--> values with lines --fields (against the format)--> typed fields --resolve--> Plan, or all its errors
 //! ```
+//!
+//! The scenario is first merged with the user's files (`user_input`). Then `--set` changes keys of the result (`sets`),
+//! which is resolved like any scenario. A variant is merged over the scenario, resolved into its own plan, and run with
+//! the same seed.
+//!
+//! `format` declares every key. Most other files resolve the topic that they are named after. `objects` resolves the
+//! long form of Kubernetes objects, `steps` the faults and changes, and `settings` the parameters.
 
 pub(crate) mod addresses;
 mod allocatable;

@@ -1,4 +1,6 @@
 //! Yearly downtime of a cluster: the rate of each incident times its simulated downtime.
+//!
+//! `incidents.rs` has the rates and durations, and `sim_study::years` adds them up to a year.
 
 mod answer;
 mod incidents;

@@ -3,6 +3,18 @@
 //! ```text
 //!   Comparison --incidents--> two models for each row --runs, metrics, finding--> lines --causes--> Answer
 //! ```
+//!
+//! Objectives are compared in the worst zone of each replication, because a harmless change can move a single replica
+//! to another zone.
+//!
+//! | Files | Contents |
+//! | --- | --- |
+//! | `incidents`, `recipe` | the rows, and their models before and after |
+//! | `metrics`, `metric`, `workloads` | the metrics that a row compares |
+//! | `row`, `runs` | the runs of a row |
+//! | `finding`, `statistics`, `limits` | the test for a regression |
+//! | `causes`, `search` | the search for the responsible changes |
+//! | `answer`, `headline`, `lines`, `caveats` | the result |
 
 mod answer;
 mod causes;

@@ -1,4 +1,6 @@
 //! End-to-end tests that run the `ekssim` binary and check its output, exit code and files.
+//!
+//! `manual` runs the tutorials, and `wording` keeps nonstandard terms out of everything that users read.
 
 mod advise;
 mod aliases;

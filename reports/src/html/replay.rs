@@ -1,5 +1,8 @@
 //! The replay: an animated architecture diagram of a run. This module embeds the data, and `templates/replay/` draws
 //! it.
+//!
+//! The player is plain JavaScript, and the data is escaped JSON. The player and the page's charts exchange the DOM
+//! events `ekssim:time` and `ekssim:seek`.
 
 use crate::numbers::show;
 use crate::text::harmless;

@@ -2,7 +2,7 @@
 //!
 //! | Input | Module | Result |
 //! | --- | --- | --- |
-//! | `aws eks describe-*` | [`answers`] | the EKS configuration |
+//! | `aws eks describe-*` | [`eks`] | the EKS configuration |
 //! | `aws ec2 describe-*` | [`network`] | the VPC |
 //! | `aws rds`, `aws elasticache` | [`dependencies`] | databases and caches |
 //! | Node, NodePool, Pod | [`nodes`], [`pools`], [`fargate`] | the running nodes |

@@ -2,6 +2,9 @@
 //!
 //! The accessors of [`Node`] mark each value as read or invalid. `fields/known.txt` classifies the remaining fields and
 //! kinds by their impact.
+//!
+//! A note of kind `Warning` can change a verdict, and is printed next to it. `ekssim snapshot` trims objects by the
+//! same marks (`trim`).
 
 mod invalid;
 mod kinds;

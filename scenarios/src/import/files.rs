@@ -2,7 +2,7 @@
 //! UTF-16.
 //!
 //! The format is detected from the content, not the file name. A small file is read whole. A large one, such as a
-//! cluster dump, is streamed object by object, without its bulky fields ([`reading`]).
+//! cluster dump, is streamed object by object, without its bulky fields ([`dropped_fields`]).
 
 mod content;
 mod dropped_fields;

@@ -2,6 +2,8 @@
 //! suggestions in errors and the JSON schema all derive from it.
 //!
 //! To add a key, declare it in its table, here or in a submodule, and read it where that table is resolved.
+//!
+//! `steps` has the keys of faults and changes, and `aliases` the earlier names of keys.
 
 /// Joins lists of keys, so that a table can take keys from several topics.
 macro_rules! keys {

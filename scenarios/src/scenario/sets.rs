@@ -1,5 +1,7 @@
 //! Applies Helm-style `--set` overrides to a scenario: `network.nat=HighlyAvailable`, `deployments.web.replicas=6`,
 //! `faults.0.duration=1h`. A list entry is selected by name or by index. Parameters are applied later, in `settings`.
+//!
+//! `additions` has the overrides behind `--fault`, `--change` and `--objective`.
 
 pub(super) mod additions;
 mod implied;

@@ -1,4 +1,7 @@
 //! Reads application traffic, and the load balancers, workloads and calls that it reaches.
+//!
+//! `calls/guesses.rs` decides which guessed calls are made, and `proxies/paths.rs` finds the path of each source's
+//! requests through load balancers and proxies.
 
 mod calls;
 mod classes;

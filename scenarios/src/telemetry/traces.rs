@@ -4,6 +4,8 @@
 //! For each trace, [`outline`] finds the service boundaries, and [`requests`] turns them into visits and calls.
 //!
 //! Attributes hold user data. Only the names of services, workloads and peers are kept, and no error quotes a value.
+//!
+//! [`attributes`] lists the attributes that are read.
 
 mod attributes;
 mod documents;

@@ -1,4 +1,6 @@
 //! API operations ([`ApiOp`]): who sends a request, what it costs, and what it changes once etcd commits it.
+//!
+//! `api_op/cost.rs` has the cost of each operation, and `api_op/flow.rs` its flow schema and priority level.
 
 mod cost;
 mod flow;

@@ -1,4 +1,7 @@
 //! The model: a plan together with the Kubernetes objects that a [`Plan`] cannot hold.
+//!
+//! Its queries are in `model/`: for example, `node_labels` has the well-known node labels, `monitored_services` decides
+//! what counts as a service, `calls` has the call graph, and `every_zone` the faults that are run in each zone.
 
 mod calls;
 mod cpu;

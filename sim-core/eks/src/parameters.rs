@@ -4,6 +4,10 @@
 //!
 //! To add a parameter, add a line to its group in `parameters/`, with a source that a reader can open (see
 //! `parameters/source.rs`). Older records are read with the new parameter's default.
+//!
+//! A parameter whose value is `auto` follows the cluster's Kubernetes version, by the rules in
+//! `parameters/versions.rs`. The parameter structs are released and cannot gain fields, so the defaults of
+//! [`crate::objects`] are constants there, each with its source. No default is defined anywhere else.
 
 #[macro_use]
 mod fields;

@@ -2,6 +2,16 @@
 //! the control loops around it (target registration, health checks, endpoint discovery and zonal DNS).
 //!
 //! Each event is a [`Step`] of a request or a [`Control`] event, such as a health check.
+//!
+//! | Files | Contents |
+//! | --- | --- |
+//! | `sources`, `request` | arrivals; timeouts and retries of clients |
+//! | `routing`, `connections`, `retransmission` | the path to a pod, connection reuse, and lost packets |
+//! | `serving`, `calls`, `suspension` | the work in a pod, its calls, and frozen or partitioned pods |
+//! | `host_selection`, `proxying`, `discovery`, `sidecars` | a proxy's balancing, retries, ejections and host lists |
+//! | `registration`, `health_checks`, `zonal_dns` | a load balancer's targets and addresses |
+//! | `changes` | the changes that the cluster reports |
+//! | `fast_path` | a first attempt on a healthy path, in one step |
 
 mod calls;
 mod changes;

@@ -11,6 +11,10 @@
 //! [`Traffic::at`]. Both methods first advance the requests to the current time. Requests are therefore not events in
 //! the caller's calendar, and reading does not change any result.
 //!
+//! A proxy is an ordinary server whose calls are its routes. A sidecar applies the same policy to the calls of its pod,
+//! and client-side gRPC balancing is the same mechanism with a list from DNS. A dependency such as a database is a
+//! server on a node outside the cluster.
+//!
 //! [`Traffic::aggregating`] counts steady traffic from a sample instead of simulating each request.
 //!
 //! For a complete example, see `tests/traffic/fixtures.rs`, which builds a layout and a cluster for it.

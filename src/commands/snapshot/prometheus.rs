@@ -3,6 +3,9 @@
 //! ```text
 //!   workloads, requests --queries--> collect --> fetch --> client --replies--> reduce --> file
 //! ```
+//!
+//! This is the only code that opens a network connection. It queries at steps of at most five minutes and reduces the
+//! replies afterwards, so that a week keeps its peak in a small file.
 
 mod client;
 mod collect;

@@ -20,6 +20,9 @@
 //! | `load_balancer`, `health` | the NLB, and the health of its targets |
 //! | `fast_path` | the state and samples of the fast path |
 //!
+//! `handlers/request.rs` has the path of a request between its client and a server, and `handlers/serving.rs` its path
+//! through the server. The bounds of the fast path are in `objects/steady_state.rs`.
+//!
 //! Entry points:
 //!
 //! - Requests: `send_api_request`, `renew_node_lease`, `finish_on_server`, and `fan_out_to_watchers` after a commit.

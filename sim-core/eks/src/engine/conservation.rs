@@ -1,4 +1,6 @@
 //! Conservation checks: everything that enters a component must leave, be refused, be lost or remain inside.
+//!
+//! The two sides of each balance are counted separately.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,7 +1,8 @@
 //! etcd: three members, one per control plane zone, with Raft as etcd-io/raft implements it, or with a journal instead.
 //!
 //! Completion times of healthy requests are precomputed. They hold while nothing has failed since; otherwise the Raft
-//! model decides. A committed write takes effect even if its API server has failed or timed out.
+//! model decides. A committed write takes effect even if its API server has failed or timed out. Nothing else in a late
+//! response does.
 //!
 //! An API server picks a random member for each call, keyed by the call, which spreads load like round robin without a
 //! shared counter. The default fsync distribution was measured on a general-purpose volume and has a short tail. The

@@ -1,7 +1,7 @@
 //! The list of all simulation events.
 //!
-//! Events are small and `Copy`. They carry an ID, a generation and a step; all other state is in the tables. A
-//! generation counts the restarts of a process or timer. Handlers ignore events with a stale generation, so nothing
+//! Events are `Copy` and at most 16 bytes. They carry an ID, a generation and a step; all other state is in the tables.
+//! A generation counts the restarts of a process or timer. Handlers ignore events with a stale generation, so nothing
 //! needs to be cancelled.
 //!
 //! This module is private, so [`Event`] can gain variants. The enums in [`steps`] are released and cannot.

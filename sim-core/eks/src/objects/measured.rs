@@ -1,4 +1,7 @@
 //! Telemetry of the workloads in the real cluster. Runs do not read it; studies compare their results with it.
+//!
+//! The measurements are therefore not part of the model's hash. They serve the comparison, its warnings and
+//! `measured_load = "peak"`.
 
 use super::is_default;
 use serde::{Deserialize, Serialize};

@@ -5,6 +5,9 @@
 //! with its own random numbers. For that period, the mean over the copies and the run replaces the run's own counts.
 //! All have the same distribution, so the expected value is unchanged. This technique is known as splitting. The run
 //! itself is not affected.
+//!
+//! The result is an additional metric whose name ends in `.expected`, from which a study takes the mean of the original
+//! metric. Sending more commands instead would add load and shorten the measured outages.
 
 use crate::api_op::ClientClass;
 use crate::engine::Engine;

@@ -1,4 +1,7 @@
 //! The network and disks that the Raft model runs on.
+//!
+//! An fsync's duration is keyed by the write that starts it, not by a counter of the disk. So an additional write
+//! changes no other write's draws.
 
 use crate::engine::etcd::raft::Ground;
 use crate::engine::etcd::volume::LogVolumes;

@@ -31,6 +31,8 @@ pub struct Hop {
 }
 
 /// The reason that a name does not resolve in a VPC without DNS support.
+///
+/// Stored records are matched against this text, so it must not be reworded.
 pub const NO_NAMES: &str = "the VPC resolves no names";
 
 /// The reason that a path is blocked.
