@@ -233,7 +233,7 @@ impl Run {
         measures.extend(world.cluster.memory.measures());
         if world.model.weighs_consolidation() {
             let counted_from = SimTime::ZERO + world.model.warm_up;
-            measures.extend(world.cluster.karpenter.refused.measures(now, counted_from));
+            measures.extend(world.karpenter.refused.measures(now, counted_from));
         }
         measures.extend(world.cluster.probe.own_measures(now, &world.cluster.pods));
         measures.extend(outages.named);

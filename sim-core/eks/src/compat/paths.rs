@@ -245,8 +245,9 @@ pub mod stations {
         }
         pub mod cluster_autoscaler {
             pub use crate::engine::node_autoscaling::cluster_autoscaler::estimator::{
-                ClusterAutoscaler, Estimate, Offer, choose, estimate,
+                Estimate, Offer, choose, estimate,
             };
+            pub use crate::engine::node_autoscaling::cluster_autoscaler::state::ClusterAutoscaler;
         }
         pub mod consolidation {
             pub use crate::engine::node_autoscaling::karpenter::consolidation::{
@@ -278,8 +279,9 @@ pub mod stations {
         }
         pub mod karpenter {
             pub use crate::engine::node_autoscaling::karpenter::provisioner::{
-                Candidate, Disruption, Karpenter, NodeClaim, Pool, Priced, Reason, Replacement, most_together, pack,
+                Candidate, NodeClaim, Pool, Priced, most_together, pack,
             };
+            pub use crate::engine::node_autoscaling::karpenter::state::{Disruption, Karpenter, Reason, Replacement};
         }
         pub mod kubelet {
             pub use crate::engine::kubelet::client::{Kubelet, Retry};

@@ -56,8 +56,7 @@ use crate::engine::metrics::service_outages::Outages;
 use crate::engine::network::vpc_cni::AddressPool;
 use crate::engine::network::zonal_shift::ZonalShift;
 use crate::engine::node_autoscaling::autoscaler::NodeAutoscaler;
-use crate::engine::node_autoscaling::cluster_autoscaler::estimator::ClusterAutoscaler;
-use crate::engine::node_autoscaling::karpenter::provisioner::Karpenter;
+use crate::engine::node_autoscaling::karpenter::state::Karpenter;
 use crate::engine::scheduler::framework::{Found, Placement};
 use crate::engine::scheduler::preemption::Candidate;
 use crate::engine::scheduler::queue::{QueueTiming, SchedulerQueue};
@@ -146,10 +145,6 @@ pub struct ClusterState {
     pub(crate) latency: PodLatency,
     /// The state that Karpenter and the Cluster Autoscaler have in common.
     pub(crate) autoscaler: NodeAutoscaler,
-    /// The state of Karpenter, if it is the node autoscaler.
-    pub(crate) karpenter: Karpenter,
-    /// The state of the Cluster Autoscaler, if it is the node autoscaler.
-    pub(crate) scaler: ClusterAutoscaler,
     pub(crate) scaling: ScalingProbe,
     /// The account's EC2 rate limit on instance launches.
     pub(crate) run_instances: TokenBucket,
@@ -218,11 +213,17 @@ impl ClusterState {
     /// Creates the cluster in its steady state: all desired nodes are Ready, and every pod is scheduled and serving, or
     /// Pending if it fits no node. `joins` returns whether the nodes of a group in a zone can reach the API server.
     pub fn new(plan: &Plan, joins: impl Fn(usize, ZoneId) -> bool) -> Self {
-        ClusterState::of_model(&Model::from(plan.clone()), RunKey::new(0, 0), joins)
+        let model = Model::from(plan.clone());
+        ClusterState::of_model(&model, RunKey::new(0, 0), &mut Karpenter::new(&model), joins)
     }
 
     /// Creates the steady state of one replication of a model. See [`ClusterState::new`].
-    pub(crate) fn of_model(plan: &Model, key: RunKey, joins: impl Fn(usize, ZoneId) -> bool) -> Self {
+    pub(crate) fn of_model(
+        plan: &Model,
+        key: RunKey,
+        karpenter: &mut Karpenter,
+        joins: impl Fn(usize, ZoneId) -> bool,
+    ) -> Self {
         let parameters = &plan.parameters;
         let zones = plan.cluster.zones.len();
         // A cluster that is created during the run starts without nodes or workloads.
@@ -272,8 +273,6 @@ impl ClusterState {
             pod_waits: PodWaitProbe::new(plan),
             latency: PodLatency::new(plan),
             autoscaler: NodeAutoscaler::default(),
-            karpenter: Karpenter::default(),
-            scaler: ClusterAutoscaler::new(plan.cluster.node_groups.len()),
             scaling: ScalingProbe::new(plan),
             run_instances: TokenBucket::per_second(
                 parameters.ec2.run_instances_rate,
@@ -284,9 +283,7 @@ impl ClusterState {
             cut_off: ZoneSet::default(),
             gone: 0,
         };
-        let offerings = plan.cluster.node_groups.iter().flat_map(|group| &group.offerings);
-        state.karpenter.prices = offerings.map(|offering| plan.price_of(offering)).collect();
-        state.fill(plan, key, joins);
+        state.fill(plan, key, karpenter, joins);
         state.outages = Outages::new(plan, &state.deployments);
         state
     }

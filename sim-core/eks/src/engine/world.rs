@@ -23,6 +23,8 @@ use crate::engine::network::dns::Addresses;
 use crate::engine::network::state::Network;
 use crate::engine::network::vpc::Vpc;
 use crate::engine::network::zones::Zones;
+use crate::engine::node_autoscaling::cluster_autoscaler::state::ClusterAutoscaler;
+use crate::engine::node_autoscaling::karpenter::state::Karpenter;
 use crate::engine::traffic::state::Serving;
 use crate::ids::{ApiServerId, Component};
 use crate::model::Model;
@@ -61,6 +63,10 @@ pub struct World {
     pub(crate) cluster: ClusterState,
     /// Budgets, quotas, tolerations, update strategies and CronJobs.
     pub(crate) controllers: Controllers,
+    /// The Cluster Autoscaler's state.
+    pub(crate) cluster_autoscaler: ClusterAutoscaler,
+    /// Karpenter's state.
+    pub(crate) karpenter: Karpenter,
     /// The requests of applications, where the plan has traffic.
     pub(crate) serving: Option<Box<Serving>>,
     /// Databases and other services outside the cluster.
@@ -89,6 +95,7 @@ impl World {
         let distances = crate::engine::network::state::distances(&plan, key);
         let api = Api::new(&plan, placement);
         let addresses = Addresses::of(api.nlb.zones());
+        let mut karpenter = Karpenter::new(&plan);
         let mut world = World {
             zones: Zones::new(plan.cluster.zones.len(), &ways_in, &distances, &parameters.network, key),
             network: Network::new(&plan, &vpc, &placement.api_servers, addresses, &externals, key),
@@ -98,8 +105,12 @@ impl World {
             api,
             etcd: EtcdCluster::new(&plan, placement, runaways, key),
             clients: Clients::new(&plan, externals, calendar),
-            cluster: ClusterState::of_model(&plan, key, |group, zone| vpc.lets_join(&plan, group, zone)),
+            cluster: ClusterState::of_model(&plan, key, &mut karpenter, |group, zone| {
+                vpc.lets_join(&plan, group, zone)
+            }),
             controllers: Controllers::new(&plan),
+            cluster_autoscaler: ClusterAutoscaler::new(plan.cluster.node_groups.len()),
+            karpenter,
             serving: None,
             cpu: None,
             dependencies: crate::engine::dependencies::state::of(&plan, key),

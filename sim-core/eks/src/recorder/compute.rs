@@ -14,7 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) fn describe(world: &World, replay: &mut Replay) {
     let (plan, cluster) = (&world.model, &world.model.cluster);
     for (id, group) in (0..).map(GroupId).zip(&cluster.node_groups) {
-        let kind = if world.is_of_pool(id) { NodeGroupKind::NodePool } else { NodeGroupKind::NodeGroup };
+        let kind =
+            if world.cluster_view().is_node_pool(id) { NodeGroupKind::NodePool } else { NodeGroupKind::NodeGroup };
         replay.groups.push(NodeGroup { name: group.name.clone(), kind });
     }
     for profile in &cluster.fargate_profiles {

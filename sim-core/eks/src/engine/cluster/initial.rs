@@ -10,6 +10,7 @@ use crate::engine::cluster::pod::Pod;
 use crate::engine::controllers::daemon_set::DaemonSet;
 use crate::engine::controllers::volumes::Volumes;
 use crate::engine::node_autoscaling::autoscaler::Demand;
+use crate::engine::node_autoscaling::karpenter::state::Karpenter;
 use crate::engine::scheduler::preemption::{Amounts, covers};
 use crate::ids::{GroupId, NodeId, PodId, WorkloadId};
 use crate::model::Model;
@@ -29,15 +30,15 @@ impl<F: Fn(usize, ZoneId) -> bool> Joins for F {}
 
 impl ClusterState {
     /// Creates the nodes and pods. Nodes that cannot reach the API server have not joined.
-    pub(super) fn fill(&mut self, model: &Model, key: RunKey, joins: impl Joins) {
+    pub(super) fn fill(&mut self, model: &Model, key: RunKey, karpenter: &mut Karpenter, joins: impl Joins) {
         self.volumes = Volumes::of_model(model);
 
         if model.creation.is_none() {
             let nodes = self.add_initial_nodes(model, &joins);
             let observed = self.add_observed_pods(model, &nodes);
-            self.add_other_pods(model, key, &observed, &joins);
+            self.add_other_pods(model, key, karpenter, &observed, &joins);
         }
-        self.buffers_fill_at_start(model, &joins);
+        karpenter.add_initial_buffer_nodes(model, self, &joins);
         self.placement.refresh_system_taints(&self.nodes);
         self.settle();
         self.probe.starts(&self.nodes, &self.pods, &mut self.deployments);
@@ -169,7 +170,14 @@ impl ClusterState {
     }
 
     /// Schedules the replicas that were not observed.
-    fn add_other_pods(&mut self, model: &Model, key: RunKey, observed: &[u32], joins: &impl Joins) {
+    fn add_other_pods(
+        &mut self,
+        model: &Model,
+        key: RunKey,
+        karpenter: &Karpenter,
+        observed: &[u32],
+        joins: &impl Joins,
+    ) {
         let mut waiting = self.placement_order(model, key, observed);
         while !waiting.is_empty() {
             // Defer a workload until the pods that its affinity requires are placed, unless all remaining ones are
@@ -179,7 +187,7 @@ impl ClusterState {
             };
             let next = waiting.iter().rposition(|(workload, ..)| !is_blocked(self, *workload));
             let (workload, pods, mut ties) = waiting.remove(next.unwrap_or(waiting.len() - 1));
-            self.add_pods_of(model, workload, pods, &mut ties, joins);
+            self.add_pods_of(model, karpenter, workload, pods, &mut ties, joins);
         }
     }
 
@@ -209,18 +217,26 @@ impl ClusterState {
         order.into_iter().map(|(_, workload)| workload).collect()
     }
 
-    fn add_pods_of(&mut self, model: &Model, workload: WorkloadId, pods: u32, ties: &mut Draw, joins: &impl Joins) {
+    fn add_pods_of(
+        &mut self,
+        model: &Model,
+        karpenter: &Karpenter,
+        workload: WorkloadId,
+        pods: u32,
+        ties: &mut Draw,
+        joins: &impl Joins,
+    ) {
         let needs = self.placement.needs_of(workload);
         let is_on_fargate = self.fargate.profile_of(workload).is_some();
         let is_pinned = self.volumes.has_known_zone(workload);
         if !is_on_fargate && !is_pinned {
-            self.pools_hold_at_start(model, vec![Demand { workload, zone: None, pods, needs }], joins);
+            karpenter.add_initial_nodes(model, self, vec![Demand { workload, zone: None, pods, needs }], joins);
         }
         for _ in 0..pods {
             if is_pinned && !is_on_fargate {
                 let ordinal = self.stateful_index(workload).and_then(|set| self.stateful_sets[set].lacks());
                 let zone = self.volumes.known_zone(workload, ordinal);
-                self.pools_hold_at_start(model, vec![Demand { workload, zone, pods: 1, needs }], joins);
+                karpenter.add_initial_nodes(model, self, vec![Demand { workload, zone, pods: 1, needs }], joins);
             }
             let (pod, number) = self.create_initial_pod(model, workload, None);
             let node = if model.deployments[workload.index()].control.placing.gated_for.is_some() {

@@ -89,7 +89,8 @@ impl Ec2Capacity<'_> {
         self.cluster.shift.away().filter(|_| self.model.cluster.node_groups[group.index()].managed)
     }
 
-    /// Returns whether a group's subnet in a zone has a free IP address. Fargate profiles are numbered after the groups.
+    /// Returns whether a group's subnet in a zone has a free IP address. Fargate profiles are numbered after the
+    /// groups.
     pub(crate) fn has_free_address(&self, group: usize, zone: ZoneId) -> bool {
         self.network.interfaces.free_in(subnet_in(&self.model.cluster, group, zone)) > 0
     }

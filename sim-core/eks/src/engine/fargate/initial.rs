@@ -1,7 +1,8 @@
-//! Adds micro-VMs to the cluster state, before and during a run.
+//! Fargate's micro-VMs and pods in the cluster state.
 
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::{Launch, Node};
+use crate::engine::cluster::pod::Pod;
 use crate::engine::controllers::daemon_set::DaemonSet;
 use crate::engine::network::vpc_cni::AddressPool;
 use crate::ids::{GroupId, NodeId, PodId, WorkloadId};
@@ -48,5 +49,13 @@ impl ClusterState {
         self.placement.exists(node, true);
         self.lifecycle.condition(node, self.nodes[node.index()].ready());
         Some(node)
+    }
+}
+
+impl Pod {
+    /// Returns whether the pod was assigned to a Fargate profile.
+    #[inline]
+    pub(crate) fn is_for_fargate(&self) -> bool {
+        self.fargate_profile.is_some()
     }
 }

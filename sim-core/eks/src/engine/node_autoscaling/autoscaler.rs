@@ -1,11 +1,15 @@
 //! State and helpers that both node autoscalers share: the unschedulable pods, leader election, and fitting pods onto
 //! existing or upcoming nodes.
 
+use crate::engine::cluster::pod::Object;
+use crate::engine::cluster::pod_table::Pods;
 use crate::engine::scheduler::framework::Admits;
 use crate::engine::scheduler::preemption::Amounts;
 use crate::ids::{GroupId, PodId, WorkloadId};
+use crate::model::Model;
 use crate::objects::Workload;
-use crate::plan::ZoneId;
+use crate::plan;
+use crate::plan::{AutoscalerKind, ZoneId};
 use sim_kernel::{SimDuration, SimTime};
 
 /// A group of equivalent pods that need a node.
@@ -72,6 +76,24 @@ pub(crate) enum Scaler {
 
 impl Scaler {
     pub(crate) const BOTH: [Scaler; 2] = [Scaler::ClusterAutoscaler, Scaler::Karpenter];
+
+    /// Returns the autoscaler's configuration, if the cluster runs it.
+    pub(crate) fn config(self, model: &Model) -> Option<&plan::NodeAutoscaler> {
+        let mut both = model.autoscaler.iter().chain(&model.objects.node_autoscaling.second);
+        both.find(|config| (config.kind == AutoscalerKind::Karpenter) == (self == Scaler::Karpenter))
+    }
+
+    /// Returns whether the autoscaler's pods compete for a lease. A single Cluster Autoscaler pod acts as soon as it
+    /// works.
+    pub(crate) fn elects_leader(self, model: &Model) -> bool {
+        let deployment = self.config(model).and_then(|config| config.deployment);
+        let replicas = deployment.map_or(0, |deployment| model.deployments[deployment].replicas);
+        replicas > 1 || replicas == 1 && self == Scaler::Karpenter
+    }
+
+    pub(crate) fn name(self, model: &Model) -> &'static str {
+        self.config(model).map_or("no autoscaler", plan::NodeAutoscaler::name)
+    }
 }
 
 /// The leader election among the pods of one autoscaler.
@@ -163,6 +185,19 @@ impl NodeAutoscaler {
     pub fn begins(&mut self, now: SimTime, pod: PodId) {
         self.lease_mut(Scaler::ClusterAutoscaler).acquire(now, pod);
     }
+
+    /// Removes the pods that have been bound or deleted from the unschedulable pods.
+    pub(crate) fn forget_resolved_pods(&mut self, pods: &Pods) {
+        self.unschedulable.retain(|(_, pod, _)| {
+            let state = &pods[pod.index()];
+            state.object() == Object::Pending && state.node.is_none()
+        });
+    }
+}
+
+/// Returns the total number of pods in the demands.
+pub(crate) fn count_pods(demands: &[Demand]) -> u32 {
+    demands.iter().map(|demand| demand.pods).sum()
 }
 
 #[cfg(test)]

@@ -6,16 +6,18 @@
 //! the leader must run and reach the API server and AWS; if it fails, another pod acquires the lease
 //! ```
 
+use crate::api_op::ApiOp;
 use crate::engine::clients::connections::Far;
-use crate::engine::cluster::pod::{Object, Owner};
+use crate::engine::cluster::ClusterState;
 use crate::engine::event::steps::ScalerStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::handlers::AwsCall;
 use crate::engine::metrics::timeline::Message;
 use crate::engine::node_autoscaling::autoscaler::{Demand, DisruptionRules, Scaler};
+use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::engine::world::World;
 use crate::ids::{Component, NodeId, PodId};
-use crate::plan::{AutoscalerKind, AwsService, NodeAutoscaler, ZoneId};
+use crate::plan::{AwsService, ZoneId};
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
@@ -23,6 +25,11 @@ const PHASE: Purpose = Purpose::new("cluster-autoscaler/phase");
 const CALL: Purpose = Purpose::new("cluster-autoscaler/call");
 
 impl World {
+    /// Returns the read-only view of the cluster that the autoscalers decide on.
+    pub(crate) fn cluster_view(&self) -> ClusterView<'_> {
+        ClusterView::new(&self.model, &self.cluster)
+    }
+
     /// Starts the node autoscalers. They are assumed to have run for a long time, so their timers start at random
     /// phases.
     pub(crate) fn node_autoscaler_begins(&mut self, calendar: &mut Calendar) {
@@ -33,32 +40,18 @@ impl World {
         self.cluster.autoscaler.rules = rules.map(Option::unwrap_or_default).collect();
         let parameters = &self.model.parameters;
         let phase = |timer| self.key.draw(PHASE, timer, 0).uniform();
-        if self.planned_scaler(Scaler::ClusterAutoscaler).is_some() {
+        if Scaler::ClusterAutoscaler.config(&self.model).is_some() {
             let first = SimTime::ZERO + parameters.cluster_autoscaler.scan_interval.scaled(phase(0));
-            self.cluster.scaler.scan_loop.begins(first);
+            self.cluster_autoscaler.scan_loop.begins(first);
             calendar.schedule(first, Event::ClusterAutoscaler(ScalerStep::Scans));
         }
-        if Scaler::BOTH.into_iter().any(|scaler| self.elects_leader(scaler)) {
+        if Scaler::BOTH.into_iter().any(|scaler| scaler.elects_leader(&self.model)) {
             let first = SimTime::ZERO + parameters.cluster_autoscaler.retry_period.scaled(phase(1));
             calendar.schedule(first, Event::AutoscalerLease);
         }
-        if self.planned_scaler(Scaler::Karpenter).is_some() {
-            self.karpenter_begins(calendar);
+        if Scaler::Karpenter.config(&self.model).is_some() {
+            self.start_karpenter(calendar);
         }
-    }
-
-    /// Returns the autoscaler's configuration, if the cluster runs it.
-    pub(crate) fn planned_scaler(&self, scaler: Scaler) -> Option<&NodeAutoscaler> {
-        let mut both = self.model.autoscaler.iter().chain(&self.model.objects.node_autoscaling.second);
-        both.find(|config| (config.kind == AutoscalerKind::Karpenter) == (scaler == Scaler::Karpenter))
-    }
-
-    /// Returns whether the autoscaler's pods compete for a lease. A single Cluster Autoscaler pod acts as soon as it
-    /// works.
-    fn elects_leader(&self, scaler: Scaler) -> bool {
-        let deployment = self.planned_scaler(scaler).and_then(|config| config.deployment);
-        let replicas = deployment.map_or(0, |deployment| self.model.deployments[deployment].replicas);
-        replicas > 1 || replicas == 1 && scaler == Scaler::Karpenter
     }
 
     /// Reports an unschedulable pod to the autoscalers. Each may add a node for it, unaware of the other one.
@@ -68,17 +61,19 @@ impl World {
         }
         self.cluster.autoscaler.unschedulable.push((now, pod, false));
         self.cluster.scaling.waiting += 1;
-        if self.planned_scaler(Scaler::Karpenter).is_some() {
-            self.karpenter_hears(now, calendar);
+        if Scaler::Karpenter.config(&self.model).is_some() {
+            self.trigger_provisioning(now, calendar);
         }
-        if self.planned_scaler(Scaler::ClusterAutoscaler).is_some() {
-            self.cluster_autoscaler_hears(now, calendar);
+        if Scaler::ClusterAutoscaler.config(&self.model).is_some()
+            && let Some(scan) = self.cluster_autoscaler.trigger_scan(&self.model, now)
+        {
+            calendar.schedule(scan, Event::ClusterAutoscaler(ScalerStep::Scans));
         }
     }
 
     /// Stops tracking a previously unschedulable pod, which is Ready or deleted.
     pub(crate) fn pod_without_room_ends(&mut self, now: SimTime, pod: PodId, is_ready: bool) {
-        if self.is_for_fargate(pod) {
+        if self.cluster.pods[pod.index()].is_for_fargate() {
             return self.fargate_pod_ends(now, pod, is_ready);
         }
         let state = &mut self.cluster.pods[pod.index()];
@@ -97,7 +92,7 @@ impl World {
     }
 
     /// Returns whether an autoscaler pod is serving and reaches the API server through the `kubernetes` Service.
-    fn autoscaler_pod_works(&self, pod: PodId) -> bool {
+    fn is_autoscaler_pod_working(&self, pod: PodId) -> bool {
         let state = &self.cluster.pods[pod.index()];
         let Some(node) = state.node.filter(|_| state.standing().serving) else { return false };
         let origin = self.origin_of(node);
@@ -107,21 +102,6 @@ impl World {
         addresses.any(|address| matches!(self.network_view().peer_behind(origin, address, &mut draw), Far::Answers(_)))
     }
 
-    fn working_pod_of(&self, scaler: Scaler) -> Option<PodId> {
-        let deployment = self.planned_scaler(scaler)?.deployment?;
-        let mut pods = (0..self.cluster.pods.len() as u32).map(PodId);
-        pods.find(|pod| {
-            let of = self.cluster.pods[pod.index()].deployment;
-            of.index() == deployment && self.autoscaler_pod_works(*pod)
-        })
-    }
-
-    pub(crate) fn autoscaler_pod_acts(&mut self, now: SimTime, calendar: &mut Calendar) {
-        if !self.elects_leader(Scaler::ClusterAutoscaler) {
-            self.renew_or_elect(now, Scaler::ClusterAutoscaler, SimDuration::ZERO, calendar);
-        }
-    }
-
     /// Renews or acquires the lease of each autoscaler that elects a leader.
     #[cold]
     pub(crate) fn autoscaler_lease(&mut self, now: SimTime, calendar: &mut Calendar) {
@@ -129,41 +109,52 @@ impl World {
         let duration = parameters.lease_duration;
         calendar.schedule(now + parameters.retry_period, Event::AutoscalerLease);
         for scaler in Scaler::BOTH {
-            if self.elects_leader(scaler) {
-                self.renew_or_elect(now, scaler, duration, calendar);
+            if scaler.elects_leader(&self.model) {
+                self.renew_or_acquire_lease(now, scaler, duration, calendar);
             }
         }
     }
 
-    fn renew_or_elect(&mut self, now: SimTime, scaler: Scaler, duration: SimDuration, calendar: &mut Calendar) {
+    /// Renews the leader's lease, or lets a working pod acquire it once it has expired.
+    pub(super) fn renew_or_acquire_lease(
+        &mut self,
+        now: SimTime,
+        scaler: Scaler,
+        duration: SimDuration,
+        calendar: &mut Calendar,
+    ) {
         let lease = *self.cluster.autoscaler.lease(scaler);
-        if lease.holder().is_some_and(|pod| self.autoscaler_pod_works(pod)) {
+        if lease.holder().is_some_and(|pod| self.is_autoscaler_pod_working(pod)) {
             return self.cluster.autoscaler.lease_mut(scaler).renew(now);
         }
         if !lease.is_vacant(now, duration) {
             return;
         }
-        let Some(pod) = self.working_pod_of(scaler) else { return };
+        let Some(deployment) = scaler.config(&self.model).and_then(|config| config.deployment) else { return };
+        let is_candidate = |pod: &PodId| {
+            self.cluster.pods[pod.index()].deployment.index() == deployment && self.is_autoscaler_pod_working(*pod)
+        };
+        let Some(pod) = (0..self.cluster.pods.len() as u32).map(PodId).find(is_candidate) else { return };
         self.cluster.autoscaler.lease_mut(scaler).acquire(now, pod);
         if scaler == Scaler::ClusterAutoscaler {
-            self.cluster.scaler.begins();
-            self.take_removals_back(now, calendar);
+            self.cluster_autoscaler.begins();
+            // The new leader removes the taints that the previous one left behind.
+            for removal in self.cluster_autoscaler.scale_in.begins() {
+                let cause = self.cluster.nodes[removal.node.index()].story;
+                self.order(now, ApiOp::UncordonNode(removal.node), cause, calendar);
+            }
         }
         if lease.holder().is_some() {
-            let (cause, name) = (self.cluster.pods[pod.index()].story, self.scaler_name(scaler));
+            let (cause, name) = (self.cluster.pods[pod.index()].story, scaler.name(&self.model));
             let note = || format!("another {name} pod becomes the leader");
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::AutoscalerBegins, scaler as u64, note);
         }
     }
 
-    fn scaler_name(&self, scaler: Scaler) -> &'static str {
-        self.planned_scaler(scaler).map_or("no autoscaler", NodeAutoscaler::name)
-    }
-
     /// Returns whether an autoscaler can act now, and updates the stall metric. Its leader must work and reach AWS. EKS
     /// Auto Mode can act whenever the cloud controller manager has a leader.
-    pub(crate) fn autoscaler_acts(&mut self, now: SimTime, scaler: Scaler) -> bool {
-        let can_act = self.autoscaler_can_act(now, scaler);
+    pub(crate) fn check_autoscaler_can_act(&mut self, now: SimTime, scaler: Scaler) -> bool {
+        let can_act = self.check_autoscaler_leader(now, scaler);
         let state = &mut self.cluster.autoscaler;
         state.lease_mut(scaler).is_stalled = !can_act;
         let all_can_act = Scaler::BOTH.into_iter().all(|scaler| !state.lease(scaler).is_stalled);
@@ -171,15 +162,15 @@ impl World {
         can_act
     }
 
-    fn autoscaler_can_act(&mut self, now: SimTime, scaler: Scaler) -> bool {
-        let Some(config) = self.planned_scaler(scaler) else { return false };
+    fn check_autoscaler_leader(&mut self, now: SimTime, scaler: Scaler) -> bool {
+        let Some(config) = scaler.config(&self.model) else { return false };
         if config.deployment.is_none() {
             return self.leader(Component::CloudControllerManager).is_some();
         }
         let Some(pod) = self.cluster.autoscaler.lease(scaler).holder() else { return false };
-        let Some((reason, nat)) = self.why_leader_is_stalled(scaler, pod) else {
+        let Some((reason, nat)) = self.autoscaler_stall_reason(scaler, pod) else {
             if scaler == Scaler::Karpenter {
-                self.cluster.karpenter.has_started = true;
+                self.karpenter.has_started = true;
                 return true;
             }
             return self.aws_call_fails(now, AwsCall::Scaling, 0).is_none();
@@ -187,8 +178,8 @@ impl World {
         if !self.cluster.autoscaler.unschedulable.is_empty() {
             let state = &self.cluster.pods[pod.index()];
             let cause = state.node.and_then(|node| self.cluster.nodes[node.index()].story).or(state.story);
-            let name = self.scaler_name(scaler);
-            let lacks_aws = self.autoscaler_pod_works(pod);
+            let name = scaler.name(&self.model);
+            let lacks_aws = self.is_autoscaler_pod_working(pod);
             let note = || {
                 let message = Message::from(format!("{name} cannot add nodes for unschedulable pods: {reason}"));
                 if lacks_aws { message.with_reason(reason).with_nat_gateway(nat) } else { message }
@@ -199,8 +190,8 @@ impl World {
     }
 
     /// Returns why a leader cannot act, with the zone of the failed NAT gateway if that is the cause.
-    fn why_leader_is_stalled(&self, scaler: Scaler, pod: PodId) -> Option<(String, Option<ZoneId>)> {
-        let Some(node) = self.cluster.pods[pod.index()].node.filter(|_| self.autoscaler_pod_works(pod)) else {
+    fn autoscaler_stall_reason(&self, scaler: Scaler, pod: PodId) -> Option<(String, Option<ZoneId>)> {
+        let Some(node) = self.cluster.pods[pod.index()].node.filter(|_| self.is_autoscaler_pod_working(pod)) else {
             return Some(("its pod is not running or cannot reach the API server".to_owned(), None));
         };
         let site = self.origin_of(node).site;
@@ -216,7 +207,7 @@ impl World {
             );
             return Some((reason, self.network_view().failed_nat_to_service(site, service)));
         }
-        if scaler == Scaler::ClusterAutoscaler || self.cluster.karpenter.has_started {
+        if scaler == Scaler::ClusterAutoscaler || self.karpenter.has_started {
             return None;
         }
         // Karpenter keeps the cluster's endpoint and the AMIs once it has them, so only the routes matter, not outages.
@@ -230,8 +221,8 @@ impl World {
     }
 
     /// Returns whether Karpenter would receive a Spot interruption notice now and could act on it.
-    pub(crate) fn karpenter_handles_interruption(&mut self, now: SimTime) -> bool {
-        if !self.autoscaler_acts(now, Scaler::Karpenter) {
+    pub(crate) fn can_karpenter_handle_interruption(&mut self, now: SimTime) -> bool {
+        if !self.check_autoscaler_can_act(now, Scaler::Karpenter) {
             return false;
         }
         let leader = self.cluster.autoscaler.lease(Scaler::Karpenter).holder();
@@ -243,61 +234,25 @@ impl World {
         !settings.lacks_interruption_queue && (settings.has_sqs_endpoint || has_internet)
     }
 
-    /// Returns the settings of a pod that restrict the removal of its node.
-    pub(crate) fn disruption_rules_of(&self, pod: PodId) -> DisruptionRules {
-        let workload = self.cluster.pods[pod.index()].deployment;
-        self.cluster.autoscaler.rules.get(workload.index()).copied().unwrap_or_default()
+    /// Makes an uncordoned node schedulable again.
+    pub(crate) fn node_is_uncordoned(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        self.cluster.nodes[node.index()].is_made_schedulable();
+        self.node_may_open(now, node, calendar);
     }
+}
 
-    /// Returns the Node object from the cluster dump that a node was created from.
-    pub(crate) fn observed_node(&self, node: NodeId) -> Option<&crate::objects::Node> {
-        self.cluster.observed_index(node).map(|index| &self.model.objects.nodes[index])
-    }
-
-    /// Removes the pods that have been bound or deleted from the unschedulable pods.
-    pub(crate) fn forget_placed_pods(&mut self) {
-        let pods = &self.cluster.pods;
-        self.cluster.autoscaler.unschedulable.retain(|(_, pod, _)| {
-            let state = &pods[pod.index()];
-            state.object() == Object::Pending && state.node.is_none()
-        });
-    }
-
-    /// Groups the unschedulable pods that are at least `delay` old into demands.
-    pub(crate) fn demands(&self, now: SimTime, delay: SimDuration) -> Vec<Demand> {
-        let mut demands: Vec<Demand> = Vec::new();
-        for (_, pod, _) in &self.cluster.autoscaler.unschedulable {
-            let state = &self.cluster.pods[pod.index()];
-            let is_nominated = self.cluster.nominations.iter().any(|nomination| nomination.pod == *pod);
-            let is_excluded = is_nominated || state.is_gated || matches!(state.owner(), Owner::DaemonSet(_));
-            if now < state.created + delay || is_excluded {
-                continue;
-            }
-            self.demand_of(*pod).join(&mut demands);
-        }
-        demands
-    }
-
-    /// Returns the demand for rescheduling one pod.
-    pub(crate) fn demand_of(&self, pod: PodId) -> Demand {
-        let workload = self.cluster.pods[pod.index()].deployment;
-        let (zone, required) = (self.cluster.volumes.zone_of(pod), self.cluster.placement.needs_of(workload));
-        Demand { workload, zone, pods: 1, needs: required }
-    }
-
-    /// Marks the pods for which nodes were just requested, oldest first, and records how long they waited. `helped` is
-    /// their number for each demand.
-    pub(crate) fn count_ordered(&mut self, now: SimTime, demands: &[Demand], helped: &[u32]) {
-        let mut left = helped.to_vec();
-        for (since, pod, is_requested) in &mut self.cluster.autoscaler.unschedulable {
-            let workload = self.cluster.pods[pod.index()].deployment;
-            let zone = self.cluster.volumes.zone_of(*pod);
-            let position = demands.iter().position(|demand| demand.workload == workload && demand.zone == zone);
-            if let Some(left) = position.map(|index| &mut left[index]).filter(|left| **left > 0 && !*is_requested) {
-                *left -= 1;
-                *is_requested = true;
-                self.cluster.scaling.nodes_are_ordered(now, *since);
-            }
+/// Marks the pods for which nodes were just requested, oldest first, and records how long they waited. `helped` is
+/// their number for each demand.
+pub(super) fn mark_pods_as_provisioned(cluster: &mut ClusterState, now: SimTime, demands: &[Demand], helped: &[u32]) {
+    let mut left = helped.to_vec();
+    for (since, pod, is_requested) in &mut cluster.autoscaler.unschedulable {
+        let workload = cluster.pods[pod.index()].deployment;
+        let zone = cluster.volumes.zone_of(*pod);
+        let position = demands.iter().position(|demand| demand.workload == workload && demand.zone == zone);
+        if let Some(left) = position.map(|index| &mut left[index]).filter(|left| **left > 0 && !*is_requested) {
+            *left -= 1;
+            *is_requested = true;
+            cluster.scaling.nodes_are_ordered(now, *since);
         }
     }
 }

@@ -1,6 +1,31 @@
-//! karpenter
+//! Karpenter and EKS Auto Mode, which launch instances for NodePools directly.
+//!
+//! Provisioning batches pending pods and packs them onto the cheapest instances that fit. Voluntary disruption removes
+//! empty nodes, replaces drifted ones and consolidates underutilized ones, within each NodePool's budgets. Expiration,
+//! Spot interruptions, failed status checks and node repair ignore those budgets. Follows `kubernetes-sigs/karpenter`
+//! and `aws/karpenter-provider-aws`.
+//!
+//! Left out: changes to a NodePool's requirements, `minValues`, startup taints, budget schedules, reserved capacity,
+//! and Karpenter's computation time.
+//!
+//! | file | contents |
+//! | --- | --- |
+//! | `state` | the batch, unavailable offerings, and the nodes being launched or removed |
+//! | `provisioning`, `bin_packing` | the provisioning decision, and packing pods onto NodeClaims |
+//! | `disruption`, `consolidation` | the disruption decisions, and the scoring of consolidation |
+//! | `capacity_buffer` | placeholder pods for spare capacity |
+//! | `lifecycle` | expiration, registration timeouts and status checks |
+//! | `initial` | the nodes that exist when a run starts |
+//!
+//! Entry points: `handle_karpenter_event`, `trigger_provisioning`, `drain_karpenter_node`,
+//! `terminate_karpenter_node_if_drained`, `on_karpenter_instance_terminated` and `on_new_ami`.
 
-pub(crate) mod cluster_view;
+pub(crate) mod capacity_buffer;
 pub(crate) mod consolidation;
+pub(crate) mod disruption;
 pub(crate) mod handlers;
+pub(crate) mod initial;
+pub(crate) mod lifecycle;
 pub(crate) mod provisioner;
+pub(crate) mod provisioning;
+pub(crate) mod state;

@@ -2,6 +2,7 @@
 
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::Object;
+use crate::engine::node_autoscaling::karpenter::state::Karpenter;
 use crate::engine::scheduler::framework::{EmptyNode, Obstacle, Placement, PodKey};
 use crate::ids::{NodeId, WorkloadId};
 use crate::model::Model;
@@ -36,7 +37,7 @@ pub fn fitting_groups(model: &Model) -> Vec<Vec<usize>> {
 
 /// The pods that are Pending when a run starts and that no autoscaler can help, in one draw of the placement.
 pub fn unschedulable_at_start(model: &Model) -> Vec<Unschedulable> {
-    let cluster = ClusterState::of_model(model, RunKey::new(1, 0), |_, _| true);
+    let cluster = ClusterState::of_model(model, RunKey::new(1, 0), &mut Karpenter::new(model), |_, _| true);
     let mut pending = BTreeMap::new();
     for (id, pod) in (0..).map(crate::ids::PodId).zip(cluster.pods.iter()) {
         if pod.object() == Object::Pending && pod.fargate_profile.is_none() {

@@ -60,7 +60,7 @@ impl World {
         let zone = self.cluster.zone_of(node);
         let name = self.zone_name(zone);
         let state = &self.cluster.nodes[node.index()];
-        let is_expected = state.is_tainted_no_execute() || state.is_cordoned() || self.is_without_pods(state);
+        let is_expected = state.is_tainted_no_execute() || state.is_cordoned() || self.cluster_view().is_empty(state);
         let (kind, reason) = match is_expected {
             _ if self.is_micro_vm(node) => (EventKind::NodeFargateDeleted, "its micro-VM has stopped"),
             true => (EventKind::NodeDeleted, "its instance was terminated"),

@@ -72,9 +72,9 @@ impl World {
         let state = &self.cluster.pods[pod.index()];
         let Some(node) = state.node else { return };
         let is_drained = self.cluster.drain.current() == Some(node)
-            || self.is_drained_by_autoscaler(node)
+            || self.cluster_autoscaler.is_draining(node)
             || self.is_drained_by_update(node)
-            || self.is_drained_by_karpenter(node)
+            || self.karpenter.is_leaving(node)
             || self.is_retiring(node)
             || self.cluster.patch.evicts(node);
         if state.is_active() && !state.is_daemon() && is_drained {
@@ -105,7 +105,7 @@ impl World {
             // Add jitter, so that pods that are refused together are not retried at the same instant.
             let jitter = self.key.draw(RETRY, state.entity(), state.next_draw()).uniform();
             let controllers = &self.model.parameters.controllers;
-            let scaler = state.node.filter(|node| self.is_drained_by_autoscaler(*node));
+            let scaler = state.node.filter(|node| self.cluster_autoscaler.is_draining(*node));
             let delay = scaler.map_or(controllers.eviction_retry, |_| scaler_retry);
             let retry_at = now + delay + controllers.wind_up.scaled(jitter);
             calendar.schedule(retry_at, Event::Evict(pod));

@@ -92,7 +92,7 @@ impl World {
             ApiOp::RemoveTaints(node) => self.node_is_untainted(now, node, calendar),
             ApiOp::TaintNoExecute(node) => self.node_is_tainted(now, node, cause, calendar),
             ApiOp::DeletePod(pod, _) | ApiOp::DeleteReplica(pod, _) => {
-                self.note_why_pods_leave(cause);
+                self.cluster_autoscaler.on_pod_deleted(&self.model, cause);
                 self.pod_is_deleted(now, pod, cause, calendar);
             }
             ApiOp::CreatePod(set) => self.pod_is_created(now, set, cause, calendar),

@@ -79,7 +79,7 @@ impl World {
     /// Launches or removes instances until a group has its desired size.
     #[cold]
     pub(crate) fn node_group(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
-        if self.is_of_pool(group) {
+        if self.cluster_view().is_node_pool(group) {
             return; // Karpenter decides the size of a NodePool.
         }
         self.cluster.groups[group.index()].looks();
@@ -210,7 +210,7 @@ impl World {
         if self.cluster.nodes[node.index()].ready().is_some_and(|ready| ready != Ready::True) {
             self.cluster.cloud_nodes.notice(node);
         }
-        self.karpenter_loses(now, node);
+        self.on_karpenter_instance_terminated(now, node);
         match is_micro_vm {
             true => self.micro_vm_is_gone(now, node, calendar),
             false => self.node_group(now, group, calendar),

@@ -218,7 +218,7 @@ impl World {
         let (group, before, surplus, left) = (state.group, state.before, state.surplus, state.left);
         let is_retiring =
             |node: &&Node| node.group == group && node.is_cordoned() && node.instance() != Instance::Terminated;
-        if self.cluster.nodes.iter().filter(is_retiring).any(|node| !self.is_without_pods(node)) {
+        if self.cluster.nodes.iter().filter(is_retiring).any(|node| !self.cluster_view().is_empty(node)) {
             return self.update_looks_later(now, update, calendar);
         }
         let is_scaling_up = left.is_some_and(|left| self.cluster.groups[group.index()].wanted() > left);

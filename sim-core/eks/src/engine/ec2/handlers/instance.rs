@@ -13,6 +13,7 @@ use crate::engine::cluster::pod::Pod;
 use crate::engine::ec2::boot::boot_time;
 use crate::engine::event::steps::{InstanceStep, PodStep};
 use crate::engine::event::{Calendar, Event};
+use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::engine::world::World;
 use crate::fault::{Launches, Target};
 use crate::ids::{NodeId, PodId};
@@ -277,9 +278,9 @@ impl World {
         self.cluster.probe.node_stops(node);
         self.leave_no_life(now, node, was_running);
         self.streams_look(now, cause, calendar);
-        let is_in_node_pool = self.is_of_pool(self.cluster.nodes[node.index()].group);
+        let is_in_node_pool = self.cluster_view().is_node_pool(self.cluster.nodes[node.index()].group);
         if is_in_node_pool {
-            self.status_checks_will_fail(now, node);
+            self.karpenter.on_instance_stopped(ClusterView::new(&self.model, &self.cluster), self.key, now, node);
         }
         let has_health_check = self.model.parameters.node_group.replace_instances && !is_in_node_pool;
         if has_health_check || self.is_micro_vm(node) {

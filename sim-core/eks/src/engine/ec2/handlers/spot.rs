@@ -105,10 +105,10 @@ impl World {
         // Staggers instances that are reclaimed together.
         let ends = now + notice + self.model.parameters.controllers.pace * u64::from(node.0);
         calendar.schedule(ends, Event::Instance(node, generation, InstanceStep::Reclaimed));
-        if self.is_of_pool(group) && self.karpenter_handles_interruption(now) {
+        if self.cluster_view().is_node_pool(group) && self.can_karpenter_handle_interruption(now) {
             let cause = self.cluster.nodes[node.index()].story;
-            self.karpenter_ends(now, node, (EventKind::KarpenterInterrupted, cause), calendar);
-            self.karpenter_hears(now, calendar);
+            self.drain_karpenter_node(now, node, (EventKind::KarpenterInterrupted, cause), calendar);
+            self.trigger_provisioning(now, calendar);
         }
     }
 }

@@ -35,12 +35,6 @@ impl World {
         self.cluster.is_micro_vm(node)
     }
 
-    /// Returns whether a pod was assigned to a Fargate profile.
-    #[inline]
-    pub(crate) fn is_for_fargate(&self, pod: PodId) -> bool {
-        self.cluster.pods[pod.index()].fargate_profile.is_some()
-    }
-
     /// Starts a new leader of the Fargate scheduler, which lists all its pending pods.
     pub(crate) fn fargate_begins(&mut self, now: SimTime, calendar: &mut Calendar) {
         if self.model.cluster.fargate_profiles.is_empty() {
@@ -49,7 +43,7 @@ impl World {
         self.cluster.fargate.forgets();
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
             let state = &self.cluster.pods[pod.index()];
-            if state.object() != Object::Pending || !self.is_for_fargate(pod) {
+            if state.object() != Object::Pending || !self.cluster.pods[pod.index()].is_for_fargate() {
                 continue;
             }
             match state.node {

@@ -55,7 +55,7 @@ impl World {
         let state = &mut self.cluster.nodes[node.index()];
         state.is_taken_back = true;
         let (group, is_leaving) = (state.group, state.is_cordoned());
-        if !is_leaving && !self.is_of_pool(group) {
+        if !is_leaving && !self.cluster_view().is_node_pool(group) {
             self.cluster.groups[group.index()].lost_one(cause);
         }
         if !self.shutdown_waits_for_pods(now, node, calendar) {

@@ -102,7 +102,7 @@ impl World {
     fn unbound_since(&self, is_fargate: bool) -> Vec<SimTime> {
         let pods = (0..).map(PodId).zip(self.cluster.pods.iter());
         let unbound = pods.filter(|(_, pod)| pod.object() == Object::Pending && !pod.is_daemon());
-        let waiting = unbound.filter(|(id, pod)| match self.is_for_fargate(*id) {
+        let waiting = unbound.filter(|(id, pod)| match self.cluster.pods[id.index()].is_for_fargate() {
             true => is_fargate,
             false => !is_fargate && pod.is_unschedulable && self.model.autoscaler.is_some(),
         });

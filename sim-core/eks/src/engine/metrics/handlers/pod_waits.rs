@@ -124,7 +124,7 @@ impl World {
     fn phase_of(&self, id: PodId) -> WaitPhase {
         let (pod, current) = (&self.cluster.pods[id.index()], || self.cluster.pod_waits.phase_of(id));
         let Some(node) = pod.node.filter(|_| pod.object() == Object::Bound) else {
-            return match (self.is_for_fargate(id), pod.is_gated, pod.is_unschedulable) {
+            return match (self.cluster.pods[id.index()].is_for_fargate(), pod.is_gated, pod.is_unschedulable) {
                 (true, ..) => WaitPhase::NodeLaunch,
                 (_, true, _) => WaitPhase::Gated,
                 (.., true) => WaitPhase::Unschedulable,
@@ -188,13 +188,14 @@ impl World {
     }
 
     fn has_autoscaler_for(&self, group: usize) -> bool {
-        let is_pool = self.is_of_pool(GroupId(group as u16));
-        self.planned_scaler(if is_pool { Scaler::Karpenter } else { Scaler::ClusterAutoscaler }).is_some()
+        let is_pool = self.cluster_view().is_node_pool(GroupId(group as u16));
+        let autoscaler = if is_pool { Scaler::Karpenter } else { Scaler::ClusterAutoscaler };
+        autoscaler.config(&self.model).is_some()
     }
 
     fn is_limited(&self, group: usize) -> bool {
         let id = GroupId(group as u16);
-        match self.pool(id) {
+        match self.cluster_view().node_pool(id) {
             Some(pool) => {
                 let others =
                     self.model.pool_settings(id).map(|it| it.memory_limit_mib.or(it.node_limit).or(it.gpu_limit));

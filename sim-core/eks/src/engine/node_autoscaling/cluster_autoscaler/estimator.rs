@@ -6,16 +6,11 @@
 //! Left out: cluster-wide limits on cores and memory.
 
 use crate::engine::node_autoscaling::autoscaler::{Demand, fill};
-use crate::engine::node_autoscaling::cluster_autoscaler::group_state as group_growth;
-use crate::engine::node_autoscaling::cluster_autoscaler::group_state::{GroupGrowth, Readiness};
-use crate::engine::node_autoscaling::cluster_autoscaler::scale_down::ScaleIn;
-use crate::engine::node_autoscaling::cluster_autoscaler::scan_loop::ScanLoop;
 use crate::engine::scheduler::framework::Admits;
 use crate::engine::scheduler::preemption::Amounts;
 use crate::ids::GroupId;
-use crate::parameters::ClusterAutoscalerParameters;
 use crate::plan::Expander;
-use sim_kernel::{Draw, SimDuration, SimTime};
+use sim_kernel::Draw;
 
 /// A node group that may be scaled up.
 #[derive(Clone, Debug)]
@@ -101,8 +96,8 @@ pub fn choose(expander: Expander, estimates: Vec<Estimate>, draw: &mut Draw) -> 
     }
 }
 
-/// Splits a scale-up among similar groups, each given with its size. Every node goes to the smallest group that can still
-/// grow, as in upstream's `BalanceScaleUpBetweenGroups`.
+/// Splits a scale-up among similar groups, each given with its size. Every node goes to the smallest group that can
+/// still grow, as in upstream's `BalanceScaleUpBetweenGroups`.
 pub(crate) fn balance(chosen: &Estimate, groups: &[(&Offer, u32)]) -> Vec<Estimate> {
     let mut added = vec![0; groups.len()];
     for _ in 0..chosen.nodes {
@@ -112,88 +107,6 @@ pub(crate) fn balance(chosen: &Estimate, groups: &[(&Offer, u32)]) -> Vec<Estima
     }
     let parts = groups.iter().zip(added).filter(|(_, nodes)| *nodes > 0);
     parts.map(|((offer, _), nodes)| Estimate { group: offer.group, nodes, ..chosen.clone() }).collect()
-}
-
-/// The state of the Cluster Autoscaler.
-#[derive(Clone, Debug)]
-pub struct ClusterAutoscaler {
-    /// The scale-up and backoff state, indexed by node group.
-    pub groups: Vec<GroupGrowth>,
-    /// The timing of the main loop.
-    pub scan_loop: ScanLoop,
-    /// The scale-down state.
-    pub scale_in: ScaleIn,
-    scans: u64,
-    refreshed: Option<SimTime>,
-}
-
-impl ClusterAutoscaler {
-    /// Creates the initial state for `groups` node groups.
-    pub fn new(groups: usize) -> Self {
-        ClusterAutoscaler {
-            groups: vec![GroupGrowth::default(); groups],
-            scan_loop: ScanLoop::default(),
-            scale_in: ScaleIn::default(),
-            scans: 0,
-            refreshed: None,
-        }
-    }
-
-    /// Counts a new scan and returns its number.
-    pub fn scans(&mut self) -> u64 {
-        self.scans += 1;
-        self.scans
-    }
-
-    /// Resets the group states for a new leader, which starts with empty memory.
-    pub fn begins(&mut self) {
-        self.groups.fill(GroupGrowth::default());
-        self.refreshed = None;
-    }
-
-    /// Returns whether this scan refreshes the cached Auto Scaling groups, and records the refresh if so.
-    pub fn refreshes(&mut self, now: SimTime, interval: SimDuration) -> bool {
-        let is_due = self.refreshed.is_none_or(|last| now >= last + interval);
-        if is_due {
-            self.refreshed = Some(now);
-        }
-        is_due
-    }
-
-    /// Forces a refresh at the next scan, after a group's desired size was decreased.
-    pub fn must_refresh(&mut self) {
-        self.refreshed = None;
-    }
-
-    /// Records a request to add `nodes` nodes to a group.
-    pub fn grows(&mut self, now: SimTime, group: GroupId, nodes: u32) {
-        self.groups[group.index()].grows(now, nodes);
-        self.scale_in.grows(now);
-    }
-}
-
-/// Shortcuts for [`GroupGrowth`] that take plain node counts.
-impl ClusterAutoscaler {
-    /// See [`group_growth::is_healthy`].
-    pub fn is_healthy(parameters: &ClusterAutoscalerParameters, nodes: u32, unready: u32) -> bool {
-        group_growth::is_healthy(parameters, nodes, unready)
-    }
-
-    /// Returns whether a group is not in backoff.
-    pub fn may_grow(&self, now: SimTime, group: GroupId) -> bool {
-        !self.groups[group.index()].backs_off(now)
-    }
-
-    /// Returns whether the group's `upcoming` nodes have timed out, and starts its backoff if so.
-    pub fn awaits(
-        &mut self,
-        now: SimTime,
-        group: GroupId,
-        upcoming: u32,
-        parameters: &ClusterAutoscalerParameters,
-    ) -> bool {
-        self.groups[group.index()].awaits(now, &Readiness::default(), upcoming, parameters)
-    }
 }
 
 #[cfg(test)]
@@ -242,15 +155,5 @@ mod tests {
         assert_eq!(by(Expander::MostPods), GroupId(0), "the small group may grow by two only");
         assert_eq!(by(Expander::Priority), GroupId(0));
         assert!((0..64).map(|_| by(Expander::Random)).any(|group| group == GroupId(1)));
-    }
-
-    #[test]
-    fn groups_are_refreshed_every_minute_and_after_a_size_decrease() {
-        let (mut scaler, interval) = (ClusterAutoscaler::new(1), SimDuration::from_mins(1));
-        let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
-        assert!(scaler.refreshes(at(0), interval) && !scaler.refreshes(at(59), interval));
-        assert!(scaler.refreshes(at(60), interval));
-        scaler.must_refresh();
-        assert!(scaler.refreshes(at(61), interval));
     }
 }

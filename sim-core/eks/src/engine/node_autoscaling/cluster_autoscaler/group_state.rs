@@ -3,8 +3,8 @@
 //! It learns of failed launches from the group's scaling activities, which it reads when it refreshes its cache. Before
 //! version 1.36, it keeps counting failed launches as upcoming nodes if it cannot decrease the group's size.
 //!
-//! Source: `kubernetes/autoscaler cluster-autoscaler/clusterstate/clusterstate.go`, `cloudprovider/aws/auto_scaling_groups.go`
-//! and `utils/backoff/exponential_backoff.go`.
+//! Source: `kubernetes/autoscaler cluster-autoscaler/clusterstate/clusterstate.go`,
+//! `cloudprovider/aws/auto_scaling_groups.go` and `utils/backoff/exponential_backoff.go`.
 
 use crate::parameters::ClusterAutoscalerParameters;
 use sim_kernel::{SimDuration, SimTime};

@@ -1,8 +1,81 @@
-//! Event handlers.
+//! Karpenter's timers, and the dispatch of its events to provisioning, disruption and termination.
 
-pub(crate) mod capacity_buffer;
 pub(crate) mod disruption;
 pub(crate) mod drift;
-pub(crate) mod expiration;
 pub(crate) mod instance_status;
 pub(crate) mod provisioning;
+pub(crate) mod termination;
+
+use crate::engine::event::steps::KarpenterStep;
+use crate::engine::event::{Calendar, Event};
+use crate::engine::node_autoscaling::autoscaler::Scaler;
+use crate::engine::node_autoscaling::cluster_view::ClusterView;
+use crate::engine::world::World;
+use crate::record::EventKind;
+use sim_kernel::{Purpose, SimTime};
+
+const PHASE: Purpose = Purpose::new("karpenter/phase");
+
+impl World {
+    /// Starts each periodic controller at a random phase.
+    pub(crate) fn start_karpenter(&mut self, calendar: &mut Calendar) {
+        let parameters = &self.model.parameters.karpenter;
+        let timers = [
+            (KarpenterStep::Looks, parameters.disruption_interval, true),
+            (KarpenterStep::ChecksInstances, parameters.status_check_interval, true),
+            (KarpenterStep::SizesBuffers, parameters.buffer_interval, !self.model.capacity_buffers.is_empty()),
+        ];
+        for (ordinal, (step, period, _)) in (0..).zip(timers).filter(|(_, (_, _, is_enabled))| *is_enabled) {
+            let phase = self.key.draw(PHASE, ordinal, 0).uniform();
+            calendar.schedule(SimTime::ZERO + period.scaled(phase), Event::Karpenter(step));
+        }
+        self.karpenter.set_initial_expirations(ClusterView::new(&self.model, &self.cluster), self.key);
+    }
+
+    /// Handles an event of Karpenter.
+    #[cold]
+    pub(crate) fn karpenter(&mut self, now: SimTime, step: KarpenterStep, calendar: &mut Calendar) {
+        match step {
+            KarpenterStep::Batched => match self.karpenter.batch_ends(&self.model.parameters.karpenter) {
+                Some(at) if at > now => calendar.schedule(at, Event::Karpenter(step)),
+                Some(_) => self.provision(now, calendar),
+                None => {}
+            },
+            KarpenterStep::Requeued => {
+                self.karpenter.looks_again = false;
+                self.cluster.autoscaler.forget_resolved_pods(&self.cluster.pods);
+                if !self.cluster.autoscaler.unschedulable.is_empty() || !self.karpenter.leaving.is_empty() {
+                    self.trigger_provisioning(now, calendar);
+                }
+            }
+            KarpenterStep::Looks => {
+                let next = now + self.model.parameters.karpenter.disruption_interval;
+                calendar.schedule(next, Event::Karpenter(step));
+                if self.check_autoscaler_can_act(now, Scaler::Karpenter) {
+                    self.terminate_unregistered_nodes(now, calendar);
+                    self.repair_karpenter_nodes(now, calendar);
+                    // Expiration is forceful: it ignores the NodePool's budgets.
+                    for node in self.karpenter.expired(now) {
+                        self.drain_karpenter_node(now, node, (EventKind::KarpenterExpired, None), calendar);
+                        self.trigger_provisioning(now, calendar);
+                    }
+                    self.enforce_termination_grace_periods(now, calendar);
+                    self.reconcile_replacements(now, calendar);
+                    self.reconcile_static_pools(now, calendar);
+                    self.reconcile_disruption(now, calendar);
+                }
+            }
+            KarpenterStep::Validates => self.validate_and_disrupt(now, calendar),
+            KarpenterStep::FindsAmi => self.ami_is_found(now, None, self.karpenter.newest_ami.1),
+            KarpenterStep::ChecksInstances => self.poll_instance_status(now, calendar),
+            KarpenterStep::HearsOfShift => self.karpenter.shifted = self.cluster.shift.away(),
+            KarpenterStep::SizesBuffers => {
+                calendar.schedule(now + self.model.parameters.karpenter.buffer_interval, Event::Karpenter(step));
+                if self.check_autoscaler_can_act(now, Scaler::Karpenter) {
+                    self.karpenter.resize_buffers(ClusterView::new(&self.model, &self.cluster));
+                    self.trigger_provisioning(now, calendar);
+                }
+            }
+        }
+    }
+}

@@ -6,14 +6,11 @@
 //! Source: `kubernetes-sigs/karpenter pkg/controllers/provisioning`, `aws/karpenter-provider-aws pkg/cache`.
 //! Left out: `minValues` in requirements, reserved capacity, and Spot's preference for deep pools over cheap ones.
 
-use crate::cause::Cause;
 use crate::engine::node_autoscaling::autoscaler::{Demand, fill};
-use crate::engine::node_autoscaling::karpenter::consolidation::{Quiet, Refused, Settled};
 use crate::engine::scheduler::preemption::Amounts;
-use crate::ids::{GroupId, NodeId, OfferingId};
+use crate::ids::{GroupId, OfferingId};
 use crate::parameters::KarpenterParameters;
 use crate::plan::ZoneId;
-use sim_kernel::{SimDuration, SimTime};
 
 /// An offering that a NodeClaim may be launched as.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -187,37 +184,6 @@ pub(crate) fn pack_within(
     claims
 }
 
-/// The reason for a consolidation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reason {
-    /// The nodes have no pods to reschedule.
-    Empty,
-    /// The nodes' pods fit on other nodes or on a cheaper one.
-    Underutilized,
-}
-
-/// A consolidation command.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Disruption {
-    /// The nodes to remove.
-    pub nodes: Vec<NodeId>,
-    /// The reason.
-    pub reason: Reason,
-    /// The cheaper node for the pods that do not fit on the remaining nodes.
-    pub replacement: Option<NodeClaim>,
-}
-
-/// A replacement in progress.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Replacement {
-    /// The new nodes.
-    pub new: Vec<NodeId>,
-    /// The nodes to remove once all new nodes are schedulable.
-    pub old: Vec<NodeId>,
-    /// The name of the timeline event kind for the removal, and its cause.
-    pub why: (&'static str, Cause),
-}
-
 /// Binary-searches for the longest prefix of `count` candidates, at least two, for which `try_prefix` succeeds, and
 /// returns its result. Follows upstream's `firstNConsolidationOption`.
 pub fn most_together<T>(count: usize, mut try_prefix: impl FnMut(usize) -> Option<T>) -> Option<T> {
@@ -230,192 +196,6 @@ pub fn most_together<T>(count: usize, mut try_prefix: impl FnMut(usize) -> Optio
         }
     }
     found
-}
-
-/// The state of Karpenter.
-#[derive(Clone, Debug, Default)]
-pub struct Karpenter {
-    /// The arrival times of the first and the last pod of the current batch.
-    batch: Option<(SimTime, SimTime)>,
-    /// The number of pods that no NodePool could fit in the last provisioning run.
-    pub homeless: u32,
-    /// Whether a retry for the remaining pods is scheduled.
-    pub looks_again: bool,
-    /// The unavailable offerings cache, indexed by offering: each zone with its expiry time.
-    unavailable: Vec<Vec<(ZoneId, SimTime)>>,
-    /// The launched nodes that have not registered yet, with their launch times.
-    pub launched: Vec<(SimTime, NodeId)>,
-    /// The consolidation command that is waiting for validation.
-    pub disruption: Option<Disruption>,
-    /// The nodes that are being drained, with the start of each drain.
-    pub leaving: Vec<(NodeId, SimTime)>,
-    /// The replacements whose new nodes are not ready yet.
-    pub replacements: Vec<Replacement>,
-    /// The cluster's fingerprint and the time when consolidation last found nothing.
-    pub settled: Option<(Settled, SimTime)>,
-    /// The last pod event of each node, for `consolidateAfter`.
-    pub quiet: Quiet,
-    /// The nodes that are nominated for pods or still within `consolidateAfter`.
-    pub restless: Vec<NodeId>,
-    /// The consolidations that the `Balanced` policy rejected.
-    pub refused: Refused,
-    /// The price in US dollars per hour, indexed by offering.
-    pub prices: Vec<f64>,
-    /// The number of placeholder pods of each capacity buffer.
-    pub buffers: Vec<u32>,
-    /// The nodes that hold placeholder pods.
-    pub spare_on: Vec<NodeId>,
-    /// The zone of the zonal shift that Karpenter last observed.
-    pub shifted: Option<ZoneId>,
-    /// The drifted nodes, in the order of detection.
-    pub drifted: Vec<NodeId>,
-    /// The Kubernetes minor version of the latest AMI, and the timeline event that caused its discovery.
-    pub newest_ami: (u32, Cause),
-    /// The expiration time of each node.
-    lives: Vec<(NodeId, SimTime)>,
-    provisionings: u64,
-    /// Whether Karpenter has resolved the cluster endpoint and its AMIs.
-    pub(crate) has_started: bool,
-    /// The NotReady nodes, with the time when each was first observed.
-    ill: Vec<(NodeId, SimTime)>,
-    /// The stopped instances, each with its node's generation and the time when its EC2 status checks fail.
-    impaired: Vec<(NodeId, u32, SimTime)>,
-    /// The nodes that are being forcefully terminated, with the time when each instance is gone.
-    forced: Vec<(NodeId, SimTime)>,
-}
-
-impl Karpenter {
-    /// Adds an unschedulable pod to the batch. Returns whether this starts a new batch.
-    pub fn hears(&mut self, now: SimTime) -> bool {
-        let is_new_batch = self.batch.is_none();
-        let (first, _) = self.batch.unwrap_or((now, now));
-        self.batch = Some((first, now));
-        is_new_batch
-    }
-
-    /// Returns when the current batch ends unless more pods arrive, or `None` if there is no batch.
-    pub fn batch_ends(&self, parameters: &KarpenterParameters) -> Option<SimTime> {
-        let (first, last) = self.batch?;
-        Some((last + parameters.batch_idle).min(first + parameters.batch_max))
-    }
-
-    /// Closes the batch and returns the number of this provisioning run.
-    pub fn provisions(&mut self) -> u64 {
-        self.batch = None;
-        self.provisionings += 1;
-        self.provisionings
-    }
-
-    /// Replaces the set of NotReady nodes, and returns those that have been NotReady for `time`.
-    pub fn ill_for(&mut self, now: SimTime, time: SimDuration, not_ready: &[NodeId]) -> Vec<NodeId> {
-        self.ill.retain(|(node, _)| not_ready.contains(node));
-        let new = not_ready.iter().filter(|node| self.ill.iter().all(|(known, _)| known != *node));
-        let new: Vec<_> = new.map(|node| (*node, now)).collect();
-        self.ill.extend(new);
-        self.ill.iter().filter(|(_, since)| now >= *since + time).map(|(node, _)| *node).collect()
-    }
-
-    /// Returns whether consolidation found nothing in the same `state` less than `valid` ago. The limit covers changes
-    /// that the fingerprint misses.
-    pub fn is_settled(&self, now: SimTime, state: &Settled, valid: SimDuration) -> bool {
-        self.settled.as_ref().is_some_and(|(settled, at)| settled == state && now < *at + valid)
-    }
-
-    /// Records that an instance stopped in generation `life` of its node, and fails its EC2 status checks from `from`
-    /// on.
-    pub fn will_fail_checks(&mut self, node: NodeId, life: u32, from: SimTime) {
-        self.impaired.push((node, life, from));
-    }
-
-    /// Returns each node once whose status checks have failed for `threshold`. `is_dead` says whether an instance is
-    /// still stopped.
-    pub fn failed_for(
-        &mut self,
-        now: SimTime,
-        threshold: SimDuration,
-        is_dead: impl Fn(NodeId, u32) -> bool,
-    ) -> Vec<NodeId> {
-        self.impaired.retain(|(node, life, _)| is_dead(*node, *life));
-        let has_failed = |(_, _, since): &(NodeId, u32, SimTime)| now >= *since + threshold;
-        let found = self.impaired.iter().filter(|entry| has_failed(entry)).map(|(node, _, _)| *node).collect();
-        self.impaired.retain(|entry| !has_failed(entry));
-        found
-    }
-
-    /// Records a forceful termination that completes at `ends`.
-    pub fn forces(&mut self, node: NodeId, ends: SimTime) {
-        self.forced.push((node, ends));
-    }
-
-    /// Returns when the forceful termination of a node completes.
-    pub fn forced_end(&self, node: NodeId) -> Option<SimTime> {
-        self.forced.iter().find(|(forced, _)| *forced == node).map(|(_, ends)| *ends)
-    }
-
-    /// Marks an offering as unavailable in a zone until `until`.
-    pub fn is_refused(&mut self, offering: OfferingId, zone: ZoneId, until: SimTime) {
-        if self.unavailable.len() <= offering.index() {
-            self.unavailable.resize(offering.index() + 1, Vec::new());
-        }
-        self.unavailable[offering.index()].push((zone, until));
-    }
-
-    /// Returns whether an offering is not marked as unavailable in a zone.
-    pub fn may_ask(&self, now: SimTime, offering: OfferingId, zone: ZoneId) -> bool {
-        let mut entries = self.unavailable.get(offering.index()).into_iter().flatten();
-        !entries.any(|&(at, until)| at == zone && now < until)
-    }
-
-    /// Sets the expiration time of a node.
-    pub fn expires(&mut self, node: NodeId, at: SimTime) {
-        self.lives.push((node, at));
-    }
-
-    /// Returns the expired nodes that are not being drained yet.
-    pub fn expired(&self, now: SimTime) -> Vec<NodeId> {
-        let old = self.lives.iter().filter(|(node, at)| now >= *at && !self.is_leaving(*node));
-        old.map(|(node, _)| *node).collect()
-    }
-
-    /// Returns the time until a node expires.
-    pub fn rest_of(&self, now: SimTime, node: NodeId) -> SimDuration {
-        let end = self.lives.iter().find(|(known, _)| *known == node).map(|(_, at)| *at);
-        end.map_or(SimDuration::ZERO, |end| end.saturating_since(now))
-    }
-
-    /// Returns whether Karpenter is draining a node.
-    pub fn is_leaving(&self, node: NodeId) -> bool {
-        self.leaving.iter().any(|(leaving, _)| *leaving == node)
-    }
-
-    /// Forgets a terminated node.
-    pub fn loses(&mut self, node: NodeId) {
-        self.leaving.retain(|(leaving, _)| *leaving != node);
-        self.lives.retain(|(known, _)| *known != node);
-        self.drifted.retain(|drifted| *drifted != node);
-        self.forced.retain(|(forced, _)| *forced != node);
-    }
-
-    /// Returns the nodes that are being drained or are waiting for their replacements.
-    pub fn going(&self) -> Vec<NodeId> {
-        let leaving = self.leaving.iter().map(|(node, _)| *node);
-        leaving.chain(self.replacements.iter().flat_map(|replacement| replacement.old.iter().copied())).collect()
-    }
-
-    /// Returns whether a node is waiting for its replacements.
-    pub fn gives_way(&self, node: NodeId) -> bool {
-        self.replacements.iter().any(|replacement| replacement.old.contains(&node))
-    }
-
-    /// Returns whether a node is an old or a new node of a replacement in progress.
-    pub fn replaces(&self, node: NodeId) -> bool {
-        self.gives_way(node) || self.replacements.iter().any(|replacement| replacement.new.contains(&node))
-    }
-
-    /// Drops the expired entries of the unavailable offerings cache.
-    pub fn forgets(&mut self, now: SimTime) {
-        self.unavailable.iter_mut().for_each(|entries| entries.retain(|(_, until)| now < *until));
-    }
 }
 
 #[cfg(test)]
@@ -513,54 +293,5 @@ mod tests {
         };
         assert_eq!([up_to(7, 100), up_to(1, 100), up_to(100, 100), up_to(9, 1)], [Some(7), None, Some(100), None]);
         assert_eq!((up_to(7, 10), tried), (Some(7), vec![6, 8, 7]));
-    }
-
-    #[test]
-    fn batch_ends_after_one_idle_second_or_ten_in_total() {
-        let parameters = Parameters::default().karpenter;
-        let at = |millis| SimTime::ZERO + SimDuration::from_millis(millis);
-        let mut karpenter = Karpenter::default();
-        assert!(karpenter.hears(at(0)) && !karpenter.hears(at(700)));
-        assert_eq!(karpenter.batch_ends(&parameters), Some(at(1700)));
-        assert!((1..20).all(|turn| !karpenter.hears(at(700 * turn))));
-        assert_eq!(karpenter.batch_ends(&parameters), Some(at(10_000)));
-        karpenter.provisions();
-        assert!(karpenter.hears(at(20_000)));
-    }
-
-    #[test]
-    fn node_is_reported_as_expired_until_its_drain_starts() {
-        let at = |minutes| SimTime::ZERO + SimDuration::from_mins(minutes);
-        let mut karpenter = Karpenter::default();
-        karpenter.expires(NodeId(3), at(10));
-        karpenter.expires(NodeId(4), at(60));
-        assert_eq!((karpenter.expired(at(9)), karpenter.expired(at(10))), (vec![], vec![NodeId(3)]));
-        assert_eq!(karpenter.rest_of(at(50), NodeId(4)), SimDuration::from_mins(10));
-        karpenter.leaving.push((NodeId(3), at(10)));
-        assert!(karpenter.expired(at(11)).is_empty() && karpenter.is_leaving(NodeId(3)));
-        karpenter.loses(NodeId(3));
-        assert!(!karpenter.is_leaving(NodeId(3)) && karpenter.expired(at(11)).is_empty());
-    }
-
-    #[test]
-    fn failed_status_check_is_reported_once_after_two_minutes_unless_the_instance_restarts() {
-        let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
-        let mut karpenter = Karpenter::default();
-        (3..5).for_each(|node| karpenter.will_fail_checks(NodeId(node), 1, at(60)));
-        let threshold = SimDuration::from_secs(120);
-        let mut found = |now| karpenter.failed_for(at(now), threshold, |node, life| (node, life) == (NodeId(3), 1));
-        assert_eq!([found(179), found(180), found(240)], [vec![], vec![NodeId(3)], vec![]]);
-    }
-
-    #[test]
-    fn unavailable_offering_is_skipped_in_its_zone_until_the_entry_expires() {
-        let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
-        let mut karpenter = Karpenter::default();
-        karpenter.is_refused(OfferingId(1), ZoneId(0), at(180));
-        assert!(!karpenter.may_ask(at(179), OfferingId(1), ZoneId(0)));
-        assert!(
-            karpenter.may_ask(at(179), OfferingId(1), ZoneId(1))
-                && karpenter.may_ask(at(180), OfferingId(1), ZoneId(0))
-        );
     }
 }

@@ -34,7 +34,8 @@ impl World {
         self.cluster.scheduler.begins(phase, pops_backoff);
         for index in 0..self.cluster.pods.len() {
             let pod = PodId(index as u32);
-            if self.cluster.pods[index].object() == Object::Pending && !self.is_for_fargate(pod) {
+            if self.cluster.pods[index].object() == Object::Pending && !self.cluster.pods[pod.index()].is_for_fargate()
+            {
                 self.give_up_node(now, pod);
                 self.enqueue(now, pod);
             }
@@ -45,7 +46,7 @@ impl World {
     /// Sends the scheduler, or Fargate's scheduler, a watch event for an unscheduled pod.
     pub(crate) fn scheduler_hears(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         self.observe_pod(now, pod);
-        if self.is_for_fargate(pod) {
+        if self.cluster.pods[pod.index()].is_for_fargate() {
             return self.fargate_hears(now, pod, calendar);
         }
         if let Some((_, generation)) = self.leader(SCHEDULER) {

@@ -20,45 +20,41 @@ use crate::ids::{Controller, NodeId};
 use crate::record::EventKind;
 use sim_kernel::{Purpose, SimTime};
 
-const CHECK: Purpose = Purpose::new("karpenter/status-check");
 const TERMINATE: Purpose = Purpose::new("karpenter/terminate");
 
 impl World {
-    /// Draws the time when the EC2 status checks of a stopped instance fail.
-    pub(crate) fn status_checks_will_fail(&mut self, now: SimTime, node: NodeId) {
-        let life = self.cluster.nodes[node.index()].life();
-        let distribution = &self.model.parameters.karpenter.status_check_failure;
-        let time = distribution.duration(&mut self.key.draw(CHECK, u64::from(node.0), u64::from(life)));
-        self.cluster.karpenter.will_fail_checks(node, life, now + time);
-    }
-
     /// Polls EC2 for instances with failed status checks, and forcefully terminates their nodes.
-    pub(crate) fn check_instances(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(crate) fn poll_instance_status(&mut self, now: SimTime, calendar: &mut Calendar) {
         let parameters = &self.model.parameters.karpenter;
         let threshold = parameters.status_check_threshold;
         calendar.schedule(now + parameters.status_check_interval, Event::Karpenter(KarpenterStep::ChecksInstances));
-        if !parameters.status_checks || !self.autoscaler_acts(now, Scaler::Karpenter) {
+        if !parameters.status_checks || !self.check_autoscaler_can_act(now, Scaler::Karpenter) {
             return;
         }
         let nodes = &self.cluster.nodes;
         let is_dead = |node: NodeId, life: u32| {
             nodes[node.index()].life() == life && nodes[node.index()].instance() == Instance::Dark
         };
-        for node in self.cluster.karpenter.failed_for(now, threshold, is_dead) {
-            self.end_dead_node(now, node, calendar);
+        for node in self.karpenter.failed_for(now, threshold, is_dead) {
+            self.force_terminate_impaired_node(now, node, calendar);
         }
     }
 
     /// Deletes a node's pods immediately and schedules the termination of its instance. No kubelet confirms the
     /// deletions, so Karpenter first waits for the stuck pods.
-    fn end_dead_node(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        self.note_end(now, node, (EventKind::KarpenterStatusCheck, None), "its instance fails EC2 status checks");
+    fn force_terminate_impaired_node(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        self.record_karpenter_removal(
+            now,
+            node,
+            (EventKind::KarpenterStatusCheck, None),
+            "its instance fails EC2 status checks",
+        );
         let cause = self.cluster.nodes[node.index()].story;
         self.order(now, ApiOp::CordonNode(node), cause, calendar);
-        if !self.cluster.karpenter.is_leaving(node) {
-            self.cluster.karpenter.leaving.push((node, now));
+        if !self.karpenter.is_leaving(node) {
+            self.karpenter.leaving.push((node, now));
         }
-        let is_empty = self.is_without_pods(&self.cluster.nodes[node.index()]);
+        let is_empty = self.cluster_view().is_empty(&self.cluster.nodes[node.index()]);
         for pod in self.cluster.nodes[node.index()].pods().to_vec() {
             let state = &self.cluster.pods[pod.index()];
             if state.is_active() && !state.is_being_deleted && !state.is_daemon() {
@@ -70,7 +66,7 @@ impl World {
             if is_empty { parameters.karpenter.drain_time_min } else { parameters.karpenter.stuck_pod_time };
         let distribution = &parameters.node_group.terminate_time;
         let terminated = distribution.duration(&mut self.key.draw(TERMINATE, u64::from(node.0), 0));
-        self.cluster.karpenter.forces(node, now + drain_time + terminated);
-        self.karpenter_hears(now, calendar);
+        self.karpenter.forces(node, now + drain_time + terminated);
+        self.trigger_provisioning(now, calendar);
     }
 }

@@ -1,0 +1,126 @@
+//! The Cluster Autoscaler's view of its node groups in each scan: node readiness, upcoming nodes and failed scale-ups.
+//! Follows upstream's `ClusterStateRegistry`.
+
+use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::node::{Instance, Node, Ready};
+use crate::engine::node_autoscaling::cluster_autoscaler::group_state::{Readiness, Upcoming};
+use crate::engine::node_autoscaling::cluster_autoscaler::state::ClusterAutoscaler;
+use crate::engine::node_autoscaling::cluster_view::ClusterView;
+use crate::ids::{GroupId, NodeId};
+use crate::model::Model;
+use sim_kernel::SimTime;
+
+/// The first minor version that does not count failed launches as upcoming nodes.
+const SKIPS_REFUSED_SINCE: u32 = 36;
+
+impl ClusterAutoscaler {
+    /// Reads the groups' scaling activities if a refresh is due. Returns the groups whose scale-up failed.
+    pub(crate) fn refresh_groups(&mut self, view: ClusterView<'_>, now: SimTime) -> Vec<GroupId> {
+        let parameters = &view.model.parameters.cluster_autoscaler;
+        if !self.refreshes(now, parameters.refresh_interval) {
+            return Vec::new();
+        }
+        let mut failed = autoscaled_groups(view);
+        failed.retain(|group| {
+            let state = &view.cluster.groups[group.index()];
+            let missing = state.wanted().saturating_sub(state.has());
+            self.groups[group.index()].is_refreshed(now, missing, state.failed_launch(), parameters)
+        });
+        failed
+    }
+
+    /// Updates the pending scale-ups, and returns the groups whose scale-up timed out.
+    pub(crate) fn update_scale_up_requests(
+        &mut self,
+        view: ClusterView<'_>,
+        now: SimTime,
+        readiness: &[Readiness],
+    ) -> Vec<GroupId> {
+        let parameters = &view.model.parameters.cluster_autoscaler;
+        let mut timed_out = autoscaled_groups(view);
+        timed_out.retain(|group| {
+            let desired = view.cluster.groups[group.index()].wanted();
+            self.groups[group.index()].awaits(now, &readiness[group.index()], desired, parameters)
+        });
+        timed_out
+    }
+
+    /// Decreases the desired size of each group with failed launches to its current size. AWS rejects a size below the
+    /// group's minimum.
+    pub(crate) fn cancel_failed_launches(&mut self, model: &Model, cluster: &mut ClusterState, now: SimTime) {
+        for group in autoscaled_groups(ClusterView::new(model, cluster)) {
+            let state = &mut cluster.groups[group.index()];
+            let has_failed_launches = self.groups[group.index()].refused() > 0;
+            if has_failed_launches && state.min() <= state.has() && state.has() < state.wanted() {
+                state.want(state.has());
+                self.groups[group.index()].is_lowered(now);
+                self.must_refresh();
+            }
+        }
+    }
+
+    /// Returns the upcoming nodes of a group.
+    pub(crate) fn upcoming_nodes(
+        &self,
+        view: ClusterView<'_>,
+        now: SimTime,
+        group: usize,
+        readiness: &[Readiness],
+    ) -> Upcoming {
+        let (minor, desired) = (view.model.cluster.version.minor, view.cluster.groups[group].wanted());
+        let skips = view.model.parameters.cluster_autoscaler.skips_refused.holds(minor, SKIPS_REFUSED_SINCE);
+        self.groups[group].upcoming(now, &readiness[group], desired, skips)
+    }
+}
+
+/// Returns whether the Cluster Autoscaler manages a group.
+pub(crate) fn is_autoscaled(view: ClusterView<'_>, group: usize) -> bool {
+    let is_node_group = view.model.cluster.node_groups.get(group).is_some_and(|config| config.pool.is_none());
+    is_node_group && view.cluster.groups[group].max() > view.cluster.groups[group].min()
+}
+
+/// Returns the groups that the Cluster Autoscaler manages.
+pub(crate) fn autoscaled_groups(view: ClusterView<'_>) -> Vec<GroupId> {
+    (0..view.cluster.groups.len())
+        .filter(|group| is_autoscaled(view, *group))
+        .map(|group| GroupId(group as u16))
+        .collect()
+}
+
+/// Returns the node counts of each group, without the nodes that are being removed.
+pub(crate) fn count_nodes_by_readiness(view: ClusterView<'_>, now: SimTime) -> Vec<Readiness> {
+    let mut readiness = vec![Readiness::default(); view.cluster.groups.len()];
+    // Fargate nodes have no node group.
+    let is_in_group = |node: &&Node| node.group.index() < view.cluster.groups.len();
+    let existing = view.cluster.nodes.iter().filter(|node| node.instance() != Instance::Terminated);
+    for node in existing.filter(is_in_group).filter(|node| !node.is_cordoned()) {
+        let counts = &mut readiness[node.group.index()];
+        // A Ready node that still has its startup taint does not count as ready.
+        let counter = match (node.ready(), is_past_provision_time(view, now, node)) {
+            (Some(Ready::True), _) if !node.is_tainted() => &mut counts.ready,
+            (Some(_), true) => &mut counts.unready,
+            (Some(_), false) => &mut counts.not_started,
+            (None, true) => &mut counts.long_unregistered,
+            (None, false) => &mut counts.unregistered,
+        };
+        *counter += 1;
+    }
+    readiness
+}
+
+/// Returns whether a node has had `--max-node-provision-time` to register and become Ready.
+fn is_past_provision_time(view: ClusterView<'_>, now: SimTime, node: &Node) -> bool {
+    let launched = node.launched.unwrap_or(SimTime::ZERO);
+    let is_old = now >= launched + view.model.parameters.cluster_autoscaler.max_node_provision_time;
+    node.has_been_ready() && node.launched.is_none() || is_old && node.instance() != Instance::Ordered
+}
+
+/// Returns the instances of autoscaled groups that did not register in time.
+pub(crate) fn long_unregistered_nodes(view: ClusterView<'_>, now: SimTime) -> Vec<NodeId> {
+    let is_late = |node: &Node| {
+        let is_managed = node.group.index() < view.cluster.groups.len() && is_autoscaled(view, node.group.index());
+        let exists = node.instance() != Instance::Terminated && !node.is_cordoned();
+        is_managed && exists && node.ready().is_none() && is_past_provision_time(view, now, node)
+    };
+    (0..).map(NodeId).zip(&view.cluster.nodes).filter(|(_, node)| is_late(node)).map(|(id, _)| id).collect()
+}

@@ -1,0 +1,141 @@
+//! The Cluster Autoscaler's state, and the timing of its scans.
+
+use crate::cause::Cause;
+use crate::engine::node_autoscaling::cluster_autoscaler::group_state;
+use crate::engine::node_autoscaling::cluster_autoscaler::group_state::{GroupGrowth, Readiness};
+use crate::engine::node_autoscaling::cluster_autoscaler::scale_down::{Phase, ScaleIn};
+use crate::engine::node_autoscaling::cluster_autoscaler::scan_loop::ScanLoop;
+use crate::engine::node_autoscaling::cluster_view::ClusterView;
+use crate::ids::{GroupId, NodeId};
+use crate::model::Model;
+use crate::parameters::ClusterAutoscalerParameters;
+use sim_kernel::{SimDuration, SimTime};
+
+/// The first minor version that enables frequent loops by default.
+const FREQUENT_SINCE: u32 = 35;
+
+/// The state of the Cluster Autoscaler.
+#[derive(Clone, Debug)]
+pub struct ClusterAutoscaler {
+    /// The scale-up and backoff state, indexed by node group.
+    pub groups: Vec<GroupGrowth>,
+    /// The timing of the main loop.
+    pub scan_loop: ScanLoop,
+    /// The scale-down state.
+    pub scale_in: ScaleIn,
+    scans: u64,
+    refreshed: Option<SimTime>,
+}
+
+impl ClusterAutoscaler {
+    /// Creates the initial state for `groups` node groups.
+    pub fn new(groups: usize) -> Self {
+        ClusterAutoscaler {
+            groups: vec![GroupGrowth::default(); groups],
+            scan_loop: ScanLoop::default(),
+            scale_in: ScaleIn::default(),
+            scans: 0,
+            refreshed: None,
+        }
+    }
+
+    /// Counts a new scan and returns its number.
+    pub fn scans(&mut self) -> u64 {
+        self.scans += 1;
+        self.scans
+    }
+
+    /// Resets the group states for a new leader, which starts with empty memory.
+    pub fn begins(&mut self) {
+        self.groups.fill(GroupGrowth::default());
+        self.refreshed = None;
+    }
+
+    /// Returns whether this scan refreshes the cached Auto Scaling groups, and records the refresh if so.
+    pub fn refreshes(&mut self, now: SimTime, interval: SimDuration) -> bool {
+        let is_due = self.refreshed.is_none_or(|last| now >= last + interval);
+        if is_due {
+            self.refreshed = Some(now);
+        }
+        is_due
+    }
+
+    /// Forces a refresh at the next scan, after a group's desired size was decreased.
+    pub fn must_refresh(&mut self) {
+        self.refreshed = None;
+    }
+
+    /// Records a request to add `nodes` nodes to a group.
+    pub fn grows(&mut self, now: SimTime, group: GroupId, nodes: u32) {
+        self.groups[group.index()].grows(now, nodes);
+        self.scale_in.grows(now);
+    }
+
+    /// Ends a scan and returns when the next one ends.
+    pub(crate) fn plan_next_scan(&mut self, view: ClusterView<'_>, now: SimTime) -> SimTime {
+        let parameters = &view.model.parameters.cluster_autoscaler;
+        let time = parameters.scan_time_per_node * view.cluster.node_objects().max(1);
+        self.scan_loop.rests(now, parameters.scan_interval, time, has_frequent_loops(view.model))
+    }
+
+    /// Handles an unschedulable pod. Returns the new end of the next scan if that moves earlier.
+    pub(crate) fn trigger_scan(&mut self, model: &Model, now: SimTime) -> Option<SimTime> {
+        if has_frequent_loops(model) { self.scan_loop.hears(now) } else { None }
+    }
+
+    /// Returns whether the Cluster Autoscaler is draining a node.
+    pub(crate) fn is_draining(&self, node: NodeId) -> bool {
+        let removals = self.scale_in.removals();
+        removals.iter().any(|removal| removal.node == node && removal.phase == Phase::Drains)
+    }
+
+    /// Remembers the cause of the latest pod deletion, to which the timeline attributes later node removals.
+    pub(crate) fn on_pod_deleted(&mut self, model: &Model, cause: Cause) {
+        if model.autoscaler.is_some() && cause.is_some() {
+            self.scale_in.story = cause;
+        }
+    }
+}
+
+/// Shortcuts for [`GroupGrowth`] that take plain node counts.
+impl ClusterAutoscaler {
+    /// See [`group_state::is_healthy`].
+    pub fn is_healthy(parameters: &ClusterAutoscalerParameters, nodes: u32, unready: u32) -> bool {
+        group_state::is_healthy(parameters, nodes, unready)
+    }
+
+    /// Returns whether a group is not in backoff.
+    pub fn may_grow(&self, now: SimTime, group: GroupId) -> bool {
+        !self.groups[group.index()].backs_off(now)
+    }
+
+    /// Returns whether the group's `upcoming` nodes have timed out, and starts its backoff if so.
+    pub fn awaits(
+        &mut self,
+        now: SimTime,
+        group: GroupId,
+        upcoming: u32,
+        parameters: &ClusterAutoscalerParameters,
+    ) -> bool {
+        self.groups[group.index()].awaits(now, &Readiness::default(), upcoming, parameters)
+    }
+}
+
+fn has_frequent_loops(model: &Model) -> bool {
+    model.parameters.cluster_autoscaler.frequent_loops.holds(model.cluster.version.minor, FREQUENT_SINCE)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn groups_are_refreshed_every_minute_and_after_a_size_decrease() {
+        let (mut scaler, interval) = (ClusterAutoscaler::new(1), SimDuration::from_mins(1));
+        let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
+        assert!(scaler.refreshes(at(0), interval) && !scaler.refreshes(at(59), interval));
+        assert!(scaler.refreshes(at(60), interval));
+        scaler.must_refresh();
+        assert!(scaler.refreshes(at(61), interval));
+    }
+}

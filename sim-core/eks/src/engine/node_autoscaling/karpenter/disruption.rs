@@ -1,0 +1,463 @@
+//! Karpenter's disruption decisions: which nodes are empty, drifted or underutilized, within the NodePools' budgets.
+//!
+//! Source: `kubernetes-sigs/karpenter pkg/controllers/disruption`.
+
+use crate::engine::cluster::node::{Instance, Node, Ready};
+use crate::engine::cluster::pod::{Object, Pod};
+use crate::engine::controllers::state::Controllers;
+use crate::engine::node_autoscaling::autoscaler::count_pods;
+use crate::engine::node_autoscaling::cluster_view::ClusterView;
+use crate::engine::node_autoscaling::karpenter::consolidation::{
+    BALANCED_THRESHOLD, Candidate, NOTHING, Settled, Stakes, by_ratio, interleaved, score,
+};
+use crate::engine::node_autoscaling::karpenter::provisioner::{NodeClaim, Priced, most_together};
+use crate::engine::node_autoscaling::karpenter::provisioning::{assign_zones, pack_onto_new_nodes};
+use crate::engine::node_autoscaling::karpenter::state::{Disruption, Karpenter, Reason};
+use crate::engine::node_autoscaling::simulation::ClusterSnapshot;
+use crate::ids::{GroupId, NodeId, OfferingId, PodId};
+use crate::objects::DisruptionReason;
+use crate::plan::{Amount, Consolidation, WorkloadKind};
+use sim_kernel::{SimDuration, SimTime};
+
+/// The nodes that may be consolidated because they are underutilized.
+pub(crate) struct Candidates {
+    /// The nodes, by descending savings per disruption cost.
+    sorted: Vec<Candidate>,
+    /// The total costs of each NodePool, indexed by node group. All are zero unless a NodePool is `Balanced`.
+    pool_costs: Vec<Stakes>,
+}
+
+/// The result of a search for underutilized nodes.
+pub(crate) struct ConsolidationPlan {
+    pub(crate) command: Option<Disruption>,
+    /// The single-node consolidations that the `Balanced` policy rejected during the search.
+    pub(crate) rejections: Vec<Rejection>,
+}
+
+/// A consolidation of one node that the `Balanced` policy rejected.
+pub(crate) struct Rejection {
+    pub(crate) node: NodeId,
+    /// US dollars per hour.
+    pub(crate) savings: f64,
+    pub(crate) score: f64,
+}
+
+impl Karpenter {
+    /// Returns whether there are more pending pods than the last provisioning run failed to place.
+    pub(crate) fn has_pods_to_provision(&self, view: ClusterView<'_>, now: SimTime) -> bool {
+        count_pods(&view.pending_demands(now, SimDuration::ZERO)) > self.homeless
+    }
+
+    /// Returns the cluster fingerprint that shows whether a consolidation search could find anything new.
+    pub(crate) fn consolidation_state(&self, view: ClusterView<'_>) -> Settled {
+        Settled {
+            turns: view.cluster.placement.turns(),
+            budgets: self.remaining_budgets(view, DisruptionReason::Underutilized),
+            restless: self.restless.len(),
+        }
+    }
+
+    /// Updates the nodes that must not be consolidated yet: those with a pod event within `consolidateAfter`, and those
+    /// nominated for the pods of draining nodes.
+    pub(crate) fn update_unsettled_nodes(&mut self, snapshot: &mut ClusterSnapshot<'_>, now: SimTime) {
+        let mut unsettled = self.nominated_nodes(snapshot);
+        let view = snapshot.view();
+        for (id, node) in view.node_pool_nodes() {
+            let time = view.node_pool(node.group).map_or(SimDuration::ZERO, |pool| pool.consolidate_after);
+            // The timer restarts when a pod is bound, starts terminating or finishes, but not for DaemonSet pods:
+            // `nodeclaim/podevents/controller.go`.
+            let counts = |pod: &PodId| {
+                let state = &view.cluster.pods[pod.index()];
+                state.is_active() && !state.is_daemon()
+            };
+            let pods =
+                || node.pods().iter().copied().filter(counts).fold((0, None), |(count, _), pod| (count + 1, Some(pod)));
+            if time > SimDuration::ZERO && !self.quiet.is_quiet(now, id, pods(), time) {
+                unsettled.push(id);
+            }
+        }
+        self.quiet.has_looked();
+
+        self.restless = unsettled;
+    }
+
+    /// Returns the nodes that would receive the pods of the nodes that are being disrupted.
+    fn nominated_nodes(&self, snapshot: &mut ClusterSnapshot<'_>) -> Vec<NodeId> {
+        if self.going().is_empty() {
+            return Vec::new();
+        }
+        let free_pod_slots = |view: ClusterView<'_>| -> Vec<(NodeId, i64)> {
+            view.node_pool_nodes().map(|(id, _)| (id, view.cluster.placement.free_on(id)[3])).collect()
+        };
+        let before = free_pod_slots(snapshot.view());
+        let after = self.after_pending_drains(snapshot, |snapshot| free_pod_slots(snapshot.view()));
+        let nominated = before.iter().zip(&after).filter(|((_, before), (_, after))| after < before);
+        nominated.map(|((node, _), _)| *node).collect()
+    }
+
+    /// Returns the command that removes the empty nodes, as far as the budgets allow.
+    pub(crate) fn plan_empty_node_removal(&self, view: ClusterView<'_>) -> Option<Disruption> {
+        let empty = view
+            .node_pool_nodes()
+            .filter(|(id, node)| self.is_disruptable(view, *id) && self.is_emptiness_candidate(view, *id, node));
+        let nodes = self.within_budgets(view, DisruptionReason::Empty, empty.map(|(id, _)| id));
+        (!nodes.is_empty()).then_some(Disruption { nodes, reason: Reason::Empty, replacement: None })
+    }
+
+    /// Returns those of `nodes` that may still be removed as empty, as far as the budgets allow.
+    pub(crate) fn validate_empty_nodes(&self, view: ClusterView<'_>, nodes: Vec<NodeId>) -> Vec<NodeId> {
+        let is_valid = |node: &NodeId| {
+            self.is_disruptable(view, *node)
+                && self.is_emptiness_candidate(view, *node, &view.cluster.nodes[node.index()])
+        };
+        self.within_budgets(view, DisruptionReason::Empty, nodes.into_iter().filter(is_valid))
+    }
+
+    /// Returns the drifted nodes, empty nodes first so that no evicted pod lands on them.
+    pub(crate) fn drift_candidates(&self, view: ClusterView<'_>) -> Vec<NodeId> {
+        let mut drifted = self.drifted.clone();
+        drifted.sort_by_key(|node| !has_no_reschedulable_pod(view, &view.cluster.nodes[node.index()]));
+        drifted
+    }
+
+    /// Returns the NodeClaims that replace a drifted node, or `None` if it cannot be replaced now. With a
+    /// `terminationGracePeriod`, blocked evictions do not protect a node.
+    pub(crate) fn plan_drift_replacement(
+        &self,
+        snapshot: &mut ClusterSnapshot<'_>,
+        controllers: &Controllers,
+        now: SimTime,
+        node: NodeId,
+    ) -> Option<Vec<NodeClaim>> {
+        let view = snapshot.view();
+        let state = &view.cluster.nodes[node.index()];
+        let respects_blocked_pods =
+            view.node_pool(state.group).is_some_and(|pool| pool.termination_grace_period.is_none());
+        if !self.is_disruptable(view, node) || respects_blocked_pods && !are_pods_evictable(view, controllers, state) {
+            return None;
+        }
+        if view.model.static_size(state.group).is_some() {
+            return Some(vec![self.static_claim(view, state.group)]);
+        }
+        self.after_pending_drains(snapshot, |snapshot| self.simulate_removal(snapshot, now, &[node], f64::INFINITY))
+    }
+
+    /// Returns the candidates for consolidation. `priority_of` gives the priority that a pod was admitted with.
+    pub(crate) fn consolidation_candidates(
+        &self,
+        view: ClusterView<'_>,
+        controllers: &Controllers,
+        priority_of: impl Fn(&Pod) -> i32,
+    ) -> Candidates {
+        let costs_of = |node: &Node| {
+            let pods = node.pods().iter().map(|pod| &view.cluster.pods[pod.index()]);
+            let evicted = pods.filter(|pod| pod.is_active() && !pod.is_daemon());
+            Stakes::of(self.price_of(node.offering), evicted.map(&priority_of))
+        };
+        let nodes = view.node_pool_nodes().filter(|(id, _)| self.is_underutilization_candidate(view, controllers, *id));
+        let candidates = nodes.map(|(id, node)| Candidate { node: id, group: node.group, stakes: costs_of(node) });
+        let mut pool_costs = vec![NOTHING; view.cluster.groups.len()];
+        if view.model.weighs_consolidation() {
+            for (_, node) in view.node_pool_nodes() {
+                let pool = &mut pool_costs[node.group.index()];
+                *pool = pool.and(costs_of(node));
+            }
+        }
+        Candidates { sorted: by_ratio(candidates.collect()), pool_costs }
+    }
+
+    /// Tries multi-node consolidation, then single-node consolidation.
+    pub(crate) fn plan_consolidation(
+        &self,
+        snapshot: &mut ClusterSnapshot<'_>,
+        now: SimTime,
+        candidates: &Candidates,
+    ) -> ConsolidationPlan {
+        self.after_pending_drains(snapshot, |snapshot| {
+            match self.consolidate_multiple_nodes(snapshot, now, candidates) {
+                Some(command) => ConsolidationPlan { command: Some(command), rejections: Vec::new() },
+                None => self.consolidate_single_node(snapshot, now, candidates),
+            }
+        })
+    }
+
+    /// Finds the longest prefix of the candidates within the budgets that can be consolidated together.
+    fn consolidate_multiple_nodes(
+        &self,
+        snapshot: &mut ClusterSnapshot<'_>,
+        now: SimTime,
+        candidates: &Candidates,
+    ) -> Option<Disruption> {
+        let view = snapshot.view();
+        let nodes = candidates.sorted.iter().map(|candidate| candidate.node);
+        let within_budget = self.within_budgets(view, DisruptionReason::Underutilized, nodes);
+        let allowed: Vec<Candidate> =
+            candidates.sorted.iter().copied().filter(|candidate| within_budget.contains(&candidate.node)).collect();
+        let limit = allowed.len().min(view.model.parameters.karpenter.candidates as usize);
+        most_together(limit, |count| {
+            let prefix = &allowed[..count];
+            let command =
+                self.compute_consolidation(snapshot, now, prefix.iter().map(|candidate| candidate.node).collect())?;
+            balanced_rejection(snapshot.view(), prefix, &command, &candidates.pool_costs).is_none().then_some(command)
+        })
+    }
+
+    /// Finds the first candidate that can be consolidated alone. Tries every node of a NodePool that has budget left.
+    fn consolidate_single_node(
+        &self,
+        snapshot: &mut ClusterSnapshot<'_>,
+        now: SimTime,
+        candidates: &Candidates,
+    ) -> ConsolidationPlan {
+        let budgets = self.remaining_budgets(snapshot.view(), DisruptionReason::Underutilized);
+        let mut rejections = Vec::new();
+        for candidate in
+            interleaved(&candidates.sorted).into_iter().filter(|candidate| budgets[candidate.group.index()] > 0)
+        {
+            let Some(command) = self.compute_consolidation(snapshot, now, vec![candidate.node]) else { continue };
+            match balanced_rejection(snapshot.view(), &[candidate], &command, &candidates.pool_costs) {
+                Some((savings, score)) => rejections.push(Rejection { node: candidate.node, savings, score }),
+                None => return ConsolidationPlan { command: Some(command), rejections },
+            }
+        }
+        ConsolidationPlan { command: None, rejections }
+    }
+
+    /// Returns whether a consolidation command is still valid, with the same replacement.
+    pub(crate) fn is_still_valid(
+        &self,
+        snapshot: &mut ClusterSnapshot<'_>,
+        controllers: &Controllers,
+        now: SimTime,
+        command: &Disruption,
+    ) -> bool {
+        let view = snapshot.view();
+        let valid =
+            command.nodes.iter().copied().filter(|node| self.is_underutilization_candidate(view, controllers, *node));
+        if self.within_budgets(view, DisruptionReason::Underutilized, valid).len() < command.nodes.len() {
+            return false;
+        }
+        let repeated = self.after_pending_drains(snapshot, |snapshot| {
+            self.compute_consolidation(snapshot, now, command.nodes.clone())
+        });
+        match (repeated.map(|repeated| repeated.replacement), &command.replacement) {
+            (Some(None), None) => true,
+            (Some(Some(repeated)), Some(claim)) => {
+                claim.candidates.iter().all(|other| repeated.candidates.contains(other))
+            }
+            _ => false,
+        }
+    }
+
+    /// Returns the command that consolidates `nodes`, if their pods fit on the other nodes plus at most one cheaper
+    /// node.
+    fn compute_consolidation(
+        &self,
+        snapshot: &mut ClusterSnapshot<'_>,
+        now: SimTime,
+        nodes: Vec<NodeId>,
+    ) -> Option<Disruption> {
+        let price = nodes.iter().map(|node| self.price_of(snapshot.view().cluster.nodes[node.index()].offering)).sum();
+        let mut claims = self.simulate_removal(snapshot, now, &nodes, price)?;
+        let replacement = claims.pop();
+        if !claims.is_empty() {
+            return None;
+        }
+        let replacement = match replacement {
+            Some(claim) => Some(self.restrict_to_cheaper(snapshot.view(), &nodes, claim)?),
+            None => None,
+        };
+        Some(Disruption { nodes, reason: Reason::Underutilized, replacement })
+    }
+
+    /// Calls `inspect` with the pods of the nodes that are already being disrupted moved onto free capacity. Those that
+    /// do not fit already have in-flight nodes.
+    fn after_pending_drains<T>(
+        &self,
+        snapshot: &mut ClusterSnapshot<'_>,
+        inspect: impl FnOnce(&mut ClusterSnapshot<'_>) -> T,
+    ) -> T {
+        let disrupting = self.going();
+        snapshot.without_nodes(&disrupting, &[], |snapshot, _| inspect(snapshot))
+    }
+
+    /// Simulates removing `nodes`, and returns the NodeClaims that their pods and the capacity buffers would need.
+    /// Considers only offerings cheaper than `max_price`, which skips most types.
+    fn simulate_removal(
+        &self,
+        snapshot: &mut ClusterSnapshot<'_>,
+        now: SimTime,
+        nodes: &[NodeId],
+        max_price: f64,
+    ) -> Option<Vec<NodeClaim>> {
+        let disrupting = self.going();
+        let removed = [&disrupting, nodes].concat();
+        snapshot.without_nodes(nodes, &disrupting, |snapshot, unplaced| {
+            let view = snapshot.view();
+            let is_available = |offering, zone| self.is_available(view, now, offering, zone);
+            let placeholders = self.unplaced_placeholders(view, &removed, is_available);
+            if unplaced.is_empty() && placeholders.is_empty() {
+                return Some(Vec::new());
+            }
+            // Placeholder pods that fit nowhere do not block the command, so the price filter must not hide their node.
+            // Source: kubernetes-sigs/karpenter pkg/controllers/disruption/helpers.go, SimulateScheduling.
+            let is_any_price = max_price.is_infinite() || !placeholders.is_empty();
+            let is_cheaper = |offering| is_any_price || self.price_of(offering) < max_price;
+            let is_eligible = |offering| is_cheaper(offering) && self.is_available_in_any_zone(view, now, offering);
+            let mut pools = self.dynamic_pools(view, is_eligible);
+            if pools.iter().all(|pool| pool.candidates.is_empty()) && !unplaced.is_empty() {
+                return None;
+            }
+            let required: u32 = unplaced.iter().map(|demand| demand.pods).sum();
+            let mut demands = assign_zones(view, unplaced, is_available);
+            let first_buffer = demands.len();
+            demands.extend(placeholders);
+            let claims = pack_onto_new_nodes(view, &demands, &mut pools, is_available);
+            let placed: u32 = claims.iter().flat_map(|claim| &claim.pods[..first_buffer]).sum();
+            (placed == required).then_some(claims)
+        })
+    }
+
+    /// Restricts a NodeClaim to the offerings that are cheaper than `nodes` together.
+    fn restrict_to_cheaper(&self, view: ClusterView<'_>, nodes: &[NodeId], claim: NodeClaim) -> Option<NodeClaim> {
+        let priced = |offering: OfferingId| {
+            let price = self.price_of(offering);
+            let offering = view.model.cluster.offering(offering);
+            Priced { instance_type: &offering.instance_type, spot: offering.spot, price }
+        };
+        let replaced: Vec<Priced> =
+            nodes.iter().map(|node| priced(view.cluster.nodes[node.index()].offering)).collect();
+        claim.cheaper_than(&replaced, priced, &view.model.parameters.karpenter)
+    }
+
+    /// Returns whether a node's own state and annotations allow voluntary disruption.
+    fn is_disruptable(&self, view: ClusterView<'_>, id: NodeId) -> bool {
+        let node = &view.cluster.nodes[id.index()];
+        let is_ready = node.instance() != Instance::Terminated && node.ready() == Some(Ready::True);
+        let is_free = !self.replaces(id) && !self.is_leaving(id) && self.avoided_zone(view) != Some(node.zone);
+        let is_protected = || {
+            view.observed_node(id).is_some_and(|observed| observed.do_not_disrupt)
+                || view.model.pool_settings(node.group).is_some_and(|settings| settings.do_not_disrupt)
+        };
+        is_ready && node.is_schedulable() && is_free && view.is_node_pool(node.group) && !is_protected()
+    }
+
+    /// Returns whether a node's NodePool, its recent pod events and its pods' annotations allow consolidation.
+    fn is_consolidatable(&self, view: ClusterView<'_>, id: NodeId, node: &Node) -> bool {
+        let is_static = view.model.static_size(node.group).is_some();
+        !is_static && !self.restless.contains(&id) && !has_do_not_disrupt_pod(view, node)
+    }
+
+    /// Returns whether a node has no reschedulable or placeholder pods, and may be consolidated.
+    fn is_emptiness_candidate(&self, view: ClusterView<'_>, id: NodeId, node: &Node) -> bool {
+        has_no_reschedulable_pod(view, node) && !self.spare_on.contains(&id) && self.is_consolidatable(view, id, node)
+    }
+
+    /// Returns whether a node has pods, all of them evictable, and its NodePool consolidates underutilized nodes.
+    fn is_underutilization_candidate(&self, view: ClusterView<'_>, controllers: &Controllers, id: NodeId) -> bool {
+        let node = &view.cluster.nodes[id.index()];
+        let consolidates =
+            view.node_pool(node.group).is_some_and(|pool| pool.consolidation != Consolidation::WhenEmpty);
+        let is_settled = consolidates && self.is_consolidatable(view, id, node);
+        is_settled
+            && self.is_disruptable(view, id)
+            && !has_no_reschedulable_pod(view, node)
+            && are_pods_evictable(view, controllers, node)
+    }
+
+    /// Returns how many more nodes of a NodePool its budgets allow to be disrupted. Nodes that have never been Ready
+    /// are not counted.
+    fn allowed_disruptions(&self, view: ClusterView<'_>, group: GroupId, reason: DisruptionReason) -> usize {
+        let Some(pool) = view.node_pool(group) else { return 0 };
+        let initialized = || view.node_pool_nodes().filter(|(_, node)| node.group == group && node.has_been_ready());
+        let is_disrupting = |id: NodeId| self.is_leaving(id) || self.gives_way(id);
+        let unavailable = initialized().filter(|(id, node)| !node.is_schedulable() || is_disrupting(*id));
+        let nodes = initialized().count() as f64;
+        // Rounds up, but 10 % of 70 nodes must not become 8 by a floating-point error.
+        let nodes_for = |fraction: f64| (fraction * nodes - 1e-9).ceil() as usize;
+        let listed = view.model.pool_settings(group).into_iter().flat_map(|settings| &settings.budgets);
+        let listed = listed.filter(|budget| budget.reasons.is_empty() || budget.reasons.contains(&reason));
+        let allowed = listed.map(|budget| match budget.nodes {
+            Amount::Pods(count) => count as usize,
+            Amount::Share(fraction) => nodes_for(fraction),
+        });
+        allowed.fold(nodes_for(pool.budget), usize::min).saturating_sub(unavailable.count())
+    }
+
+    /// Returns the allowed disruptions for a reason, indexed by node group.
+    pub(crate) fn remaining_budgets(&self, view: ClusterView<'_>, reason: DisruptionReason) -> Vec<usize> {
+        (0..view.cluster.groups.len() as u16)
+            .map(|group| self.allowed_disruptions(view, GroupId(group), reason))
+            .collect()
+    }
+
+    /// Returns as many of the nodes, in order, as their NodePools' budgets allow.
+    fn within_budgets(
+        &self,
+        view: ClusterView<'_>,
+        reason: DisruptionReason,
+        nodes: impl IntoIterator<Item = NodeId>,
+    ) -> Vec<NodeId> {
+        let mut left = self.remaining_budgets(view, reason);
+        let is_allowed = |node: &NodeId| {
+            let left = &mut left[view.cluster.nodes[node.index()].group.index()];
+            let is_allowed = *left > 0;
+            *left -= usize::from(is_allowed);
+            is_allowed
+        };
+        nodes.into_iter().filter(is_allowed).collect()
+    }
+}
+
+/// Returns whether a node has no reschedulable pod. A terminating pod counts only if it belongs to a StatefulSet.
+/// Source: kubernetes-sigs/karpenter pkg/utils/pod/scheduling.go, IsReschedulable.
+fn has_no_reschedulable_pod(view: ClusterView<'_>, node: &Node) -> bool {
+    node.pods().iter().all(|pod| {
+        let state = &view.cluster.pods[pod.index()];
+        let awaits_recreation = || {
+            let set = view.model.deployments.get(state.deployment.index());
+            state.object() == Object::Terminating
+                && set.is_some_and(|set| set.control.kind == WorkloadKind::StatefulSet)
+        };
+        state.is_daemon() || !state.is_active() && !awaits_recreation()
+    })
+}
+
+/// Returns whether an active pod on a node, DaemonSet pods included, has `karpenter.sh/do-not-disrupt`. Follows
+/// `ValidatePodsDisruptable`.
+fn has_do_not_disrupt_pod(view: ClusterView<'_>, node: &Node) -> bool {
+    let blocks =
+        |pod: &PodId| view.disruption_rules_of(*pod).do_not_disrupt && view.cluster.pods[pod.index()].is_active();
+    node.pods().iter().any(blocks)
+}
+
+/// Returns whether neither a PodDisruptionBudget nor `do-not-disrupt` blocks the eviction of a node's pods.
+fn are_pods_evictable(view: ClusterView<'_>, controllers: &Controllers, node: &Node) -> bool {
+    let mut pods = node.pods().iter().filter(|pod| !view.cluster.pods[pod.index()].is_daemon());
+    !has_do_not_disrupt_pod(view, node) && pods.all(|pod| view.pdbs(controllers).eviction_refusal(*pod).is_none())
+}
+
+/// Returns the hourly savings and the score of a command if a `Balanced` NodePool rejects it. The savings are split
+/// among the NodePools by the price of their removed nodes.
+fn balanced_rejection(
+    view: ClusterView<'_>,
+    moved: &[Candidate],
+    command: &Disruption,
+    pools: &[Stakes],
+) -> Option<(f64, f64)> {
+    if !view.model.weighs_consolidation() {
+        return None;
+    }
+    let all = moved.iter().fold(NOTHING, |sum, candidate| sum.and(candidate.stakes));
+    let new = command.replacement.as_ref().and_then(|claim| claim.candidates.first());
+    let savings = all.price - new.map_or(0.0, |new| new.price);
+    let worst = pools.iter().enumerate().filter_map(|(group, pool)| {
+        let group = GroupId(group as u16);
+        let is_balanced = view.node_pool(group).is_some_and(|pool| pool.consolidation == Consolidation::Balanced);
+        let removed = moved.iter().filter(|candidate| is_balanced && candidate.group == group);
+        let removed = removed.map(|candidate| candidate.stakes).reduce(Stakes::and)?;
+        let fraction = if all.price > 0.0 { removed.price / all.price } else { 1.0 };
+        Some(score(savings * fraction, removed.disruption, *pool))
+    });
+    worst.min_by(f64::total_cmp).filter(|score| *score < BALANCED_THRESHOLD).map(|score| (savings, score))
+}

@@ -1,0 +1,198 @@
+//! Karpenter's node termination:
+//!
+//! ```text
+//! disrupted, expired or interrupted -> tainted -> pods evicted -> empty -> instance terminated -> Node deleted
+//! `terminationGracePeriod` almost over -> the remaining pods are deleted -> over -> instance terminated
+//! not registered in time, or NotReady for too long with node repair -> instance terminated without a drain
+//! ```
+//!
+//! Without a `terminationGracePeriod`, a PodDisruptionBudget can block a drain forever. The shared drain client sends
+//! the evictions. No Auto Scaling group watches these nodes, so a NotReady node on a healthy instance stays unless node
+//! repair is enabled.
+
+use crate::api_op::ApiOp;
+use crate::cause::Cause;
+use crate::engine::cluster::node::{Instance, Node, Ready};
+use crate::engine::event::Calendar;
+use crate::engine::metrics::timeline::Involved;
+use crate::engine::node_autoscaling::cluster_view::ClusterView;
+use crate::engine::world::World;
+use crate::ids::{Controller, NodeId};
+use crate::record::{EventKind, Weight};
+use sim_kernel::SimTime;
+
+impl World {
+    /// Taints a node and evicts its pods, in order to terminate it.
+    pub(crate) fn drain_karpenter_node(
+        &mut self,
+        now: SimTime,
+        node: NodeId,
+        (kind, cause): (EventKind, Cause),
+        calendar: &mut Calendar,
+    ) {
+        let is_gone = self.cluster.nodes[node.index()].instance() == Instance::Terminated;
+        if is_gone || self.karpenter.is_leaving(node) {
+            return;
+        }
+        let reason = match kind {
+            EventKind::KarpenterInterrupted => "EC2 is interrupting its Spot Instance",
+            EventKind::KarpenterReplacesDrifted => "it has drifted from its NodePool",
+            EventKind::KarpenterRemovesEmpty => "it is empty",
+            EventKind::KarpenterReplacesUnderutilized => "a cheaper node replaces it",
+            EventKind::KarpenterExpired => "it has expired (expireAfter)",
+            EventKind::KarpenterRemovesSurplus => "its static NodePool has more nodes than replicas",
+            _ => "its pods fit on other nodes",
+        };
+        self.record_karpenter_removal(now, node, (kind, cause), reason);
+        self.cordon_for_removal(now, node, self.cluster.nodes[node.index()].story, calendar);
+        self.karpenter.leaving.push((node, now));
+        for pod in self.cluster.nodes[node.index()].pods().to_vec() {
+            // Such a pod stays until it ends by itself or the pool's `terminationGracePeriod` is over: `IsEvictable`.
+            if !self.cluster_view().disruption_rules_of(pod).do_not_disrupt {
+                self.evict(now, pod, calendar);
+            }
+        }
+        self.karpenter_node_may_be_empty(now, node, calendar);
+    }
+
+    /// Terminates a node that Karpenter is draining, if its last pod is gone.
+    pub(crate) fn karpenter_node_may_be_empty(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        let is_empty = || self.cluster_view().is_empty(&self.cluster.nodes[node.index()]);
+        let can_terminate = self.karpenter.avoided_zone(self.cluster_view()) != Some(self.cluster.zone_of(node));
+        if self.karpenter.is_leaving(node) && can_terminate && is_empty() {
+            self.cluster.scaling.node_is_removed();
+            self.terminate_karpenter_node(now, node, calendar);
+        }
+    }
+
+    /// Enforces `terminationGracePeriod`: deletes the remaining pods early enough for their own grace period, then
+    /// terminates the node. Also completes forceful terminations, and retries those of empty nodes.
+    pub(crate) fn enforce_termination_grace_periods(&mut self, now: SimTime, calendar: &mut Calendar) {
+        let grace = self.model.parameters.pod.termination_grace;
+        for (node, since) in self.karpenter.leaving.clone() {
+            if let Some(ends) = self.karpenter.forced_end(node) {
+                if now >= ends {
+                    self.terminate_karpenter_node(now, node, calendar);
+                }
+                continue;
+            }
+            self.karpenter_node_may_be_empty(now, node, calendar);
+            if !self.karpenter.is_leaving(node) {
+                continue;
+            }
+            let state = &self.cluster.nodes[node.index()];
+            let Some(grace_period) =
+                self.cluster_view().node_pool(state.group).and_then(|pool| pool.termination_grace_period)
+            else {
+                continue;
+            };
+            let (ends, cause) = (since + grace_period, state.story);
+            if now >= ends {
+                self.terminate_karpenter_node(now, node, calendar);
+            } else if now + grace >= ends {
+                for pod in state.pods().to_vec() {
+                    let state = &self.cluster.pods[pod.index()];
+                    if state.is_active() && !state.is_being_deleted && !state.is_daemon() {
+                        self.order_deletion(now, pod, Controller::Drain, cause, calendar);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Terminates the instances that did not register in time. Their pods are retried.
+    pub(crate) fn terminate_unregistered_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
+        for node in self.karpenter.registration_timeouts(ClusterView::new(&self.model, &self.cluster), now) {
+            self.record_karpenter_removal(
+                now,
+                node,
+                (EventKind::KarpenterNeverJoined, None),
+                "it did not register in time",
+            );
+            self.terminate(now, node, calendar);
+        }
+    }
+
+    /// Terminates nodes that have been NotReady for too long, if node repair is enabled and most of their NodePool is
+    /// healthy.
+    pub(crate) fn repair_karpenter_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
+        let parameters = &self.model.parameters.karpenter;
+        if !parameters.node_repair && !self.model.has_auto_mode() {
+            return;
+        }
+        let (after, max_fraction) = (parameters.repair_after, parameters.repair_share);
+        let is_unhealthy =
+            |node: &Node| node.has_been_ready() && node.ready().is_some_and(|ready| ready != Ready::True);
+        let unhealthy = self
+            .cluster_view()
+            .node_pool_nodes()
+            .filter(|(_, node)| is_unhealthy(node))
+            .map(|(id, _)| id)
+            .collect::<Vec<_>>();
+        for node in self.karpenter.ill_for(now, after, &unhealthy) {
+            let group = self.cluster.nodes[node.index()].group;
+            let is_in_pool = |id: &&NodeId| self.cluster.nodes[id.index()].group == group;
+            let (unhealthy, all) =
+                (unhealthy.iter().filter(is_in_pool).count(), self.cluster.groups[group.index()].has());
+            if unhealthy as f64 <= (max_fraction * f64::from(all)).ceil() {
+                self.record_karpenter_removal(
+                    now,
+                    node,
+                    (EventKind::KarpenterRepairs, None),
+                    "it has been NotReady for too long (node repair)",
+                );
+                self.terminate_karpenter_node(now, node, calendar);
+            }
+        }
+    }
+
+    /// Terminates the instance and deletes its Node. Does nothing in a zone with a zonal shift, where Karpenter retries
+    /// until the shift ends.
+    pub(crate) fn terminate_karpenter_node(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        if self.karpenter.avoided_zone(self.cluster_view()) == Some(self.cluster.zone_of(node)) {
+            return;
+        }
+        self.terminate(now, node, calendar);
+        if self.cluster.node_object_exists(node) {
+            self.order(now, ApiOp::DeleteNode(node), self.cluster.nodes[node.index()].story, calendar);
+        }
+    }
+
+    /// Forgets a terminated instance, and records the end of the drift if it was the last drifted node.
+    pub(crate) fn on_karpenter_instance_terminated(&mut self, now: SimTime, node: NodeId) {
+        let had_drifted = self.karpenter.drifted.contains(&node);
+        self.karpenter.loses(node);
+        if had_drifted {
+            self.karpenter.update_kubelet_versions(&self.model, &mut self.cluster);
+            if self.karpenter.drifted.is_empty() {
+                let cause = self.cluster.nodes[node.index()].story;
+                let note = || "Karpenter has replaced all drifted nodes".to_owned();
+                self.metrics.timeline.record(
+                    now,
+                    Weight::Turn,
+                    cause,
+                    EventKind::KarpenterNoDrift,
+                    now.as_nanos(),
+                    note,
+                );
+            }
+        }
+    }
+
+    /// Records on the timeline why Karpenter removes a node.
+    pub(crate) fn record_karpenter_removal(
+        &mut self,
+        now: SimTime,
+        node: NodeId,
+        (kind, cause): (EventKind, Cause),
+        reason: &str,
+    ) {
+        let state = &self.cluster.nodes[node.index()];
+        let (zone, cause) = (self.zone_name(state.zone), cause.or(state.story));
+        let subject = Involved::from(state.zone);
+        let name = self.model.autoscaler.as_ref().map_or("Karpenter", |config| config.name());
+        let note = || format!("{name} removes a node in {zone}: {reason}");
+        let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, subject, note);
+        self.cluster.nodes[node.index()].story = event.or(cause);
+    }
+}

@@ -1,0 +1,60 @@
+//! The timers in the life of Karpenter's nodes: expiration, registration and EC2 status checks.
+
+use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::node::Instance;
+use crate::engine::node_autoscaling::cluster_view::ClusterView;
+use crate::engine::node_autoscaling::karpenter::state::Karpenter;
+use crate::ids::{GroupId, NodeId};
+use crate::model::Model;
+use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
+
+const AGE: Purpose = Purpose::new("karpenter/age");
+const CHECK: Purpose = Purpose::new("karpenter/status-check");
+
+impl Karpenter {
+    /// Sets the expiration times of the initial nodes, which were launched over `fleet_spread`, `fleet_age` ago. A
+    /// fleet older than `expireAfter` has been replaced in the meantime.
+    pub(crate) fn set_initial_expirations(&mut self, view: ClusterView<'_>, key: RunKey) {
+        let parameters = &view.model.parameters.karpenter;
+        let (age, spread) = (parameters.fleet_age.as_nanos(), parameters.fleet_spread);
+        let expiration_of = |id: NodeId, lifetime: SimDuration| {
+            let remaining = SimDuration::from_nanos(lifetime.as_nanos() - age % lifetime.as_nanos());
+            SimTime::ZERO + remaining + spread.scaled(key.draw(AGE, u64::from(id.0), 0).uniform())
+        };
+        let nodes =
+            view.node_pool_nodes().filter_map(|(id, node)| Some((id, view.node_pool(node.group)?.expire_after)));
+        let ends: Vec<(NodeId, SimTime)> = nodes.map(|(id, lifetime)| (id, expiration_of(id, lifetime))).collect();
+        ends.into_iter().for_each(|(node, at)| self.expires(node, at));
+    }
+
+    /// Draws the time when the EC2 status checks of a stopped instance fail.
+    pub(crate) fn on_instance_stopped(&mut self, view: ClusterView<'_>, key: RunKey, now: SimTime, node: NodeId) {
+        let generation = view.cluster.nodes[node.index()].life();
+        let distribution = &view.model.parameters.karpenter.status_check_failure;
+        let time = distribution.duration(&mut key.draw(CHECK, u64::from(node.0), u64::from(generation)));
+        self.will_fail_checks(node, generation, now + time);
+    }
+
+    /// Stops tracking the launched nodes that have registered or are terminated, and returns those that timed out.
+    pub(crate) fn registration_timeouts(&mut self, view: ClusterView<'_>, now: SimTime) -> Vec<NodeId> {
+        let timeout = view.model.parameters.karpenter.registration_timeout;
+        self.launched.retain(|(_, node)| {
+            let node = &view.cluster.nodes[node.index()];
+            node.ready().is_none() && node.instance() != Instance::Terminated
+        });
+        self.launched.iter().filter(|(at, _)| now >= *at + timeout).map(|(_, node)| *node).collect()
+    }
+
+    /// Sets the kubelet version of each NodePool without drifted nodes to that of the latest AMI.
+    pub(crate) fn update_kubelet_versions(&self, model: &Model, cluster: &mut ClusterState) {
+        let (minor, _) = self.newest_ami;
+        for group in (0..cluster.groups.len() as u16).map(GroupId) {
+            let mut drifted = self.drifted.iter();
+            if ClusterView::new(model, cluster).is_node_pool(group)
+                && !drifted.any(|node| cluster.nodes[node.index()].group == group)
+            {
+                cluster.groups[group.index()].kubelet = minor;
+            }
+        }
+    }
+}
