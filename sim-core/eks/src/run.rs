@@ -13,7 +13,9 @@ use crate::engine::api_server::memory::watch_cache_memory;
 use crate::engine::cluster::client_rate;
 use crate::engine::event::Calendar;
 use crate::engine::metrics::costs::RunCost;
+use crate::engine::metrics::cpu::cpu_results;
 use crate::engine::metrics::handlers::usage::WorkloadUsage;
+use crate::engine::metrics::last_pod::last_pods;
 use crate::engine::metrics::limits::{Resource, Wanted};
 use crate::engine::metrics::traffic;
 use crate::engine::metrics::traffic::TrafficResults;
@@ -239,10 +241,11 @@ impl Run {
         measures.extend(outages.named);
         measures.extend(world.cluster.pod_counts.replicas(&world.model, &world.cluster.deployments));
         let open_waits = world.count_open_waits(now, &mut measures);
-        let mut last_pods = world.last_pods(now);
+        let mut last_pods = last_pods(&world.model, &world.cluster, now);
         measures.extend(traffic.measures);
         world.cpu.iter_mut().for_each(|cpu| cpu.wake_all());
-        let (cpu, cpu_measures) = world.cpu_results();
+        let (cpu, cpu_measures) =
+            cpu_results(&world.model, &world.cluster, world.cpu.as_deref(), world.serving.as_deref());
         measures.extend(cpu_measures);
         series.extend(traffic.series);
         series.retain(|series| world.model.collection.has_series(&series.name));

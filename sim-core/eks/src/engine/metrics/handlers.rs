@@ -7,5 +7,4 @@ pub(crate) mod open_waits;
 pub(crate) mod pod_waits;
 pub(crate) mod servers;
 
-pub(crate) mod results;
 pub(crate) mod usage;
