@@ -9,7 +9,6 @@
 //! | `world` | the state of all components, their startup order, and the dispatch of events and API responses |
 //! | `event` | every kind of event |
 //! | `settings` | component settings that derive from the model's parameters |
-//! | `conservation`, `object_counts` | the totals that invariant tests check |
 //!
 //! Simultaneous events must not decide a result. Whatever could coincide for two entities therefore has a random delay
 //! of its own, such as a loopback hop, and tests shuffle the remaining ties.
@@ -17,7 +16,6 @@
 pub(crate) mod api_server;
 pub(crate) mod clients;
 pub(crate) mod cluster;
-pub(crate) mod conservation;
 pub(crate) mod controllers;
 pub(crate) mod creation;
 pub(crate) mod dependencies;
@@ -31,7 +29,6 @@ pub(crate) mod leader_election;
 pub(crate) mod metrics;
 pub(crate) mod network;
 pub(crate) mod node_autoscaling;
-pub(crate) mod object_counts;
 pub(crate) mod scheduler;
 pub(crate) mod settings;
 pub(crate) mod traffic;

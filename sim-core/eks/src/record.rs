@@ -1,5 +1,6 @@
 //! The record: the results of one run, as plain data. Reports are built only from records.
 
+mod balance;
 mod calls;
 mod cpu;
 mod creation;
@@ -12,14 +13,14 @@ mod outage;
 mod paths;
 mod pod_waits;
 mod requests;
+pub(crate) mod trace;
 mod traffic;
 mod ways;
 
-pub use crate::engine::conservation::Balance;
-pub use crate::engine::scheduler::framework::DecidingFilter;
 use crate::measures::{self, names, rows_of};
 use crate::plan::metric_names::{listed_workloads, served_workloads, workload_names};
 use crate::plan::{Client, Deployment, Plan, WorkloadClient};
+pub use balance::Balance;
 pub use calls::CallRecord;
 pub use cpu::{CpuRecord, CpuUser, NodeLoad, PodLoad, WorkloadLoad, cpu_measures};
 pub use creation::{CreationRecord, DaemonSetLine, Listing, NodeLine, PhaseRecord, PodLine, ServiceLine, TaskRecord};
@@ -36,6 +37,7 @@ pub use outage::{
     ServiceOutage, service_measures_of, service_metric,
 };
 pub use paths::{Flow, NodesAt, Path};
+pub use pod_waits::DecidingFilter;
 pub use pod_waits::{PodWait, SchedulingFailure, Shortage, WaitPhase, WaitStep, WorkloadWaits};
 pub use requests::{
     ApiFailures, ApiUser, Blockage, BusyWindow, FailureEpisode, FlowRecord, PodExit, RequestDetails, RunPhase,

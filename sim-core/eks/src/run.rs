@@ -4,6 +4,7 @@ mod baseline;
 mod branches;
 mod calls;
 mod hung_requests;
+pub(crate) mod object_counts;
 
 use crate::api_op::Level;
 use crate::cause::Cause;
@@ -195,7 +196,7 @@ impl Run {
         let (now, mut digest) = (self.simulation.now(), self.simulation.digest());
         self.simulation.act(|Engine(world), calendar| world.stop_skipping_tries(now, calendar));
         let mut world = self.simulation.model.0;
-        let zone_name = |zone: ZoneId| world.zone_name(zone);
+        let zone_name = |zone: ZoneId| world.model.zone_name(zone);
         let placement = PlacementRecord {
             api_servers: self.placement.api_servers.iter().map(|zone| zone_name(*zone)).collect(),
             etcd_leader: zone_name(self.placement.etcd_leader),
@@ -486,7 +487,7 @@ impl World {
     fn control_plane_balances(&self) -> Vec<Balance> {
         let mut balances = Vec::new();
         for server in &self.api.servers {
-            let zone = self.zone_name(server.zone);
+            let zone = self.model.zone_name(server.zone);
             balances.push(server.flow_control.balance(format!("API server in {zone}")));
             balances.push(server.cores.balance(format!("cores of the API server in {zone}")));
         }

@@ -393,11 +393,11 @@ pub mod stations {
         }
         pub mod placement {
             pub use crate::engine::scheduler::framework::Admits;
-            pub use crate::engine::scheduler::framework::DecidingFilter;
             pub use crate::engine::scheduler::framework::Obstacle;
             pub use crate::engine::scheduler::framework::disk_pressure;
             pub use crate::engine::scheduler::framework::is_tolerated;
             pub use crate::engine::scheduler::framework::{Found, Placement};
+            pub use crate::record::DecidingFilter;
         }
         pub mod pod_gc {
             pub use crate::engine::controllers::pod_gc::PodGc;
@@ -437,9 +437,9 @@ pub mod stations {
         pub use crate::engine::network::interfaces::{Interface, Interfaces};
         pub use crate::engine::network::path_failure::Breach;
         pub use crate::engine::network::regions::Distances;
-        pub use crate::engine::network::trace::{Closure, Hop, NO_NAMES, Trace};
         pub use crate::engine::network::vpc::{DnsView, Site, SiteAt, SiteId, Vpc};
         pub use crate::engine::network::zones::{Impairment, Leg, Legs, Origin, Place, Way, Zones};
+        pub use crate::record::trace::{Closure, Hop, NO_NAMES, Trace};
         pub mod connections {
             pub use crate::engine::clients::connections::{Connection, ConnectionState, Connections, Far, NONE, Owner};
         }
@@ -459,7 +459,7 @@ pub mod stations {
             pub use crate::engine::network::regions::{Distances, measured_ms, measured_regions};
         }
         pub mod trace {
-            pub use crate::engine::network::trace::{Closure, Hop, NO_NAMES, Trace};
+            pub use crate::record::trace::{Closure, Hop, NO_NAMES, Trace};
         }
         pub mod vpc {
             pub use crate::engine::network::vpc::NatGateways;

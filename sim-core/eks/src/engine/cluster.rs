@@ -24,7 +24,6 @@ pub(crate) mod pod_table;
 
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
-use crate::engine::conservation::Balance;
 use crate::engine::controllers::client::ControllerClient;
 use crate::engine::controllers::cloud_node::CloudNodes;
 use crate::engine::controllers::daemon_set::DaemonSet;
@@ -65,6 +64,7 @@ use crate::ids::{Controller, NodeId, PodId, ReplicaSetId, WorkloadId};
 use crate::model::Model;
 use crate::parameters::Parameters;
 use crate::plan::{Images, Plan, WorkloadKind, ZoneId};
+use crate::record::Balance;
 use crate::record::LastPod;
 use crate::spec::Spec;
 use node::Node;

@@ -11,7 +11,7 @@
 //! | files | contents |
 //! | --- | --- |
 //! | `zones.rs`, `regions.rs`, `pod_link.rs` | latencies, power failures, partitions and packet loss |
-//! | `vpc.rs`, `vpc/`, `security_groups.rs`, `trace.rs` | routes, NAT gateways, security groups and endpoint access |
+//! | `vpc.rs`, `vpc/`, `security_groups.rs` | routes, NAT gateways, security groups and endpoint access |
 //! | `view.rs`, `path_failure.rs`, `paths.rs` | reachability at one instant, and its description |
 //! | `interfaces.rs`, `dns.rs` | the EKS network interfaces and the endpoint's DNS records |
 //! | `vpc_cni.rs`, `coredns.rs`, `zonal_shift.rs` | address pools, cluster DNS and zonal shifts |
@@ -36,7 +36,6 @@ pub(crate) mod pod_link;
 pub(crate) mod regions;
 pub(crate) mod security_groups;
 pub(crate) mod state;
-pub(crate) mod trace;
 pub(crate) mod view;
 pub(crate) mod vpc;
 pub(crate) mod vpc_cni;

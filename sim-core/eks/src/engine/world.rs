@@ -1,6 +1,6 @@
 //! The simulation state ([`World`]): all components, and the dispatch of events to their handlers.
 
-use crate::api_op::{ApiOp, Caller, ClientClass, Outcome, Work};
+use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
 use crate::control_plane_placement::Placement;
 use crate::engine::api_server::fast_path::SteadyState;
@@ -8,7 +8,6 @@ use crate::engine::api_server::requests::Requests;
 use crate::engine::api_server::state::Api;
 use crate::engine::clients::connections::Connections;
 use crate::engine::clients::state::Clients;
-use crate::engine::clients::workload::{Worker, worker_entity};
 use crate::engine::cluster::ClusterState;
 use crate::engine::controllers::state::Controllers;
 use crate::engine::creation::tasks::Creation;
@@ -26,6 +25,7 @@ use crate::engine::network::zones::Zones;
 use crate::engine::node_autoscaling::cluster_autoscaler::state::ClusterAutoscaler;
 use crate::engine::node_autoscaling::karpenter::state::Karpenter;
 use crate::engine::traffic::state::Serving;
+use crate::engine::{clients, dependencies, network};
 use crate::ids::{ApiServerId, Component};
 use crate::model::Model;
 use crate::plan::{Plan, ZoneId};
@@ -34,18 +34,18 @@ use std::sync::Arc;
 
 const SEATS_PHASE: Purpose = Purpose::new("api-server/seats-phase");
 
-/// Everything that exists in a run. What nearly every journey meets stands here by itself; the rest is in groups.
+/// The state of all components in a run. Only event handlers can reach it.
 #[derive(Clone)]
 pub struct World {
-    /// What is run.
+    /// The run's input.
     pub(crate) model: Arc<Model>,
     /// The key of every random draw.
     pub(crate) key: RunKey,
-    /// Distances and power.
+    /// The zones: latency, power and impairments.
     pub(crate) zones: Zones,
-    /// The VPC: who is where, routes, the packet filter, the endpoint's access.
+    /// The VPC: subnets, routes, security groups and endpoint access.
     pub(crate) vpc: Vpc,
-    /// Interfaces, addresses, names and registries.
+    /// Network interfaces, IP addresses, DNS and image registries.
     pub(crate) network: Network,
     /// Connections of all clients.
     pub(crate) connections: Connections,
@@ -53,13 +53,13 @@ pub struct World {
     pub(crate) requests: Requests,
     /// The fast path of routine requests.
     pub(crate) steady_state: SteadyState,
-    /// The API servers, and what stands before and beside them.
+    /// The API servers, their load balancer and the leader leases.
     pub(crate) api: Api,
     /// The etcd cluster.
     pub(crate) etcd: EtcdCluster,
-    /// Kubelets, people, pipelines and workloads that use the API.
+    /// The clients of the Kubernetes API: kubelets, administrators, CI systems and workloads.
     pub(crate) clients: Clients,
-    /// Nodes, pods, deployments, node groups and the controllers that act on them.
+    /// Nodes, pods, workloads, node groups and their controllers.
     pub(crate) cluster: ClusterState,
     /// Budgets, quotas, tolerations, update strategies and CronJobs.
     pub(crate) controllers: Controllers,
@@ -67,67 +67,68 @@ pub struct World {
     pub(crate) cluster_autoscaler: ClusterAutoscaler,
     /// Karpenter's state.
     pub(crate) karpenter: Karpenter,
-    /// The requests of applications, where the plan has traffic.
+    /// The link to the application traffic, if the model has any.
     pub(crate) serving: Option<Box<Serving>>,
     /// Databases and other services outside the cluster.
     pub(crate) dependencies: Vec<Tracked>,
-    /// The CPU of nodes, where anything uses it.
+    /// The CPU of the nodes, if anything uses it.
     pub(crate) cpu: Option<Box<Cpu>>,
-    /// The tasks of its creation, where it is created in the run.
+    /// The creation tasks, if the run creates the cluster.
     pub(crate) creation: Option<Creation>,
-    /// What the steps of the plan have struck.
+    /// The schedule of faults and changes, and the active faults.
     pub(crate) faults: Faults,
-    /// What the account pays for.
+    /// The billable usage so far.
     pub(crate) bill: Bill,
-    /// The same before anything happens to the cluster.
+    /// The billable usage before the first fault or change.
     pub(crate) standing: Option<Box<Standing>>,
-    /// What is measured.
+    /// The metrics collectors and the timeline.
     pub(crate) metrics: Metrics,
 }
 
 impl World {
-    /// The world of a plan in its steady state, with everything scheduled that keeps it going.
-    pub(crate) fn new(plan: Arc<Model>, placement: &Placement, key: RunKey, calendar: &mut Calendar) -> Self {
-        let (parameters, vpc) = (&plan.parameters, Vpc::new(&plan));
-        let (externals, runaways) = crate::engine::clients::state::externals(&plan, &vpc);
-        let ways_in: Vec<&Law> =
+    /// Creates the initial state of a run and schedules its first events.
+    pub(crate) fn new(model: Arc<Model>, placement: &Placement, key: RunKey, calendar: &mut Calendar) -> Self {
+        let (parameters, vpc) = (&model.parameters, Vpc::new(&model));
+        let (externals, runaways) = clients::state::externals(&model, &vpc);
+        let client_latencies: Vec<&Law> =
             externals.iter().map(|external| vpc.way_in(external.origin.site, &parameters.network)).collect();
-        let distances = crate::engine::network::state::distances(&plan, key);
-        let api = Api::new(&plan, placement);
+        let distances = network::state::distances(&model, key);
+        let api = Api::new(&model, placement);
         let addresses = Addresses::of(api.nlb.zones());
-        let mut karpenter = Karpenter::new(&plan);
+        let mut karpenter = Karpenter::new(&model);
         let mut world = World {
-            zones: Zones::new(plan.cluster.zones.len(), &ways_in, &distances, &parameters.network, key),
-            network: Network::new(&plan, &vpc, &placement.api_servers, addresses, &externals, key),
+            zones: Zones::new(model.cluster.zones.len(), &client_latencies, &distances, &parameters.network, key),
+            network: Network::new(&model, &vpc, &placement.api_servers, addresses, &externals, key),
             connections: Connections::default(),
             requests: Requests::default(),
             steady_state: SteadyState::default(),
             api,
-            etcd: EtcdCluster::new(&plan, placement, runaways, key),
-            clients: Clients::new(&plan, externals, calendar),
-            cluster: ClusterState::of_model(&plan, key, &mut karpenter, |group, zone| {
-                vpc.lets_join(&plan, group, zone)
+            etcd: EtcdCluster::new(&model, placement, runaways, key),
+            clients: Clients::new(&model, externals, |timeout| calendar.lane(timeout)),
+            cluster: ClusterState::of_model(&model, key, &mut karpenter, |group, zone| {
+                vpc.lets_join(&model, group, zone)
             }),
-            controllers: Controllers::new(&plan),
-            cluster_autoscaler: ClusterAutoscaler::new(plan.cluster.node_groups.len()),
+            controllers: Controllers::new(&model),
+            cluster_autoscaler: ClusterAutoscaler::new(model.cluster.node_groups.len()),
             karpenter,
             serving: None,
             cpu: None,
-            dependencies: crate::engine::dependencies::state::of(&plan, key),
-            creation: tasks(&plan),
-            faults: Faults::new(&plan),
-            bill: bill(&plan),
+            dependencies: dependencies::state::of(&model, key),
+            creation: tasks(&model),
+            faults: Faults::new(&model),
+            bill: bill(&model),
             standing: None,
-            metrics: Metrics::collecting(&plan, plan.collection),
+            metrics: Metrics::collecting(&model, model.collection),
             vpc,
-            model: plan,
+            model,
             key,
         };
         world.begin(calendar);
         world
     }
 
-    /// Everything that goes on by itself begins, somewhere in its rounds.
+    /// Starts every component. Periodic timers start at a random phase, as in a cluster that has been running for a
+    /// while.
     fn begin(&mut self, calendar: &mut Calendar) {
         self.steady_state_begins();
         for component in Component::ALL {
@@ -135,8 +136,8 @@ impl World {
             self.api.loopbacks.push(loopbacks);
         }
         for server in self.server_ids() {
-            let left = self.key.draw(SEATS_PHASE, u64::from(server.0), 0).uniform();
-            self.api.servers[server.index()].flow_control.is_in_its_rounds(left);
+            let phase = self.key.draw(SEATS_PHASE, u64::from(server.0), 0).uniform();
+            self.api.servers[server.index()].flow_control.is_in_its_rounds(phase);
         }
         self.begin_pod_waits();
         self.address_pools_begin(calendar);
@@ -175,72 +176,36 @@ impl World {
         self.etcd_turn(SimTime::ZERO, None, calendar, |etcd, turn| etcd.begin(turn));
     }
 
-    /// The API servers' ids.
+    /// Returns the IDs of all API servers.
     pub(crate) fn server_ids(&self) -> impl Iterator<Item = ApiServerId> + use<> {
         (0..self.api.servers.len() as u16).map(ApiServerId)
     }
 
-    /// The API servers in a zone, alive or not.
+    /// Returns the API servers in a zone, including failed ones.
     pub(crate) fn servers_in(&self, zone: ZoneId) -> Vec<ApiServerId> {
         self.server_ids().filter(|server| self.api.servers[server.index()].zone == zone).collect()
     }
 
-    /// The name of a zone.
-    pub(crate) fn zone_name(&self, zone: ZoneId) -> String {
-        self.model.cluster.zones[zone.index()].name.clone()
-    }
-
-    /// The entity and ordinal of the draws of a caller's next request, which is counted.
-    #[inline]
-    pub(crate) fn identity(&mut self, caller: Caller) -> (u64, u64) {
-        match caller {
-            Caller::Churn(turn) => (5 << 32 | u64::from(turn), 0),
-            Caller::Submitter(row) => (4 << 32 | u64::from(row), u64::from(self.clients.submitter.next_request(row))),
-            _ => {
-                let (entity, count) = self.request_counter(caller);
-                *count += 1;
-                (entity, u64::from(*count))
-            }
-        }
-    }
-
-    /// The same without counting it, for a caller that is not the submitter.
-    #[inline]
-    pub(crate) fn next_identity(&mut self, caller: Caller) -> (u64, u64) {
-        let (entity, count) = self.request_counter(caller);
-        (entity, u64::from(*count) + 1)
-    }
-
-    /// A caller's entity, and the number of its requests.
-    #[inline(always)]
-    fn request_counter(&mut self, caller: Caller) -> (u64, &mut u32) {
-        match caller {
-            Caller::Kubelet(node) => (u64::from(node.0), &mut self.clients.kubelets[node.index()].requests),
-            Caller::Component(component, server) => {
-                let count = &mut self.api.components[component.index()][server.index()].requests;
-                (1 << 32 | (component.index() as u64) << 8 | u64::from(server.0), count)
-            }
-            Caller::Workload(worker) => (worker_entity(worker), &mut self.clients.workers[worker as usize].requests),
-            Caller::External(client) => {
-                (2 << 32 | u64::from(client), &mut self.clients.externals[client as usize].requests)
-            }
-            Caller::Submitter(_) | Caller::Churn(_) => unreachable!("the submitter counts its requests by pod"),
-        }
-    }
-
-    /// A write is in etcd: what it changes, changes.
-    pub(crate) fn committed(&mut self, now: SimTime, op: ApiOp, begun: SimTime, cause: Cause, calendar: &mut Calendar) {
+    /// Applies a write that etcd has committed, and notifies its watchers.
+    pub(crate) fn committed(
+        &mut self,
+        now: SimTime,
+        op: ApiOp,
+        started_at: SimTime,
+        cause: Cause,
+        calendar: &mut Calendar,
+    ) {
         self.fan_out(now, op, calendar);
         match op {
             ApiOp::RenewLeadership(..) | ApiOp::AcquireLeadership(..) => {
-                self.leadership_committed(now, op, begun, calendar)
+                self.leadership_committed(now, op, started_at, calendar)
             }
             ApiOp::ReadLeadership(..) | ApiOp::Get(_) | ApiOp::List(_) | ApiOp::Apply(_) | ApiOp::Workload(..) => {}
             _ => self.cluster_committed(now, op, cause, calendar),
         }
     }
 
-    /// A request has ended for its caller, who goes on from there.
+    /// Passes the outcome of an API request to the component that sent it.
     pub(crate) fn answered(
         &mut self,
         now: SimTime,
@@ -269,81 +234,9 @@ impl World {
             _ => self.cluster_answered(now, op, outcome, cause, calendar),
         }
     }
-
-    /// Keeps the longest time in which one living client had nothing but failures.
-    #[inline]
-    pub(crate) fn note_outage(&mut self, now: SimTime, begun: SimTime, caller: Caller, op: ApiOp, outcome: Outcome) {
-        let kind = self.kind_of(caller);
-        if let Some(kind) = kind {
-            self.metrics.clients.ends(now, begun, kind, outcome);
-        }
-        if op.work() == Work::Cached && !matches!(caller, Caller::Workload(_)) {
-            return; // what a cache answers tells nothing of an API that works, unless a client asks for nothing else
-        }
-        if let (Caller::External(client), Some(kind)) = (caller, kind) {
-            let outage = &mut self.clients.externals[client as usize].users_outage;
-            if let Some(lasted) = outage.hears(now, begun, outcome) {
-                self.metrics.clients.outage(kind, lasted);
-            }
-        }
-        let outage = match caller {
-            Caller::Kubelet(node) => &mut self.clients.kubelets[node.index()].outage,
-            Caller::Submitter(_) | Caller::Churn(_) => &mut self.clients.submitter.outage,
-            Caller::Workload(worker) => {
-                let process = self.clients.workers[worker as usize].process;
-                &mut self.clients.processes[process as usize].outage
-            }
-            Caller::External(client) => &mut self.clients.externals[client as usize].outage,
-            Caller::Component(component, server) => &mut self.api.components[component.index()][server.index()].outage,
-        };
-        if let Some(lasted) = outage.hears(now, begun, outcome) {
-            self.metrics.requests.outage(op.class(), lasted);
-            if let (Caller::Workload(_), Some(kind)) = (caller, kind) {
-                self.metrics.clients.outage(kind, lasted);
-            }
-        }
-    }
-
-    /// Which of the plan's kinds of clients a caller is, if it is one.
-    #[inline]
-    pub(crate) fn kind_of(&self, caller: Caller) -> Option<usize> {
-        match caller {
-            Caller::External(client) => Some(self.vpc.kind_of(self.clients.externals[client as usize].origin.site)),
-            Caller::Workload(worker) => Some(self.kind_of_worker(&self.clients.workers[worker as usize])),
-            _ => None,
-        }
-    }
-
-    fn kind_of_worker(&self, worker: &Worker) -> usize {
-        self.model.clients.len() + self.clients.processes[worker.process as usize].client as usize
-    }
-
-    /// The outages that last at the end count up to the end.
-    pub(crate) fn close_outages(&mut self, end: SimTime) {
-        let kubelets = self.clients.kubelets.iter().map(|kubelet| (ClientClass::Kubelet, kubelet.outage));
-        let components = self.api.components.iter().flatten().map(|client| (ClientClass::Controllers, client.outage));
-        let externals = self.clients.externals.iter().map(|external| (external.class.into(), external.outage));
-        let processes = self.clients.processes.iter().map(|process| (ClientClass::Workload, process.outage));
-        let submitter = std::iter::once((ClientClass::Submitter, self.clients.submitter.outage));
-        for (class, outage) in kubelets.chain(components).chain(externals).chain(submitter).chain(processes) {
-            if let Some(lasted) = outage.lasts(end) {
-                self.metrics.requests.outage(class, lasted);
-            }
-        }
-        for external in &self.clients.externals {
-            if let Some(lasted) = external.users_outage.lasts(end) {
-                self.metrics.clients.outage(self.vpc.kind_of(external.origin.site), lasted);
-            }
-        }
-        for process in &self.clients.processes {
-            if let Some(lasted) = process.outage.lasts(end) {
-                self.metrics.clients.outage(self.model.clients.len() + process.client as usize, lasted);
-            }
-        }
-    }
 }
 
-/// The bill begins after the warm-up.
+/// Creates the bill, which starts after the warm-up.
 fn bill(plan: &Plan) -> Bill {
     let (cluster, cost) = (&plan.cluster, &plan.parameters.cost);
     let begins = SimTime::ZERO + plan.warm_up;
@@ -351,7 +244,7 @@ fn bill(plan: &Plan) -> Bill {
         .with_fargate(cluster.fargate_profiles.len(), cost.fargate_minimum)
 }
 
-/// The tasks of the plan's creation, if it has one.
+/// Returns the creation tasks, if the run creates the cluster.
 fn tasks(plan: &Plan) -> Option<Creation> {
     plan.creation.as_ref().map(|creation| Creation::new(creation.tasks.iter().map(|task| task.after.clone())))
 }
@@ -364,7 +257,7 @@ impl World {
         }
     }
 
-    // What happens seldom is marked as cold: else the room for it would be made on the stack for every event.
+    // Handlers of rare events are `#[cold]`. Otherwise they are inlined, and every event pays for their stack frames.
     pub(crate) fn handle_event(&mut self, now: SimTime, event: Event, calendar: &mut Calendar) {
         let may_change = self.before_event(now, &event);
         if self.metrics.limits.is_due(now) {

@@ -1,13 +1,10 @@
-//! Faults that [`crate::plan::Change`] has no variant for, and the schedule of all faults and changes.
+//! Faults that [`crate::plan::Change`] has no variant for.
 
-use super::Objects;
-use crate::plan::Plan;
 use crate::quantity::show_duration;
-use crate::spec::{Spec, StepSpec};
 use serde::{Deserialize, Serialize};
 use sim_kernel::{SimDuration, SimTime};
 
-/// A fault that a run treats like those in [`Plan::steps`].
+/// A fault that a run treats like those in [`crate::Plan::steps`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Fault {
@@ -87,25 +84,5 @@ impl FaultKind {
 
     fn is_momentary(&self) -> bool {
         matches!(self, FaultKind::DependencyFailover(_))
-    }
-}
-
-impl Objects {
-    /// Returns the steps of a plan and the faults of these objects in chronological order.
-    pub fn schedule(&self, plan: &Plan) -> Vec<ScheduledStep> {
-        let steps = Spec::of_parts(plan, self).schedule().map(|step| ScheduledStep {
-            at: step.at(),
-            lasts: step.duration(),
-            is_fault: step.is_fault(),
-            description: step.description(),
-        });
-        let mut schedule: Vec<ScheduledStep> = steps.collect();
-        schedule.sort_by_key(|step| step.at);
-        schedule
-    }
-
-    /// Returns the time of the first entry of [`Objects::schedule`].
-    pub fn first_step(&self, plan: &Plan) -> Option<SimTime> {
-        Spec::of_parts(plan, self).schedule().map(StepSpec::at).min()
     }
 }

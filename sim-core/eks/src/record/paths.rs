@@ -1,7 +1,7 @@
 //! Snapshots of network paths: their hops, and the rules that allow or block them.
 
-use crate::engine::network::trace::Hop;
 use crate::plan::{Family, ZoneId};
+use crate::record::trace::Hop;
 use serde::{Deserialize, Serialize};
 
 /// The kinds of flows.

@@ -1,6 +1,5 @@
 //! The wait phases of each missing replica, from the loss of a pod until it or its replacement served.
 
-use crate::engine::scheduler::framework::DecidingFilter;
 use crate::plan::ZoneId;
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimTime;
@@ -170,4 +169,33 @@ impl WaitPhase {
     pub fn is_on_failed_node(self) -> bool {
         self <= WaitPhase::Orphaned
     }
+}
+
+/// The scheduler's filter that keeps a pod off the nodes that come closest to taking it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum DecidingFilter {
+    /// No node is Ready and uncordoned.
+    NoNodes,
+    /// Node selectors, node affinity and taints.
+    Labels,
+    /// No node is available in the zone of its volume.
+    VolumeZone,
+    /// A `DoNotSchedule` topology spread constraint.
+    TopologySpread,
+    /// Required pod affinity or anti-affinity.
+    PodAffinity,
+    /// The pod's CPU request.
+    Cpu,
+    /// The pod's memory request.
+    Memory,
+    /// The pod's GPU request.
+    Gpus,
+    /// The nodes' `maxPods`.
+    PodSlots,
+    /// Host ports, volume attachments and extended resources. Also the filters of later versions.
+    #[default]
+    #[serde(other)]
+    OtherResource,
 }

@@ -1,7 +1,7 @@
 //! The circumstances in which requests failed or waited: those of applications, and those to the Kubernetes API.
 
 use crate::api_op::{ClientClass, Level, Outcome};
-use crate::engine::network::trace::Closure;
+use crate::record::trace::Closure;
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimTime;
 

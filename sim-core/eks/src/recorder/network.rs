@@ -101,7 +101,7 @@ fn paths(world: &World, groups: usize) -> Vec<(SiteId, ApiPath)> {
     let mut paths = Vec::new();
     for group in 0..groups {
         for (nth, zone) in world.model.cluster.places_of(group).0.iter().enumerate() {
-            let place = format!("nodes in {}", world.zone_name(*zone));
+            let place = format!("nodes in {}", world.model.zone_name(*zone));
             let path = ApiPath { place, zone: Some(zone.index()), groups: vec![group], ..ApiPath::default() };
             paths.push((world.vpc.nodes(group, nth), path));
         }

@@ -1,9 +1,9 @@
 //! The schedule: the faults and planned changes of a model, from the plan and from the objects.
 
 use super::Spec;
-use crate::objects::{Fault, FaultKind, PodKill};
+use crate::objects::{Fault, FaultKind, Objects, PodKill, ScheduledStep};
 use crate::plan::traffic::TrafficFault;
-use crate::plan::{Change, Disturbance, Victims, ZoneId};
+use crate::plan::{Change, Disturbance, Plan, Victims, ZoneId};
 use sim_kernel::{SimDuration, SimTime};
 
 /// A fault or a planned change.
@@ -188,5 +188,25 @@ impl<'m> StepSpec<'m> {
             },
             _ => true,
         }
+    }
+}
+
+impl Objects {
+    /// Returns the steps of a plan and the faults of these objects in chronological order.
+    pub fn schedule(&self, plan: &Plan) -> Vec<ScheduledStep> {
+        let steps = Spec::of_parts(plan, self).schedule().map(|step| ScheduledStep {
+            at: step.at(),
+            lasts: step.duration(),
+            is_fault: step.is_fault(),
+            description: step.description(),
+        });
+        let mut schedule: Vec<ScheduledStep> = steps.collect();
+        schedule.sort_by_key(|step| step.at);
+        schedule
+    }
+
+    /// Returns the time of the first entry of [`Objects::schedule`].
+    pub fn first_step(&self, plan: &Plan) -> Option<SimTime> {
+        Spec::of_parts(plan, self).schedule().map(StepSpec::at).min()
     }
 }

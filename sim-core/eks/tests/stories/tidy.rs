@@ -63,11 +63,15 @@ fn state_machines_do_not_know_the_calendar() {
     assert!(found.is_empty(), "{found:#?}");
 }
 
-/// Users set prices through parameters, and the price of a planned instance depends on both.
 #[test]
-fn only_parameters_plan_and_prices_import_each_other() {
-    let cycles = module_graph::cycles(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"));
-    assert_eq!(cycles, [["parameters", "plan", "prices"]]);
+fn top_level_modules_have_only_the_known_import_cycles() {
+    let known = [
+        // `Spec` is a view of a `Model`, whose released methods ask it for resolved settings.
+        vec!["model", "spec"],
+        // Users set prices through parameters, and the price of a planned instance depends on both.
+        vec!["parameters", "plan", "prices"],
+    ];
+    assert_eq!(module_graph::cycles(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")), known);
 }
 
 #[test]

@@ -8,8 +8,8 @@
 //! The cost of waking an idle process is charged to idle cores only, since a busy core takes the next request without
 //! sleeping. Go's work-stealing run queues are modelled as one queue, and garbage collection is not modelled.
 
-use crate::engine::conservation::Balance;
 use crate::ids::{ConnectionRef, RequestRef};
+use crate::record::Balance;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::VecDeque;
 

@@ -15,9 +15,9 @@ mod retry_after;
 mod width;
 
 use crate::api_op::{ApiOp, Caller, Level, Work};
-use crate::engine::conservation::Balance;
 use crate::ids::RequestRef;
 use crate::parameters::{FlowControlParameters, Parameters};
+use crate::record::Balance;
 pub use dealer::{Hand, deal};
 use demand::{Claim, share_out};
 use level::{LevelConfig, PriorityLevel};

@@ -6,7 +6,6 @@ use crate::engine::clients::external::External;
 use crate::engine::clients::runaway::Runaway;
 use crate::engine::clients::submitter::Submitter;
 use crate::engine::clients::workload::{Process, Worker};
-use crate::engine::event::Calendar;
 use crate::engine::kubelet::client::Kubelet;
 use crate::engine::network::vpc::{SiteId, Vpc};
 use crate::engine::network::zones::{Origin, Place, Zones};
@@ -39,7 +38,7 @@ pub(crate) struct Clients {
 
 impl Clients {
     /// Creates the state with only the external clients. Kubelets and workloads are added with their nodes.
-    pub fn new(plan: &Plan, externals: Vec<External>, calendar: &mut Calendar) -> Self {
+    pub fn new(plan: &Plan, externals: Vec<External>, add_lane: impl FnMut(SimDuration) -> Lane) -> Self {
         Clients {
             kubelets: Vec::new(),
             externals,
@@ -48,7 +47,7 @@ impl Clients {
             processes: Vec::new(),
             processes_on: Vec::new(),
             workers: Vec::new(),
-            lanes: Lanes::new(plan, calendar),
+            lanes: Lanes::new(plan, add_lane),
             retry_after: SimDuration::ZERO,
         }
     }
@@ -82,12 +81,12 @@ pub(crate) struct Patience {
 }
 
 impl Lanes {
-    fn new(plan: &Plan, calendar: &mut Calendar) -> Self {
+    fn new(plan: &Plan, mut add_lane: impl FnMut(SimDuration) -> Lane) -> Self {
         let parameters = &plan.parameters;
         let server_timeout = parameters.api_server.request_timeout;
         let mut timeouts = |total: SimDuration, is_clients| Patience {
-            lane: calendar.lane(total),
-            in_queue: calendar.lane(total.min(server_timeout).scaled(parameters.flow_control.queue_wait_share)),
+            lane: add_lane(total),
+            in_queue: add_lane(total.min(server_timeout).scaled(parameters.flow_control.queue_wait_share)),
             is_clients,
         };
         Lanes {

@@ -5,7 +5,7 @@
 //! `cmd/kube-controller-manager`), so QPS and burst apply to each separately. Failed requests that belong to no work
 //! queue key are retried after a fixed delay.
 
-use crate::engine::conservation::Balance;
+use crate::record::Balance;
 use sim_kernel::stations::TokenBucket;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::VecDeque;

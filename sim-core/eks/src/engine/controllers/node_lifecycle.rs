@@ -13,10 +13,10 @@
 use super::zone_taints::ZoneTaints;
 use crate::cause::Cause;
 use crate::engine::cluster::node::{Node, Ready};
-use crate::engine::conservation::Balance;
 use crate::ids::NodeId;
 use crate::parameters::NodeLifecycleParameters;
 use crate::plan::ZoneId;
+use crate::record::Balance;
 use sim_kernel::{SimDuration, SimTime};
 
 /// The disruption state of a zone.

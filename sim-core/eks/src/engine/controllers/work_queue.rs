@@ -4,7 +4,7 @@
 //! A key that is added during its sync is requeued when the sync ends. A key whose sync failed is retried with
 //! exponential backoff. Left out: the overall limiter, which admits ten retries per second after a burst of 100.
 
-use crate::engine::conservation::Balance;
+use crate::record::Balance;
 use sim_kernel::SimDuration;
 use std::collections::VecDeque;
 

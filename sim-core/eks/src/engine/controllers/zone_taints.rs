@@ -1,8 +1,8 @@
 //! The nodes of a zone that wait to be tainted NoExecute, behind the zone's rate limit: upstream's
 //! `RateLimitedTimedQueue` (`kubernetes/kubernetes pkg/controller/nodelifecycle/scheduler`).
 
-use crate::engine::conservation::Balance;
 use crate::ids::NodeId;
+use crate::record::Balance;
 use sim_kernel::SimTime;
 use sim_kernel::stations::TokenBucket;
 use std::collections::VecDeque;

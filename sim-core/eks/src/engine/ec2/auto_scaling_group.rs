@@ -7,9 +7,9 @@
 //! offerings there.
 
 use crate::cause::Cause;
-use crate::engine::conservation::Balance;
 use crate::ids::NodeId;
 use crate::plan::ZoneId;
+use crate::record::Balance;
 use sim_kernel::SimTime;
 use std::collections::VecDeque;
 

@@ -4,13 +4,13 @@
 //! Left out: several subnets of a profile in one zone, and capacity shortages in zones that have power.
 
 use crate::engine::cluster::pod::Pod;
-use crate::engine::conservation::Balance;
 use crate::engine::fargate::size::fargate_size;
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::measures::{count, measure, time};
 use crate::parameters::FargateParameters;
 use crate::plan::{Plan, ZoneId};
 use crate::quantity::Resources;
+use crate::record::Balance;
 use crate::spec::{Spec, WorkloadSpec};
 use sim_kernel::stations::TokenBucket;
 use sim_kernel::statistics::Histogram;

@@ -32,11 +32,13 @@ impl FaultMessages<'_> {
             }
             (_, Reclaim | Leak { .. } | ShiftEndpoint | ShiftCluster | OutOfService) => return None,
             (Target::ApiServer(_) | Target::EtcdMembers(_), _) => self.control_plane_start_message(fault)?,
-            (&Target::Zone(zone), Stop) => (EventKind::ZoneDark, format!("zone {} loses power", self.zone_name(zone))),
+            (&Target::Zone(zone), Stop) => {
+                (EventKind::ZoneDark, format!("zone {} loses power", self.model.zone_name(zone)))
+            }
             (Target::Zone(_), Partition | PartitionFromZones) => (EventKind::ZoneCutOff, step.summary.clone()),
             (&Target::Zone(zone), ImpairBorder { latency, loss }) => {
                 let (name, latency) =
-                    (self.zone_name(zone), show_duration(SimDuration::from_secs_f64(latency.median())));
+                    (self.model.zone_name(zone), show_duration(SimDuration::from_secs_f64(latency.median())));
                 let text = format!(
                     "the network in zone {name} is degraded: {latency} of added one-way latency, {:.1} % packet loss",
                     loss * 100.0
@@ -64,7 +66,7 @@ impl FaultMessages<'_> {
 
     fn control_plane_start_message(&self, fault: &ActiveFault) -> Option<Message> {
         let part = *fault.parts.first()?;
-        let name = self.zone_name(self.zone_of_part(part));
+        let name = self.model.zone_name(self.zone_of_part(part));
         let leads = self.etcd.raft.leader().map(Part::EtcdMember) == Some(part);
         let role = if leads { "leader" } else { "follower" };
         Some(match (part, &fault.effect) {
@@ -90,7 +92,7 @@ impl FaultMessages<'_> {
     fn capacity_shortage_text(&self, launches: &Launches) -> String {
         let what = if launches.only_spot { "Spot capacity" } else { "capacity" };
         let instance_type = launches.instance_type.as_ref().map_or_else(String::new, |name| format!("{name} "));
-        let place = launches.zone.map_or_else(|| "all zones".to_owned(), |zone| self.zone_name(zone));
+        let place = launches.zone.map_or_else(|| "all zones".to_owned(), |zone| self.model.zone_name(zone));
         let groups = launches.group.map_or("all node groups", |id| &self.model.cluster.node_groups[id.index()].name);
         format!("EC2 has insufficient {instance_type}{what} in {place} for {groups}")
     }
@@ -102,19 +104,19 @@ impl FaultMessages<'_> {
             (_, Reclaim | ShiftEndpoint | ShiftCluster | OutOfService) => return None,
             (Target::ApiServer(_) | Target::EtcdMembers(_), Stop) | (Target::EtcdDatabase, _) => return None,
             (&Target::Zone(zone), Stop) => {
-                (EventKind::ZoneLit, format!("power is restored in zone {}", self.zone_name(zone)))
+                (EventKind::ZoneLit, format!("power is restored in zone {}", self.model.zone_name(zone)))
             }
             (&Target::Zone(zone), Partition | PartitionFromZones) => {
-                (EventKind::ZoneReached, format!("zone {} is reachable again", self.zone_name(zone)))
+                (EventKind::ZoneReached, format!("zone {} is reachable again", self.model.zone_name(zone)))
             }
             (&Target::Zone(zone), ImpairBorder { .. }) => {
-                (EventKind::ZoneClear, format!("the network in zone {} is healthy again", self.zone_name(zone)))
+                (EventKind::ZoneClear, format!("the network in zone {} is healthy again", self.model.zone_name(zone)))
             }
             (Target::EtcdMembers(_), Partition) => {
                 (EventKind::EtcdHealed, "the etcd network partition ends".to_owned())
             }
             (Target::EtcdMembers(_), _) => {
-                let name = self.zone_name(self.zone_of_part(*fault.parts.first()?));
+                let name = self.model.zone_name(self.zone_of_part(*fault.parts.first()?));
                 (EventKind::EtcdDiskWell, format!("etcd member in {name} has a healthy disk again"))
             }
             (Target::Nodes(choice), Stop) if is_zone_fraction(choice) => {
@@ -127,7 +129,7 @@ impl FaultMessages<'_> {
             (Target::NatGateways(_), _) => (EventKind::VpcWell, "the NAT gateways are available again".to_owned()),
             (&Target::Interfaces(zone), _) => (
                 EventKind::VpcWell,
-                format!("the EKS network interfaces in {} are reachable again", self.zone_name(zone)),
+                format!("the EKS network interfaces in {} are reachable again", self.model.zone_name(zone)),
             ),
             (Target::VpcEndpoint(service), _) => {
                 (EventKind::VpcWell, format!("the VPC endpoint for {} is reachable again", service.name()))
@@ -155,10 +157,6 @@ impl FaultMessages<'_> {
             Part::ApiServer(server) => self.api.servers[server.index()].zone,
             Part::EtcdMember(member) => self.etcd.zone_of(member),
         }
-    }
-
-    fn zone_name(&self, zone: ZoneId) -> String {
-        self.model.cluster.zones[zone.index()].name.clone()
     }
 }
 

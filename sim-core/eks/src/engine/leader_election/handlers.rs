@@ -162,7 +162,7 @@ impl World {
         if component == Component::ControllerManager {
             self.api.failover_time = Some(self.api.failover_time.map_or(took, |longest| longest.max(took)));
         }
-        let zone = self.zone_name(self.api.servers[server.index()].zone);
+        let zone = self.model.zone_name(self.api.servers[server.index()].zone);
         self.metrics.timeline.record(
             now,
             Weight::Turn,
@@ -249,7 +249,7 @@ impl World {
             return; // it has renewed in the meantime
         }
         let cause = self.api.leadership_causes[component.index()];
-        let zone = self.zone_name(self.api.servers[server.index()].zone);
+        let zone = self.model.zone_name(self.api.servers[server.index()].zone);
         let recorded = self.metrics.timeline.record(
             now,
             Weight::Turn,

@@ -5,13 +5,13 @@ use super::service_connections::Reach;
 use crate::engine::cluster::node::{Instance, Node, Ready};
 use crate::engine::cluster::pod::{Object, Pod, Standing};
 use crate::engine::cluster::pod_table::Pods;
-use crate::engine::conservation::Balance;
 use crate::engine::controllers::deployment::Deployment;
 use crate::engine::metrics::gauge::Gauge;
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::measures::{count, measure, time};
 use crate::objects::Objects;
 use crate::plan::{Plan, ZoneId};
+use crate::record::Balance;
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::{Measure, Series, Unit};
 

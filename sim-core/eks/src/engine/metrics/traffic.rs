@@ -3,11 +3,11 @@
 use super::Metrics;
 use super::servers::{Circumstances, joined};
 use crate::cause::TimelineEventId;
-use crate::engine::conservation::Balance;
 use crate::measures::measure;
 use crate::measures::traffic::TOTAL;
 use crate::model::Model;
 use crate::plan::Plan;
+use crate::record::Balance;
 use crate::record::{FailedRequests, RequestDetails, RunPhase, request_measures, senders};
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::{Measure, Series, Unit};

@@ -4,13 +4,13 @@
 
 use crate::engine::network::dns::{Address, Addressed, Addresses};
 use crate::engine::network::path_failure::Breach;
-use crate::engine::network::trace::{Closure, Hop, NO_NAMES, Trace};
 use crate::engine::network::view::NetworkView;
 use crate::engine::network::vpc::{DnsView, SiteAt, SiteId, Target, Ways};
 use crate::engine::network::zones::Origin;
 use crate::fault;
 use crate::ids::ApiServerId;
 use crate::plan::{AwsService, Family, Network, ZoneId};
+use crate::record::trace::{Closure, Hop, NO_NAMES, Trace};
 use crate::record::{Flow, InterfaceRecord, NetworkMoment, NodesAt, Path, WayRecord};
 use sim_kernel::{SimDuration, SimTime};
 

@@ -22,17 +22,15 @@ mod search;
 mod taints;
 mod templates;
 
-pub use deciding_filter::DecidingFilter;
-
 use super::preemption::Amounts;
 use super::queue::Reasons;
 use crate::engine::cluster::pod::{Object, Pod};
 use crate::engine::cluster::pod_table::Pods;
-use crate::engine::conservation::Balance;
 use crate::ids::{NodeId, OfferingId, WorkloadId};
 use crate::model::Model;
 use crate::plan::{Offering, Plan, Taint, ZoneId};
 use crate::quantity::Resources;
+use crate::record::Balance;
 pub use admits::Admits;
 use classes::Classes;
 pub use classes::is_tolerated;

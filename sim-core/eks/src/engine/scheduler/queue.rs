@@ -5,8 +5,8 @@
 //! Since Kubernetes 1.33 an idle scheduler pops pods from the backoff queue, unless their binding failed
 //! (`SchedulerPopFromBackoffQ`).
 
-use crate::engine::conservation::Balance;
 use crate::ids::PodId;
+use crate::record::Balance;
 use sim_kernel::{SimDuration, SimTime};
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap, VecDeque};

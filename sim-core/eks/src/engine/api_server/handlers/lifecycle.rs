@@ -83,7 +83,7 @@ impl World {
             return;
         }
         let (zone, generation) = (process.zone, process.life());
-        let name = self.zone_name(zone);
+        let name = self.model.zone_name(zone);
         let subject = u64::from(server.0) << 32 | u64::from(generation);
         let recorded =
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::ServerStopping, subject, || {
@@ -124,7 +124,7 @@ impl World {
     fn exits(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let zone = self.api.servers[server.index()].zone;
         let cause = self.faults.stories[zone.index()];
-        let (name, is_leaving) = (self.zone_name(zone), self.api.fleet.at(server).role == Role::Leaving);
+        let (name, is_leaving) = (self.model.zone_name(zone), self.api.fleet.at(server).role == Role::Leaving);
         let subject = u64::from(server.0) << 32 | u64::from(self.api.servers[server.index()].life());
         let suffix = if is_leaving { " and its instance is terminated" } else { "" };
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::ServerExits, subject, || {
@@ -194,7 +194,7 @@ impl World {
         let old = self.api.servers[server.index()].zone;
         let zone =
             if self.zones.has_power(old) { old } else { self.api.zone_for_launch(&self.zones, self.key, server) };
-        let (from, to) = (self.zone_name(old), self.zone_name(zone));
+        let (from, to) = (self.model.zone_name(old), self.model.zone_name(zone));
         let recorded = self.metrics.timeline.record(
             now,
             Weight::Turn,

@@ -101,10 +101,10 @@ impl World {
 
     /// Starts or ends a zonal shift of the control plane, which removes the zone's address from DNS.
     pub(crate) fn shift_zone(&mut self, now: SimTime, zone: ZoneId, away: bool, calendar: &mut Calendar) {
-        let name = self.zone_name(zone);
+        let name = self.model.zone_name(zone);
         match self.api.nlb.shifted() {
             Some(other) if away && other != zone => {
-                let other = self.zone_name(other);
+                let other = self.model.zone_name(other);
                 self.metrics.timeline.record(now, Weight::Turn, None, EventKind::NlbShiftRefused, zone, || {
                     format!("zonal shift away from {name} is rejected: a shift away from {other} is already active")
                 });
@@ -258,7 +258,7 @@ impl World {
         let zone = self.api.servers[server.index()].zone;
         let down = self.api.servers[server.index()].down_since();
         let cause = down.or(self.etcd.raft.vacant_since()).and_then(|(_, cause)| cause);
-        let name = self.zone_name(zone);
+        let name = self.model.zone_name(zone);
         let recorded = self.metrics.timeline.record(
             now,
             Weight::Turn,
@@ -269,7 +269,7 @@ impl World {
         );
         let healthy = self.api.nlb.targets_of(node).any(|target| self.api.nlb.is_healthy(node, target));
         if !healthy && self.api.nlb.targets_of(node).count() > 1 {
-            let name = self.zone_name(node);
+            let name = self.model.zone_name(node);
             let fail_open_cause = recorded.or(cause);
             self.metrics.timeline.record(
                 now,
@@ -288,13 +288,13 @@ impl World {
     fn publish(&mut self, now: SimTime) {
         let (removed, added) = self.network.dns.publish(DnsView::Public, self.api.nlb.answer());
         for zone in balancers(removed) {
-            let (name, cause) = (self.zone_name(zone), self.faults.stories[zone.index()]);
+            let (name, cause) = (self.model.zone_name(zone), self.faults.stories[zone.index()]);
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DnsWithdrawn, zone, || {
                 format!("the NLB address in {name} is removed from DNS (cached until the TTL expires)")
             });
         }
         for zone in balancers(added) {
-            let (name, cause) = (self.zone_name(zone), self.faults.stories[zone.index()]);
+            let (name, cause) = (self.model.zone_name(zone), self.faults.stories[zone.index()]);
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DnsListed, zone, || {
                 format!("the NLB address in {name} is added to DNS")
             });

@@ -182,7 +182,7 @@ impl World {
         if process.life() != generation || !process.is_up() {
             return;
         }
-        let name = self.zone_name(process.zone);
+        let name = self.model.zone_name(process.zone);
         let cause = self.metrics.timeline.record(
             now,
             Weight::Turn,

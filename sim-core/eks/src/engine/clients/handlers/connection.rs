@@ -265,7 +265,7 @@ impl World {
         let (zone, cause) = (process.zone, process.down_since().and_then(|(_, cause)| cause));
         self.connections.at_mut(slot).cause = cause;
         let (name, is_loopback) =
-            (self.zone_name(zone), matches!(self.connections.at(slot).owner, Owner::Component(..)));
+            (self.model.zone_name(zone), matches!(self.connections.at(slot).owner, Owner::Component(..)));
         let (kind, problem) = match is_loopback {
             true => (EventKind::LoopbackRefused, "refuses connections from the controllers on its instance"),
             false => (EventKind::DialRefused, "refuses new connections"),
@@ -350,7 +350,7 @@ impl World {
         let process = &self.api.servers[server.index()];
         let (zone, cause) = (process.zone, process.down_since().and_then(|(_, cause)| cause));
         self.connections.at_mut(slot).cause = cause;
-        let name = self.zone_name(zone);
+        let name = self.model.zone_name(zone);
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DialHandshake, u64::from(server.0), || {
             format!("TLS handshake with the API server in {name} timed out")
         });

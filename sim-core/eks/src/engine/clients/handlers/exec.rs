@@ -84,13 +84,14 @@ impl World {
 
     /// Describes the failure or partition between an API server and a kubelet, if there is one.
     fn kubelet_is_dead(&self, server: ApiServerId, node: NodeId) -> Option<String> {
-        let (zone, nodes_zone) = (self.zone_name(self.api.servers[server.index()].zone), self.cluster.zone_of(node));
+        let (zone, nodes_zone) =
+            (self.model.zone_name(self.api.servers[server.index()].zone), self.cluster.zone_of(node));
         let Some(place) =
             self.network.interfaces.of(server).filter(|place| self.network_view().is_interface_up(*place))
         else {
             return Some(format!("the network interface of the API server in {zone} is unreachable"));
         };
-        let name = self.zone_name(nodes_zone);
+        let name = self.model.zone_name(nodes_zone);
         if !self.cluster.nodes[node.index()].lives() {
             return Some(format!("the node in {name} is down"));
         }

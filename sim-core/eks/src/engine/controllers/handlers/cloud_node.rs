@@ -58,7 +58,7 @@ impl World {
         self.cluster.probe.node_is_deleted(now, previous);
         self.observe_pods_on(now, node);
         let zone = self.cluster.zone_of(node);
-        let name = self.zone_name(zone);
+        let name = self.model.zone_name(zone);
         let state = &self.cluster.nodes[node.index()];
         let is_expected = state.is_tainted_no_execute() || state.is_cordoned() || self.cluster_view().is_empty(state);
         let (kind, reason) = match is_expected {

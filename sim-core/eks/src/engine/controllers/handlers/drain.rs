@@ -125,7 +125,7 @@ impl World {
         }
         self.cluster.probe.node_is_drained();
         let zone = self.cluster.zone_of(node);
-        let name = self.zone_name(zone);
+        let name = self.model.zone_name(zone);
         let cause = self.cluster.nodes[node.index()].story;
         let message = || format!("node in {name} is drained");
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::NodeEmptied, zone, message);

@@ -213,7 +213,7 @@ impl World {
     fn note_zones(&mut self, now: SimTime, pass: &Look) {
         let mut last = None;
         for &(zone, before, after) in &pass.zones {
-            let name = self.zone_name(zone);
+            let name = self.model.zone_name(zone);
             let is_recovery = matches!((before, after), (_, ZoneState::Normal) | (ZoneState::Full, ZoneState::Partial));
             let recovery_cause = if is_recovery { pass.recovery_cause(zone, &self.cluster.nodes) } else { None };
             let cause = recovery_cause.or_else(|| self.trouble_in(zone, pass));
@@ -335,7 +335,7 @@ impl World {
             self.cluster.probe.node_is_tainted(now);
         }
         let zone = self.cluster.zone_of(node);
-        let name = self.zone_name(zone);
+        let name = self.model.zone_name(zone);
         let (weight, kind, text) = match (is_unreachable, is_new) {
             (true, _) if is_retired => (
                 Weight::Detail,

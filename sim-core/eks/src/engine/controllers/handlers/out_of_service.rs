@@ -39,7 +39,7 @@ impl World {
         let all = (0..).map(NodeId).zip(&self.cluster.nodes);
         let nodes: Vec<NodeId> =
             all.filter(|(_, node)| node.zone == zone && is_target(node)).map(|(id, _)| id).collect();
-        let (name, count) = (self.zone_name(zone), nodes.len());
+        let (name, count) = (self.model.zone_name(zone), nodes.len());
         if count == 0 {
             // A removal without targets is not reported: the nodes have been replaced by then.
             if add {

@@ -153,7 +153,7 @@ impl World {
         // The message names the instance type only if it is a fallback.
         let is_fallback = *instance_type != config.preferred().instance_type;
         let of_type = if is_fallback { format!("{instance_type} ") } else { String::new() };
-        let name = self.zone_name(zone);
+        let name = self.model.zone_name(zone);
         let (kind, what) = match replaced.is_some() {
             true => (EventKind::InstanceReplaced, "replacement "),
             false => (EventKind::InstanceLaunched, ""),
@@ -183,7 +183,7 @@ impl World {
     /// Terminates an instance that failed its health check, so that it is replaced.
     pub(crate) fn instance_is_found_impaired(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (zone, cause) = (self.cluster.zone_of(node), self.cluster.nodes[node.index()].story);
-        let name = self.zone_name(zone);
+        let name = self.model.zone_name(zone);
         let note = || format!("Auto Scaling terminates an unhealthy instance in {name}");
         let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::InstanceImpaired, zone, note);
         self.cluster.nodes[node.index()].story = event.or(cause);
@@ -222,7 +222,7 @@ impl World {
     fn retire_one(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
         let node = choose_instance_to_remove(&self.model, &self.cluster, group);
         let (zone, managed) = (self.cluster.zone_of(node), self.model.cluster.node_groups[group.index()].managed);
-        let (cause, name) = (self.cluster.groups[group.index()].story, self.zone_name(zone));
+        let (cause, name) = (self.cluster.groups[group.index()].story, self.model.zone_name(zone));
         let (kind, what) = match managed {
             true => (EventKind::NodeDrained, "cordons and drains a node"),
             false => (EventKind::InstanceRetired, "terminates an instance without draining it"),
@@ -286,7 +286,7 @@ impl World {
             }
             if killed > 0 {
                 let (zone, cause) = (self.cluster.zone_of(node), self.cluster.nodes[node.index()].story);
-                let name = self.zone_name(zone);
+                let name = self.model.zone_name(zone);
                 let note = || format!("an instance in {name} is terminated while its pods still serve traffic");
                 let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodsKilled, zone, note);
                 self.cluster.nodes[node.index()].story = event.or(cause);

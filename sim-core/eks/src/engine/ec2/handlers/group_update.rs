@@ -184,7 +184,7 @@ impl World {
         }
         self.cluster.probe.node_is_drained();
         let (zone, cause) = (self.cluster.zone_of(node), self.cluster.updates[update].story);
-        let name = self.zone_name(zone);
+        let name = self.model.zone_name(zone);
         let note = || format!("node in {name} is drained");
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::NodeEmptied, zone, note);
         let settled = now + self.model.parameters.node_group.update_settle;

@@ -205,7 +205,7 @@ impl World {
             (false, true) => (EventKind::NodeReplacementReady, "replacement node", "is Ready"),
             (false, false) => (EventKind::NodeReady, "node", "is Ready"),
         };
-        let name = self.zone_name(zone);
+        let name = self.model.zone_name(zone);
         let note = || format!("{what} in {name} {status}");
         let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, note);
         self.cluster.nodes[node.index()].story = event.or(cause);
@@ -234,7 +234,7 @@ impl World {
         }
         let dead = self.cluster.probe.dead_endpoints() - dead_before;
         if dead > 0 {
-            let name = self.zone_name(zone);
+            let name = self.model.zone_name(zone);
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodsDead, zone, || {
                 format!(
                     "Services keep routing to {} in {name} until the nodes are NotReady",
@@ -310,7 +310,7 @@ impl World {
         if self.model.autoscaler.is_some() {
             let state = &self.cluster.nodes[node.index()];
             let (zone, cause) = (state.zone, state.story);
-            let name = self.zone_name(zone);
+            let name = self.model.zone_name(zone);
             let note = || format!("{what} in {name}");
             self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, note);
         }

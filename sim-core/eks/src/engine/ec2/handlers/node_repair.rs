@@ -49,7 +49,7 @@ impl World {
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::RepairStopped, group, note);
             return self.look_at_ill_node(now, node, calendar);
         }
-        let name = self.zone_name(zone);
+        let name = self.model.zone_name(zone);
         let note = || format!("node auto repair terminates a NotReady node in {name}");
         let event = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::NodeRepaired, zone, note);
         self.cluster.probe.node_is_repaired();

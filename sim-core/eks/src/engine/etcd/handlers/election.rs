@@ -115,7 +115,7 @@ impl World {
             return;
         }
         let was_leader = self.etcd.raft.leader() == Some(member) && !self.etcd.has_journal();
-        let zone = self.zone_name(self.etcd.zone_of(member));
+        let zone = self.model.zone_name(self.etcd.zone_of(member));
         let role = match (was_leader, self.etcd.has_journal()) {
             (true, _) => "leader",
             (false, true) => "member",
@@ -138,7 +138,7 @@ impl World {
 
     /// Restarts a failed member. The API servers reconnect to it if it is a voter.
     pub(crate) fn member_starts(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
-        let zone = self.zone_name(self.etcd.zone_of(member));
+        let zone = self.model.zone_name(self.etcd.zone_of(member));
         let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::EtcdMemberBack, u64::from(member.0), || {
             format!("etcd member in {zone} is running again")

@@ -66,7 +66,7 @@ impl World {
             return self.etcd_members().schedule_rebalance(now, member, calendar);
         }
         let generation = self.etcd.raft.life(member);
-        let (from, to) = (self.zone_name(self.etcd.zone_of(member)), self.zone_name(home));
+        let (from, to) = (self.model.zone_name(self.etcd.zone_of(member)), self.model.zone_name(home));
         let subject = u64::from(generation) << 8 | u64::from(member.0);
         self.metrics.timeline.record(now, Weight::Step, self.etcd.story, EventKind::EtcdGoesHome, subject, || {
             format!("EKS moves the etcd member in {from} back to {to} to restore one member per zone")
@@ -154,7 +154,7 @@ impl World {
 
     fn learner_votes(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         self.etcd.replacements[member.index()] = None;
-        let name = self.zone_name(self.etcd.zone_of(member));
+        let name = self.model.zone_name(self.etcd.zone_of(member));
         let (voters, quorum) = self.etcd.raft.voters();
         let subject = u64::from(self.etcd.raft.life(member)) << 8 | u64::from(member.0);
         self.metrics.timeline.record(now, Weight::Turn, self.etcd.story, EventKind::EtcdPromoted, subject, || {
@@ -169,7 +169,7 @@ impl World {
     /// Starts an empty learner in another zone in place of the removed member.
     fn learner_takes_the_place(&mut self, now: SimTime, member: MemberId, zone: ZoneId, calendar: &mut Calendar) {
         let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
-        let (from, to) = (self.zone_name(self.etcd.zone_of(member)), self.zone_name(zone));
+        let (from, to) = (self.model.zone_name(self.etcd.zone_of(member)), self.model.zone_name(zone));
         let (voters, quorum) = self.etcd.raft.voters();
         let subject = u64::from(self.etcd.raft.life(member)) << 8 | u64::from(member.0);
         let recorded = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::EtcdLeft, subject, || {

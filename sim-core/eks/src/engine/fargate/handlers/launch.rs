@@ -142,7 +142,7 @@ impl World {
             }
             return;
         };
-        let name = self.zone_name(zone);
+        let name = self.model.zone_name(zone);
         let note = || format!("Fargate launches a micro-VM for a pod in {name}");
         let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::FargateLaunched, zone, note);
         self.cluster.probe.instance_is_launched(false);

@@ -118,7 +118,7 @@ impl World {
             return;
         }
         let zone = self.api.servers[server.index()].zone;
-        let (name, life) = (self.zone_name(zone), self.api.servers[server.index()].life());
+        let (name, life) = (self.model.zone_name(zone), self.api.servers[server.index()].life());
         let cause = self
             .turn(now, cause, EventKind::ServerCrash, life, zone, || format!("API server in {name} crashes"))
             .or(cause);
@@ -177,7 +177,7 @@ impl World {
     fn server_starts(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let zone = self.api.servers[server.index()].zone;
         let cause = self.api.servers[server.index()].down_since().and_then(|(_, cause)| cause);
-        let name = self.zone_name(zone);
+        let name = self.model.zone_name(zone);
         let launched = self.api.fleet.at(server).role == Role::Launching;
         let what = if launched { "is launched and running" } else { "is responding again" };
         let subject = u32::from(launched) * u32::from(server.0);

@@ -125,7 +125,7 @@ impl World {
             false => (EventKind::CpuSaturated, "has been at full CPU utilization for 10s"),
         };
         let zone = self.cluster.zone_of(node);
-        let text = format!("node in {} {text}", self.zone_name(zone));
+        let text = format!("node in {} {text}", self.model.zone_name(zone));
         self.metrics.timeline.record(now, Weight::Step, self.faults.latest, kind, zone, || text);
     }
 

@@ -28,7 +28,7 @@ impl World {
             return false;
         }
         let (zone, cause) = (self.cluster.zone_of(node), self.cluster.nodes[node.index()].story);
-        let name = self.zone_name(zone);
+        let name = self.model.zone_name(zone);
         let text = || format!("node in {name} begins a graceful shutdown");
         let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::NodeShutsDown, zone, text);
         self.cluster.nodes[node.index()].shuts_down(event.or(cause));

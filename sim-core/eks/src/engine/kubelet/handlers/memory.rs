@@ -221,7 +221,7 @@ impl World {
                 true => (EventKind::MemoryPressure, "reports MemoryPressure"),
                 false => (EventKind::MemoryRelief, "no longer reports MemoryPressure"),
             };
-            let name = self.zone_name(zone);
+            let name = self.model.zone_name(zone);
             let text = || format!("node in {name} {what}");
             let story = self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, text).or(cause);
             self.watch(node).story = story;

@@ -234,7 +234,7 @@ impl World {
         }
         self.cluster.probe.pod_is_evicted(now);
         let zone = self.cluster.zone_of(node);
-        let name = self.zone_name(zone);
+        let name = self.model.zone_name(zone);
         let text = || format!("pod is evicted from a tainted node in {name}");
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodEvicted, zone, text).or(cause)
     }

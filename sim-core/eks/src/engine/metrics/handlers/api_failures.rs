@@ -5,11 +5,11 @@ use crate::cause::Cause;
 use crate::engine::clients::connections::ConnectionState;
 use crate::engine::metrics::api_causes::FailureKind;
 use crate::engine::network::dns::Address;
-use crate::engine::network::trace::{Closure, NO_NAMES};
 use crate::engine::network::vpc::DnsView;
 use crate::engine::network::zones::Origin;
 use crate::engine::world::World;
 use crate::record::Blockage;
+use crate::record::trace::{Closure, NO_NAMES};
 use sim_kernel::SimTime;
 
 impl World {
@@ -59,7 +59,7 @@ impl World {
 
     fn blockage(&self, origin: Origin, address: Address) -> Option<Blockage> {
         if let Some(zone) = self.network_view().failed_nat_to(origin, address) {
-            return Some(Blockage::NatGateway(self.zone_name(zone)));
+            return Some(Blockage::NatGateway(self.model.zone_name(zone)));
         }
         // If a fresh lookup would not help either, report what blocks the published address.
         let published = self.network.dns.published(self.vpc.view(origin.site));

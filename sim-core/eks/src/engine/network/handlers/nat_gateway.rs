@@ -44,7 +44,7 @@ impl World {
         self.steady_state.expect_change(now + time);
         calendar.schedule(now + time, Event::Nat(nat, NatStep::Arrives));
         let (new_zone, serving_zone) =
-            (self.zone_name(zone), self.zone_name(self.vpc.zone_of_nat(self.vpc.serving_nat(nat))));
+            (self.model.zone_name(zone), self.model.zone_name(self.vpc.zone_of_nat(self.vpc.serving_nat(nat))));
         self.metrics.timeline.record(now, Weight::Turn, None, EventKind::NatSetsOut, u64::from(nat), || {
             format!(
                 "the regional NAT gateway starts expanding to {new_zone} for its first instance, and routes \
@@ -83,9 +83,11 @@ impl World {
         self.vpc.reroute_nat(nat, after);
         self.ways_out_change(now, zone);
         let serving_zone =
-            if after == nat { "the same zone".to_owned() } else { self.zone_name(self.vpc.zone_of_nat(after)) };
-        let text =
-            format!("the regional NAT gateway routes traffic from {} through {serving_zone}", self.zone_name(zone));
+            if after == nat { "the same zone".to_owned() } else { self.model.zone_name(self.vpc.zone_of_nat(after)) };
+        let text = format!(
+            "the regional NAT gateway routes traffic from {} through {serving_zone}",
+            self.model.zone_name(zone)
+        );
         let cause = self.vpc_turns(now, None, EventKind::NatReroutes, u64::from(nat), text);
         if was_lost {
             self.reset_behind_nat(now, zone, calendar);

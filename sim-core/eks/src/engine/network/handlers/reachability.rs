@@ -72,7 +72,7 @@ impl World {
             .filter(|zone| !self.zones.has_power(*zone) && self.network_view().nodes_at(site).is_none());
         let why = match failed_zone {
             _ if open => String::new(),
-            Some(zone) => format!("the host is down because zone {} has no power", self.zone_name(zone)),
+            Some(zone) => format!("the host is down because zone {} has no power", self.model.zone_name(zone)),
             None => self.network_view().path_to_endpoint(site).decided_by,
         };
         let address = self.network.dns.published(self.vpc.view(site)).nth(0);
@@ -127,7 +127,7 @@ impl World {
     /// Returns the zone of the failed NAT gateway for each entry of [`World::closed_ways`] that one caused, by index.
     pub(crate) fn closed_by_nat_gateway(&self) -> BTreeMap<usize, String> {
         let closed = self.metrics.ways.sites.iter().filter(|history| !history.closed.is_empty()).enumerate();
-        closed.filter_map(|(index, history)| Some((index, self.zone_name(history.nat_gateway?)))).collect()
+        closed.filter_map(|(index, history)| Some((index, self.model.zone_name(history.nat_gateway?)))).collect()
     }
 
     /// Returns the network snapshots, with a final one if the network has changed since the last.

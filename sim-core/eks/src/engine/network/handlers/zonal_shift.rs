@@ -107,7 +107,7 @@ impl World {
     }
 
     fn note_shift(&mut self, now: SimTime, zone: ZoneId, cause: Cause, kind: EventKind, action: &str) -> Cause {
-        let name = self.zone_name(zone);
+        let name = self.model.zone_name(zone);
         let note = || format!("the cluster's zonal shift {action} {name}");
         let recorded = self.metrics.timeline.record(now, Weight::Turn, cause, kind, zone, note).or(cause);
         self.cluster.shift.story = recorded;

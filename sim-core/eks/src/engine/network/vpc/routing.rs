@@ -7,8 +7,8 @@
 use super::{Site, SiteAt, SiteId, Target, Vpc};
 use crate::engine::network::security_groups as packet_filter;
 use crate::engine::network::security_groups::{End, Passed};
-use crate::engine::network::trace::{Closure, Hop, NO_NAMES, Trace};
 use crate::plan::{AwsService, Family, Network, Peer, RouteTarget, ZoneId};
+use crate::record::trace::{Closure, Hop, NO_NAMES, Trace};
 use ipnet::IpNet;
 use std::net::IpAddr;
 

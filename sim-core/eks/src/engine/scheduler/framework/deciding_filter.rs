@@ -4,37 +4,8 @@ use super::filters::{Candidate, Filters, Rejection};
 use super::{Placement, PodKey};
 use crate::ids::NodeId;
 use crate::plan::ZoneId;
-use serde::{Deserialize, Serialize};
+use crate::record::DecidingFilter;
 use std::collections::BTreeMap;
-
-/// The scheduler's filter that keeps a pod off the nodes that come closest to taking it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
-pub enum DecidingFilter {
-    /// No node is Ready and uncordoned.
-    NoNodes,
-    /// Node selectors, node affinity and taints.
-    Labels,
-    /// No node is available in the zone of its volume.
-    VolumeZone,
-    /// A `DoNotSchedule` topology spread constraint.
-    TopologySpread,
-    /// Required pod affinity or anti-affinity.
-    PodAffinity,
-    /// The pod's CPU request.
-    Cpu,
-    /// The pod's memory request.
-    Memory,
-    /// The pod's GPU request.
-    Gpus,
-    /// The nodes' `maxPods`.
-    PodSlots,
-    /// Host ports, volume attachments and extended resources. Also the filters of later versions.
-    #[default]
-    #[serde(other)]
-    OtherResource,
-}
 
 /// The filters of the basic resources, in the order of a pod's requests.
 const RESOURCES: [DecidingFilter; 4] =

@@ -49,7 +49,7 @@ impl World {
         }
         self.cluster_autoscaler.scale_in.starts(now, node, group, unneeded.is_empty);
         self.cluster_autoscaler.scan_loop.acts(now);
-        let zone = self.zone_name(self.cluster.zone_of(node));
+        let zone = self.model.zone_name(self.cluster.zone_of(node));
         let name = &self.model.cluster.node_groups[group.index()].name;
         let (kind, what) = if unneeded.is_empty {
             (EventKind::AutoscalerRemovesEmpty, "an empty node")
@@ -151,7 +151,7 @@ impl World {
         let recheck_at = now + self.model.parameters.cluster_autoscaler.unremovable_node_recheck;
         self.cluster_autoscaler.scale_in.fails(now, node, recheck_at);
         let (zone, cause) = (self.cluster.zone_of(node), self.cluster.nodes[node.index()].story);
-        let name = self.zone_name(zone);
+        let name = self.model.zone_name(zone);
         let note = || format!("Cluster Autoscaler cancels the removal of a node in {name}: {reason}");
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::AutoscalerKeeps, zone, note);
         self.order(now, ApiOp::UncordonNode(node), cause, calendar);
@@ -164,7 +164,7 @@ impl World {
         if desired <= self.cluster.groups[group.index()].min() {
             return self.cancel_node_removal(now, node, "its node group is at its minimum size", calendar);
         }
-        let name = self.zone_name(zone);
+        let name = self.model.zone_name(zone);
         let cause = self.cluster.nodes[node.index()].story;
         let note = || format!("Cluster Autoscaler terminates an unneeded instance in {name}");
         let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::InstanceUnneeded, zone, note);

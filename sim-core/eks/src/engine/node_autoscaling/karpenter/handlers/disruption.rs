@@ -78,7 +78,7 @@ impl World {
             return;
         }
         let (zone, cause) = (self.cluster.zone_of(node), self.cluster_autoscaler.scale_in.story);
-        let (place, pods) = (self.zone_name(zone), counted(self.cluster.nodes[node.index()].pods().len(), "pod"));
+        let (place, pods) = (self.model.zone_name(zone), counted(self.cluster.nodes[node.index()].pods().len(), "pod"));
         let name = self.model.autoscaler.as_ref().map_or("Karpenter", |config| config.name());
         let note = || {
             format!(

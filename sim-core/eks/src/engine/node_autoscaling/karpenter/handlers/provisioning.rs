@@ -131,7 +131,7 @@ impl World {
         }
         let (shortage_cause, missing) = self.ec2_capacity().explain_launch_failure(claim.group, &zones);
         let name = &self.model.cluster.node_groups[claim.group.index()].name;
-        let place = claim.zone.map_or("any of its zones".to_owned(), |zone| self.zone_name(zone));
+        let place = claim.zone.map_or("any of its zones".to_owned(), |zone| self.model.zone_name(zone));
         let text = format!(
             "NodePool {name} cannot launch in {place} and temporarily skips these instance types: no {missing}"
         );
@@ -155,7 +155,8 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) -> NodeId {
-        let (name, zone) = (&self.model.cluster.offering(launch.offering).instance_type, self.zone_name(launch.zone));
+        let (name, zone) =
+            (&self.model.cluster.offering(launch.offering).instance_type, self.model.zone_name(launch.zone));
         let note = || format!("{name} instance launched in {zone}");
         let subject = Involved::from(launch.zone).with_key(u64::from(launch.offering.0));
         let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::KarpenterLaunched, subject, note);

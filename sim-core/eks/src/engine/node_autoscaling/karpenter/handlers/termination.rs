@@ -188,7 +188,7 @@ impl World {
         reason: &str,
     ) {
         let state = &self.cluster.nodes[node.index()];
-        let (zone, cause) = (self.zone_name(state.zone), cause.or(state.story));
+        let (zone, cause) = (self.model.zone_name(state.zone), cause.or(state.story));
         let subject = Involved::from(state.zone);
         let name = self.model.autoscaler.as_ref().map_or("Karpenter", |config| config.name());
         let note = || format!("{name} removes a node in {zone}: {reason}");

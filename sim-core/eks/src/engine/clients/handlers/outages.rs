@@ -1,0 +1,89 @@
+//! Reports each client's outages to the metrics. An outage is a period in which all of its requests fail.
+
+use crate::api_op::{ApiOp, Caller, ClientClass, Outcome, Work};
+use crate::engine::clients::workload::Worker;
+use crate::engine::world::World;
+use sim_kernel::SimTime;
+
+impl World {
+    /// Records a request's outcome, and the length of the client's outage if the request ends one.
+    #[inline]
+    pub(crate) fn note_outage(
+        &mut self,
+        now: SimTime,
+        started_at: SimTime,
+        caller: Caller,
+        op: ApiOp,
+        outcome: Outcome,
+    ) {
+        let kind = self.kind_of(caller);
+        if let Some(kind) = kind {
+            self.metrics.clients.ends(now, started_at, kind, outcome);
+        }
+        if op.work() == Work::Cached && !matches!(caller, Caller::Workload(_)) {
+            // A response from the watch cache does not show that the API works, unless the client only sends such
+            // requests.
+            return;
+        }
+        if let (Caller::External(client), Some(kind)) = (caller, kind) {
+            let outage = &mut self.clients.externals[client as usize].users_outage;
+            if let Some(duration) = outage.hears(now, started_at, outcome) {
+                self.metrics.clients.outage(kind, duration);
+            }
+        }
+        let outage = match caller {
+            Caller::Kubelet(node) => &mut self.clients.kubelets[node.index()].outage,
+            Caller::Submitter(_) | Caller::Churn(_) => &mut self.clients.submitter.outage,
+            Caller::Workload(worker) => {
+                let process = self.clients.workers[worker as usize].process;
+                &mut self.clients.processes[process as usize].outage
+            }
+            Caller::External(client) => &mut self.clients.externals[client as usize].outage,
+            Caller::Component(component, server) => &mut self.api.components[component.index()][server.index()].outage,
+        };
+        if let Some(duration) = outage.hears(now, started_at, outcome) {
+            self.metrics.requests.outage(op.class(), duration);
+            if let (Caller::Workload(_), Some(kind)) = (caller, kind) {
+                self.metrics.clients.outage(kind, duration);
+            }
+        }
+    }
+
+    /// Returns the caller's index among the plan's external and in-cluster clients, if it is one of them.
+    #[inline]
+    pub(crate) fn kind_of(&self, caller: Caller) -> Option<usize> {
+        match caller {
+            Caller::External(client) => Some(self.vpc.kind_of(self.clients.externals[client as usize].origin.site)),
+            Caller::Workload(worker) => Some(self.kind_of_worker(&self.clients.workers[worker as usize])),
+            _ => None,
+        }
+    }
+
+    fn kind_of_worker(&self, worker: &Worker) -> usize {
+        self.model.clients.len() + self.clients.processes[worker.process as usize].client as usize
+    }
+
+    /// Records the outages that are still ongoing at the end of the run.
+    pub(crate) fn close_outages(&mut self, end: SimTime) {
+        let kubelets = self.clients.kubelets.iter().map(|kubelet| (ClientClass::Kubelet, kubelet.outage));
+        let components = self.api.components.iter().flatten().map(|client| (ClientClass::Controllers, client.outage));
+        let externals = self.clients.externals.iter().map(|external| (external.class.into(), external.outage));
+        let processes = self.clients.processes.iter().map(|process| (ClientClass::Workload, process.outage));
+        let submitter = std::iter::once((ClientClass::Submitter, self.clients.submitter.outage));
+        for (class, outage) in kubelets.chain(components).chain(externals).chain(submitter).chain(processes) {
+            if let Some(duration) = outage.lasts(end) {
+                self.metrics.requests.outage(class, duration);
+            }
+        }
+        for external in &self.clients.externals {
+            if let Some(duration) = external.users_outage.lasts(end) {
+                self.metrics.clients.outage(self.vpc.kind_of(external.origin.site), duration);
+            }
+        }
+        for process in &self.clients.processes {
+            if let Some(duration) = process.outage.lasts(end) {
+                self.metrics.clients.outage(self.model.clients.len() + process.client as usize, duration);
+            }
+        }
+    }
+}

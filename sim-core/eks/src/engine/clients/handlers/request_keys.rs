@@ -1,0 +1,45 @@
+//! The keys of each request's random draws: its caller, and the number of requests that this caller has sent.
+
+use crate::api_op::Caller;
+use crate::engine::clients::workload::worker_entity;
+use crate::engine::world::World;
+
+impl World {
+    /// Counts a new request of the caller, and returns the entity and ordinal of its draws.
+    #[inline]
+    pub(crate) fn identity(&mut self, caller: Caller) -> (u64, u64) {
+        match caller {
+            Caller::Churn(turn) => (5 << 32 | u64::from(turn), 0),
+            Caller::Submitter(row) => (4 << 32 | u64::from(row), u64::from(self.clients.submitter.next_request(row))),
+            _ => {
+                let (entity, count) = self.request_counter(caller);
+                *count += 1;
+                (entity, u64::from(*count))
+            }
+        }
+    }
+
+    /// Returns the key of the caller's next request without counting it. The caller must not be the pod submitter.
+    #[inline]
+    pub(crate) fn next_identity(&mut self, caller: Caller) -> (u64, u64) {
+        let (entity, count) = self.request_counter(caller);
+        (entity, u64::from(*count) + 1)
+    }
+
+    /// Returns a caller's entity and its request counter.
+    #[inline(always)]
+    fn request_counter(&mut self, caller: Caller) -> (u64, &mut u32) {
+        match caller {
+            Caller::Kubelet(node) => (u64::from(node.0), &mut self.clients.kubelets[node.index()].requests),
+            Caller::Component(component, server) => {
+                let count = &mut self.api.components[component.index()][server.index()].requests;
+                (1 << 32 | (component.index() as u64) << 8 | u64::from(server.0), count)
+            }
+            Caller::Workload(worker) => (worker_entity(worker), &mut self.clients.workers[worker as usize].requests),
+            Caller::External(client) => {
+                (2 << 32 | u64::from(client), &mut self.clients.externals[client as usize].requests)
+            }
+            Caller::Submitter(_) | Caller::Churn(_) => unreachable!("the submitter counts its requests by pod"),
+        }
+    }
+}
