@@ -3,6 +3,10 @@
 //!
 //! [`files`] parses the input into objects that know their lines. [`cluster`] and [`workloads`] convert the objects
 //! into tables. The loaders merge those into the scenario that is run, and [`text`] prints them as TOML.
+//!
+//! Every value keeps its file and line. `ekssim import` prints the same tables that a run merges, so a saved import
+//! cannot differ from a direct run. The importer writes a shorthand key only where it is exactly equivalent to the
+//! object.
 
 mod cluster;
 mod comparison;
