@@ -48,6 +48,8 @@
 
 pub mod calendar;
 pub mod digest;
+#[doc(hidden)]
+pub mod internal;
 pub mod laws;
 pub mod model;
 pub mod random;

@@ -1,0 +1,119 @@
+//! The part of a sorted map that does not depend on the key and value types.
+
+use std::cmp::Ordering;
+use std::iter::Flatten;
+use std::slice;
+
+/// The length at which a chunk is split. An insertion moves at most this many slots.
+const CHUNK_MAX: usize = 256;
+
+/// The slots (vector indices) of a map's entries in key order, as a B-tree of two levels.
+#[derive(Clone, Default)]
+pub(super) struct SortedIndex {
+    /// No chunk is empty.
+    chunks: Vec<Vec<usize>>,
+}
+
+/// A position in a [`SortedIndex`], valid until the next insertion or removal.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Position {
+    chunk: usize,
+    offset: usize,
+}
+
+/// An iterator over slots in key order.
+#[derive(Clone)]
+pub(super) struct Slots<'a>(Flatten<slice::Iter<'a, Vec<usize>>>);
+
+impl Iterator for Slots<'_> {
+    type Item = usize;
+
+    fn next(&mut self) -> Option<usize> {
+        self.0.next().copied()
+    }
+}
+
+impl DoubleEndedIterator for Slots<'_> {
+    fn next_back(&mut self) -> Option<usize> {
+        self.0.next_back().copied()
+    }
+}
+
+impl SortedIndex {
+    pub(super) const fn new() -> Self {
+        SortedIndex { chunks: Vec::new() }
+    }
+
+    /// Returns the index of `len` entries that are stored in key order.
+    pub(super) fn identity(len: usize) -> Self {
+        let chunk = |start: usize| (start..len.min(start + CHUNK_MAX / 2)).collect();
+        SortedIndex { chunks: (0..len).step_by(CHUNK_MAX / 2).map(chunk).collect() }
+    }
+
+    /// Returns the position of a key, or else the position at which to insert it. `compare` compares the key in a slot
+    /// with that key.
+    #[inline(never)]
+    pub(super) fn search(&self, compare: &dyn Fn(usize) -> Ordering) -> Result<Position, Position> {
+        let Some((_, later)) = self.chunks.split_first() else { return Err(Position::default()) };
+        let chunk = later.partition_point(|slots| compare(slots[0]).is_le());
+        let slots = &self.chunks[chunk];
+        // Unlike `binary_search_by`, this stops at a match, which saves indirect calls in small maps.
+        let (mut low, mut high) = (0, slots.len());
+        while low < high {
+            let middle = low + (high - low) / 2;
+            match compare(slots[middle]) {
+                Ordering::Less => low = middle + 1,
+                Ordering::Equal => return Ok(Position { chunk, offset: middle }),
+                Ordering::Greater => high = middle,
+            }
+        }
+        Err(Position { chunk, offset: low })
+    }
+
+    pub(super) fn slot(&self, position: Position) -> usize {
+        self.chunks[position.chunk][position.offset]
+    }
+
+    pub(super) fn set_slot(&mut self, position: Position, slot: usize) {
+        self.chunks[position.chunk][position.offset] = slot;
+    }
+
+    pub(super) fn insert(&mut self, position: Position, slot: usize) {
+        if self.chunks.is_empty() {
+            self.chunks = vec![Vec::new()];
+        }
+        let slots = &mut self.chunks[position.chunk];
+        slots.insert(position.offset, slot);
+        if slots.len() == CHUNK_MAX {
+            let upper_half = slots.split_off(CHUNK_MAX / 2);
+            self.chunks.insert(position.chunk + 1, upper_half);
+        }
+    }
+
+    /// Removes and returns the slot at a position.
+    pub(super) fn remove(&mut self, position: Position) -> usize {
+        let slot = self.chunks[position.chunk].remove(position.offset);
+        if self.chunks[position.chunk].is_empty() {
+            self.chunks.remove(position.chunk);
+        }
+        slot
+    }
+
+    pub(super) fn slots(&self) -> Slots<'_> {
+        Slots(self.chunks.iter().flatten())
+    }
+
+    /// Iterates over the slots at and after a position.
+    pub(super) fn slots_from(&self, position: Position) -> Slots<'_> {
+        let mut slots = self.chunks[position.chunk..].iter().flatten();
+        if let Some(previous) = position.offset.checked_sub(1) {
+            slots.nth(previous);
+        }
+        Slots(slots)
+    }
+
+    /// Returns all slots in key order.
+    pub(super) fn into_order(self) -> Vec<usize> {
+        self.chunks.concat()
+    }
+}

@@ -1,0 +1,402 @@
+//! An ordered map with the behaviour of `BTreeMap`.
+
+use super::sort::permute;
+use super::sorted_index::{Position, Slots, SortedIndex};
+use serde::{Serialize, Serializer};
+use std::borrow::Borrow;
+use std::cmp::Ordering;
+use std::ops::{Bound, Index, RangeBounds};
+use std::{fmt, mem, vec};
+
+/// A map that iterates in key order. Each method behaves like the `BTreeMap` method of the same name.
+///
+/// A lookup, insertion or removal takes O(log n) comparisons. Creating a mutable or owning iterator takes O(n) time.
+#[derive(Clone)]
+pub struct SortedMap<K, V> {
+    /// The entries in any order.
+    entries: Vec<(K, V)>,
+    index: SortedIndex,
+}
+
+impl<K, V> SortedMap<K, V> {
+    /// Creates an empty map.
+    pub const fn new() -> Self {
+        SortedMap { entries: Vec::new(), index: SortedIndex::new() }
+    }
+
+    /// Returns the number of entries.
+    pub fn len(&self) -> usize {
+        self.entries.len()
+    }
+
+    /// Returns whether the map has no entries.
+    pub fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+
+    /// Removes all entries.
+    pub fn clear(&mut self) {
+        *self = Self::new();
+    }
+
+    /// Returns the entry with the smallest key.
+    pub fn first_key_value(&self) -> Option<(&K, &V)> {
+        self.iter().next()
+    }
+
+    /// Returns the entry with the largest key.
+    pub fn last_key_value(&self) -> Option<(&K, &V)> {
+        self.iter().next_back()
+    }
+
+    /// Iterates over the entries.
+    pub fn iter(&self) -> Iter<'_, K, V> {
+        Iter { entries: &self.entries, slots: self.index.slots(), remaining: self.len() }
+    }
+
+    /// Iterates over the entries, with mutable values.
+    pub fn iter_mut(&mut self) -> IterMut<'_, K, V> {
+        self.sort_entries();
+        self.entries.iter_mut().map(|(key, value)| (key, value))
+    }
+
+    /// Iterates over the keys.
+    pub fn keys(&self) -> impl DoubleEndedIterator<Item = &K> + ExactSizeIterator + Clone {
+        self.iter().map(|(key, _)| key)
+    }
+
+    /// Iterates over the values.
+    pub fn values(&self) -> impl DoubleEndedIterator<Item = &V> + ExactSizeIterator + Clone {
+        self.iter().map(|(_, value)| value)
+    }
+
+    /// Iterates over the values mutably.
+    pub fn values_mut(&mut self) -> impl Iterator<Item = &mut V> {
+        self.iter_mut().map(|(_, value)| value)
+    }
+
+    /// Converts the map into its keys.
+    pub fn into_keys(self) -> impl DoubleEndedIterator<Item = K> + ExactSizeIterator {
+        self.into_iter().map(|(key, _)| key)
+    }
+
+    /// Converts the map into its values.
+    pub fn into_values(self) -> impl DoubleEndedIterator<Item = V> + ExactSizeIterator {
+        self.into_iter().map(|(_, value)| value)
+    }
+
+    /// Keeps the entries for which `keep` returns true, visiting them in key order.
+    pub fn retain(&mut self, mut keep: impl FnMut(&K, &mut V) -> bool) {
+        self.sort_entries();
+        self.entries.retain_mut(|(key, value)| keep(key, value));
+        self.index = SortedIndex::identity(self.len());
+    }
+
+    /// Stores the entries in key order, so that the vector's own iterators can be used.
+    fn sort_entries(&mut self) {
+        let index = mem::replace(&mut self.index, SortedIndex::identity(self.entries.len()));
+        permute(&mut self.entries, index.into_order());
+    }
+
+    /// Adds an entry at the position that a failed search returned, and returns its slot.
+    fn insert_at(&mut self, position: Position, key: K, value: V) -> usize {
+        let slot = self.entries.len();
+        self.entries.push((key, value));
+        self.index.insert(position, slot);
+        slot
+    }
+}
+
+impl<K: Ord, V> SortedMap<K, V> {
+    /// Returns whether the map has an entry for a key.
+    pub fn contains_key<Q: Ord + ?Sized>(&self, key: &Q) -> bool
+    where
+        K: Borrow<Q>,
+    {
+        self.search(key).is_ok()
+    }
+
+    /// Returns the value of a key.
+    pub fn get<Q: Ord + ?Sized>(&self, key: &Q) -> Option<&V>
+    where
+        K: Borrow<Q>,
+    {
+        self.get_key_value(key).map(|(_, value)| value)
+    }
+
+    /// Returns the stored key and its value.
+    pub fn get_key_value<Q: Ord + ?Sized>(&self, key: &Q) -> Option<(&K, &V)>
+    where
+        K: Borrow<Q>,
+    {
+        let (key, value) = &self.entries[self.index.slot(self.search(key).ok()?)];
+        Some((key, value))
+    }
+
+    /// Returns the value of a key mutably.
+    pub fn get_mut<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
+    where
+        K: Borrow<Q>,
+    {
+        let slot = self.index.slot(self.search(key).ok()?);
+        Some(&mut self.entries[slot].1)
+    }
+
+    /// Iterates over the entries whose keys are in a range.
+    pub fn range<Q: Ord + ?Sized, R: RangeBounds<Q>>(&self, range: R) -> impl Iterator<Item = (&K, &V)>
+    where
+        K: Borrow<Q>,
+    {
+        let from_start = (range.start_bound(), Bound::Unbounded);
+        let is_from_start = |key: &K| RangeBounds::<Q>::contains(&from_start, key.borrow());
+        let compare =
+            |slot: usize| if is_from_start(&self.entries[slot].0) { Ordering::Greater } else { Ordering::Less };
+        let (Ok(start) | Err(start)) = self.index.search(&compare);
+        let entries = self.index.slots_from(start).map(|slot| &self.entries[slot]);
+        entries.map_while(move |(key, value)| range.contains::<Q>(key.borrow()).then_some((key, value)))
+    }
+
+    /// Sets the value of a key, and returns the previous value.
+    pub fn insert(&mut self, key: K, value: V) -> Option<V> {
+        match self.search(&key) {
+            Ok(position) => Some(mem::replace(&mut self.entries[self.index.slot(position)].1, value)),
+            Err(position) => {
+                self.insert_at(position, key, value);
+                None
+            }
+        }
+    }
+
+    /// Returns the entry of a key, which may be vacant.
+    pub fn entry(&mut self, key: K) -> Entry<'_, K, V> {
+        Entry { position: self.search(&key), map: self, key }
+    }
+
+    /// Removes a key, and returns its value.
+    pub fn remove<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<V>
+    where
+        K: Borrow<Q>,
+    {
+        let position = self.search(key).ok()?;
+        Some(self.remove_at(position).1)
+    }
+
+    /// Removes and returns the entry with the smallest key.
+    pub fn pop_first(&mut self) -> Option<(K, V)> {
+        (!self.is_empty()).then(|| self.remove_at(Position::default()))
+    }
+
+    fn search<Q: Ord + ?Sized>(&self, key: &Q) -> Result<Position, Position>
+    where
+        K: Borrow<Q>,
+    {
+        self.index.search(&|slot| self.entries[slot].0.borrow().cmp(key))
+    }
+
+    fn remove_at(&mut self, position: Position) -> (K, V) {
+        let slot = self.index.remove(position);
+        // The last entry moves into the free slot, unless it is the removed one.
+        if let Ok(moved) = self.search::<K>(&self.entries[self.len() - 1].0) {
+            self.index.set_slot(moved, slot);
+        }
+        self.entries.swap_remove(slot)
+    }
+
+    /// Like [`SortedMap::insert`], but also replaces an equal key, as collecting into a `BTreeMap` does.
+    fn replace(&mut self, key: K, value: V) {
+        match self.search(&key) {
+            Ok(position) => self.entries[self.index.slot(position)] = (key, value),
+            Err(position) => _ = self.insert_at(position, key, value),
+        }
+    }
+}
+
+/// The occupied or vacant entry of one key in a [`SortedMap`].
+pub struct Entry<'a, K, V> {
+    map: &'a mut SortedMap<K, V>,
+    key: K,
+    /// `Err` if the entry is vacant.
+    position: Result<Position, Position>,
+}
+
+impl<'a, K, V> Entry<'a, K, V> {
+    /// Returns the value, after inserting `default` if the entry is vacant.
+    pub fn or_insert(self, default: V) -> &'a mut V {
+        self.or_insert_with(|| default)
+    }
+
+    /// Returns the value, after inserting the result of `default` if the entry is vacant.
+    pub fn or_insert_with(self, default: impl FnOnce() -> V) -> &'a mut V {
+        self.or_insert_with_key(|_| default())
+    }
+
+    /// Like [`Entry::or_insert_with`], but passes the key to `default`.
+    pub fn or_insert_with_key(self, default: impl FnOnce(&K) -> V) -> &'a mut V {
+        let slot = match self.position {
+            Ok(position) => self.map.index.slot(position),
+            Err(position) => {
+                let value = default(&self.key);
+                self.map.insert_at(position, self.key, value)
+            }
+        };
+        &mut self.map.entries[slot].1
+    }
+
+    /// Returns the value, after inserting the default value if the entry is vacant.
+    pub fn or_default(self) -> &'a mut V
+    where
+        V: Default,
+    {
+        self.or_insert_with(V::default)
+    }
+
+    /// Changes the value if the entry is occupied.
+    pub fn and_modify(self, modify: impl FnOnce(&mut V)) -> Self {
+        if let Ok(position) = self.position {
+            modify(&mut self.map.entries[self.map.index.slot(position)].1);
+        }
+        self
+    }
+}
+
+/// An iterator over the entries of a [`SortedMap`], in key order.
+pub struct Iter<'a, K, V> {
+    entries: &'a [(K, V)],
+    slots: Slots<'a>,
+    remaining: usize,
+}
+
+/// An iterator over the entries of a [`SortedMap`] with mutable values, in key order.
+pub type IterMut<'a, K, V> = std::iter::Map<std::slice::IterMut<'a, (K, V)>, fn(&'a mut (K, V)) -> (&'a K, &'a mut V)>;
+
+impl<'a, K, V> Iter<'a, K, V> {
+    fn visit(&mut self, slot: usize) -> (&'a K, &'a V) {
+        self.remaining -= 1;
+        let (key, value) = &self.entries[slot];
+        (key, value)
+    }
+}
+
+impl<'a, K, V> Iterator for Iter<'a, K, V> {
+    type Item = (&'a K, &'a V);
+
+    fn next(&mut self) -> Option<Self::Item> {
+        self.slots.next().map(|slot| self.visit(slot))
+    }
+
+    fn size_hint(&self) -> (usize, Option<usize>) {
+        (self.remaining, Some(self.remaining))
+    }
+}
+
+impl<K, V> DoubleEndedIterator for Iter<'_, K, V> {
+    fn next_back(&mut self) -> Option<Self::Item> {
+        self.slots.next_back().map(|slot| self.visit(slot))
+    }
+}
+
+impl<K, V> ExactSizeIterator for Iter<'_, K, V> {}
+
+impl<K, V> Clone for Iter<'_, K, V> {
+    fn clone(&self) -> Self {
+        Iter { slots: self.slots.clone(), ..*self }
+    }
+}
+
+impl<'a, K, V> IntoIterator for &'a SortedMap<K, V> {
+    type Item = (&'a K, &'a V);
+    type IntoIter = Iter<'a, K, V>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.iter()
+    }
+}
+
+impl<'a, K, V> IntoIterator for &'a mut SortedMap<K, V> {
+    type Item = (&'a K, &'a mut V);
+    type IntoIter = IterMut<'a, K, V>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.iter_mut()
+    }
+}
+
+impl<K, V> IntoIterator for SortedMap<K, V> {
+    type Item = (K, V);
+    type IntoIter = vec::IntoIter<(K, V)>;
+
+    fn into_iter(mut self) -> Self::IntoIter {
+        permute(&mut self.entries, self.index.into_order());
+        self.entries.into_iter()
+    }
+}
+
+impl<K: Ord, V> FromIterator<(K, V)> for SortedMap<K, V> {
+    fn from_iter<I: IntoIterator<Item = (K, V)>>(entries: I) -> Self {
+        let mut map = Self::new();
+        for (key, value) in entries {
+            map.replace(key, value);
+        }
+        map
+    }
+}
+
+impl<K: Ord, V, const N: usize> From<[(K, V); N]> for SortedMap<K, V> {
+    fn from(entries: [(K, V); N]) -> Self {
+        Self::from_iter(entries)
+    }
+}
+
+impl<K: Ord, V> Extend<(K, V)> for SortedMap<K, V> {
+    fn extend<I: IntoIterator<Item = (K, V)>>(&mut self, entries: I) {
+        for (key, value) in entries {
+            self.insert(key, value);
+        }
+    }
+}
+
+impl<K: Ord + Borrow<Q>, Q: Ord + ?Sized, V> Index<&Q> for SortedMap<K, V> {
+    type Output = V;
+
+    fn index(&self, key: &Q) -> &V {
+        self.get(key).expect("no entry found for key")
+    }
+}
+
+impl<K, V> Default for SortedMap<K, V> {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+impl<K: fmt::Debug, V: fmt::Debug> fmt::Debug for SortedMap<K, V> {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_map().entries(self).finish()
+    }
+}
+
+impl<K: PartialEq, V: PartialEq> PartialEq for SortedMap<K, V> {
+    fn eq(&self, other: &Self) -> bool {
+        self.len() == other.len() && self.iter().eq(other)
+    }
+}
+
+impl<K: Eq, V: Eq> Eq for SortedMap<K, V> {}
+
+impl<K: PartialOrd, V: PartialOrd> PartialOrd for SortedMap<K, V> {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        self.iter().partial_cmp(other)
+    }
+}
+
+impl<K: Ord, V: Ord> Ord for SortedMap<K, V> {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.iter().cmp(other)
+    }
+}
+
+impl<K: Serialize, V: Serialize> Serialize for SortedMap<K, V> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_map(self)
+    }
+}
