@@ -14,6 +14,7 @@ use impacts::{Affected, Total};
 use serde::{Deserialize, Serialize};
 use sim_eks::Model;
 use sim_eks::objects::MonitoredService;
+use sim_kernel::internal::CompactSort;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An outage that is shorter than a service's longest by more than this factor has a different cause, and is not
@@ -121,7 +122,7 @@ impl BlastRadius {
         }
         let mut dependencies: Vec<DownService> = dependencies(model, zones).collect();
         for rows in [&mut down, &mut degraded, &mut dependencies] {
-            rows.sort_by(|a, b| {
+            rows.compact_sort_by(|a, b| {
                 let longer = b.downtime_s.total_cmp(&a.downtime_s).then(b.degraded_s.total_cmp(&a.degraded_s));
                 a.never_served.cmp(&b.never_served).then(longer).then_with(|| a.name.cmp(&b.name))
             });
@@ -167,7 +168,7 @@ fn affected<'z, 'a>(
     let all = totals.iter().map(|(_, total)| *total).fold(Total::default(), Total::plus);
     let is_shorter = |run: &&Total| longest.is_some_and(|longest| run.down_s() * MUCH_SHORTER < longest);
     let mut zones: Vec<String> = totals.iter().filter_map(|(zone, _)| zone.zone.map(str::to_owned)).collect();
-    zones.sort();
+    zones.compact_sort();
     let row = DownService {
         name: name.to_owned(),
         replicas: table(worst.impacts)[name].replicas,

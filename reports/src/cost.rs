@@ -5,6 +5,7 @@ use crate::numbers::{NONE, fixed, show, show_estimate};
 use crate::summary;
 use sim_eks::Plan;
 use sim_eks::plan::Support;
+use sim_kernel::internal::CompactSort;
 use sim_study::{Estimate, Findings, Unit};
 
 /// The maximum number of cost items that the summary names.
@@ -31,7 +32,7 @@ pub fn line(document: &Document) -> Option<String> {
     let unpriced: Vec<String> =
         parts.iter().filter(|(_, month)| month.mean.is_none()).map(|(part, _)| heading(part)).collect();
     parts.retain(|(_, month)| month.mean.is_some_and(|usd| usd > 0.0));
-    parts.sort_by(|a, b| b.1.mean.unwrap_or(0.0).total_cmp(&a.1.mean.unwrap_or(0.0)));
+    parts.compact_sort_by(|a, b| b.1.mean.unwrap_or(0.0).total_cmp(&a.1.mean.unwrap_or(0.0)));
     let usd = |estimate: &Estimate| estimate.mean.map_or_else(|| NONE.to_owned(), format_usd);
     let named: Vec<String> =
         parts.iter().take(NAMED).map(|(part, month)| format!("{} {}", heading(part), usd(month))).collect();

@@ -9,6 +9,7 @@ use serde::Serialize;
 use sim_eks::Plan;
 use sim_eks::plan::{Note, NoteKind};
 use sim_eks::record::{CreationRecord, Listing, TaskRecord};
+use sim_kernel::internal::CompactSort;
 use sim_kernel::{SimDuration, SimTime};
 
 /// The result of one simulated cluster creation.
@@ -204,7 +205,7 @@ fn task_duration(task: &TaskRecord) -> Option<SimDuration> {
 }
 
 fn add_spread(table: &mut Table, mut times: Vec<SimDuration>, description: String) {
-    times.sort_unstable();
+    times.compact_sort();
     let Some((first, last)) = times.first().zip(times.last()) else { return };
     let cells = [*first, times[times.len() / 2], *last].map(|time| (Tone::Plain, minutes(time)));
     table.row(cells.into_iter().chain([(Tone::Plain, harmless(&description))]).collect());

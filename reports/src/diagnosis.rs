@@ -33,6 +33,7 @@ use crate::Verdict;
 use serde::{Deserialize, Serialize};
 use sim_eks::record::{DOWNTIME, DetailedRecord};
 use sim_eks::{Model, Plan};
+use sim_kernel::internal::CompactSort;
 use sim_study::Findings;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -72,7 +73,7 @@ impl Diagnosis {
         let effects = if model.objectives.is_empty() { crate::headline::effect_metrics(model) } else { Vec::new() };
         let main_effects = effects.iter().take(EFFECT_METRICS_MAX).map(String::as_str);
         let mut metrics: Vec<&str> = objective_metrics.chain(main_effects).chain([DOWNTIME]).collect();
-        metrics.sort_unstable();
+        metrics.compact_sort();
         metrics.dedup();
         metrics.into_iter().filter_map(|metric| Diagnosis::of_metric(model, record, metric)).collect()
     }

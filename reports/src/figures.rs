@@ -10,6 +10,7 @@ pub(crate) use stages::stages;
 use crate::chart::{Band, Chart, Figure, Line, Mark, MarkKind};
 use crate::{Report, summary, variants};
 use sim_eks::Record;
+use sim_kernel::internal::CompactSort;
 use sim_study::{Findings, Unit};
 
 /// A series of one run, or its band over replications.
@@ -55,7 +56,7 @@ pub fn side_by_side(document: &Report) -> Vec<Figure> {
     let names = variants::names(document);
     let all = || std::iter::once(&document.findings).chain(document.variants.iter().map(|variant| &variant.findings));
     let mut bands: Vec<_> = document.findings.bands.iter().collect();
-    bands.sort_by_key(|band| !band.name.starts_with("traffic."));
+    bands.compact_sort_by_key(|band| !band.name.starts_with("traffic."));
     for band in bands {
         let curve = Curve { name: &band.name, unit: band.unit, definition: &band.definition, line: Line::default() };
         let log = is_latency(&band.name);

@@ -12,6 +12,7 @@ use rule::Spread;
 use serde::{Deserialize, Serialize};
 use sim_eks::objects::{CpuBasis, LatencyObserver, MeasuredWorkload};
 use sim_eks::{Model, WorkloadUsage};
+use sim_kernel::internal::CompactSort;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -118,7 +119,7 @@ impl Fit {
         let compared =
             steady.map(|(name, measurement)| WorkloadFit::of(name, measurement, usage.get(name).unwrap_or(&idle)));
         let mut workloads: Vec<WorkloadFit> = compared.filter(|fit| !fit.values.is_empty()).collect();
-        workloads.sort_by_cached_key(WorkloadFit::rank);
+        workloads.compact_sort_by_cached_key(WorkloadFit::rank);
         reason::explain(&mut workloads, model, usage);
         let sources: BTreeSet<&String> =
             measured.values().map(|measurement| &measurement.source).filter(|entry| !entry.is_empty()).collect();

@@ -15,6 +15,7 @@ use sim_eks::record::{DetailedRecord, Details, WORKLOADS_TOLD, WorkloadWaits};
 use sim_eks::replay::Replay;
 use sim_eks::spec::Spec;
 use sim_eks::{Model, Plan, Record};
+use sim_kernel::internal::CompactSort;
 use sim_study::Findings;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -174,9 +175,9 @@ impl Report {
             let longest = |workload: &WorkloadWaits| {
                 workload.waits.iter().map(|wait| wait.until.saturating_since(wait.from())).max()
             };
-            waits.sort_by_key(|workload| std::cmp::Reverse(longest(workload)));
+            waits.compact_sort_by_key(|workload| std::cmp::Reverse(longest(workload)));
             waits.truncate(WORKLOADS_TOLD);
-            waits.sort_by_key(|workload| workload.workload);
+            waits.compact_sort_by_key(|workload| workload.workload);
         }
         if !detailed.details.is_empty() {
             self.details.insert(detailed.record.replication, detailed.details);

@@ -10,6 +10,7 @@ use sim_eks::plan::NoteKind;
 use sim_eks::record::{Details, EventKind, Fact, Weight};
 use sim_eks::{OMISSIONS, Omission, Plan};
 use sim_kernel::SimTime;
+use sim_kernel::internal::CompactSort;
 use sim_study::{Better, CaseFindings, Estimate, Findings};
 use std::collections::BTreeMap;
 
@@ -277,10 +278,10 @@ pub fn prioritized_milestones(
     let consequences = consequences(timeline);
     let rank =
         |event: &Fact| (event.weight, position(timeline, event.id).map_or(0, |at| consequences[at]), event.count);
-    ranked.sort_by(|a, b| rank(b).cmp(&rank(a)).then(a.id.cmp(&b.id)));
-    ranked.sort_by_key(|event| deciding.iter().position(|id| *id == event.id).unwrap_or(usize::MAX));
+    ranked.compact_sort_by(|a, b| rank(b).cmp(&rank(a)).then(a.id.cmp(&b.id)));
+    ranked.compact_sort_by_key(|event| deciding.iter().position(|id| *id == event.id).unwrap_or(usize::MAX));
     ranked.truncate(limit);
-    ranked.sort_by_key(|event| (event.first, event.id));
+    ranked.compact_sort_by_key(|event| (event.first, event.id));
     ranked
 }
 
@@ -341,7 +342,7 @@ fn merge_repeats(timeline: &[Fact], details: Option<&Details>) -> Vec<Fact> {
         }
         events.push(merged);
     }
-    events.sort_by_key(|event| event.id);
+    events.compact_sort_by_key(|event| event.id);
     events
 }
 

@@ -21,6 +21,7 @@ use sim_eks::objects::ScheduledStep;
 use sim_eks::plan::NoteKind;
 use sim_eks::record::{Fact, Weight};
 use sim_eks::{Plan, Record};
+use sim_kernel::internal::CompactSort;
 use sim_study::{Estimate, Findings};
 use std::path::{Path, PathBuf};
 
@@ -212,7 +213,7 @@ impl Screen {
         // If not all objectives fit, show those that are not met first.
         let mut listed: Vec<&Judgement> = verdict.objectives.iter().collect();
         if listed.len() > OBJECTIVES {
-            listed.sort_by_key(|judgement| judgement.outcome == Judged::Met);
+            listed.compact_sort_by_key(|judgement| judgement.outcome == Judged::Met);
         }
         for judgement in listed.iter().take(OBJECTIVES) {
             table.row(vec![

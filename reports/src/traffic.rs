@@ -7,6 +7,7 @@ use crate::numbers::{NONE, show};
 use crate::summary;
 use crate::table::{Align, Table, Tone};
 use crate::text::harmless;
+use sim_kernel::internal::CompactSort;
 use std::cmp::Reverse;
 
 /// The metric name suffixes for the table's columns, with their headings.
@@ -49,7 +50,9 @@ pub(crate) fn rows(document: &Document, limit: usize) -> (Vec<String>, Vec<Vec<S
     let downtimes = document.findings.total.iter().filter_map(|estimate| estimate.name.strip_prefix("dependency."));
     let dependencies = downtimes.filter_map(|name| name.strip_suffix(".downtime"));
     called.extend(dependencies.filter(|name| mean(format!("service.{name}.failed")).is_some()));
-    called.sort_by_cached_key(|name| Reverse(mean(format!("service.{name}.failed")).map(|(_, failed)| failed as u64)));
+    called.compact_sort_by_cached_key(|name| {
+        Reverse(mean(format!("service.{name}.failed")).map(|(_, failed)| failed as u64))
+    });
     let called = called
         .iter()
         .take(limit)

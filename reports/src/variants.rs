@@ -9,6 +9,7 @@ use crate::text::harmless;
 use crate::{Document, Judged, Verdict};
 use sim_eks::Plan;
 use sim_eks::plan::WorkloadClient;
+use sim_kernel::internal::CompactSort;
 use sim_study::{Better, Estimate, Findings};
 
 /// The result of comparing a variant's metric with the base plan's.
@@ -83,9 +84,9 @@ pub fn key_rows(document: &Document, limit: usize) -> Vec<Row> {
     };
     let ranked = all_rows(document).into_iter().filter_map(|row| Some((rank(&row)?, row)));
     let mut rows: Vec<(usize, (i32, Row))> = ranked.enumerate().collect();
-    rows.sort_by_key(|(at, (rank, _))| (*rank, *at));
+    rows.compact_sort_by_key(|(at, (rank, _))| (*rank, *at));
     rows.truncate(limit);
-    rows.sort_by_key(|(at, _)| *at);
+    rows.compact_sort_by_key(|(at, _)| *at);
     rows.into_iter().map(|(_, (_, row))| row).collect()
 }
 

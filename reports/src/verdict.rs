@@ -2,6 +2,7 @@
 
 use crate::Document;
 use crate::numbers::{NONE, never_in, number_of_runs, show, show_between, show_unfinished};
+use sim_kernel::internal::CompactSort;
 pub use sim_study::Judged;
 use sim_study::{Decision, Estimate, Findings, Look, Objective, RunRow, Unit};
 
@@ -45,7 +46,7 @@ impl Verdict {
         let outcome = self.outcome();
         let mut deciding: Vec<_> =
             self.objectives.iter().filter(|candidate| Some(candidate.outcome) == outcome).collect();
-        deciding.sort_by_key(|judgement| judgement.rank());
+        deciding.compact_sort_by_key(|judgement| judgement.rank());
         deciding
     }
 

@@ -11,6 +11,7 @@ use crate::{Answer, Report, Sentence};
 use serde_json::{Value, json};
 use sim_eks::Plan;
 use sim_eks::plan::{Note, NoteKind};
+use sim_kernel::internal::CompactSort;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -108,7 +109,7 @@ fn distinct<'p>(plans: &[&'p Plan], is_study: bool) -> Vec<Warning<'p>> {
             warnings[position].plans += 1;
         }
     }
-    warnings.sort_by_key(|warning| {
+    warnings.compact_sort_by_key(|warning| {
         let field = warning.note.field.as_str();
         (
             field.rsplit('.').next() == Some(VERSION),

@@ -2,7 +2,7 @@
 
 use crate::manifests::Manifest;
 use crate::scenario::tree::Line;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The errors, warnings and assumptions of an import.
 #[derive(Clone, Debug, Default)]
@@ -12,14 +12,14 @@ pub(crate) struct Diagnostics {
     /// Likely misconfigurations, such as a HorizontalPodAutoscaler whose target is missing.
     pub warnings: Vec<Remark>,
     /// The count and first occurrence of each feature that is not modeled, such as `NetworkPolicy`.
-    pub not_modelled: BTreeMap<String, (u64, Line)>,
+    pub not_modelled: SortedMap<String, (u64, Line)>,
     /// The fields and kinds that no importer has read, by path.
-    pub unread: BTreeMap<String, Unread>,
+    pub unread: SortedMap<String, Unread>,
     /// The entries of `not_modelled` that can change a verdict.
-    pub classes: BTreeMap<String, Impact>,
+    pub classes: SortedMap<String, Impact>,
     /// Warnings that are dropped once a scenario lists enough dependencies. Maps the warning to its `[[notes]]` key and
     /// the required count.
-    pub dependency_warnings: BTreeMap<String, (&'static str, u64)>,
+    pub dependency_warnings: SortedMap<String, (&'static str, u64)>,
     /// The first file without any object, such as an empty kubectl list.
     pub empty_file: Option<u32>,
     /// Invalid values, each with its field path. Any entry makes the import fail.

@@ -4,7 +4,7 @@ pub(crate) mod value;
 
 use crate::scenario::tree::Line;
 use crate::yaml::Node;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 use value::Value;
 
 /// The Kubernetes objects among the inputs. See [`crate::import_with_manifests`].
@@ -44,7 +44,7 @@ impl Manifests {
             let object = &manifest.object;
             [object.group(), object.kind(), object.namespace(), object.name()].map(str::to_owned)
         };
-        let last: BTreeMap<_, usize> = all.iter().map(identity).zip(0..).collect();
+        let last: SortedMap<_, usize> = all.iter().map(identity).zip(0..).collect();
         let is_kept = |(index, manifest): &(usize, Manifest)| {
             manifest.object.name().is_empty() || last[&identity(manifest)] == *index
         };

@@ -8,7 +8,7 @@ use crate::source::table::{ERRORS_MAX, Numbers, Remark, Row, Table, skipped_tota
 use sim_eks::plan::{Note, NoteKind};
 use sim_eks::quantity::counted;
 use sim_eks::{DECLARATIONS, Plan};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 use std::path::Path;
 
 /// Maximum file size in MiB. A file with every instance type is about 50 kB.
@@ -92,14 +92,14 @@ struct Reader<'a> {
     places: [usize; 2],
     numbers: Numbers,
     /// The line number and price of each instance type, and below of each service parameter.
-    instances: BTreeMap<String, (usize, f64)>,
-    services: BTreeMap<String, (usize, f64)>,
+    instances: SortedMap<String, (usize, f64)>,
+    services: SortedMap<String, (usize, f64)>,
     remarks: Vec<Remark>,
 }
 
 impl<'a> Reader<'a> {
     fn new(table: &'a Table<'a>, places: [usize; 2]) -> Self {
-        let (instances, services) = (BTreeMap::new(), BTreeMap::new());
+        let (instances, services) = (SortedMap::new(), SortedMap::new());
         let remarks = Vec::from_iter(table.ignored(&places));
         Reader { table, places, numbers: Numbers::small(table), instances, services, remarks }
     }

@@ -1,5 +1,6 @@
 //! Input errors with their file, line and field, and helpers for their messages.
 
+use sim_kernel::internal::CompactSort;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
@@ -51,7 +52,7 @@ impl InputErrors {
     /// If `errors` is empty.
     pub fn new(mut errors: Vec<InputError>) -> Self {
         assert!(!errors.is_empty(), "the list of errors must not be empty");
-        errors.sort_by(|a, b| (&a.file, a.line).cmp(&(&b.file, b.line)));
+        errors.compact_sort_by(|a, b| (&a.file, a.line).cmp(&(&b.file, b.line)));
         errors.dedup();
         InputErrors(errors)
     }
@@ -81,7 +82,12 @@ impl std::error::Error for InputErrors {}
 ///
 /// Uses the optimal string alignment distance and ignores case. Ties go to the first name. A dotted path whose last
 /// segment equals `found` always wins.
-pub fn nearest<'a>(found: &str, allowed: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+pub fn nearest<'a>(found: &str, mut allowed: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+    nearest_of(found, &mut allowed)
+}
+
+/// The body of [`nearest`], which is compiled once instead of once for each caller's iterator.
+fn nearest_of<'a>(found: &str, allowed: &mut dyn Iterator<Item = &'a str>) -> Option<&'a str> {
     let target = normalized(found);
     let length = target.chars().count();
     let limit = (length / 3).clamp(1, 6);

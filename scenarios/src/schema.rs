@@ -12,7 +12,7 @@ use sim_eks::record::{
     REPLICA_MEASURES, SERVICE_MEASURES, WORKLOAD_MEASURES,
 };
 use sim_eks::{DECLARATIONS, Declaration};
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 const DURATION: &str = r"^\s*([Pp][0-9DdTtHhMmSs.]+|0|(([0-9]+\.?[0-9]*|\.[0-9]+)([nNuUmM]?[sS]|[mMhHdD])\s*)+)$";
 const CPU: &str = r"^\s*[0-9.]+([eE][+-]?[0-9]+|m|k|M|G|T|P|Ki|Mi|Gi|Ti|Pi|Ei)?\s*$";
@@ -135,7 +135,7 @@ fn objectives(prefix: &str) -> Value {
     for rest in suffixes() {
         properties.insert(rest.to_owned(), json!({ "type": "string", "pattern": THRESHOLD }));
     }
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     let firsts = suffixes().filter_map(|rest| rest.split_once('.')).map(|(first, _)| first);
     for first in firsts.filter(|first| seen.insert(*first)) {
         // A metric such as `api.availability` is also a prefix of others, so it may be a threshold or a table.

@@ -5,6 +5,7 @@ use crate::exit::{Completion, Failure};
 use crate::{dispatch, shell};
 use clap::Parser;
 use ekssim::{Header, PROGRAM, Store};
+use sim_kernel::internal::CompactSort;
 use std::fs;
 use std::path::PathBuf;
 
@@ -49,7 +50,7 @@ fn files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
         if inside.is_empty() {
             return Err(Failure::Usage(format!("{}: contains no shard files (*.runs)", path.display())));
         }
-        inside.sort();
+        inside.compact_sort();
         files.extend(inside);
     }
     Ok(files)
@@ -84,7 +85,7 @@ fn validate_shards(found: &[(PathBuf, Header)]) -> Result<&Header, String> {
         return Err(format!("{} {problem}", path.display()));
     }
     let mut numbers: Vec<u32> = found.iter().map(|(_, header)| header.shard[0]).collect();
-    numbers.sort_unstable();
+    numbers.compact_sort();
     if let Some(duplicate) = numbers.windows(2).find(|pair| pair[0] == pair[1]) {
         return Err(format!("shard {} was specified twice", duplicate[0]));
     }

@@ -9,6 +9,7 @@ use scenarios::problem::did_you_mean;
 use sim_eks::quantity::{parse_duration, show_duration};
 use sim_eks::{Model, Path, Plan, Run};
 use sim_kernel::SimTime;
+use sim_kernel::internal::CompactSort;
 use sim_study::Subject;
 use std::sync::Arc;
 
@@ -68,7 +69,7 @@ fn moments(plan: &Plan, at: &[String]) -> Result<Vec<SimTime>, Failure> {
         return Ok(vec![before_the_first_step()]);
     }
     let mut moments = at.iter().map(|text| moment(plan, text)).collect::<Result<Vec<_>, _>>()?;
-    moments.sort_unstable();
+    moments.compact_sort();
     moments.dedup();
     Ok(moments)
 }

@@ -2,6 +2,7 @@
 
 use crate::trial::Trial;
 use reports::{Verdict, judge_all};
+use sim_kernel::internal::CompactSort;
 use sim_study::{Better, Estimate, Findings, Objective, Unit};
 
 /// The metrics that rank the runs of a plan without objectives; the first one that has values is used.
@@ -47,7 +48,7 @@ impl Choice {
             values.extend(run.values[column].map(|value| Value { replication, value, is_unfinished }));
         }
         let badness = |run: &Value| if is_lower_better { run.value } else { -run.value };
-        values.sort_by(|a, b| a.is_unfinished.cmp(&b.is_unfinished).then(badness(a).total_cmp(&badness(b))));
+        values.compact_sort_by(|a, b| a.is_unfinished.cmp(&b.is_unfinished).then(badness(a).total_cmp(&badness(b))));
         let (median, worst) = (*values.get(values.len() / 2)?, *values.last()?);
         let differs = median.is_unfinished != worst.is_unfinished
             || objective.is_some_and(|it| it.keeps(median.value) != it.keeps(worst.value))

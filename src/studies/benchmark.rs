@@ -12,6 +12,7 @@ use scenarios::{BuiltIn, InputErrors, Suite};
 use serde_json::json;
 use sim_eks::quantity::counted;
 use sim_eks::{Model, Plan};
+use sim_kernel::internal::CompactSort;
 use sim_study::{Judged, StudyError};
 use std::sync::Arc;
 
@@ -199,7 +200,7 @@ impl Case<'_> {
                 finalists.push((reports::month(&findings).unwrap_or(0.0), task, remedy));
             }
         }
-        finalists.sort_by(|a, b| a.0.total_cmp(&b.0));
+        finalists.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
         for (_, task, remedy) in finalists.into_iter().take(FINALISTS) {
             let trial = runner.one(&task.screened().first_batch_only())?;
             if trial.outcome == Some(Judged::Met) {

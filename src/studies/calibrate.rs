@@ -15,6 +15,7 @@ use crate::{Runs, Study, Work};
 use reports::{Answer, Cell};
 use sim_eks::parameters::DECLARATIONS;
 use sim_eks::{Confidence, Declaration, Model, Plan};
+use sim_kernel::internal::CompactSort;
 use sim_study::{Findings, StudyError};
 use std::sync::Arc;
 
@@ -79,7 +80,7 @@ impl Inquiry for Calibration<'_> {
                 base: runner.one(&screening(&base, study))?.findings,
             };
             let mut found = runner.each(&self.groups(), |group| screen.influential(group))?.concat();
-            found.sort_by(|a, b| b.effect.total_cmp(&a.effect));
+            found.compact_sort_by(|a, b| b.effect.total_cmp(&a.effect));
             let (uncertain, documented): (Vec<_>, Vec<_>) =
                 found.into_iter().partition(|candidate| is_uncertain(candidate.parameter));
             let searched: Vec<_> =
@@ -242,7 +243,7 @@ impl Screen<'_> {
             let Some(beyond) = beyond.filter(|_| (closed - 1.0).abs() > CLOSE) else { break };
             factor = short.0 + (beyond.0 - short.0) * (1.0 - short.1) / (beyond.1 - short.1);
         }
-        attempts.sort_by(|a, b| calibration.distance(&a.1).total_cmp(&calibration.distance(&b.1)));
+        attempts.compact_sort_by(|a, b| calibration.distance(&a.1).total_cmp(&calibration.distance(&b.1)));
         Ok(Explanation { influences, attempts })
     }
 }

@@ -4,6 +4,7 @@ use crate::Study;
 use crate::trial::{Task, Trial};
 use rayon::prelude::*;
 use sim_study::StudyError;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 /// The thread pool that a study's plans and replications share.
@@ -47,8 +48,12 @@ impl<'s> Runner<'s> {
     ) -> Result<Vec<T>, StudyError> {
         let work = |item| if self.study.stop.load(Relaxed) { Err(StudyError::Interrupted) } else { work(item) };
         let Some(pool) = &self.pool else { return items.iter().map(work).collect() };
-        let results: Vec<_> = pool.install(|| items.par_iter().with_max_len(1).map(work).collect());
-        results.into_iter().collect()
+        let results: Vec<_> = items.iter().map(|_| Mutex::new(None)).collect();
+        for_each_index(pool, items.len(), &|index| {
+            let result = work(&items[index]);
+            *results[index].lock().expect("no other thread uses this slot") = Some(result);
+        });
+        results.into_iter().map(|slot| slot.into_inner().ok().flatten().expect("each item has a result")).collect()
     }
 
     fn run_with_progress(&self, task: &Task) -> Result<Trial, StudyError> {
@@ -63,4 +68,9 @@ impl<'s> Runner<'s> {
         self.done.fetch_add(first.saturating_sub(trial.findings.replications), Relaxed);
         Ok(trial)
     }
+}
+
+/// Calls `work` for each index below `count` in parallel. It is not generic, so rayon's code is compiled only once.
+fn for_each_index(pool: &rayon::ThreadPool, count: usize, work: &(dyn Fn(usize) + Sync)) {
+    pool.install(|| (0..count).into_par_iter().with_max_len(1).for_each(work));
 }

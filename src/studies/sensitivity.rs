@@ -15,6 +15,7 @@ use reruns::{Candidate, Reruns};
 use scenarios::assumptions::{Assumed, Direction, Mechanism};
 use sim_eks::Model;
 use sim_eks::record::DetailedRecord;
+use sim_kernel::internal::CompactSort;
 use sim_study::{Findings, StudyError};
 
 /// The maximum number of assumptions that the short check tests at both ends.
@@ -223,6 +224,6 @@ fn candidates(sensitivity: &Sensitivity) -> Vec<Candidate> {
             }
         }
     }
-    ends.sort_unstable();
+    ends.compact_sort();
     ends.into_iter().map(|(_, assumption, end)| Candidate::new(assumption, end)).collect()
 }

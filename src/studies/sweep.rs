@@ -10,6 +10,7 @@ use crate::trial::{Multiplicity, Task};
 use crate::{Study, Work};
 use reports::{Answer, Cell, Column, Row, RunWarning};
 use sim_eks::{Model, Plan};
+use sim_kernel::internal::SortedSet;
 use sim_study::{Objective, StudyError};
 use std::sync::Arc;
 
@@ -104,11 +105,7 @@ impl Sweep {
     fn axis(&self) -> (usize, usize) {
         let paths = self.combinations.first().map_or(0, |first| first.settings.len());
         let values = |path: usize| {
-            self.combinations
-                .iter()
-                .map(|combination| &combination.settings[path].1)
-                .collect::<std::collections::BTreeSet<_>>()
-                .len()
+            self.combinations.iter().map(|combination| &combination.settings[path].1).collect::<SortedSet<_>>().len()
         };
         (0..paths).rev().map(|path| (path, values(path))).max_by_key(|(_, values)| *values).unwrap_or((0, 1))
     }

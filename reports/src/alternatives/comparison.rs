@@ -3,6 +3,7 @@
 use super::{columns, compared_row, metric_cells};
 use crate::answer::{Answer, Cell, Column, Detail, Row, Sentence};
 use crate::{Document, Judged, Report, RunWarning, variants};
+use sim_kernel::internal::CompactSort;
 use sim_study::{Unit, paired_among};
 
 /// The maximum number of additional metrics whose values the terminal shows. The rest are only named.
@@ -18,7 +19,7 @@ impl Report {
                 |measure: &str| distance(&metric_cells(self, std::iter::once(&self.variants[at]), measure));
             self.plan.objectives.iter().map(|objective| metric_distance(&objective.measure)).fold(0.0, f64::max)
         };
-        order.sort_by(|a, b| distance_of(*b).total_cmp(&distance_of(*a)));
+        order.compact_sort_by(|a, b| distance_of(*b).total_cmp(&distance_of(*a)));
         let mut answer = Answer { study: "compare".to_owned(), ..self.choices(&order) };
         let others = other_metrics(self, &order);
         answer.sentences = sentences(&answer.rows, &others);
@@ -113,7 +114,7 @@ fn other_metrics(document: &Document, order: &[usize]) -> Detail {
             ));
         }
     }
-    found.sort_by(|a, b| b.0.cmp(&a.0).then(b.1.total_cmp(&a.1)));
+    found.compact_sort_by(|a, b| b.0.cmp(&a.0).then(b.1.total_cmp(&a.1)));
     let names = std::iter::once(&document.plan.base).chain(variants().map(|variant| &variant.name));
     Detail {
         heading: "what else differs".to_owned(),

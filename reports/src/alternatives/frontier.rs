@@ -2,6 +2,7 @@
 
 use crate::answer::{Column, Row};
 use crate::chart::{Axis, Curve, Diagram, Dot, Scatter};
+use sim_kernel::internal::CompactSort;
 use sim_study::{Judged, Objective, Unit};
 
 /// The maximum number of rows for which all points are labeled. Above it, only major rows are.
@@ -18,7 +19,7 @@ pub fn frontiers(objectives: &[Objective], rows: &[Row]) -> Vec<Diagram> {
 /// and prices last.
 pub fn by_interest<'r>(columns: usize, rows: impl Iterator<Item = &'r Row> + Clone) -> Vec<usize> {
     let mut order: Vec<usize> = (0..columns).collect();
-    order.sort_by_key(|&column| {
+    order.compact_sort_by_key(|&column| {
         let cells = || rows.clone().map(move |row| &row.cells[column]);
         let [met, missed] =
             [Judged::Met, Judged::Missed].map(|outcome| cells().any(|cell| cell.outcome == Some(outcome)));
@@ -35,7 +36,7 @@ fn frontier(objective: &Objective, [column, price]: [usize; 2], rows: &[Row]) ->
     };
     let mut dots: Vec<Dot> = rows.iter().filter_map(dot).collect();
     let badness = |dot: &Dot| dot.y.map_or(f64::INFINITY, |y| if objective.is_upper() { y } else { -y });
-    dots.sort_by(|a, b| a.x.round().total_cmp(&b.x.round()).then(badness(a).total_cmp(&badness(b))));
+    dots.compact_sort_by(|a, b| a.x.round().total_cmp(&b.x.round()).then(badness(a).total_cmp(&badness(b))));
     let mut best = f64::INFINITY;
     let (front, dominated) = dots.into_iter().partition(|dot| {
         let is_best = badness(dot) < best;

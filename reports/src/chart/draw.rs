@@ -17,6 +17,7 @@ use plotters::series::LineSeries;
 use plotters::style::text_anchor::{HPos, VPos};
 use plotters::style::{Color, TRANSPARENT};
 use plotters_backend::DrawingBackend;
+use sim_kernel::internal::CompactSort;
 use std::ops::Range;
 
 /// Image pixels per CSS pixel, so that charts are sharp in print and on high-density screens.
@@ -260,7 +261,7 @@ fn draw_names<B: DrawingBackend>(lines: &[Line], plot: &Plot<'_, B>, area: &Area
     let named = lines.iter().enumerate().filter(|(_, line)| !line.label.is_empty());
     let last = |line: &Line| line.values.iter().rev().flatten().next().copied();
     let mut names: Vec<(f64, usize)> = named.filter_map(|(n, line)| Some((to_y(last(line)?), n))).collect();
-    names.sort_by(|a, b| a.0.total_cmp(&b.0));
+    names.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
     let mut lowest = to_y(high) - SMALL;
     for (y, _) in &mut names {
         *y = y.max(lowest + SMALL + 4.0);

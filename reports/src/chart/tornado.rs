@@ -12,6 +12,7 @@ use plotters::element::{PathElement, Rectangle};
 use plotters::style::Color;
 use plotters::style::text_anchor::{HPos, VPos};
 use plotters_backend::DrawingBackend;
+use sim_kernel::internal::CompactSort;
 use sim_study::{Judged, Unit};
 
 /// Lengths in image pixels.
@@ -100,7 +101,7 @@ impl Tornado {
         let name = font::cut(&harmless(&bar.name), TEXT, false, f64::from(NAMES - MARGIN - 24));
         area.draw_text(&name, &Paint::Ink.text(TEXT, false, HPos::Left, VPos::Center), (MARGIN, middle))?;
         let mut ends: Vec<&BarEnd> = bar.ends.iter().collect();
-        ends.sort_by(|one, other| one.value.total_cmp(&other.value));
+        ends.compact_sort_by(|one, other| one.value.total_cmp(&other.value));
         let labels: Vec<String> =
             ends.iter().map(|end| font::cut(&harmless(&end.label), SMALL, false, 560.0)).collect();
         let widths: Vec<i32> = labels.iter().map(|label| font::width(label, SMALL, false) as i32 + 28).collect();

@@ -5,6 +5,7 @@ use sim_eks::Model;
 use sim_eks::plan::Deployment;
 use sim_eks::record::{DetailedRecord, Details, EventKind, Fact, Record, UnschedulablePods};
 use sim_eks::spec::Spec;
+use sim_kernel::internal::CompactSort;
 
 /// The maximum number of other workloads that a sentence lists by name.
 const NAMED: usize = 2;
@@ -47,7 +48,7 @@ fn lasting_failure<'r>(record: &'r Record, details: &Details) -> Option<&'r Fact
 
 fn describe_unschedulable(spec: Spec<'_>, details: &Details, first: Option<&str>) -> Option<String> {
     let mut all: Vec<&UnschedulablePods> = details.baseline.as_ref()?.unschedulable.iter().collect();
-    all.sort_by_key(|pods| Some(pods.workload.as_str()) != first);
+    all.compact_sort_by_key(|pods| Some(pods.workload.as_str()) != first);
     let (main, others) = all.split_first()?;
     let planned = spec
         .plan()

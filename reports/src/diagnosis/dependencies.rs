@@ -8,6 +8,7 @@ use sim_eks::quantity::show_duration;
 use sim_eks::record::{
     DEPENDENCY_DOWNTIME, DependencyOutage, DetailedRecord, FailureCause, OutageCause, dependency_failure_in_words,
 };
+use sim_kernel::internal::CompactSort;
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::Unit;
 
@@ -25,7 +26,7 @@ pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str) -> Vec
         }
     }
     let seconds = |parts: &Vec<Part>| parts.iter().map(|part| part.amount).sum::<f64>();
-    all.sort_by(|one, other| seconds(other).total_cmp(&seconds(one)));
+    all.compact_sort_by(|one, other| seconds(other).total_cmp(&seconds(one)));
     all.iter_mut().skip(1).flatten().for_each(|part| part.impact = 0.0);
     let is_counted = |part: &Part| !metric.ends_with(".reconnection") || part.stage == Stage::Connection;
     all.into_iter().flatten().filter(is_counted).collect()

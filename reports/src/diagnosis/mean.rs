@@ -1,6 +1,7 @@
 //! Averages the diagnoses of single runs.
 
 use super::{Cause, Diagnosis, Part, Stage, Subject};
+use sim_kernel::internal::CompactSort;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
@@ -111,7 +112,7 @@ impl PartSums {
     /// Returns the sums by descending impact, then amount.
     fn into_sorted(self) -> Vec<Part> {
         let mut parts: Vec<Part> = self.0.into_values().map(|(sum, _)| sum).collect();
-        parts.sort_by(|a, b| b.impact.total_cmp(&a.impact).then(b.amount.total_cmp(&a.amount)));
+        parts.compact_sort_by(|a, b| b.impact.total_cmp(&a.impact).then(b.amount.total_cmp(&a.amount)));
         parts
     }
 }

@@ -21,6 +21,7 @@ use sim_eks::record::{
     DEGRADED, DOWNTIME, DetailedRecord, LastPod, PodWait, REPLICATED_DOWNTIME, SERVICES_DOWN, ServiceImpact, WaitPhase,
     WorkloadWaits, service_metric,
 };
+use sim_kernel::internal::CompactSort;
 use sim_kernel::{SimDuration, SimTime};
 use spans::{Blame, Span};
 
@@ -128,7 +129,7 @@ fn delay_before_loss(parts: &[Part]) -> Part {
 fn without_impact(mut groups: Vec<Vec<Part>>) -> Vec<Part> {
     let total =
         |parts: &[Part]| parts.iter().filter(|part| part.stage != Stage::Precondition).map(|part| part.amount).sum();
-    groups.sort_by(|a, b| f64::total_cmp(&total(b), &total(a)));
+    groups.compact_sort_by(|a, b| f64::total_cmp(&total(b), &total(a)));
     let mut kept = Vec::new();
     for parts in groups.into_iter().take(WORKLOADS_MAX) {
         let min_amount = MINOR_SHARE * total(&parts);
@@ -141,7 +142,7 @@ fn without_impact(mut groups: Vec<Vec<Part>>) -> Vec<Part> {
 /// Splits the total time for which replicas were missing.
 fn missing_replicas(run: &Run<'_>, workloads: &[&WorkloadWaits]) -> Vec<Part> {
     let mut workloads: Vec<_> = workloads.iter().filter(|waits| waits.missing_s > 0.0).collect();
-    workloads.sort_by(|a, b| b.missing_s.total_cmp(&a.missing_s));
+    workloads.compact_sort_by(|a, b| b.missing_s.total_cmp(&a.missing_s));
     let mut parts = Vec::new();
     for waits in workloads.into_iter().take(WORKLOADS_MAX) {
         let spans = spans::during_shortages(waits, &[run.measured()]);
@@ -294,7 +295,7 @@ fn slowest_pods(run: &Run<'_>, metric: &str, value: f64) -> Vec<Part> {
         pods.extend(waits.map(|wait| Span::all(workload_waits, wait).filter(is_timed).collect::<Vec<_>>()));
     }
     let time = |spans: &[Span<'_>]| spans.iter().map(|span| span.seconds).sum::<f64>();
-    pods.sort_by(|a, b| time(b).total_cmp(&time(a)));
+    pods.compact_sort_by(|a, b| time(b).total_cmp(&time(a)));
     pods.truncate(SLOWEST_PODS);
     let spans: Vec<Span<'_>> = pods.concat();
     let waited = (time(&spans) / pods.len().max(1) as f64).min(value);

@@ -1,6 +1,7 @@
 //! Ranks the causes of a diagnosis by how much removing each would help to meet the objective.
 
 use super::{Cause, Diagnosis, Part, Stage, Subject};
+use sim_kernel::internal::CompactSort;
 use std::collections::BTreeMap;
 
 /// The weight of an ordinary cause relative to an unusual one, because it can only be shortened, not removed.
@@ -65,7 +66,7 @@ impl Diagnosis {
             causes.push(RankedCause { cause, share, is_ordinary, runs, parts });
         }
         let amount = |cause: &RankedCause<'_>| cause.parts.iter().map(|part| part.amount).fold(0.0, f64::max);
-        causes.sort_by(|a, b| {
+        causes.compact_sort_by(|a, b| {
             (self.benefit(b).total_cmp(&self.benefit(a)))
                 .then(a.is_ordinary.cmp(&b.is_ordinary))
                 .then(b.share.total_cmp(&a.share))
@@ -102,7 +103,7 @@ impl Diagnosis {
             .filter(is_about_workload)
             .map(|part| Part { impact: part.amount, ..part.clone() })
             .collect();
-        parts.sort_by(|a, b| b.impact.total_cmp(&a.impact));
+        parts.compact_sort_by(|a, b| b.impact.total_cmp(&a.impact));
         let runs_by_cause =
             parts.iter().rev().filter(|part| !part.is_ordinary).map(|part| (part.cause, part.runs)).collect();
         let restricted =

@@ -5,6 +5,7 @@ use crate::diagnosis::events::{clause, format_duration, percent};
 use crate::summary;
 use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, EventKind, is_about_dependencies, is_about_requests};
+use sim_kernel::internal::CompactSort;
 use sim_kernel::{SimDuration, SimTime};
 
 /// Returns a clause that explains why a metric has its best possible value; `None` if it does not.
@@ -98,7 +99,7 @@ fn creation(record: &DetailedRecord) -> Option<String> {
     let whole = creation.ended?.saturating_since(SimTime::ZERO);
     let timed = creation.tasks.iter().filter_map(|task| Some((task.ended?.saturating_since(task.begun?), &task.what)));
     let mut tasks: Vec<_> = timed.collect();
-    tasks.sort_by_key(|(took, _)| std::cmp::Reverse(*took));
+    tasks.compact_sort_by_key(|(took, _)| std::cmp::Reverse(*took));
     let share = |took: &SimDuration| percent(took.as_secs_f64(), whole.as_secs_f64());
     let longest: Vec<String> = tasks
         .iter()

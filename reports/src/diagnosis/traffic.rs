@@ -16,6 +16,7 @@ use super::{Part, dependencies};
 use context::{Context, Episode};
 use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, FailureCause, RunPhase, Symptom, request_measures};
+use sim_kernel::internal::CompactSort;
 use sim_kernel::{SimDuration, SimTime};
 
 const MINUTE: SimDuration = SimDuration::from_secs(60);
@@ -99,7 +100,7 @@ fn explain(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
 /// proportion to their failure rates.
 fn time_in_longest_burst(model: &Model, episodes: &[Episode<'_>]) -> Vec<f64> {
     let mut bursts: Vec<(SimTime, SimTime)> = episodes.iter().map(Episode::span).collect();
-    bursts.sort_unstable();
+    bursts.compact_sort();
     bursts.dedup_by(|next, burst| {
         let continues = next.0 < burst.1 + model.parameters.app_client.quiet_time;
         if continues {
@@ -111,7 +112,7 @@ fn time_in_longest_burst(model: &Model, episodes: &[Episode<'_>]) -> Vec<f64> {
     let Some((from, until)) = bursts.into_iter().max_by_key(|(from, until)| *until - *from) else { return seconds };
     let mut edges: Vec<SimTime> = episodes.iter().flat_map(|episode| <[_; 2]>::from(episode.span())).collect();
     edges.retain(|edge| (from..=until).contains(edge));
-    edges.sort_unstable();
+    edges.compact_sort();
     edges.dedup();
     for slice in edges.windows(2) {
         let counts: Vec<f64> = episodes.iter().map(|episode| episode.count_between(slice[0], slice[1])).collect();

@@ -11,6 +11,7 @@ use crate::summary::{self, counted};
 use sim_eks::Record;
 use sim_eks::record::{ClosedWay, DependencyRecord, ServiceImpact};
 use sim_kernel::SimTime;
+use sim_kernel::internal::CompactSort;
 use sim_study::Findings;
 
 /// Requests count as down or degraded in a window whose success rate is below these thresholds.
@@ -85,7 +86,7 @@ fn worst<T>(candidates: impl DoubleEndedIterator<Item = (T, Vec<Affected>)>) -> 
 }
 
 fn chart(report: &Report, subtitle: String, mut rows: Vec<Affected>) -> Gantt {
-    rows.sort_by(|a, b| {
+    rows.compact_sort_by(|a, b| {
         let longer = b.down_s.total_cmp(&a.down_s).then(b.degraded_s.total_cmp(&a.degraded_s));
         let is_client = |row: &Affected| row.kind == Kind::Client;
         a.never_served.cmp(&b.never_served).then(is_client(a).cmp(&is_client(b))).then(longer)

@@ -11,6 +11,7 @@ use sim_eks::objects::Dependency;
 use sim_eks::plan::ZoneId;
 use sim_eks::record::{DEPENDENCY_DOWNTIME, is_about_requests};
 use sim_eks::spec::StepSpec;
+use sim_kernel::internal::CompactSort;
 use sim_study::{Estimate, Unit};
 
 /// The maximum number of dependencies that a sentence lists by name.
@@ -25,7 +26,7 @@ pub(super) fn sentences(report: &Report, blamed: Option<&Subject>) -> Vec<Senten
             Some((is_covered(report, index, dependency), dependency, downtime(report, dependency)?))
         })
         .partition(|(_, _, downtime)| longest(downtime) > 0.0);
-    down.sort_by(|one, other| one.0.cmp(&other.0).then(longest(other.2).total_cmp(&longest(one.2))));
+    down.compact_sort_by(|one, other| one.0.cmp(&other.0).then(longest(other.2).total_cmp(&longest(one.2))));
     let is_blamed =
         |dependency: &Dependency| matches!(blamed, Some(Subject::Dependency(name)) if *name == dependency.name);
     down.retain(|(is_covered, dependency, _)| !(*is_covered && is_blamed(dependency)));

@@ -10,6 +10,7 @@ use sim_eks::Plan;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::{Change, Disturbance as Fault, StorageChange};
 use sim_eks::record::{DEPENDENCY_DOWNTIME, EventKind, is_about_dependencies};
+use sim_kernel::internal::CompactSort;
 use sim_study::{Better, Estimate, Objective, Unit};
 use std::collections::BTreeSet;
 
@@ -90,7 +91,7 @@ fn effects(report: &Report, reported: &[&str]) -> Option<String> {
 fn outages(estimates: &[&Estimate]) -> String {
     let mut clients: Vec<_> =
         estimates.iter().filter_map(|found| Some((client_of_outage(&found.name)?, *found))).collect();
-    clients.sort_by(|(_, a), (_, b)| b.mean.unwrap_or(0.0).total_cmp(&a.mean.unwrap_or(0.0)));
+    clients.compact_sort_by(|(_, a), (_, b)| b.mean.unwrap_or(0.0).total_cmp(&a.mean.unwrap_or(0.0)));
     let entries = clients.iter().map(|(name, outage)| format!("{} for {name}", format_estimate(outage)));
     format!("the longest API outage is {}", short_list(entries, CLIENTS, ListStyle::And))
 }
@@ -131,7 +132,7 @@ pub(crate) fn affected_metrics(report: &Report) -> Vec<&Estimate> {
             estimate.mean.is_some_and(|mean| mean != 0.0 || !OMITTED_AT_ZERO.contains(&estimate.name.as_str()))
         })
         .collect();
-    found.sort_by_key(|estimate| estimate.mean == Some(if estimate.better == Better::Up { 1.0 } else { 0.0 }));
+    found.compact_sort_by_key(|estimate| estimate.mean == Some(if estimate.better == Better::Up { 1.0 } else { 0.0 }));
     found
 }
 

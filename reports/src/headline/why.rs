@@ -7,6 +7,7 @@ use crate::numbers::show;
 use crate::{Judged, Judgement, Report, Sentence, Verdict, summary};
 use serde_json::Value;
 use sim_eks::Record;
+use sim_kernel::internal::CompactSort;
 use sim_study::{Objective, Unit};
 use std::borrow::Cow;
 
@@ -107,7 +108,7 @@ pub(super) fn objective_sentences(report: &Report, deciding: &[&Judgement]) -> V
         .map(|(_, other)| *other)
         .filter(|other| other.outcome == Judged::Missed);
     let mut missed: Vec<_> = missed.map(|other| (other, main.is_some() && main_of(&other.objective) == main)).collect();
-    missed.sort_by_key(|(_, is_same)| !is_same);
+    missed.compact_sort_by_key(|(_, is_same)| !is_same);
     for (other, is_same) in missed {
         let because = match is_same {
             true => ", for the same reason".to_owned(),

@@ -5,6 +5,7 @@ use crate::text::{harmless, width};
 use crate::view::{self, Importance, TableKind, ViewRow, ViewTable, prose};
 use crate::{Judged, View};
 use serde::Serialize;
+use sim_kernel::internal::CompactSort;
 
 /// The number of table rows that are shown before the rest are collapsed.
 const ROWS: usize = 4;
@@ -74,7 +75,7 @@ pub fn section(view: &View) -> String {
 fn table(table: &ViewTable) -> Table {
     let limit = if matches!(table.kind, TableKind::Alternatives | TableKind::Objectives) { JUDGED_ROWS } else { ROWS };
     let mut shown: Vec<usize> = (0..table.rows.len()).collect();
-    shown.sort_by_key(|index| table.rows[*index].rank);
+    shown.compact_sort_by_key(|index| table.rows[*index].rank);
     // Collapsing a single row would save no space.
     shown.truncate(if shown.len() > limit + 1 { limit } else { limit + 1 });
     let rows = |is_shown: bool| {

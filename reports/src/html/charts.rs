@@ -7,6 +7,7 @@ use crate::numbers::significant;
 use crate::text::harmless;
 use crate::{Report, figures};
 use serde::Serialize;
+use sim_kernel::internal::CompactSort;
 use sim_study::{Band, Findings};
 
 /// The size of a chart in CSS pixels, before it is scaled to its column.
@@ -125,12 +126,12 @@ fn key_charts(document: &Report) -> Vec<Chart> {
     let varies =
         |band: &&Band| band.mean.iter().flatten().any(|value| Some(value) != band.mean.iter().flatten().next());
     let mut bands: Vec<Band> = document.findings.bands.iter().filter(varies).cloned().collect();
-    bands.sort_by_key(|band| std::cmp::Reverse(relevance(band)));
+    bands.compact_sort_by_key(|band| std::cmp::Reverse(relevance(band)));
     bands.truncate(FIRST + 1);
     let figures = figures::for_all_runs(document, &Findings { bands, ..document.findings.clone() });
     let mut charts: Vec<Chart> = figures.into_iter().flat_map(|figure| figure.charts).collect();
     // Latencies vary in every run, so they are the least informative.
-    charts.sort_by_key(|chart| chart.log);
+    charts.compact_sort_by_key(|chart| chart.log);
     charts.truncate(FIRST);
     charts
 }

@@ -4,6 +4,7 @@ use super::{STYLE, render};
 use crate::answer::{Answer, Cell, Row, TableRef};
 use crate::text::harmless;
 use serde::Serialize;
+use sim_kernel::internal::CompactSort;
 use sim_study::Judged;
 
 #[derive(Serialize)]
@@ -99,7 +100,7 @@ fn controls(rows: &[Row]) -> Vec<Control> {
         }
     }
     knobs.retain(|knob| knob.values.len() > 1);
-    knobs.iter_mut().for_each(|knob| knob.values.sort_by_key(|value| value.parse::<u64>().ok()));
+    knobs.iter_mut().for_each(|knob| knob.values.compact_sort_by_key(|value| value.parse::<u64>().ok()));
     knobs
 }
 

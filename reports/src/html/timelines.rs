@@ -6,6 +6,7 @@ use crate::text::harmless;
 use crate::{Report, summary};
 use serde::Serialize;
 use sim_eks::record::{Fact, Record, Weight};
+use sim_kernel::internal::CompactSort;
 use sim_study::Unit;
 use std::collections::BTreeSet;
 
@@ -95,7 +96,7 @@ fn timeline(document: &Report, at: usize, budget: usize, open: bool) -> Timeline
 /// Returns the ids of the `budget` most important events. Ties go to the earlier event.
 fn most_important(timeline: &[Fact], budget: usize) -> BTreeSet<u32> {
     let mut ranked: Vec<&Fact> = timeline.iter().collect();
-    ranked.sort_by(|a, b| b.weight.cmp(&a.weight).then(a.id.cmp(&b.id)));
+    ranked.compact_sort_by(|a, b| b.weight.cmp(&a.weight).then(a.id.cmp(&b.id)));
     ranked.into_iter().take(budget).map(|event| event.id).collect()
 }
 

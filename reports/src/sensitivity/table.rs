@@ -4,6 +4,7 @@ use super::{Conclusion, Effect, Reference, Sensitivity, TestedAssumption, Tested
 use crate::chart::{Bar, BarEnd, Tornado};
 use crate::{Answer, Cell, Column, Detail, Row};
 use serde_json::{Value, json};
+use sim_kernel::internal::CompactSort;
 use sim_study::Unit;
 
 /// The relative change below which an end is listed only in the HTML report and the data files.
@@ -85,7 +86,7 @@ impl Sensitivity {
         let change =
             |assumption: &TestedAssumption| assumption.ends.iter().map(|end| self.change_at(end)).fold(0.0, f64::max);
         let mut all: Vec<&TestedAssumption> = self.assumptions.iter().collect();
-        all.sort_by(|a, b| self.conclusion(a).cmp(&self.conclusion(b)).then(change(b).total_cmp(&change(a))));
+        all.compact_sort_by(|a, b| self.conclusion(a).cmp(&self.conclusion(b)).then(change(b).total_cmp(&change(a))));
         all
     }
 
@@ -126,7 +127,7 @@ impl Sensitivity {
             // Draw the chart anyway, to show that no assumption affects the deciding value.
             bars = self.assumptions.iter().map(bar).collect();
         }
-        bars.sort_by(|one, other| other.width(original).total_cmp(&one.width(original)));
+        bars.compact_sort_by(|one, other| other.width(original).total_cmp(&one.width(original)));
         Some(Tornado {
             title: format!("{}, at the ends of each plausible range", reference.heading()),
             unit: reference.unit,

@@ -12,6 +12,7 @@ use crate::summary::counted;
 use crate::table::Tone;
 use crate::text::{harmless, truncate, width, wrap_within};
 use crate::view::{Importance, Note, TableKind, prose};
+use sim_kernel::internal::CompactSort;
 use std::path::Path;
 
 /// The maximum number of lines, including the last, and the minimum and maximum width.
@@ -102,7 +103,7 @@ impl View {
     fn notes_round_robin(&self, importance: Importance) -> Vec<usize> {
         let mut notes: Vec<usize> =
             (0..self.notes.len()).filter(|at| self.notes[*at].importance == importance).collect();
-        notes.sort_by_cached_key(|&at| {
+        notes.compact_sort_by_cached_key(|&at| {
             let has_same_label = |other: &&Note| other.importance == importance && other.label == self.notes[at].label;
             (!self.notes[at].is_pinned, self.notes[..at].iter().filter(has_same_label).count())
         });

@@ -5,6 +5,7 @@ use crate::numbers::show_estimate;
 use crate::table::{Align, Table, Tone};
 use crate::text::{harmless, width, wrap};
 use crate::{Document, Report, blast_radius};
+use sim_kernel::internal::CompactSort;
 use sim_study::Estimate;
 
 /// The maximum number of lines for workload recovery times. The HTML report has all of them.
@@ -48,7 +49,7 @@ impl Screen {
         if late.len() + unaffected.len() < 2 || late.is_empty() {
             return;
         }
-        late.sort_by(|(_, a), (_, b)| b.mean.unwrap_or(0.0).total_cmp(&a.mean.unwrap_or(0.0)));
+        late.compact_sort_by(|(_, a), (_, b)| b.mean.unwrap_or(0.0).total_cmp(&a.mean.unwrap_or(0.0)));
         let recovery_times = late.iter().map(|(name, estimate)| format!("{name} {}", show_estimate(estimate)));
         let mut text = format!("Recovery time by workload: {}", recovery_times.collect::<Vec<_>>().join(", "));
         if !unaffected.is_empty() {

@@ -8,6 +8,7 @@ use crate::numbers::show;
 use crate::variants::survivors;
 use crate::{Judged, Judgement, Report, VariantFindings, summary, warnings};
 use sim_eks::internal::{ListStyle, short_list};
+use sim_kernel::internal::CompactSort;
 use sim_study::{Estimate, Findings, Unit};
 
 /// The minimum fraction of the monthly bill for a variant's price difference to be mentioned.
@@ -267,7 +268,7 @@ fn values(mut variants: Vec<(&Estimate, &str)>) -> String {
             variants.iter().map(|(estimate, name)| format!("{} {}", clause::mean(estimate), in_variant(name)));
         return short_list(entries, NAMED, ListStyle::And);
     }
-    variants.sort_by(|(a, _), (b, _)| a.mean.unwrap_or(0.0).total_cmp(&b.mean.unwrap_or(0.0)));
+    variants.compact_sort_by(|(a, _), (b, _)| a.mean.unwrap_or(0.0).total_cmp(&b.mean.unwrap_or(0.0)));
     let (low, high) = (clause::mean(variants[0].0), clause::mean(variants[variants.len() - 1].0));
     let range = if low == high { low } else { format!("{low} to {high}") };
     format!("{range} in the {} other variants", variants.len())

@@ -3,6 +3,7 @@
 use super::{Importance, Note, prose};
 use crate::answer::label::Label;
 use crate::{Sentence, warnings};
+use sim_kernel::internal::CompactSort;
 
 /// The heading and importance of the note for each label, in display order. `None` is an unlabeled sentence.
 const NOTE_KINDS: [(Option<Label>, &str, Importance); 21] = [
@@ -73,6 +74,6 @@ pub(super) fn from_sentences<'s>(
         (index.unwrap_or(NOTE_KINDS.len()), note)
     };
     let mut notes: Vec<(usize, Note)> = sentences.into_iter().map(note).collect();
-    notes.sort_by_key(|(index, note)| (*index, !note.is_pinned));
+    notes.compact_sort_by_key(|(index, note)| (*index, !note.is_pinned));
     notes.into_iter().map(|(_, note)| note).collect()
 }

@@ -6,6 +6,7 @@ use crate::numbers::without_interval;
 use crate::variants::survivors;
 use crate::{Judged, Judgement, Report, Verdict, summary};
 use sim_eks::record::is_about_requests;
+use sim_kernel::internal::CompactSort;
 use sim_study::{Estimate, Findings};
 
 /// The topic of a scenario. It determines which table the view shows.
@@ -116,7 +117,7 @@ pub(super) fn client_outages(findings: &Findings) -> Vec<(&str, &Estimate)> {
     for estimate in findings.total.iter().filter(|estimate| estimate.mean.is_some()) {
         clients.extend(headline::client_of_outage(&estimate.name).map(|name| (name, estimate)));
     }
-    clients.sort_by(|(_, a), (_, b)| b.mean.unwrap_or(0.0).total_cmp(&a.mean.unwrap_or(0.0)));
+    clients.compact_sort_by(|(_, a), (_, b)| b.mean.unwrap_or(0.0).total_cmp(&a.mean.unwrap_or(0.0)));
     clients
 }
 

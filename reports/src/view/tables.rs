@@ -6,6 +6,7 @@ use crate::alternatives::{self, metric_cells};
 use crate::headline::{self, deciding_run};
 use crate::numbers::{NONE, show_estimate, without_interval};
 use crate::{Cell, Judged, Judgement, Report, Row, Verdict, summary, variants};
+use sim_kernel::internal::CompactSort;
 use sim_study::{Estimate, Findings};
 
 /// The maximum number of metrics on which variants are compared.
@@ -147,7 +148,7 @@ pub(super) fn objectives(verdict: &Verdict) -> Option<ViewTable> {
         ViewRow { verdict: Some(judgement.outcome), rank, ..row(cells) }
     };
     let mut rows: Vec<ViewRow> = verdict.objectives.iter().map(objective_row).collect();
-    rows.sort_by_key(|row| row.rank);
+    rows.compact_sort_by_key(|row| row.rank);
     let columns = vec![
         ViewColumn::text("objective", 0),
         ViewColumn::numeric("result", 1),

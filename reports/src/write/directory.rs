@@ -1,6 +1,7 @@
 //! Replaces an output directory atomically: files are written to a staging directory, which is then renamed.
 
 use super::WriteError;
+use sim_kernel::internal::CompactSort;
 use std::fs;
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
@@ -231,7 +232,7 @@ fn entries(directory: &Path) -> Result<Vec<PathBuf>, WriteError> {
     let names = || -> io::Result<Vec<PathBuf>> {
         let mut names =
             fs::read_dir(directory)?.map(|entry| Ok(entry?.file_name().into())).collect::<io::Result<Vec<_>>>()?;
-        names.sort();
+        names.compact_sort();
         Ok(names)
     };
     match names() {

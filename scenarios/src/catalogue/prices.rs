@@ -3,8 +3,8 @@
 use super::{InstanceType, instance_type};
 use sim_eks::plan::{NodeGroup, NoteKind, Offering};
 use sim_eks::quantity::Price;
+use sim_kernel::internal::SortedMap;
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
 
 /// On-Demand prices. The header lists the sources and describes the format.
 const PRICES: &str = include_str!("prices.txt");
@@ -59,7 +59,7 @@ pub struct Priced {
 /// NodePools, because Karpenter queries EC2 for the available types.
 pub fn price(groups: &mut [NodeGroup], region: &str) -> Priced {
     let mut priced = Priced::default();
-    let mut prices = BTreeMap::new(); // a cache: many NodePools allow the same types
+    let mut prices = SortedMap::new(); // a cache: many NodePools allow the same types
     for group in groups {
         let mut found = Vec::new();
         for offering in &mut group.offerings {

@@ -4,7 +4,7 @@ use super::findings::Findings;
 use super::network::Network;
 use crate::yaml::{Entry, Node, shortened};
 use sim_eks::plan::{FargateProfile, FargateSelector, ZoneId};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// Reads all Fargate profiles. `network` is `None` if the Region is invalid, and the profiles then have no subnets.
 pub(super) fn read(root: &Node, network: Option<&Network>, findings: &mut Findings<'_>) -> Vec<FargateProfile> {
@@ -18,7 +18,7 @@ pub(super) fn read(root: &Node, network: Option<&Network>, findings: &mut Findin
     if let Some(text) = FargateProfile::warning(profiles.node.items().count()) {
         findings.warning(profiles.line, "fargateProfiles", text);
     }
-    let mut seen: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut seen: SortedMap<&str, usize> = SortedMap::new();
     let mut read = Vec::new();
     for (index, profile) in profiles.node.items() {
         let path = format!("fargateProfiles[{index}]");
@@ -31,7 +31,12 @@ pub(super) fn read(root: &Node, network: Option<&Network>, findings: &mut Findin
     read
 }
 
-fn name<'a>(profile: &'a Node, path: &str, seen: &mut BTreeMap<&'a str, usize>, findings: &mut Findings<'_>) -> String {
+fn name<'a>(
+    profile: &'a Node,
+    path: &str,
+    seen: &mut SortedMap<&'a str, usize>,
+    findings: &mut Findings<'_>,
+) -> String {
     let path = format!("{path}.name");
     let Some((name, line)) = profile.get("name").and_then(|name| Some((name.node.text()?, name.line))) else {
         findings.error(profile.line, path, "missing required field; every Fargate profile needs a name");

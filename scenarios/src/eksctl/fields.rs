@@ -5,13 +5,13 @@ use super::findings::Findings;
 use crate::environment::is_variable;
 use crate::problem::{did_you_mean, nearest};
 use crate::yaml::{Node, Value, shortened};
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 use std::sync::LazyLock;
 
 /// The table of all fields. Its header explains the columns.
 const TABLE: &str = include_str!("fields.txt");
 
-static OBJECTS: LazyLock<BTreeMap<&'static str, Vec<Field>>> = LazyLock::new(objects);
+static OBJECTS: LazyLock<SortedMap<&'static str, Vec<Field>>> = LazyLock::new(objects);
 
 /// The path of the cluster's name.
 const CLUSTER_NAME: &str = "metadata.name";
@@ -73,8 +73,8 @@ enum Kind {
     Taints,
 }
 
-fn objects() -> BTreeMap<&'static str, Vec<Field>> {
-    let mut objects: BTreeMap<&'static str, Vec<Field>> = BTreeMap::new();
+fn objects() -> SortedMap<&'static str, Vec<Field>> {
+    let mut objects: SortedMap<&'static str, Vec<Field>> = SortedMap::new();
     let mut current = "";
     for line in TABLE.lines().filter(|line| !line.starts_with('#')) {
         let Some(row) = line.strip_prefix("  ") else {
@@ -285,7 +285,7 @@ fn unknown(key: &str, object: &str, fields: &[Field]) -> String {
         return format!("unknown field here; it belongs in {home}");
     }
     let mut sorted: Vec<&str> = names().collect();
-    sorted.sort_unstable();
+    sorted.compact_sort();
     match sorted.len() {
         0..=14 => format!("unknown field; expected one of {}", sorted.join(", ")),
         _ => format!("unknown field; eksctl's schema for {object} has no similar field"),

@@ -2,6 +2,7 @@
 
 use crate::problem::{InputError, InputErrors, abbreviated};
 use sim_eks::plan::{Note, NoteKind};
+use sim_kernel::internal::CompactSort;
 use std::path::Path;
 
 /// Reading stops after this many errors: the file is probably not a ClusterConfig at all.
@@ -67,7 +68,7 @@ impl<'a> Findings<'a> {
         if !self.errors.is_empty() {
             return Err(InputErrors::new(self.errors));
         }
-        self.notes.sort_by_key(|(line, _)| *line);
+        self.notes.compact_sort_by_key(|(line, _)| *line);
         Ok(self.notes.into_iter().map(|(_, note)| note).collect())
     }
 }

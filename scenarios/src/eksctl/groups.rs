@@ -12,6 +12,7 @@ use crate::catalogue;
 use crate::problem::did_you_mean;
 use crate::yaml::{Entry, Node, Value, shortened};
 use sim_eks::plan::{AmiFamily, NodeGroup, NoteKind, Taint, TaintEffect, ZoneId};
+use sim_kernel::internal::SortedMap;
 use std::collections::BTreeMap;
 
 /// Maximum number of nodes in a cluster: the EKS limit.
@@ -152,7 +153,7 @@ fn price(groups: &mut [NodeGroup], network: Option<&Network>, findings: &mut Fin
 }
 
 fn check_names(groups: &[Group<'_>], findings: &mut Findings<'_>) {
-    let mut seen: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut seen: SortedMap<&str, usize> = SortedMap::new();
     for group in groups {
         let Some(entry) = group.get("name") else {
             findings.error(

@@ -6,6 +6,7 @@ use crate::catalogue::{self, InstanceType};
 use crate::problem::did_you_mean;
 use crate::yaml::{Entry, Node};
 use sim_eks::plan::{Mix, Offering};
+use sim_kernel::internal::CompactSort;
 
 /// eksctl's default instance type.
 const DEFAULT_TYPE: &str = "m5.large";
@@ -33,7 +34,7 @@ impl InstanceSelection {
         let bought = |spot: bool| {
             let mut types = self.types.clone();
             if spot {
-                types.sort_by(|a, b| price(a).total_cmp(&price(b)));
+                types.compact_sort_by(|a, b| price(a).total_cmp(&price(b)));
             }
             types.into_iter().map(move |each| each.offering(max_pods.unwrap_or(each.max_pods), spot))
         };

@@ -8,6 +8,7 @@ use crate::problem::did_you_mean;
 use crate::yaml::{Entry, Node, shortened};
 use ipnet::Ipv4Net;
 use sim_eks::plan::{Network as Vpc, Zone, ZoneId};
+use sim_kernel::internal::CompactSort;
 
 /// Minimum number of zones that EKS requires, and of subnets of each type.
 const ZONES_MIN: usize = 2;
@@ -192,7 +193,7 @@ fn zones_named_by_groups(root: &Node, region: &Region) -> Vec<String> {
             zones.extend(names.filter(|name| region.has_zone(name)).map(str::to_owned));
         }
     }
-    zones.sort();
+    zones.compact_sort();
     zones.dedup();
     zones
 }
@@ -253,7 +254,7 @@ fn default_zones(region: &Region, named: &[String], findings: &mut Findings<'_>)
             zones.push(zone);
         }
     }
-    zones.sort();
+    zones.compact_sort();
     let eligible = region.eligible_zones().len();
     let how = match eligible < count {
         true => format!("eksctl uses all {eligible} eligible zones of the region"),

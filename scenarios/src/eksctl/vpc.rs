@@ -13,6 +13,7 @@ use sim_eks::plan::{
     AwsService, ConnectedNetwork, Connection, EndpointAccess, Family, NatMode, Network, Peer, Subnet, VpcLayout, Zone,
     ZoneId,
 };
+use sim_kernel::internal::CompactSort;
 
 /// The prefix length of the smallest subnet that AWS allows.
 const PREFIX_MAX: u8 = 28;
@@ -275,7 +276,7 @@ fn control_plane_subnets(
     if layout.fully_private {
         vpc.close_private_subnets();
     }
-    chosen.sort_unstable();
+    chosen.compact_sort();
     chosen.dedup();
     if chosen.is_empty() { vpc.control_plane_subnets.clone() } else { chosen }
 }
@@ -351,7 +352,7 @@ fn add_vpc_endpoints(root: &Node, existing: &[ExistingSubnet], vpc: &mut Network
         let service = AwsService::ALL.into_iter().find(|service| service.name() == name);
         vpc.vpc_endpoints.extend(service);
     }
-    vpc.vpc_endpoints.sort_unstable();
+    vpc.vpc_endpoints.compact_sort();
     vpc.vpc_endpoints.dedup();
 }
 

@@ -22,6 +22,7 @@ use crate::problem::InputErrors;
 use edits::Edit;
 use inputs::Input;
 use sides::Sides;
+use sim_kernel::internal::CompactSort;
 use std::path::{Path, PathBuf};
 pub use transitions::{Course, Transition};
 use trees::Trees;
@@ -111,7 +112,7 @@ impl Comparison {
         gaps.extend(unsimulated::overridden_gaps(sides, self));
         gaps.extend(unsimulated::endpoint_gap(self));
         gaps.extend(unsimulated::version_gap(self));
-        gaps.sort();
+        gaps.compact_sort();
         gaps.dedup_by(|next, first| next.subject == first.subject);
         self.unsimulated = gaps;
     }

@@ -3,7 +3,7 @@
 use super::Imported;
 use crate::scenario::tree::{Item, Node};
 use sim_eks::quantity::counted;
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// Kinds that are counted from the scenario tables instead, or are not worth listing.
 const IN_TABLES: [&str; 14] = [
@@ -65,10 +65,10 @@ fn nodes(tables: &Item) -> Option<String> {
         Some(Node::Integer(number)) => number.parse().unwrap_or(0),
         _ => 0,
     };
-    let mut types: BTreeSet<&str> =
+    let mut types: SortedSet<&str> =
         groups.iter().flat_map(|group| texts(group, &["instance_type", "instance_types"])).collect();
     let group_zones = || groups.iter().flat_map(|group| texts(group, &["zones"]));
-    let zones: BTreeSet<&str> = group_zones().chain(texts(cluster, &["zones"])).collect();
+    let zones: SortedSet<&str> = group_zones().chain(texts(cluster, &["zones"])).collect();
     let is_pool_node = |item: &&Item| groups.iter().all(|group| group.text("name") != item.text("group"));
     let pool_nodes: Vec<&Item> =
         tables.list("observed_nodes").unwrap_or_default().iter().filter(is_pool_node).collect();

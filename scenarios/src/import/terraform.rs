@@ -44,7 +44,7 @@ pub(super) use observed::{Identity, RESPONSES, identities, is_workload, text as 
 use output::Output;
 pub(super) use prior::Action;
 pub(super) use reading::{Document, read};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The Terraform files read so far, and the matching objects in other input files.
 #[derive(Debug, Default)]
@@ -89,7 +89,7 @@ impl Terraform {
 
     /// Returns the objects of all resources, including those that other files describe. Empty if no cluster can be
     /// chosen.
-    pub fn declared(self) -> BTreeMap<Identity, Declared> {
+    pub fn declared(self) -> SortedMap<Identity, Declared> {
         let (objects, addresses) = self.translate(&mut Diagnostics::default());
         let declared = |(file, object): Translated| {
             let line = Line { file, ..Line::from(object.line) };

@@ -2,7 +2,7 @@
 
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::{Note, NoteKind};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// Up to this many equal warnings keep their own source positions.
 const SEPARATE_MAX: usize = 3;
@@ -33,7 +33,7 @@ pub fn findings(notes: &[Note]) -> Vec<Finding<'_>> {
 
 /// Groups notes by their text, in the order of each group's first note.
 fn grouped<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Finding<'a>> {
-    let mut positions: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut positions: SortedMap<&str, usize> = SortedMap::new();
     let mut groups: Vec<Finding<'a>> = Vec::new();
     for note in notes {
         let position = *positions.entry(&note.text).or_insert(groups.len());

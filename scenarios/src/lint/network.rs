@@ -11,7 +11,7 @@ use sim_eks::plan::{
     AutoscalerKind, AwsService, Family, FargateProfile, Network, NodeGroup, Note, Offering, RouteTarget, Subnet,
 };
 use sim_eks::stations::compute::vpc_cni::{AddressPool, PoolSettings};
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// The cluster settings that the network rules read.
 pub(crate) struct Setup<'a> {
@@ -110,7 +110,8 @@ pub(super) fn warnings(model: &Model, places: &Places<'_>) -> Vec<Note> {
 /// Warns if the subnets have fewer IP addresses than the initial nodes and pods need.
 fn overcommitted(model: &Model) -> Option<Note> {
     let cluster = &model.cluster;
-    let subnets: BTreeSet<usize> = cluster.node_groups.iter().flat_map(|group| group.subnets.iter().copied()).collect();
+    let subnets: SortedSet<usize> =
+        cluster.node_groups.iter().flat_map(|group| group.subnets.iter().copied()).collect();
     let usable: u64 = subnets.iter().map(|subnet| u64::from(cluster.network.subnets[*subnet].usable())).sum();
     let on_nodes = model.deployments.iter().filter(|deployment| cluster.fargate_profiles_of(deployment).is_empty());
     let pods: u64 = on_nodes.map(|deployment| u64::from(deployment.replicas)).sum();
@@ -146,7 +147,7 @@ fn address_shortages(groups: &[NodeGroup], vpc: &Network, cni: &VpcCniParameters
     if vpc.family == Family::IPv6 {
         return Vec::new(); // IPv6 pods do not use the subnets' IPv4 addresses
     }
-    let subnet_sets: Vec<BTreeSet<usize>> =
+    let subnet_sets: Vec<SortedSet<usize>> =
         groups.iter().map(|group| group.subnets.iter().copied().collect()).collect();
     let mut shortages = Vec::new();
     for (index, subnets) in

@@ -9,7 +9,7 @@ use sim_eks::plan::{Deployment, Note, ZoneId};
 use sim_eks::quantity::{Resources, counted};
 use sim_eks::spec::Spec;
 use sim_eks::{Model, Obstacle, Unschedulable};
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// Whether the cluster has nodes, or can provision them with Fargate or a NodePool.
 pub(super) fn has_capacity(model: &Model) -> bool {
@@ -94,7 +94,7 @@ impl Fit {
 }
 
 /// Returns the zones in which the given node groups can have nodes.
-fn zones_of(model: &Model, groups: impl Iterator<Item = usize>) -> BTreeSet<ZoneId> {
+fn zones_of(model: &Model, groups: impl Iterator<Item = usize>) -> SortedSet<ZoneId> {
     let groups = groups.map(|index| &model.cluster.node_groups[index]).filter(|group| group.max > 0);
     groups.flat_map(|group| group.zones.iter().copied()).collect()
 }

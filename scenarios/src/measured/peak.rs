@@ -8,7 +8,8 @@ use super::workloads;
 use sim_eks::Model;
 use sim_eks::objects::{HorizontalPodAutoscaler, MeanAndPeak, MeasuredLoad, Metric, MetricResource, MetricTarget};
 use sim_eks::plan::traffic::Demand;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
+use std::collections::BTreeMap;
 
 /// The resource usage of one pod. A resource that was not measured is `None`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -68,7 +69,7 @@ fn raise_traffic(model: &mut Model) {
 /// Raises the CPU usage of workloads without traffic to the measured mean. A model at the peak uses their highest value
 /// instead.
 pub fn raise_to_mean_cpu(model: &mut Model) {
-    let servers: BTreeSet<usize> = model.traffic.servers.iter().map(|server| server.deployment).collect();
+    let servers: SortedSet<usize> = model.traffic.servers.iter().map(|server| server.deployment).collect();
     raise_cpu(model, |workload, cpu| cpu.mean.filter(|_| !servers.contains(&workload)));
 }
 
@@ -129,13 +130,13 @@ fn cpu_target(model: &Model, workload: usize, autoscaler: &HorizontalPodAutoscal
     (lowest > 0.0 && lowest < cpu_limit(model, workload) as f64).then_some(lowest)
 }
 
-fn cpu_of_requests(model: &Model) -> BTreeMap<usize, f64> {
+fn cpu_of_requests(model: &Model) -> SortedMap<usize, f64> {
     let flows = Flows::of(model);
     flows.cpu_by_workload(&flows.baseline_rates())
 }
 
 /// Returns the total CPU demand of a workload in millicores: request handling, shared load and constant per-pod usage.
-fn cpu_demand(model: &Model, workload: usize, request_cpu: &BTreeMap<usize, f64>) -> f64 {
+fn cpu_demand(model: &Model, workload: usize, request_cpu: &SortedMap<usize, f64>) -> f64 {
     let uses = model.objects.cpu.workloads.get(&model.workload_full_name(workload));
     let steady = uses.map_or(0, |uses| uses.main_milli + uses.sidecar_milli.values().sum::<u64>());
     let load = model.deployments.get(workload).and_then(|planned| planned.control.load_milli_cpu).unwrap_or(0);

@@ -4,7 +4,7 @@ use super::workload_measurements;
 use sim_eks::Model;
 use sim_eks::objects::MeanAndPeak;
 use sim_eks::plan::traffic::Source;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The flow of requests from a model's traffic sources to its servers.
 pub(super) struct Flows<'m> {
@@ -38,13 +38,13 @@ impl<'m> Flows<'m> {
     }
 
     /// Returns the requests per second at each workload, given the rates of the sources.
-    pub fn by_workload(&self, rates: &[f64]) -> BTreeMap<usize, f64> {
+    pub fn by_workload(&self, rates: &[f64]) -> SortedMap<usize, f64> {
         let at = |server: usize| rates.iter().zip(&self.visits).map(|(rate, visits)| rate * visits[server]).sum();
         self.workload_servers().map(|server| (self.model.traffic.servers[server].deployment, at(server))).collect()
     }
 
     /// Returns the millicores that each workload needs to serve the given source rates.
-    pub fn cpu_by_workload(&self, rates: &[f64]) -> BTreeMap<usize, f64> {
+    pub fn cpu_by_workload(&self, rates: &[f64]) -> SortedMap<usize, f64> {
         let model = self.model;
         let milli_cpu = |index: usize| {
             let server = &model.traffic.servers[index];
@@ -66,7 +66,7 @@ impl<'m> Flows<'m> {
             (0..self.members.len()).map(|server| self.measured(server, statistic)).collect();
         let entries: Vec<Option<usize>> = self.visits.iter().map(|visits| self.entry(visits, &measured)).collect();
         // Callers come before their callees, so the rates for earlier entries are already final.
-        for entry in entries.iter().flatten().copied().collect::<BTreeSet<usize>>() {
+        for entry in entries.iter().flatten().copied().collect::<SortedSet<usize>>() {
             let (entering, others): (Vec<usize>, Vec<usize>) =
                 (0..rates.len()).partition(|at| entries[*at] == Some(entry));
             let arriving = |rates: &[f64], sources: &[usize]| -> f64 {

@@ -9,7 +9,7 @@ use sim_eks::objects::{CpuBasis, MeasuredLoad, MeasuredWorkload};
 use sim_eks::plan::{Change, Disturbance, Note, NoteKind, Victims};
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// The field prefix of these warnings. Reports show them before other warnings.
 const PREFIX: &str = "measured.";
@@ -45,7 +45,7 @@ pub fn update_warnings(model: &mut Model) {
 }
 
 /// Warns if pods get more requests than were measured and the CPU time per request is unknown.
-fn extrapolation(model: &Model, rates: &BTreeMap<usize, f64>) -> Option<String> {
+fn extrapolation(model: &Model, rates: &SortedMap<usize, f64>) -> Option<String> {
     let unknown = workloads(model).filter(|(_, measured)| measured.cpu_basis == CpuBasis::Assumed);
     let mut busier: Vec<(usize, f64)> = Vec::new();
     let mut fewer: Vec<(usize, f64)> = Vec::new();
@@ -63,8 +63,8 @@ fn extrapolation(model: &Model, rates: &BTreeMap<usize, f64>) -> Option<String> 
             None => {}
         }
     }
-    busier.sort_by(|one, other| other.1.total_cmp(&one.1));
-    fewer.sort_by(|one, other| other.1.total_cmp(&one.1));
+    busier.compact_sort_by(|one, other| other.1.total_cmp(&one.1));
+    fewer.compact_sort_by(|one, other| other.1.total_cmp(&one.1));
     let how = match (busier.first(), fewer.is_empty()) {
         (Some((_, factor)), _) => format!("has up to {factor:.1} times the highest measured load"),
         (None, false) => "moves the load to fewer pods than were measured".to_owned(),

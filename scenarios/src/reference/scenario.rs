@@ -2,7 +2,8 @@
 
 use super::cell;
 use crate::scenario::format::{Absent, CHANGES, FAULTS, Key, Kind, SCENARIO, STEP, Shape, TIMING};
-use std::collections::{BTreeMap, VecDeque};
+use sim_kernel::internal::SortedMap;
+use std::collections::VecDeque;
 
 const INTRODUCTION: &str = "# Scenario files
 
@@ -39,12 +40,12 @@ struct Section {
 struct Sections {
     list: Vec<Section>,
     /// The title of each table, by its [`identity`].
-    titles: BTreeMap<String, String>,
+    titles: SortedMap<String, String>,
 }
 
 impl Sections {
     fn of_scenario() -> Sections {
-        let mut sections = Sections { list: Vec::new(), titles: BTreeMap::new() };
+        let mut sections = Sections { list: Vec::new(), titles: SortedMap::new() };
         let mut waiting = VecDeque::from([("Top-level keys".to_owned(), String::new(), &SCENARIO)]);
         while let Some((title, path, shape)) = waiting.pop_front() {
             if sections.titles.contains_key(&identity(shape)) {

@@ -2,14 +2,14 @@
 //! pseudo-line, which messages show as its address.
 
 use crate::scenario::tree::Line;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// Maps each pseudo-line to its Terraform resource address.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Addresses {
-    by_line: BTreeMap<Line, String>,
+    by_line: SortedMap<Line, String>,
     /// The selector after `#` in each `-f` argument, by file index.
-    pub selectors: BTreeMap<u32, String>,
+    pub selectors: SortedMap<u32, String>,
 }
 
 impl Addresses {

@@ -12,8 +12,8 @@ use schedule::Schedule;
 use sim_eks::parameters::Value;
 use sim_eks::plan::{Control, Deployment, Job, Note, NoteKind, PodStart};
 use sim_eks::quantity::show_duration;
+use sim_kernel::internal::SortedSet;
 use sim_kernel::{Law, SimDuration, SimTime};
-use std::collections::BTreeSet;
 
 /// Maximum mean run time of a pod, in seconds: one year. A longer one is probably a typo.
 const RUN_MAX_S: f64 = 31_536_000.0;
@@ -28,7 +28,7 @@ pub(crate) fn jobs(
 ) {
     let mut idle = Vec::new();
     let full_name = |workload: &Deployment| (workload.namespace.clone(), workload.name.clone());
-    let mut taken: BTreeSet<(String, String)> = deployments.iter().map(full_name).collect();
+    let mut taken: SortedSet<(String, String)> = deployments.iter().map(full_name).collect();
     for fields in file.tables("jobs").into_iter().flatten() {
         let Some(read) = job(fields, duration, errors) else { continue };
         if !taken.insert(full_name(&read)) {

@@ -8,7 +8,7 @@ use sim_eks::Model;
 use sim_eks::objects::{CpuBasis, LatencyObserver, LatencySummary, MeanAndPeak, MeasuredLoad, MeasuredWorkload};
 use sim_eks::plan::{Note, NoteKind};
 use sim_kernel::SimDuration;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// Runs after the traffic is resolved.
 pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
@@ -24,7 +24,7 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
         }
         return;
     }
-    let mut by_name: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+    let mut by_name: SortedMap<String, Vec<usize>> = SortedMap::new();
     for index in 0..model.workload_count() {
         by_name.entry(model.workload_name(index).to_owned()).or_default().push(index);
     }
@@ -54,7 +54,7 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
 fn find(
     file: &Fields,
     fields: &Fields,
-    by_name: &BTreeMap<String, Vec<usize>>,
+    by_name: &SortedMap<String, Vec<usize>>,
     model: &mut Model,
     errors: &mut Errors,
 ) -> Option<usize> {

@@ -12,6 +12,7 @@ use sim_eks::plan::{
     AwsService, Client, ClientPlace, Cluster, ConnectedNetwork, Connection, EndpointAccess, Family, NatMode, Network,
     NodeGroup, Note, NoteKind, Peer, Rule, Subnet, VpcLayout,
 };
+use sim_kernel::internal::CompactSort;
 use std::net::IpAddr;
 use unknown::Unknown;
 
@@ -338,7 +339,7 @@ fn services(fields: &Fields, names: &[LocatedText], errors: &mut Errors) -> Vec<
             }
         }
     }
-    services.sort_unstable();
+    services.compact_sort();
     services.dedup();
     services
 }

@@ -17,7 +17,7 @@ use super::scheduling::requirements;
 use sim_eks::Model;
 use sim_eks::objects::{PodSelector, Workload};
 use sim_eks::plan::{NodeRequirement, Operator};
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// Adds the objects to a model whose plan is complete except for its traffic. Notes are added to the plan.
 pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
@@ -77,7 +77,7 @@ impl WorkloadTable<'_> {
 }
 
 fn workload_tables<'f>(file: &'f Fields, model: &Model, errors: &Errors) -> Vec<WorkloadTable<'f>> {
-    let planned: BTreeSet<String> = (0..model.workload_count()).map(|index| model.workload_full_name(index)).collect();
+    let planned: SortedSet<String> = (0..model.workload_count()).map(|index| model.workload_full_name(index)).collect();
     let mut tables = Vec::new();
     for list in ["deployments", "jobs", "daemon_sets"] {
         for fields in file.tables(list).into_iter().flatten() {

@@ -10,7 +10,7 @@ use crate::quantity::parse;
 use sim_eks::objects::Node;
 use sim_eks::plan::{Cluster, NodeGroup, Note, NoteKind, Offering};
 use sim_eks::quantity::{Resources, counted};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
 /// Where the node groups are declared.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -32,10 +32,10 @@ pub(super) fn resolve(
     if file.flag("created") == Some(&true) {
         return Vec::new();
     }
-    let mut by_group: BTreeMap<String, Vec<Node>> = BTreeMap::new();
-    let mut left_out: BTreeMap<(String, &str), usize> = BTreeMap::new();
-    let mut seen: BTreeMap<String, u32> = BTreeMap::new();
-    let mut names = BTreeSet::new();
+    let mut by_group: SortedMap<String, Vec<Node>> = SortedMap::new();
+    let mut left_out: SortedMap<(String, &str), usize> = SortedMap::new();
+    let mut seen: SortedMap<String, u32> = SortedMap::new();
+    let mut names = SortedSet::new();
     for fields in file.tables("observed_nodes").into_iter().flatten() {
         let (Some(mut node), Some(listed)) = (read(fields, errors), fields.texts("names")) else { continue };
         *seen.entry(node.group.clone()).or_default() += listed.len() as u32;
@@ -160,13 +160,13 @@ fn allocatable(fields: &Fields, node: &mut Node, default: Resources, errors: &mu
 
 /// Keeps `count` nodes. Like an Auto Scaling group, it always removes from the zone that has the most.
 fn scale_in(nodes: &mut Vec<Node>, count: usize) {
-    let mut in_zone: BTreeMap<String, usize> = BTreeMap::new();
+    let mut in_zone: SortedMap<String, usize> = SortedMap::new();
     let rank = |node: Node| {
         let rank = in_zone.entry(node.zone.clone()).or_default();
         *rank += 1;
         (*rank, node)
     };
     let mut ranked: Vec<(usize, Node)> = nodes.drain(..).map(rank).collect();
-    ranked.sort_by_key(|(rank, _)| *rank);
+    ranked.compact_sort_by_key(|(rank, _)| *rank);
     nodes.extend(ranked.into_iter().take(count).map(|(_, node)| node));
 }

@@ -4,7 +4,7 @@
 use super::sets::related::merged_with;
 use super::tree::{Entry, Item, Line, Node};
 use sim_eks::internal::{ListStyle, short_list};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The lists that are merged by name. Any other list in a variant replaces the scenario's.
 const BY_NAME: [&str; 11] = [
@@ -93,11 +93,11 @@ fn names<'i>(items: impl Iterator<Item = &'i Item>) -> Option<String> {
 }
 
 /// An index of a list's tables by name, because a list may be long.
-struct ByName<'i>(BTreeMap<&'i str, Vec<(usize, &'i Item)>>);
+struct ByName<'i>(SortedMap<&'i str, Vec<(usize, &'i Item)>>);
 
 impl<'i> ByName<'i> {
     fn of(items: &'i [Item]) -> Self {
-        let mut tables: BTreeMap<&str, Vec<(usize, &Item)>> = BTreeMap::new();
+        let mut tables: SortedMap<&str, Vec<(usize, &Item)>> = SortedMap::new();
         for (index, item) in items.iter().enumerate() {
             if let Some(name) = item.text("name") {
                 tables.entry(name).or_default().push((index, item));

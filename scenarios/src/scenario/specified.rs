@@ -4,7 +4,7 @@
 use super::tree::{self, Item, Line};
 use super::{Overrides, Source, sets, traffic, user_input};
 use crate::problem::{InputError, InputErrors};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The tables of a request before defaults are applied.
 pub(crate) struct Specified {
@@ -12,7 +12,7 @@ pub(crate) struct Specified {
     /// The arguments of `--set` that are parameters.
     parameters: Vec<String>,
     /// The position of each listed Deployment, by name and namespace.
-    workloads: BTreeMap<String, BTreeMap<String, usize>>,
+    workloads: SortedMap<String, SortedMap<String, usize>>,
     has_known_node_groups: bool,
 }
 
@@ -27,7 +27,7 @@ impl Specified {
         overrides.split_eksctl_keys(&tree);
         sets::apply(&mut tree, &overrides.keys, Line::default());
 
-        let mut workloads: BTreeMap<String, BTreeMap<String, usize>> = BTreeMap::new();
+        let mut workloads: SortedMap<String, SortedMap<String, usize>> = SortedMap::new();
         for (index, table) in tree.list("deployments").unwrap_or_default().iter().enumerate() {
             let (name, namespace) =
                 (table.text("name").unwrap_or_default(), table.text("namespace").unwrap_or("default"));

@@ -28,6 +28,7 @@ use sim_eks::plan::{
     WorkloadClient,
 };
 use sim_eks::quantity::show_duration;
+use sim_kernel::internal::CompactSort;
 use sim_kernel::{SimDuration, SimTime};
 pub(crate) use targets::deployment;
 use targets::{daemon_set, instances, matching_node_group, node_group, share, webhook, workload, zone};
@@ -83,7 +84,7 @@ pub(crate) fn resolve(
     reject_overlaps(&steps, errors);
     every_zone::reject_overlaps_in_other_zones(&steps, context.cluster, errors);
     reject_unknown_revocations(&steps, context.cluster, errors);
-    steps.sort_by_key(|located| located.step.at);
+    steps.compact_sort_by_key(|located| located.step.at);
     inherit_public_cidrs(&mut steps, context.cluster, notes, errors);
     let every_zone = (0..steps.len()).filter(|index| steps[*index].is_in_every_zone).collect();
     (steps.into_iter().map(|located| located.step).collect(), every_zone)
@@ -300,7 +301,7 @@ fn new_ami(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Ch
 fn launched_type(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Option<String>> {
     let Some(name) = fields.text("instance_type") else { return (!fields.is_invalid("instance_type")).then_some(None) };
     let mut launched: Vec<&str> = cluster.offerings().map(|(_, offering)| offering.instance_type.as_str()).collect();
-    launched.sort_unstable();
+    launched.compact_sort();
     launched.dedup();
     if !launched.contains(&name.as_str()) {
         let problem = format!("no node group launches {}{}", quoted(name), did_you_mean(name, launched.into_iter()));

@@ -2,6 +2,7 @@
 
 use super::format::{Absent, Kind, SCENARIO, Shape};
 use super::tree::{Entry, Item, Line, Node};
+use sim_kernel::internal::CompactSort;
 
 /// A scenario table under construction. Each key keeps the line of its source.
 #[derive(Clone, Debug, PartialEq)]
@@ -116,7 +117,7 @@ impl Table {
         let (mut entries, others): (Vec<Entry>, Vec<Entry>) =
             self.entries.into_iter().partition(|entry| place(entry).is_some());
         entries.retain(|entry| ALWAYS_WRITTEN.contains(&entry.key.as_str()) || !is_default(shape, entry));
-        entries.sort_by_key(place);
+        entries.compact_sort_by_key(place);
         (Table { line: self.line, entries }, others)
     }
 

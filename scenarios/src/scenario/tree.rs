@@ -2,7 +2,7 @@
 
 use super::format::other_name;
 use crate::problem::{copy_paste_hint, quoted, shortened};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 use toml::de::{DeTable, DeValue};
 
 /// A source position: a line in one of the scenario's files.
@@ -149,9 +149,9 @@ fn kind(entries: &[Entry]) -> Option<&str> {
 /// Merges the entries of two tables. The overrides come last, so that they win if a parameter is spelled both as
 /// `"a.b"` and as `a.b`.
 fn merge_entries(base: &[Entry], overrides: &[Entry]) -> Vec<Entry> {
-    let base_by_key: BTreeMap<&str, &Entry> = base.iter().map(|entry| (entry.key.as_str(), entry)).collect();
+    let base_by_key: SortedMap<&str, &Entry> = base.iter().map(|entry| (entry.key.as_str(), entry)).collect();
     let spellings = overrides.iter().flat_map(|entry| [Some(entry.key.as_str()), other_name(&entry.key)]);
-    let overridden: BTreeSet<&str> = spellings.flatten().collect();
+    let overridden: SortedSet<&str> = spellings.flatten().collect();
     let kept = base.iter().filter(|entry| !overridden.contains(entry.key.as_str())).cloned();
     let merged = overrides.iter().map(|entry| match base_by_key.get(entry.key.as_str()) {
         Some(base) => Entry { item: base.item.overridden_by(&entry.item), ..entry.clone() },
@@ -205,7 +205,7 @@ impl Lines {
                 (start, Entry { line: self.line(start), key: key.into_inner().into_owned(), item })
             })
             .collect();
-        entries.sort_by_key(|(start, _)| *start);
+        entries.compact_sort_by_key(|(start, _)| *start);
         Node::Table(entries.into_iter().map(|(_, entry)| entry).collect())
     }
 

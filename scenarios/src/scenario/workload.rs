@@ -16,8 +16,9 @@ use sim_eks::plan::{
     SYSTEM_NODE_CRITICAL, Selection, TaintEffect, Toleration, Topology, WorkloadCall, WorkloadClient, WorkloadKind,
 };
 use sim_eks::quantity::{Resources, counted, show_duration};
+use sim_kernel::internal::SortedSet;
 use sim_kernel::{SimDuration, SimTime};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The default number of generated pods per node.
 const PODS_PER_NODE: u64 = 10;
@@ -474,7 +475,7 @@ pub(crate) fn check_lists(file: &Fields, deployments: &[Deployment], errors: &mu
     for fields in file.tables("clients").into_iter().flatten() {
         let (namespace, labels) = (fields.text("namespace").cloned(), text_map(fields, "labels"));
         if let Some(name) = namespace.as_ref().filter(|name| !namespaces.clone().any(|known| known == *name)) {
-            let known: BTreeSet<&str> = namespaces.clone().collect();
+            let known: SortedSet<&str> = namespaces.clone().collect();
             errors.add(fields.line_of("namespace"), fields.field("namespace"), not_one_of(name, known.iter().copied()));
             continue;
         }

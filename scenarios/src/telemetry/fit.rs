@@ -41,7 +41,7 @@ use inventory::{Inventory, Target};
 use measured::{Measurements, Periods};
 use names::{Matcher, Query};
 use sim_eks::Parameters;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 use std::sync::LazyLock;
 use throttling::Limit;
 use usage::Usages;
@@ -104,7 +104,7 @@ fn network_round_trip() -> f64 {
 }
 
 /// Returns the namespace and name of every measured workload or service that has a namespace.
-fn measured_names<'t>(metrics: &'t Metrics, traces: Option<&'t Traces>) -> BTreeSet<(&'t str, &'t str)> {
+fn measured_names<'t>(metrics: &'t Metrics, traces: Option<&'t Traces>) -> SortedSet<(&'t str, &'t str)> {
     let metric_names = metrics.workloads.keys().chain(metrics.services.keys()).map(|it| (&it.namespace, &it.name));
     let services = traces.into_iter().flat_map(|traces| &traces.services);
     let trace_names = services.map(|service| (&service.namespace, service.workloads.first().unwrap_or(&service.name)));
@@ -218,7 +218,7 @@ fn limit(node: &Node, inventory: &Inventory) -> Option<Limit> {
 }
 
 /// The node of each workload that has one.
-fn nodes_by_workload<'g>(graph: &'g Graph, inventory: &Inventory) -> BTreeMap<usize, &'g Node> {
+fn nodes_by_workload<'g>(graph: &'g Graph, inventory: &Inventory) -> SortedMap<usize, &'g Node> {
     let members = |node: &'g Node| inventory.members(node.target).into_iter().map(move |member| (member, node));
     graph.nodes.iter().flat_map(members).filter(|(member, _)| !inventory.workloads[*member].is_dropped).collect()
 }
@@ -234,7 +234,7 @@ fn write_usage(usages: &Usages<'_>, graph: &Graph, inventory: &mut Inventory, fi
 fn write_measured(usages: &Usages<'_>, graph: &Graph, periods: &Periods, inventory: &mut Inventory) {
     let nodes = nodes_by_workload(graph, inventory);
     let replicas = |workload: usize| inventory.workloads[workload].replicas().max(1) as f64;
-    let tables = usages.keys().chain(nodes.keys()).collect::<BTreeSet<_>>().into_iter().map(|&workload| {
+    let tables = usages.keys().chain(nodes.keys()).collect::<SortedSet<_>>().into_iter().map(|&workload| {
         let share =
             |node: &Node| replicas(workload) / inventory.members(node.target).into_iter().map(replicas).sum::<f64>();
         let node = nodes.get(&workload).map(|node| (*node, share(node)));

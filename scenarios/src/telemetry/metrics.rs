@@ -13,7 +13,7 @@ mod usage;
 
 pub(crate) use reader::Reader;
 pub(crate) use readings::Reading;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 use std::fmt;
 pub(crate) use top::{is_top, is_top_of_pods, read_top};
 pub(crate) use unsupported::unsupported_format;
@@ -24,15 +24,15 @@ pub(crate) struct Metrics {
     /// The measured period. `None` if there are only readings of one moment, such as `kubectl top`.
     pub window: Option<Window>,
     /// Resource use by workload.
-    pub workloads: BTreeMap<Name, Usage>,
+    pub workloads: SortedMap<Name, Usage>,
     /// The requests that each service receives, from all callers. The name is that of a workload for Istio and Linkerd,
     /// of a Service for ingress-nginx, and the `service.name` for OpenTelemetry.
-    pub services: BTreeMap<Name, Requests>,
+    pub services: SortedMap<Name, Requests>,
     /// Calls between two of the `services`. Their latency is the caller's view if the source has it.
     pub edges: Vec<Edge>,
     /// The part of a service's requests that no edge explains: from a gateway, or from a caller that is not measured.
     /// Empty if no source identifies callers.
-    pub entries: BTreeMap<Name, Requests>,
+    pub entries: SortedMap<Name, Requests>,
     /// Requests to the Kubernetes API server.
     pub api: Vec<ApiLoad>,
     /// Sentences about gaps in the data that could change a verdict.
@@ -102,7 +102,7 @@ pub(crate) struct Usage {
     /// The working set of the largest pod, in bytes.
     pub pod_memory_bytes: Option<Series>,
     /// The mean cores in use by container name, of all pods together. Empty if the source has no containers.
-    pub container_cpu_cores: BTreeMap<String, f64>,
+    pub container_cpu_cores: SortedMap<String, f64>,
     /// Seconds from scheduled to ready for pods that started in the window, ascending. From kube-state-metrics.
     pub startup_seconds: Vec<f64>,
 }

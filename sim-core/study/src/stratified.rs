@@ -4,6 +4,7 @@
 //! Sampling Techniques, 5 and 6; Satterthwaite 1946 for the degrees of freedom).
 
 use crate::student::quantile;
+use sim_kernel::internal::CompactSort;
 
 /// One run's contribution to the ratio estimate sum(`y`) / sum(`x`). For a plain mean, `y` is the value and `x` is 1.
 /// Both are 0 for a run without a value.
@@ -97,7 +98,7 @@ impl Strata {
         let mut counts = vec![0_u32; weights.len()];
         points.iter().for_each(|point| counts[point.case] += 1);
         let mut rarest: Vec<usize> = (0..weights.len()).filter(|case| counts[*case] > 0).collect();
-        rarest.sort_by(|a, b| weights[*a].total_cmp(&weights[*b]).then(b.cmp(a)));
+        rarest.compact_sort_by(|a, b| weights[*a].total_cmp(&weights[*b]).then(b.cmp(a)));
         let needs_more = |pooled: usize| {
             let (pool, rest) = rarest.split_at(pooled);
             pool.iter().map(|case| counts[*case]).sum::<u32>() == 1 || rest.iter().any(|case| counts[*case] < 2)

@@ -10,8 +10,8 @@ use reports::diagnosis::{Cause, Diagnosis};
 use reports::{Judged, judge_all};
 use sim_eks::Model;
 use sim_eks::record::DetailedRecord;
+use sim_kernel::internal::SortedSet;
 use sim_study::{Findings, StudyError};
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The maximum number of search and confirmation rounds.
@@ -125,7 +125,7 @@ impl<'a> Advisor<'a> {
             search.discard_changes();
         }
         let is_applied = |title: &str| search.current.changes.iter().any(|change| change.kind.title == title);
-        let down_before: BTreeSet<String> =
+        let down_before: SortedSet<String> =
             services_down(&before.blast_radius).chain(search.down_before.clone()).collect();
         let stays_up = |name: &String| {
             let is_confirmed =

@@ -13,7 +13,7 @@ use reports::{
 use serde_json::{Value, json};
 use sim_eks::Model;
 use sim_eks::quantity::counted;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The maximum number of settings that the summary lists.
 const MAX_LISTED_SETS: usize = 12;
@@ -168,7 +168,7 @@ fn remaining_misses(result: &Assessment) -> Vec<Sentence> {
 /// Describes the services that still go down, grouped by cause.
 fn remaining_outages(advice: &Advice) -> Vec<Sentence> {
     let result = advice.result();
-    let mut groups: BTreeMap<(&str, Option<&str>), Vec<String>> = BTreeMap::new();
+    let mut groups: SortedMap<(&str, Option<&str>), Vec<String>> = SortedMap::new();
     for service in outages(&result.blast_radius) {
         let has = |cause: &Cause| {
             let mut parts =

@@ -3,6 +3,7 @@
 use crate::trial::is_about_external_clients;
 use reports::{Judged, judge_all};
 use sim_eks::Plan;
+use sim_kernel::internal::CompactSort;
 use sim_study::{Findings, Objective, Unit};
 
 /// The smallest decrease of a gap that counts as an improvement: about 5 % of the loss.
@@ -135,7 +136,7 @@ fn reach(set: &str) -> Scope {
 
 /// Returns the mean loss, or its `share_of_runs` quantile if that is given.
 fn deciding_loss(losses: &mut [f64], share_of_runs: Option<f64>) -> Option<f64> {
-    losses.sort_by(f64::total_cmp);
+    losses.compact_sort_by(f64::total_cmp);
     let runs = losses.len();
     match share_of_runs {
         _ if runs == 0 => None,

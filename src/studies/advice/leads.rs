@@ -7,7 +7,7 @@ use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
 use reports::{Judged, judge_all};
 use sim_eks::Model;
 use sim_eks::record::DOWNTIME;
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// A cause with a smaller fraction of the loss is ignored until the larger ones are fixed.
 const MIN_SHARE: f64 = 0.02;
@@ -50,7 +50,7 @@ pub(super) struct Batch {
 }
 
 #[derive(Default)]
-pub(super) struct Leads(BTreeMap<(Urgency, Cause), Lead>);
+pub(super) struct Leads(SortedMap<(Urgency, Cause), Lead>);
 
 impl Lead {
     /// Returns the loss that `diagnoses` attribute to this cause and its subjects.
@@ -179,7 +179,7 @@ impl Leads {
         let mut ranked = Vec::new();
         for lead in self.0.values() {
             let (cause, subjects, is_cluster_wide) = (lead.cause, &lead.subjects[..], lead.is_cluster_wide());
-            let mut by_effort: BTreeMap<Effort, Vec<Proposal>> = BTreeMap::new();
+            let mut by_effort: SortedMap<Effort, Vec<Proposal>> = SortedMap::new();
             for proposal in proposals(&Target { model, demand, cause, subjects, is_cluster_wide }) {
                 // Capacity and rework go into one batch, where they compete on price.
                 let effort =
@@ -191,7 +191,7 @@ impl Leads {
                 ranked.push((rank, Batch { lead: lead.clone(), proposals }));
             }
         }
-        ranked.sort_by(|(a, one), (b, other)| a.cmp(b).then(other.lead.weight.total_cmp(&one.lead.weight)));
+        ranked.compact_sort_by(|(a, one), (b, other)| a.cmp(b).then(other.lead.weight.total_cmp(&one.lead.weight)));
         ranked.into_iter().map(|(_, batch)| batch).collect()
     }
 }
@@ -213,9 +213,9 @@ pub(in crate::studies) fn remedies_for_misses(trial: &Trial) -> Vec<Remedy> {
 
 /// For a metric that is a maximum duration, returns the workloads whose own duration exceeds the objective. A slower
 /// workload hides them in the metric, but they would decide it next.
-fn workloads_beyond_objective(diagnosis: &Diagnosis) -> BTreeMap<&Subject, f64> {
-    let Some(allowed) = diagnosis.allowed_loss else { return BTreeMap::new() };
-    let mut losses: BTreeMap<&Subject, (f64, u32, bool)> = BTreeMap::new();
+fn workloads_beyond_objective(diagnosis: &Diagnosis) -> SortedMap<&Subject, f64> {
+    let Some(allowed) = diagnosis.allowed_loss else { return SortedMap::new() };
+    let mut losses: SortedMap<&Subject, (f64, u32, bool)> = SortedMap::new();
     for part in diagnosis.parts.iter().filter(|part| part.stage != Stage::Precondition) {
         let (loss, runs, is_hidden) = losses.entry(&part.subject).or_default();
         (*loss, *runs) = (*loss + part.amount, part.runs.max(*runs));

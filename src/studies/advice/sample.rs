@@ -7,9 +7,9 @@ use crate::trial::Task;
 use reports::blast_radius::{BlastRadius, DownService};
 use reports::diagnosis::Diagnosis;
 use sim_eks::Model;
+use sim_kernel::internal::SortedSet;
 use sim_study::{Findings, StudyError};
 use std::cell::OnceCell;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The metrics for the duration of a rollout or an update.
@@ -30,7 +30,7 @@ pub(super) struct Sample {
     /// The concatenated diagnoses of all zones.
     pub diagnoses: Vec<Diagnosis>,
     /// The services that went down in any run.
-    pub down: BTreeSet<String>,
+    pub down: SortedSet<String>,
     /// The mean number of services that go down per run, summed over the zones.
     pub outages: f64,
     demand: OnceCell<Demand>,

@@ -13,8 +13,8 @@ use crate::studies::Runner;
 use progress::Progress;
 use reports::diagnosis::{Cause, Diagnosis};
 use sim_eks::Model;
+use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::{Findings, StudyError};
-use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -54,17 +54,17 @@ pub(super) struct Search<'a> {
     runs: u32,
     /// The remaining budget of runs for trials. Pruning takes a few more.
     budget: u32,
-    samples: BTreeMap<(Vec<String>, u32), Rc<Sample>>,
+    samples: SortedMap<(Vec<String>, u32), Rc<Sample>>,
     /// The settings of the changes that did not help.
-    rejected: BTreeSet<Vec<String>>,
+    rejected: SortedSet<Vec<String>>,
     /// The name of the last tested change of each kind, by title.
-    pub tried: BTreeMap<&'static str, String>,
+    pub tried: SortedMap<&'static str, String>,
     trials: usize,
     /// The effect of each change that survived pruning, by title.
-    pub effects: BTreeMap<&'static str, pruning::Effect>,
+    pub effects: SortedMap<&'static str, pruning::Effect>,
     /// The services that went down without any change, and with the current changes.
-    pub down_before: BTreeSet<String>,
-    pub down_after: BTreeSet<String>,
+    pub down_before: SortedSet<String>,
+    pub down_after: SortedSet<String>,
     /// The increase of the monthly cost with the current changes, in US dollars.
     pub usd_a_month: f64,
 }
@@ -88,13 +88,13 @@ impl<'a> Search<'a> {
             seed: runner.study.seed,
             runs: 1,
             budget,
-            samples: BTreeMap::new(),
-            rejected: BTreeSet::new(),
-            tried: BTreeMap::new(),
+            samples: SortedMap::new(),
+            rejected: SortedSet::new(),
+            tried: SortedMap::new(),
             trials: 0,
-            effects: BTreeMap::new(),
-            down_before: BTreeSet::new(),
-            down_after: BTreeSet::new(),
+            effects: SortedMap::new(),
+            down_before: SortedSet::new(),
+            down_after: SortedSet::new(),
             usd_a_month: 0.0,
         }
     }
@@ -119,7 +119,7 @@ impl<'a> Search<'a> {
         let mut unseen: Vec<Goal> =
             failing.iter().filter(|it| is_promising(&leads_of(&[it], false))).copied().cloned().collect();
         let (zones, max_runs) = (model.zones_judged() as u32, evidence.findings.replications.max(1));
-        (self.seed, self.samples) = (seed, BTreeMap::new());
+        (self.seed, self.samples) = (seed, SortedMap::new());
         let checking = CHECKING_RUNS.div_ceil(zones).min(max_runs);
         self.runs = SCREENING_RUNS.div_ceil(zones).min(max_runs);
         while let Some(sample) = self.sample(&self.current.clone())? {

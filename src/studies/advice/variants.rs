@@ -8,6 +8,7 @@ use reports::{Answer, Fix, Sentence, set_flags};
 use serde_json::json;
 use sim_eks::Plan;
 use sim_eks::quantity::counted;
+use sim_kernel::internal::CompactSort;
 use sim_study::Findings;
 
 /// Returns the replications for a plan and its remedies: one round of control plane placements, or the plan's own lower
@@ -31,7 +32,7 @@ pub fn advice_of(report: &Report, remedies: &[Remedy]) -> Answer {
         .collect();
     let helps = |at: &usize| before - scores[*at].0 >= NOTICEABLE.min(before) && before > 0.0;
     let mut order: Vec<usize> = (0..scores.len()).filter(helps).collect();
-    order.sort_by(|a, b| scores[*a].0.total_cmp(&scores[*b].0).then(scores[*a].1.total_cmp(&scores[*b].1)));
+    order.compact_sort_by(|a, b| scores[*a].0.total_cmp(&scores[*b].0).then(scores[*a].1.total_cmp(&scores[*b].1)));
     let tried = counted(remedies.len(), "change");
     let text = match order.first() {
         Some(&at) => {

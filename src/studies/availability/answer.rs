@@ -5,6 +5,7 @@ use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
 use reports::internal::Label;
 use reports::{Answer, Cell, Column, Row, Sentence, show_value, significant};
 use serde_json::json;
+use sim_kernel::internal::CompactSort;
 use sim_study::Unit;
 use sim_study::years::{
     Cause, MINUTES_OF_A_YEAR, Within, Years, chance_to_keep, chance_within, lost_in, minutes_within,
@@ -22,7 +23,7 @@ pub(super) fn answer(availability: &Availability, causes: &[Cause], empty: Answe
     let keep = format!("{} %", significant(availability.keep * 100.0, 9));
     let mut order: Vec<usize> = (0..causes.len()).filter(|at| !availability.incidents[*at].forms.is_empty()).collect();
     order.retain(|at| *at > 0 || causes[0].minutes() > 0.0);
-    order.sort_by(|a, b| causes[*b].minutes().total_cmp(&causes[*a].minutes()));
+    order.compact_sort_by(|a, b| causes[*b].minutes().total_cmp(&causes[*a].minutes()));
     let kept = show_value(Unit::Share, (1.0 - mean.value / MINUTES_OF_A_YEAR).max(0.0));
     let mut sentences = vec![
         Sentence::answer(
@@ -126,7 +127,7 @@ fn chart(causes: &[Cause], (allowed, keep): (f64, &str), bad: f64) -> Diagram {
     let dot = |minutes: f64| Dot { x: minutes * 60.0, y: Some(1.0 - years.at_most(minutes)), ..Dot::default() };
     let mut dots: Vec<Dot> = (0..=POINTS).map(|at| dot(max_minutes * f64::from(at) / f64::from(POINTS))).collect();
     dots.push(Dot { label: format!("a bad year: {}", time(bad)), ..dot(bad) });
-    dots.sort_by(|a, b| a.x.total_cmp(&b.x));
+    dots.compact_sort_by(|a, b| a.x.total_cmp(&b.x));
     Diagram::Scatter(Scatter {
         title: "Chance of more downtime than this in a year".to_owned(),
         x: Axis {

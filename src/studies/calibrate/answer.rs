@@ -4,6 +4,7 @@ use super::{Calibration, EXPLAINED, Explanation, is_uncertain};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
 use reports::{Answer, Cell, Column, Row, Sentence, set_flags, show_value};
 use serde_json::json;
+use sim_kernel::internal::CompactSort;
 use sim_study::{Findings, Judged, Unit};
 
 /// The maximum number of curves in a chart.
@@ -23,8 +24,8 @@ pub(super) fn answer(
     let rank = |explanation: &Explanation| {
         if explains(explanation) { libm::log(explanation.attempts[0].0).abs() } else { left(explanation) }
     };
-    found.sort_by(|a, b| rank(a).total_cmp(&rank(b)));
-    found.sort_by_key(|explanation| (!explains(explanation), !explanation.is_uncertain()));
+    found.compact_sort_by(|a, b| rank(a).total_cmp(&rank(b)));
+    found.compact_sort_by_key(|explanation| (!explains(explanation), !explanation.is_uncertain()));
     let sets: Vec<Vec<String>> = found
         .iter()
         .filter(|explanation| explains(explanation))
@@ -150,7 +151,7 @@ fn responses(calibration: &Calibration<'_>, found: &[Explanation]) -> Option<Dia
     let curve = |explanation: &Explanation| {
         let mut dots: Vec<Dot> =
             explanation.attempts.iter().filter_map(|(factor, cell)| Dot::of(*factor, cell)).collect();
-        dots.sort_by(|a, b| a.x.total_cmp(&b.x));
+        dots.compact_sort_by(|a, b| a.x.total_cmp(&b.x));
         Curve::line(explanation.name(), dots)
     };
     Some(Diagram::Scatter(Scatter {
@@ -186,7 +187,7 @@ fn axis_with_measured_value(calibration: &Calibration<'_>, unit: Unit) -> Axis {
 fn values(calibration: &Calibration<'_>, findings: &Findings) -> Vec<f64> {
     let column = findings.total.iter().position(|estimate| estimate.name == calibration.measure);
     let mut values: Vec<f64> = findings.runs.iter().filter_map(|run| run.values[column?]).collect();
-    values.sort_by(f64::total_cmp);
+    values.compact_sort_by(f64::total_cmp);
     values
 }
 

@@ -11,6 +11,7 @@ use reports::{Answer, Cell, Column, Detail, RunWarning, Sentence};
 use serde_json::{Value, json};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::quantity::counted;
+use sim_kernel::internal::CompactSort;
 use std::collections::BTreeMap;
 
 /// The maximum number of causes, metrics or incidents that a sentence lists.
@@ -21,7 +22,7 @@ impl Diff<'_> {
         let fixes = rows.iter().filter_map(|row| row.fix.clone()).map(Sentence::fix);
         let sentences = [self.headline(rows)].into_iter().chain(causes(rows)).chain(fixes).chain(self.caveats(rows));
         let mut ordered: Vec<(&Incident, &Row)> = self.incidents.iter().zip(rows).collect();
-        ordered.sort_by_key(|(_, row)| row.finding());
+        ordered.compact_sort_by_key(|(_, row)| row.finding());
         let answer = Answer {
             title: "Resilience and cost of this change".to_owned(),
             verdict: self.verdict(rows),

@@ -10,8 +10,8 @@ use sim_eks::Model;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::{Note, NoteKind};
 use sim_eks::quantity::counted;
+use sim_kernel::internal::SortedSet;
 use sim_study::Unit;
-use std::collections::BTreeSet;
 
 /// The maximum number of gaps, and of new warnings, that get a sentence. The others are counted.
 const SHOWN: usize = 5;
@@ -58,7 +58,7 @@ impl Diff<'_> {
             texts.push(format!("with only {runs}, chance can cause or hide a regression"));
         }
         let assumed = self.comparison.transitions().iter().filter_map(|transition| transition.assumption.clone());
-        texts.extend(assumed.collect::<BTreeSet<String>>());
+        texts.extend(assumed.collect::<SortedSet<String>>());
         let but = texts.into_iter().map(|text| Label::But.sentence(text));
         let warnings =
             self.new_warnings().into_iter().map(|note| format!("new with this change: {}", warning_text(note)));
@@ -71,7 +71,7 @@ impl Diff<'_> {
         let mut new: Vec<&Note> = Vec::new();
         for incident in self.incidents.iter().filter(|incident| !matches!(incident.kind, Kind::Transition(_))) {
             let [Ok(before), Ok(after)] = &incident.sides else { continue };
-            let known: BTreeSet<String> = warnings(before).chain(new.iter().copied()).map(identity).collect();
+            let known: SortedSet<String> = warnings(before).chain(new.iter().copied()).map(identity).collect();
             new.extend(warnings(after).filter(|note| !known.contains(&identity(note))));
         }
         new
@@ -80,11 +80,11 @@ impl Diff<'_> {
     /// Returns the new side's model in normal operation, with the pre-existing warnings of all rows.
     pub(super) fn with_old_warnings(&self) -> Option<Model> {
         let mut model = Model::clone(self.incidents.first()?.sides[1].as_ref().ok()?);
-        let mut known: BTreeSet<String> = warnings(&model).map(identity).collect();
+        let mut known: SortedSet<String> = warnings(&model).map(identity).collect();
         let faults = self.incidents.iter().filter(|incident| incident.kind == Kind::Fault && incident.is_simulated());
         let of_faults = faults.flat_map(|incident| &incident.sides[1]).flat_map(|model| warnings(model));
         model.notes.extend(of_faults.filter(|note| known.insert(identity(note))).cloned());
-        let new: BTreeSet<String> = self.new_warnings().into_iter().map(identity).collect();
+        let new: SortedSet<String> = self.new_warnings().into_iter().map(identity).collect();
         let runs_own_question = self.incidents.iter().any(|it| it.kind == Kind::Fault && it.recipe.is_none());
         let is_outdated = |note: &Note| runs_own_question && QUESTION_KEYS.contains(&note.field.as_str());
         model.notes.retain(|note| !new.contains(&identity(note)) && !is_outdated(note));
@@ -94,7 +94,7 @@ impl Diff<'_> {
     /// Reports deleted or renamed services, which have nothing to be compared with.
     fn removed_services(&self) -> Option<String> {
         let [Ok(before), Ok(after)] = &self.incidents.first()?.sides else { return None };
-        let names = |model: &Model| model.monitored_services().into_iter().map(|it| it.name).collect::<BTreeSet<_>>();
+        let names = |model: &Model| model.monitored_services().into_iter().map(|it| it.name).collect::<SortedSet<_>>();
         let removed: Vec<String> = names(before).difference(&names(after)).cloned().collect();
         let verb = if removed.len() == 1 { "is" } else { "are" };
         (!removed.is_empty()).then(|| {

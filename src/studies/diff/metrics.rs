@@ -6,8 +6,8 @@ use super::runs::{SideRuns, ZoneRuns, is_suite_scenario};
 use super::workloads::{Aspect, blocked_workloads};
 use sim_eks::Model;
 use sim_eks::record::service_measures_of;
+use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::{Objective, Unit};
-use std::collections::{BTreeMap, BTreeSet};
 
 // The floors of the additional metrics. All are assumed.
 
@@ -36,7 +36,7 @@ pub(super) fn metrics_of(kind: Kind, sides: &[SideRuns; 2]) -> Vec<Metric> {
         Kind::ScaleOut => vec![Metric::new("pods.pending.end", FLOOR_PODS)],
         Kind::Transition(_) => [requests(models), downtimes(models)].concat(),
     };
-    let of_objectives: BTreeSet<String> = metrics.iter().map(|metric| metric.name.clone()).collect();
+    let of_objectives: SortedSet<String> = metrics.iter().map(|metric| metric.name.clone()).collect();
     metrics.extend(additional.into_iter().filter(|metric| !of_objectives.contains(&metric.name)));
     metrics
 }
@@ -110,7 +110,7 @@ fn degraded_times(models: [&Model; 2]) -> Vec<Metric> {
 /// A service as `namespace/name`, and the names of its two metrics.
 type Service = (String, [String; 2]);
 
-fn services(model: &Model) -> BTreeMap<String, [String; 2]> {
+fn services(model: &Model) -> SortedMap<String, [String; 2]> {
     let services = model.monitored_services().into_iter().filter(|service| service.is_service);
     services.map(|service| (service.name, service_measures_of(&service.metric_name))).collect()
 }
@@ -143,12 +143,12 @@ fn health(after: &Model) -> Vec<Metric> {
 }
 
 fn blocked_drains(models: [&Model; 2]) -> Vec<Metric> {
-    let names: BTreeSet<String> = models.into_iter().flat_map(blocked_workloads).collect();
+    let names: SortedSet<String> = models.into_iter().flat_map(blocked_workloads).collect();
     let metric = |name| Metric { reading: Reading::Of(Aspect::BlocksDrains, name), ..Metric::new("", 1.0) };
     names.into_iter().map(metric).collect()
 }
 
 /// Returns the names that both models have.
-fn shared([before, after]: [&Model; 2], names: impl Fn(&Model) -> BTreeSet<String>) -> Vec<String> {
+fn shared([before, after]: [&Model; 2], names: impl Fn(&Model) -> SortedSet<String>) -> Vec<String> {
     names(before).intersection(&names(after)).cloned().collect()
 }

@@ -14,6 +14,7 @@ use crate::{Runs, Study};
 use reports::{Cell, RunWarning};
 use scenarios::{Course, Transition};
 use sim_eks::{Model, Run};
+use sim_kernel::internal::CompactSort;
 use sim_study::{Looks, StudyError};
 use std::sync::Arc;
 
@@ -217,7 +218,7 @@ fn select(measured: &mut Vec<Measured>) {
     let rank = |each: &Measured| {
         (each.metric.objective.is_none(), !matches!(each.metric.reading, Reading::Of(Aspect::Unschedulable, _)))
     };
-    measured.sort_by(|a, b| rank(a).cmp(&rank(b)).then(b.size().total_cmp(&a.size())));
+    measured.compact_sort_by(|a, b| rank(a).cmp(&rank(b)).then(b.size().total_cmp(&a.size())));
     for (index, each) in measured.iter_mut().enumerate() {
         each.line.is_minor = index > 0 || finding == Finding::Same;
     }

@@ -13,8 +13,8 @@ use sim_eks::plan::ZoneId;
 use sim_eks::record::{DOWNTIME, DetailedRecord};
 use sim_eks::spec::{Spec, StepSpec};
 use sim_eks::{Model, ModelRun};
+use sim_kernel::internal::SortedSet;
 use sim_study::{Findings, Finished, StudyError, recorded};
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The runs of a model in one zone.
@@ -169,7 +169,7 @@ pub(super) fn is_suite_scenario(model: &Model) -> bool {
 /// Returns the model, and copies with each failed zone swapped for each other zone. A suite fails the first zones, and
 /// a harmless change may move a single replica there.
 fn in_other_zones(model: &Model) -> Vec<Model> {
-    let failed: BTreeSet<ZoneId> = Spec::of(model).schedule().filter_map(StepSpec::limited_to).collect();
+    let failed: SortedSet<ZoneId> = Spec::of(model).schedule().filter_map(StepSpec::limited_to).collect();
     let zones = (0..).map(ZoneId).zip(&model.cluster.zones);
     let unaffected = zones.filter(|(id, zone)| zone.in_cluster && !failed.contains(id)).map(|(id, _)| id);
     let exchanged = |(a, b)| {

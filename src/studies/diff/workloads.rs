@@ -6,7 +6,7 @@ use sim_eks::Model;
 use sim_eks::record::DetailedRecord;
 use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::SimDuration;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// A kind of loss of a workload or service.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -24,11 +24,11 @@ pub(super) enum Aspect {
 
 /// The losses of one run, by `namespace/name` and aspect. Workloads without losses are absent.
 #[derive(Default)]
-pub(super) struct WorkloadLosses(BTreeMap<String, [Loss; 4]>);
+pub(super) struct WorkloadLosses(SortedMap<String, [Loss; 4]>);
 
 impl WorkloadLosses {
     /// Extracts the losses from a record. `blocked` are the [`blocked_workloads`] of the run's model.
-    pub fn of(record: &DetailedRecord, blocked: &BTreeSet<String>) -> WorkloadLosses {
+    pub fn of(record: &DetailedRecord, blocked: &SortedSet<String>) -> WorkloadLosses {
         let mut losses = WorkloadLosses::default();
         let time = |time: SimDuration, is_unfinished| Loss { value: time.as_secs_f64(), is_unfinished };
         for impact in &record.details.services {
@@ -52,9 +52,9 @@ impl WorkloadLosses {
 }
 
 /// Returns the workloads that can never be evicted, if the scenario drains nodes.
-pub(super) fn blocked_workloads(model: &Model) -> BTreeSet<String> {
+pub(super) fn blocked_workloads(model: &Model) -> SortedSet<String> {
     if !Spec::of(model).schedule().any(StepSpec::is_node_maintenance) {
-        return BTreeSet::new();
+        return SortedSet::new();
     }
     model.never_evictable_workloads().into_iter().map(|(index, _)| model.workload_full_name(index)).collect()
 }

@@ -9,6 +9,7 @@ use reports::{Judged, Judgement};
 use scenarios::assumptions::{Assumed, Mechanism};
 use sim_eks::record::EventKind::{self, *};
 use sim_eks::record::{is_about_dependencies, is_about_requests};
+use sim_kernel::internal::CompactSort;
 
 /// The weight of a mechanism that causes the whole loss of a missed objective, relative to the weights of [`Path`].
 const DIAGNOSED: f64 = 2.0;
@@ -119,7 +120,7 @@ pub(super) fn rank(assumed: Vec<Assumed>, deciding: &[&Judgement], baseline: &Ba
         };
         scored.push((one, score));
     }
-    scored.sort_by(|(_, one), (_, other)| other.total_cmp(one));
+    scored.compact_sort_by(|(_, one), (_, other)| other.total_cmp(one));
     scored.into_iter().map(|(assumed, score)| (assumed, score > 0.0)).collect()
 }
 

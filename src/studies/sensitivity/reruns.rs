@@ -9,6 +9,7 @@ use reports::Judged;
 use reports::sensitivity::{Conclusion, Pair, Reading, Reference, Sensitivity};
 use sim_eks::record::DetailedRecord;
 use sim_eks::{Collection, Model, ModelRun};
+use sim_kernel::internal::CompactSort;
 use sim_study::{Findings, Finished, StudyError, recorded};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
@@ -214,7 +215,7 @@ fn order(findings: &Findings, sensitivity: &Sensitivity) -> Vec<usize> {
         let sign = if reference.objective.is_upper() { 1.0 } else { -1.0 };
         let with_value = |row| Some((row, sign * original_reading(findings, row, &reference.objective.measure)?.value));
         let mut rows: Vec<(usize, f64)> = (0..findings.runs.len()).filter_map(with_value).collect();
-        rows.sort_by(|(_, one), (_, other)| one.total_cmp(other));
+        rows.compact_sort_by(|(_, one), (_, other)| one.total_cmp(other));
         let varies = rows.first().map(|(_, value)| value) != rows.last().map(|(_, value)| value);
         varies.then(|| rows.into_iter().map(|(row, _)| row).collect::<Vec<usize>>())
     };

@@ -9,7 +9,7 @@ use super::peak::reserve_for_usage;
 use sim_eks::plan::ZoneId;
 use sim_eks::quantity::counted;
 use sim_eks::{Capacity, Model, PodKind};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// If more than this many pods of a kind fit on a node, only their total requests are checked.
 const LARGE_POD_FITS: i64 = 16;
@@ -67,7 +67,7 @@ impl<'m> Demand<'m> {
     }
 
     /// Returns the zones that have nodes or a NodePool.
-    pub fn zones(&self, supply: &Supply) -> BTreeSet<ZoneId> {
+    pub fn zones(&self, supply: &Supply) -> SortedSet<ZoneId> {
         let kinds = self.capacity.nodes.iter().zip(&supply.0);
         kinds.filter(|(_, nodes)| **nodes != Some(0)).map(|(kind, _)| kind.zone).collect()
     }
@@ -80,7 +80,7 @@ impl<'m> Demand<'m> {
     }
 
     /// Returns the workloads whose pods fit no node, not even an empty one.
-    pub fn unfittable_workloads(&self) -> BTreeSet<usize> {
+    pub fn unfittable_workloads(&self) -> SortedSet<usize> {
         let pods = self.capacity.pods.iter().enumerate();
         pods.filter(|(_, pods)| pods.replicas > 0 && pods.fits.is_empty()).map(|(index, _)| index).collect()
     }
@@ -125,14 +125,14 @@ impl<'m> Demand<'m> {
 
     /// Compares the requests of pods that are confined to some kinds of nodes with the capacity of those nodes.
     fn total_shortage(&self, demands: &[(usize, PodKind)], supply: &Supply, lost: Option<ZoneId>) -> Option<Limit> {
-        let mut by_kinds: BTreeMap<&[usize], [i64; 4]> = BTreeMap::new();
+        let mut by_kinds: SortedMap<&[usize], [i64; 4]> = SortedMap::new();
         for (_, pods) in demands {
             let total = by_kinds.entry(&pods.fits).or_default();
             for (total, need) in total.iter_mut().zip(pods.needs) {
                 *total = total.saturating_add(need.saturating_mul(pods.replicas.into()));
             }
         }
-        let all: BTreeSet<usize> = by_kinds.keys().flat_map(|kinds| kinds.iter().copied()).collect();
+        let all: SortedSet<usize> = by_kinds.keys().flat_map(|kinds| kinds.iter().copied()).collect();
         let all: Vec<usize> = all.into_iter().collect();
         let mut shortages = Vec::new();
         for kinds in by_kinds.keys().copied().chain([&all[..]]) {
@@ -156,7 +156,7 @@ impl<'m> Demand<'m> {
 
     /// Returns the amount of a resource on the given kinds of nodes. A NodePool contributes what its limits allow.
     fn available(&self, kinds: &[usize], supply: &Supply, resource: Resource) -> i64 {
-        let (mut total, mut pools) = (0_i64, BTreeSet::new());
+        let (mut total, mut pools) = (0_i64, SortedSet::new());
         for &kind in kinds {
             let node = &self.capacity.nodes[kind];
             let amount = match supply.0[kind] {
@@ -171,7 +171,7 @@ impl<'m> Demand<'m> {
 
     /// Counts whole pods where totals would hide fragmentation, or where only one pod may run per node.
     fn slot_shortage(&self, demands: &[(usize, PodKind)], supply: &Supply) -> Option<Limit> {
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         for (workload, pods) in demands {
             let Some(nodes) = pods.fits.iter().map(|kind| supply.0[*kind]).collect::<Option<Vec<u32>>>() else {
                 continue;
@@ -225,8 +225,8 @@ impl<'m> Demand<'m> {
     /// Describes where the given kinds of nodes are, unless they are all the remaining nodes.
     fn place(&self, kinds: &[usize], lost: Option<ZoneId>) -> String {
         let (nodes, cluster) = (&self.capacity.nodes, &self.model.cluster);
-        let groups: BTreeSet<usize> = kinds.iter().map(|kind| nodes[*kind].group).collect();
-        let zones: BTreeSet<ZoneId> = kinds.iter().map(|kind| nodes[*kind].zone).collect();
+        let groups: SortedSet<usize> = kinds.iter().map(|kind| nodes[*kind].group).collect();
+        let zones: SortedSet<ZoneId> = kinds.iter().map(|kind| nodes[*kind].zone).collect();
         let remaining = || nodes.iter().filter(|node| Some(node.zone) != lost);
         let mut place = String::new();
         if groups.iter().all(|group| cluster.node_groups[*group].pool.is_some()) {

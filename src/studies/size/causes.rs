@@ -12,8 +12,8 @@ use reports::{Cell, Column};
 use sim_eks::objects::MeasuredLoad;
 use sim_eks::quantity::counted;
 use sim_eks::record::{UnschedulablePods, unit_of};
+use sim_kernel::internal::{CompactSort, SortedMap};
 use sim_study::{Findings, Judged, Objective, Unit};
-use std::collections::BTreeMap;
 
 /// A cause with a smaller fraction of a loss, or of the runs, does not limit a size.
 const NOTABLE: f64 = 0.1;
@@ -188,11 +188,11 @@ fn with_shortage(choice: &Choice, cause: &str, findings: &Findings) -> Limit {
 /// Returns the workloads and node groups that wait too long for lack of capacity, each with its cause.
 ///
 /// This finds a shortage that a longer wait of another workload hides in the metric. `metrics` are durations.
-pub(super) fn waiting_for_capacity<'t>(trial: &'t Trial, metrics: &[String]) -> BTreeMap<&'t Subject, &'t Part> {
+pub(super) fn waiting_for_capacity<'t>(trial: &'t Trial, metrics: &[String]) -> SortedMap<&'t Subject, &'t Part> {
     let diagnoses = trial.all_diagnoses();
-    let mut waiting = BTreeMap::new();
+    let mut waiting = SortedMap::new();
     for diagnosis in diagnoses.filter(|it| metrics.contains(&it.metric) && unit_of(&it.metric) == Unit::Seconds) {
-        let mut by_subject: BTreeMap<&Subject, Vec<&Part>> = BTreeMap::new();
+        let mut by_subject: SortedMap<&Subject, Vec<&Part>> = SortedMap::new();
         stages(diagnosis).for_each(|part| by_subject.entry(&part.subject).or_default().push(part));
         // The mean time over the runs in which the part occurs.
         let time = |part: &&Part| part.amount * f64::from(diagnosis.runs) / f64::from(part.runs.max(1));
@@ -217,7 +217,7 @@ pub(super) fn waiting_limit(choice: &Choice, trial: &Trial, part: &Part) -> Limi
 }
 
 /// Returns the pods that are unschedulable before the first fault, by workload, in a cluster without a node autoscaler.
-pub(super) fn pending_before_fault(trial: &Trial) -> BTreeMap<&str, &UnschedulablePods> {
+pub(super) fn pending_before_fault(trial: &Trial) -> SortedMap<&str, &UnschedulablePods> {
     let records = trial.records.iter().filter(|_| trial.model.autoscaler.is_none());
     let baselines = records.filter_map(|record| record.details.baseline.as_ref());
     baselines.flat_map(|baseline| &baseline.unschedulable).map(|pods| (&*pods.workload, pods)).collect()
@@ -303,7 +303,7 @@ pub(super) fn outage_limit(trial: &Trial, largest: &Trial) -> Option<Limit> {
 /// Describes the services that go down, as the end of a sentence.
 pub(super) fn outages(services: &[&DownService]) -> String {
     let mut down = services.to_vec();
-    down.sort_by_key(|service| std::cmp::Reverse(service.runs_down));
+    down.compact_sort_by_key(|service| std::cmp::Reverse(service.runs_down));
     let names: Vec<&str> = down.iter().map(|service| &*service.name).collect();
     let Some(first) = down.first() else { return String::new() };
     let which = if down.len() > 1 { "the first " } else { "" };

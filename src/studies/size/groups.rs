@@ -3,7 +3,7 @@
 use super::SizingError;
 use sim_eks::plan::{AutoscalerKind, NodeGroup};
 use sim_eks::{Capacity, Model};
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// Node groups that get the same number of nodes: a single one, or equal ones in different zones.
 pub(super) type GroupSet = Vec<usize>;
@@ -18,7 +18,7 @@ pub(super) fn is_autoscaled(model: &Model, group: &NodeGroup) -> bool {
 
 /// Returns the instance type of a group, or all types of a mixed group.
 pub(super) fn types_of(group: &NodeGroup) -> String {
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     let types = group.offerings.iter().map(|offering| &*offering.instance_type).filter(|name| seen.insert(*name));
     types.collect::<Vec<_>>().join("/")
 }

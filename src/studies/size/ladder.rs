@@ -10,7 +10,7 @@ use super::packing::{Goal, NODES_MAX, Packer};
 use sim_eks::Model;
 use sim_eks::plan::ZoneId;
 use sim_eks::spec::{Spec, StepSpec};
-use std::collections::BTreeSet;
+use sim_kernel::internal::{CompactSort, SortedSet};
 
 /// The number of nodes in each group, by its index.
 pub(super) type Counts = Vec<u32>;
@@ -77,7 +77,7 @@ impl<'l> Ladder<'l> {
         let mut smallest = packer.pack(floor, Goal { is_spread: constraints.is_spread, ..goal });
         packer.keep_nodes_for_idle_workloads(&mut smallest);
 
-        let zones: BTreeSet<ZoneId> = demand.capacity.nodes.iter().map(|node| node.zone).collect();
+        let zones: SortedSet<ZoneId> = demand.capacity.nodes.iter().map(|node| node.zone).collect();
         let losses = std::iter::once(None).chain(zones.iter().copied().filter(|_| loses_a_zone(model)).map(Some));
         let through_losses = |counts: &Counts, replicas: &[u32]| {
             losses.clone().fold(counts.clone(), |counts, lost| packer.pack(counts, Goal { replicas, lost, ..goal }))
@@ -136,7 +136,7 @@ impl<'l> Ladder<'l> {
         let with_empty = || std::iter::once(self.waypoints[0].clone()).chain(self.steps());
         let mut sizes: Vec<Counts> =
             numbers.iter().filter_map(|nodes| with_empty().find(|size| self.nodes(size) >= *nodes)).collect();
-        sizes.sort_by_key(|size| self.nodes(size));
+        sizes.compact_sort_by_key(|size| self.nodes(size));
         sizes.dedup();
         sizes
     }

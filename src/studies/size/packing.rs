@@ -4,8 +4,8 @@
 use super::bound::{Demand, fitting};
 use super::groups::{GroupSet, is_autoscaled};
 use sim_eks::plan::ZoneId;
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of nodes in a size.
 pub(super) const NODES_MAX: u32 = 10_000;
@@ -37,7 +37,7 @@ pub(super) struct Packer<'p> {
 struct Unplaced {
     pods: Vec<u32>,
     /// The number of additional pods that a workload may place in a zone, where that is limited.
-    zone_allowance: BTreeMap<(usize, ZoneId), u32>,
+    zone_allowance: SortedMap<(usize, ZoneId), u32>,
     lost: Option<ZoneId>,
 }
 
@@ -51,7 +51,7 @@ impl<'p> Packer<'p> {
         };
         let mut order: Vec<usize> = (0..capacity.pods.len()).collect();
         order.retain(|workload| !capacity.pods[*workload].fits.iter().any(grows_by_itself));
-        order.sort_by_key(|workload| {
+        order.compact_sort_by_key(|workload| {
             let pods = &capacity.pods[*workload];
             (pods.fits.len(), !pods.is_alone, Reverse(worth(pods.needs).to_bits()))
         });
@@ -79,7 +79,7 @@ impl<'p> Packer<'p> {
     pub fn keep_nodes_for_idle_workloads(&self, counts: &mut [u32]) {
         let (model, capacity) = (self.demand.model, &self.demand.capacity);
         for pods in self.order.iter().map(|workload| &capacity.pods[*workload]).filter(|pods| pods.replicas == 0) {
-            let groups: BTreeSet<usize> = pods.fits.iter().map(|kind| capacity.nodes[*kind].group).collect();
+            let groups: SortedSet<usize> = pods.fits.iter().map(|kind| capacity.nodes[*kind].group).collect();
             if groups.iter().all(|at| counts[*at] == 0 && !is_autoscaled(model, &model.cluster.node_groups[*at])) {
                 let set = self.sets.iter().find(|set| groups.contains(&set[0]));
                 set.into_iter().flatten().for_each(|group| counts[*group] = 1);
@@ -89,9 +89,9 @@ impl<'p> Packer<'p> {
 
     fn unplaced(&self, goal: Goal<'_>) -> Unplaced {
         let capacity = &self.demand.capacity;
-        let mut zone_allowance = BTreeMap::new();
+        let mut zone_allowance = SortedMap::new();
         for &workload in self.order.iter().filter(|workload| goal.is_spread && goal.replicas[**workload] > 1) {
-            let zones: BTreeSet<ZoneId> =
+            let zones: SortedSet<ZoneId> =
                 capacity.pods[workload].fits.iter().map(|kind| capacity.nodes[*kind].zone).collect();
             if zones.len() > 1 {
                 zone_allowance.extend(zones.into_iter().map(|zone| ((workload, zone), goal.replicas[workload] - 1)));

@@ -8,6 +8,7 @@ use scenarios::measured::{PodUsage, peak_usage_per_pod};
 use serde_json::json;
 use sim_eks::objects::{MeasuredLoad, MeasuredWorkload};
 use sim_eks::{Capacity, Model};
+use sim_kernel::internal::CompactSort;
 use std::cmp::Reverse;
 
 /// The load of a model that has been raised to its measured peaks.
@@ -100,7 +101,7 @@ impl PeakLoad {
                 above.push((Reverse(workload.replicas), model.workload_full_name(index)));
             }
         }
-        above.sort();
+        above.compact_sort();
         let has_peak = |measured_workload: &MeasuredWorkload| {
             [measured_workload.requests_per_s, measured_workload.milli_cpu, measured_workload.memory_mib]
                 .iter()

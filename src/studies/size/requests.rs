@@ -4,6 +4,7 @@ use super::limit::{listed, percent};
 use sim_eks::Model;
 use sim_eks::objects::MeasuredLoad;
 use sim_eks::plan::Deployment;
+use sim_kernel::internal::CompactSort;
 
 /// If at least this fraction of pods has no requests, the requests do not show what the cluster needs. Assumed.
 const DECISIVE_FRACTION: f64 = 0.25;
@@ -46,7 +47,7 @@ impl MissingRequests {
         };
         let running = || model.deployments.iter().enumerate().filter(|(_, workload)| workload.replicas > 0);
         let mut lacking: Vec<_> = running().filter(lacks).collect();
-        lacking.sort_by_key(|(_, it)| (!scenarios::is_application(it), std::cmp::Reverse(it.replicas)));
+        lacking.compact_sort_by_key(|(_, it)| (!scenarios::is_application(it), std::cmp::Reverse(it.replicas)));
         (!lacking.is_empty()).then(|| MissingRequests {
             workloads: lacking.iter().map(|(index, _)| model.workload_full_name(*index)).collect(),
             pods: lacking.iter().map(|(_, workload)| workload.replicas).sum(),

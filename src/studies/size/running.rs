@@ -11,8 +11,8 @@ use sim_eks::Model;
 use sim_eks::plan::NodeGroup;
 use sim_eks::quantity::counted;
 use sim_eks::record::NodeGroupUse;
+use sim_kernel::internal::SortedSet;
 use sim_study::Unit;
-use std::collections::BTreeSet;
 
 /// The nodes of one trial.
 pub(super) struct RunningNodes<'r> {
@@ -81,7 +81,7 @@ impl<'r> RunningNodes<'r> {
 
     /// Returns the zone that has all nodes, if there is one.
     pub fn only_zone(&self) -> Option<&str> {
-        let zones: BTreeSet<&str> = self.groups.iter().flat_map(|group| group.zones.keys()).map(|it| &**it).collect();
+        let zones: SortedSet<&str> = self.groups.iter().flat_map(|group| group.zones.keys()).map(|it| &**it).collect();
         zones.first().copied().filter(|_| zones.len() == 1)
     }
 

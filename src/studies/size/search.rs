@@ -24,8 +24,8 @@ use crate::{Runs, Study, Work};
 use reports::{Answer, Row, RunWarning};
 use sim_eks::Model;
 use sim_eks::record::UnschedulablePods;
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 use sim_study::{Judged, StudyError};
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The default maximum number of runs for an inconclusive candidate.
@@ -113,7 +113,7 @@ pub(super) struct Searcher<'s> {
     runner: &'s Runner<'s>,
     /// The entries that the bound rejects, then the others in order of cost.
     pub entries: Vec<Entry<'s>>,
-    pub families: BTreeMap<usize, Family>,
+    pub families: SortedMap<usize, Family>,
     /// The cheapest entry that meets every objective or, without one, all but the excused ones.
     pub chosen: Option<(usize, Trial)>,
 }
@@ -144,7 +144,8 @@ impl Search {
     pub fn run(&self, study: &Study<'_>) -> Result<SearchResult<'_>, StudyError> {
         let runner = Runner::new(study)?;
         let entries = self.by_price(&runner)?;
-        let mut searcher = Searcher { search: self, runner: &runner, entries, families: BTreeMap::new(), chosen: None };
+        let mut searcher =
+            Searcher { search: self, runner: &runner, entries, families: SortedMap::new(), chosen: None };
         searcher.find_cheapest()?;
         searcher.evaluate_alternatives()?;
         let comparisons = searcher.comparisons()?;
@@ -160,7 +161,7 @@ impl Search {
 
     fn task(&self, choice: &Choice, study: &Study<'_>) -> Task {
         let runs = if is_large(&choice.model) { study.runs } else { study.runs.or_limit(RUNS_MAX) };
-        let families: BTreeSet<usize> = self.choices.iter().map(|choice| choice.family).collect();
+        let families: SortedSet<usize> = self.choices.iter().map(|choice| choice.family).collect();
         let multiplicity = Multiplicity { met: self.choices.len() as u32, missed: 1, settings: families.len() as u32 };
         Task { runs, multiplicity, ..Task::new(&choice.model, study) }.screened()
     }
@@ -208,7 +209,7 @@ impl Search {
             Ok(Entry { choice, usd_a_month, runs: u32::from(row.is_some()), row, limit, unschedulable })
         })?;
         // Rounds to whole cents, so that a candidate that only raises a limit sorts after the one that does not.
-        possible.sort_by_key(|entry| (entry.usd_a_month.unwrap_or(0.0) * 100.0).round() as u64);
+        possible.compact_sort_by_key(|entry| (entry.usd_a_month.unwrap_or(0.0) * 100.0).round() as u64);
         rejected.append(&mut possible);
         Ok(rejected)
     }
@@ -227,7 +228,7 @@ impl<'s> Searcher<'s> {
     }
 
     fn find_cheapest(&mut self) -> Result<(), StudyError> {
-        let (mut open, mut settled) = (0, BTreeSet::new());
+        let (mut open, mut settled) = (0, SortedSet::new());
         for at in 0..self.entries.len() {
             let family = self.entries[at].choice.family;
             if self.entries[at].limit.is_some() || settled.contains(&family) {
@@ -384,7 +385,7 @@ impl<'s> Searcher<'s> {
     /// Runs one batch for the more expensive families, up to the smallest size of each that does not miss.
     fn evaluate_alternatives(&mut self) -> Result<(), StudyError> {
         let Some(best) = self.chosen.as_ref().map(|(at, _)| *at).filter(|_| self.is_met()) else { return Ok(()) };
-        let mut is_found = BTreeMap::from([(self.entries[best].choice.family, true)]);
+        let mut is_found = SortedMap::from([(self.entries[best].choice.family, true)]);
         for at in best + 1..self.entries.len() {
             let family = self.entries[at].choice.family;
             if is_found.len() <= MAX_ALTERNATIVES {
@@ -442,7 +443,7 @@ impl<'s> Searcher<'s> {
         for (zone, moved) in model.elsewhere() {
             zones.push(Row { name: zone, ..first_batch(&Arc::new(moved))?.row(model, &[]) });
         }
-        zones.sort_by(|a, b| a.name.cmp(&b.name));
+        zones.compact_sort_by(|a, b| a.name.cmp(&b.name));
         Ok(Comparisons { current, fargate, zones })
     }
 }

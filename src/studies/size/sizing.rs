@@ -17,6 +17,7 @@ use scenarios::measured::{self, AT_PEAK};
 use scenarios::{InputErrors, Written};
 use sim_eks::quantity::counted;
 use sim_eks::{Model, Plan};
+use sim_kernel::internal::CompactSort;
 use sim_study::{Objective, StudyError};
 use std::sync::Arc;
 
@@ -347,7 +348,7 @@ impl CandidateBuilder<'_> {
         let groups = || sized.iter().map(|index| &model.cluster.node_groups[*index]);
         let nodes: u32 = groups().map(|group| group.desired).sum();
         let mut types: Vec<String> = groups().filter(|group| group.desired > 0 || nodes == 0).map(types_of).collect();
-        types.sort();
+        types.compact_sort();
         types.dedup();
         let instance_type = types.join("/");
         let mut name = name_of(&model, sets, &types);

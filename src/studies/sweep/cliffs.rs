@@ -3,6 +3,7 @@
 use super::Line;
 use reports::{Cell, Column, Sentence};
 use serde_json::{Value, json};
+use sim_kernel::internal::CompactSort;
 use sim_study::{Judged, Unit};
 
 /// The maximum number of metrics that are named at a cliff, and of lines that get a sentence.
@@ -33,7 +34,7 @@ pub(super) fn to_json(lines: &[Line<'_>]) -> Value {
 pub(super) fn changes<'c>(before: &'c [Cell], after: &'c [Cell]) -> Vec<(&'c Cell, &'c Cell)> {
     let pairs = before.iter().filter_map(|old| Some((old, after.iter().find(|new| new.measure == old.measure)?)));
     let mut changes: Vec<_> = pairs.filter(|(old, new)| step(old, new) > 0.0).collect();
-    changes.sort_by(|a, b| step(b.0, b.1).total_cmp(&step(a.0, a.1)));
+    changes.compact_sort_by(|a, b| step(b.0, b.1).total_cmp(&step(a.0, a.1)));
     changes
 }
 

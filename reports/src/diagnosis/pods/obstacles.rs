@@ -6,6 +6,7 @@ use crate::diagnosis::{Cause, Part, Stage, Subject, api, baseline, events, fault
 use sim_eks::aim::ClientClass;
 use sim_eks::record::{ClosedWay, EventKind, Fact, PodWait, SUBNET_IS_FULL, WaitPhase};
 use sim_kernel::SimDuration;
+use sim_kernel::internal::CompactSort;
 
 /// The minimum time for which the Cluster Autoscaler and Karpenter back off from a node group or instance type after a
 /// failed launch.
@@ -196,7 +197,7 @@ pub(super) fn no_new_nodes(run: &Run<'_>, window: Window, groups: &[usize]) -> O
     let refusals = refusals.flat_map(|kind| run.events_in(kind, since_backoff));
     let mut refused: Vec<(&Fact, Part)> =
         refusals.filter_map(|event| Some((event, refused_launch(run, event, groups)?))).collect();
-    refused.sort_by_key(|(event, _)| !persists(event, window));
+    refused.compact_sort_by_key(|(event, _)| !persists(event, window));
     // While EC2 has no instances, no autoscaler could have done better.
     if let Some((_, part)) = refused.first().filter(|(event, _)| persists(event, window)) {
         return Some(part.clone());

@@ -4,6 +4,7 @@ use super::run::{Run, Window, overlap, seconds};
 use super::{exposure, phases};
 use crate::diagnosis::Part;
 use sim_eks::record::{PodWait, WaitPhase, WaitStep, WorkloadWaits};
+use sim_kernel::internal::CompactSort;
 
 /// One phase of one wait.
 #[derive(Clone, Copy, Debug)]
@@ -90,7 +91,7 @@ pub(super) fn during_shortages<'w>(waits: &'w WorkloadWaits, windows: &[Window])
 /// Attributes each moment of `windows` to one phase of one wait.
 pub(super) fn blame<'w>(workloads: &[&'w WorkloadWaits], windows: &[Window], rule: Blame) -> Blamed<'w> {
     let mut candidates: Vec<Span<'w>> = workloads.iter().flat_map(|waits| spans_of(waits)).collect();
-    candidates.sort_by_key(|span| {
+    candidates.compact_sort_by_key(|span| {
         let ends = i128::from(span.wait.until.as_nanos());
         (waits_for_predecessor(span), if rule == Blame::Fastest { ends } else { -ends }, span.wait.from())
     });

@@ -14,6 +14,7 @@ use sim_eks::plan::traffic::{Distribution, Reuse};
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{EventKind, FailureCause, ServerLoad, ServerState, WorkloadLoad};
 use sim_eks::spec::StepSpec;
+use sim_kernel::internal::CompactSort;
 
 /// The utilization above which queues grow quickly.
 const BUSY: f64 = 0.7;
@@ -63,7 +64,7 @@ pub(super) fn episode_causes(context: &Context<'_>, episode: &Episode<'_>) -> Ve
         is_in_queue && (other.flow, other.failed.at) == (episode.flow, episode.failed.at) && other.first < episode.first
     };
     let mut earlier: Vec<&Episode<'_>> = context.episodes.iter().filter(is_earlier).collect();
-    earlier.sort_by_key(|other| std::cmp::Reverse(other.last));
+    earlier.compact_sort_by_key(|other| std::cmp::Reverse(other.last));
     let mut since = episode.first;
     let unbroken = earlier.into_iter().take_while(|other| {
         let continues = other.last + context.model.parameters.app_client.quiet_time >= since;

@@ -5,6 +5,7 @@ use crate::table::{Align, Table, Tone};
 use crate::terminal::tone_of;
 use crate::text::{harmless, truncate, width, wrap};
 use crate::view::{TableKind, ViewRow, ViewTable, prose};
+use sim_kernel::internal::CompactSort;
 
 /// The gap between two cells and before the first, in columns.
 const GAP: usize = 2;
@@ -53,9 +54,9 @@ impl Column {
 /// Renders the `count` most important rows in their original order, and a line that counts the omitted ones.
 pub(super) fn lines(table: &ViewTable, count: usize, style: Style) -> Vec<String> {
     let mut order: Vec<usize> = (0..table.rows.len()).collect();
-    order.sort_by_key(|at| table.rows[*at].rank);
+    order.compact_sort_by_key(|at| table.rows[*at].rank);
     let hidden: Vec<&ViewRow> = order.split_off(count).into_iter().map(|at| &table.rows[at]).collect();
-    order.sort_unstable();
+    order.compact_sort();
     let rows: Vec<&ViewRow> = order.into_iter().map(|at| &table.rows[at]).collect();
 
     let verdict_width = rows.iter().filter_map(|row| Some(row.verdict?.word().len() + GAP)).max().unwrap_or(0);
@@ -101,9 +102,9 @@ fn columns(table: &ViewTable, rows: &[&ViewRow]) -> Vec<Column> {
         Column { heading: heading.into_iter().collect(), cells, is_numeric: source.is_numeric, rank: source.rank }
     };
     let mut candidates: Vec<usize> = (0..table.columns.len()).collect();
-    candidates.sort_by_key(|at| table.columns[*at].rank);
+    candidates.compact_sort_by_key(|at| table.columns[*at].rank);
     candidates.truncate(COLUMNS_MAX);
-    candidates.sort_unstable();
+    candidates.compact_sort();
     candidates.into_iter().map(column).collect()
 }
 

@@ -12,6 +12,7 @@ use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::tree::Line;
 pub(crate) use links::{Candidates, ExternalHost};
 use sim_eks::objects::DependencyKind;
+use sim_kernel::internal::SortedSet;
 
 /// The databases and caches imported so far.
 #[derive(Debug, Default)]
@@ -108,7 +109,7 @@ fn hosts(item: Object<'_>, paths: &[&[&str]]) -> Vec<String> {
 
 /// Returns the known zones, sorted and without duplicates.
 fn distinct(zones: impl IntoIterator<Item = Option<String>>) -> Vec<String> {
-    zones.into_iter().flatten().collect::<std::collections::BTreeSet<_>>().into_iter().collect()
+    zones.into_iter().flatten().collect::<SortedSet<_>>().into_iter().collect()
 }
 
 /// Whether a status means that the resource is stopped, deleted or failed.

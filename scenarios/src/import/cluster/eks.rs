@@ -6,16 +6,16 @@ use super::{Object, coredns, taint};
 use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The `aws eks` responses imported so far.
 #[derive(Debug, Default)]
 pub(super) struct EksResponses {
     pub cluster: Option<DescribedCluster>,
     /// The managed node groups, by name.
-    pub groups: BTreeMap<String, DescribedGroup>,
+    pub groups: SortedMap<String, DescribedGroup>,
     /// The subnets of the cluster's VPC by ID. Set after all files are read.
-    pub subnets: BTreeMap<String, DescribedSubnet>,
+    pub subnets: SortedMap<String, DescribedSubnet>,
     pub vpc_cni: VpcCni,
     pub coredns: Option<Table>,
 }
@@ -50,7 +50,7 @@ pub(super) struct DescribedGroup {
     pub sizes: [u64; 3],
     pub instance_types: Vec<String>,
     pub spot: bool,
-    pub labels: BTreeMap<String, String>,
+    pub labels: SortedMap<String, String>,
     pub taints: Vec<String>,
     pub subnets: Vec<String>,
     pub auto_repair: bool,
@@ -101,7 +101,7 @@ impl EksResponses {
     }
 
     /// Returns the IDs of the subnets that the cluster and its node groups use.
-    pub fn subnets_in_use(&self) -> BTreeSet<&String> {
+    pub fn subnets_in_use(&self) -> SortedSet<&String> {
         let from_cluster = self.cluster.iter().flat_map(|cluster| &cluster.subnets);
         from_cluster.chain(self.groups.values().flat_map(|group| &group.subnets)).collect()
     }

@@ -4,7 +4,7 @@ use super::Object;
 use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The Fargate nodes and profiles imported so far.
 #[derive(Debug, Default)]
@@ -12,16 +12,16 @@ pub(super) struct Fargate {
     /// The number of nodes, and the line of the first.
     nodes: Option<(u64, Line)>,
     /// The profiles from the AWS CLI, by name.
-    described: BTreeMap<String, Profile>,
+    described: SortedMap<String, Profile>,
     /// The profiles inferred from pods, by name.
-    inferred: BTreeMap<String, Profile>,
+    inferred: SortedMap<String, Profile>,
 }
 
 #[derive(Debug)]
 struct Profile {
     line: Line,
     /// Namespaces, and the labels that pods there must have.
-    selectors: BTreeSet<(String, Vec<(String, String)>)>,
+    selectors: SortedSet<(String, Vec<(String, String)>)>,
 }
 
 /// The maximum number of selectors in a profile.
@@ -39,14 +39,14 @@ impl Fargate {
     /// Records the profile that a pod's label names.
     pub fn take_pod(&mut self, pod: Object<'_>) {
         let Some(name) = pod.text(&["metadata", "labels", "eks.amazonaws.com/fargate-profile"]) else { return };
-        let new = || Profile { line: pod.line(), selectors: BTreeSet::new() };
+        let new = || Profile { line: pod.line(), selectors: SortedSet::new() };
         let namespace = pod.text(&["metadata", "namespace"]).unwrap_or("default").to_owned();
         self.inferred.entry(name.to_owned()).or_insert_with(new).selectors.insert((namespace, Vec::new()));
     }
 
     /// Imports the response of `aws eks describe-fargate-profile`.
     pub fn take_profile(&mut self, profile: Object<'_>) {
-        let mut selectors = BTreeSet::new();
+        let mut selectors = SortedSet::new();
         for selector in profile.items(&["selectors"]) {
             let labels = selector.text_map(&["labels"]).map(|(key, value)| (key.to_owned(), value)).collect();
             selectors.insert((selector.text(&["namespace"]).unwrap_or("default").to_owned(), labels));

@@ -8,7 +8,7 @@ use crate::catalogue::{self, Region};
 use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// Writes the cluster's tables to `scenario`, and returns the databases and caches.
 pub(super) fn finish(cluster: Cluster, scenario: &mut Table, diagnostics: &mut Diagnostics) -> super::Candidates {
@@ -53,7 +53,7 @@ fn first_line(eks: &EksResponses, nodes: &Nodes) -> Line {
 pub(super) struct Zones {
     region: Option<&'static Region>,
     /// The zones of the subnets and nodes; empty if no file names any.
-    pub names: BTreeSet<String>,
+    pub names: SortedSet<String>,
     /// The node zones that are not Availability Zones of the Region, sorted.
     foreign: Vec<String>,
 }
@@ -63,7 +63,7 @@ impl Zones {
         let mut assume = |text: String| diagnostics.assumed.push(Remark { line, about: "cluster".to_owned(), text });
         let used = eks.subnets_in_use();
         let subnets = eks.subnets.iter().filter(|(id, _)| used.is_empty() || used.contains(id));
-        let mut names: BTreeSet<String> = subnets.map(|(_, subnet)| subnet.zone.clone()).collect();
+        let mut names: SortedSet<String> = subnets.map(|(_, subnet)| subnet.zone.clone()).collect();
         names.extend(nodes.zones().into_iter().cloned());
         names.extend(eks.groups.values().flat_map(|group| group.zones.clone()));
         let zone_region = names.first().and_then(|zone| catalogue::region_names().find(|name| zone.starts_with(name)));
@@ -119,7 +119,7 @@ impl Zones {
     }
 
     /// Returns those of `zones` that the cluster uses.
-    pub fn known<'z>(&self, zones: impl IntoIterator<Item = &'z String>) -> BTreeSet<String> {
+    pub fn known<'z>(&self, zones: impl IntoIterator<Item = &'z String>) -> SortedSet<String> {
         zones.into_iter().filter(|zone| self.names.contains(*zone)).cloned().collect()
     }
 }

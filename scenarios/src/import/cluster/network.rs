@@ -22,7 +22,7 @@ use egress::Egress;
 use hosts::Hosts;
 use resources::Resources;
 use sim_eks::plan::EndpointAccess;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 use std::path::Path;
 
 /// The network resources imported so far.
@@ -32,9 +32,9 @@ pub(super) struct Network {
     hosts: Hosts,
     /// All strings in the eksctl file, if there is one. They include the cluster name, and may include VPC and subnet
     /// IDs.
-    eksctl: Option<BTreeSet<String>>,
+    eksctl: Option<SortedSet<String>>,
     /// The default route of each subnet, by its id. Set by [`Network::select_vpc`].
-    egress: BTreeMap<String, Egress>,
+    egress: SortedMap<String, Egress>,
 }
 
 impl Network {
@@ -99,7 +99,7 @@ impl Network {
     }
 
     /// The cluster's VPC, by the strongest evidence that points to exactly one.
-    fn cluster_vpc(&self, eks: &EksResponses, candidates: &BTreeSet<String>) -> Option<String> {
+    fn cluster_vpc(&self, eks: &EksResponses, candidates: &SortedSet<String>) -> Option<String> {
         let cluster = eks.cluster.as_ref();
         if let Some(id) = cluster.and_then(|cluster| cluster.vpc.clone()) {
             return Some(id);
@@ -107,7 +107,7 @@ impl Network {
         let in_eksctl = |text: &str| self.eksctl.as_ref().is_some_and(|texts| texts.contains(text));
         let is_name = |name: &str| in_eksctl(name) || cluster.is_some_and(|it| it.name.as_deref() == Some(name));
         let named = eks.subnets_in_use();
-        let vpcs_of = |matches: &dyn Fn(&String, &resources::Subnet) -> bool| -> BTreeSet<String> {
+        let vpcs_of = |matches: &dyn Fn(&String, &resources::Subnet) -> bool| -> SortedSet<String> {
             let subnets = self.resources.subnets.iter().filter(|(id, subnet)| matches(id, subnet));
             subnets.filter_map(|(_, subnet)| subnet.vpc.clone()).collect()
         };
@@ -129,7 +129,7 @@ impl Network {
     }
 
     /// Returns the `network` table. `zones` is `None` if only an eksctl file describes the cluster.
-    pub fn table(&self, eks: &EksResponses, zones: Option<&BTreeSet<String>>, diagnostics: &mut Diagnostics) -> Table {
+    pub fn table(&self, eks: &EksResponses, zones: Option<&SortedSet<String>>, diagnostics: &mut Diagnostics) -> Table {
         let cluster = eks.cluster.as_ref();
         let line = cluster.map(|cluster| cluster.line).or(self.resources.line).or(self.hosts.line).unwrap_or_default();
         let zones = zones.filter(|_| self.eksctl.is_none());
@@ -139,7 +139,7 @@ impl Network {
             table.text("cidr", line, cidr.to_string());
         }
         let gateways =
-            egress::Gateways::of(self, &layout.ids, &layout.used, zones.map_or(3, BTreeSet::len), diagnostics);
+            egress::Gateways::of(self, &layout.ids, &layout.used, zones.map_or(3, SortedSet::len), diagnostics);
         let is_assumed = zones.is_some() && !gateways.is_known();
         if let Some(cluster) = cluster {
             access(cluster, self.eksctl.is_some(), gateways.has_addresses(), &mut table);
@@ -187,7 +187,7 @@ fn access(cluster: &DescribedCluster, has_eksctl: bool, has_nat_addresses: bool,
     }
 }
 
-fn collect_texts(node: &Node, texts: &mut BTreeSet<String>) {
+fn collect_texts(node: &Node, texts: &mut SortedSet<String>) {
     match &node.value {
         Value::Scalar { text, .. } => _ = texts.insert(text.clone()),
         Value::List(items) => items.iter().for_each(|item| collect_texts(item, texts)),

@@ -9,8 +9,8 @@ use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use sim_eks::plan::Mix;
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The properties by which nodes are partitioned into scenario node groups.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -62,8 +62,10 @@ pub(super) fn assume_capacity_types(eks: &EksResponses, nodes: &mut Nodes, diagn
             .map(|(base, percent)| Mix { base: base.min(u32::MAX.into()) as u32, percent: percent.min(100) as u32 });
         let on_demand = mix.map_or(0, |mix| mix.on_demand_of(members.len() as u32)) as usize;
         // Auto Scaling spreads each capacity type over the zones.
-        let mut in_zone: BTreeMap<Option<String>, usize> = BTreeMap::new();
-        members.sort_by_cached_key(|node| *in_zone.entry(node.zone.clone()).and_modify(|rank| *rank += 1).or_default());
+        let mut in_zone: SortedMap<Option<String>, usize> = SortedMap::new();
+        members.compact_sort_by_cached_key(|node| {
+            *in_zone.entry(node.zone.clone()).and_modify(|rank| *rank += 1).or_default()
+        });
         members.iter_mut().skip(on_demand).for_each(|node| node.spot = true);
         let text = format!(
             "no label shows the capacity type of its nodes, so {} of {} are assumed to be Spot Instances",
@@ -78,11 +80,11 @@ pub(super) fn assume_capacity_types(eks: &EksResponses, nodes: &mut Nodes, diagn
 pub(super) fn tables<'n>(
     eks: &EksResponses,
     nodes: &'n Nodes,
-    mut names: BTreeSet<String>,
+    mut names: SortedSet<String>,
     zones: &Zones,
     diagnostics: &mut Diagnostics,
 ) -> (Vec<Table>, Vec<Members<'n>>) {
-    let mut groups: BTreeMap<GroupKey<'_>, Vec<&Node>> = BTreeMap::new();
+    let mut groups: SortedMap<GroupKey<'_>, Vec<&Node>> = SortedMap::new();
     for node in nodes.by_name.values().filter(|node| !matches!(node.origin, Origin::Pool(_))) {
         let kind = || (node.instance_type.name, node.taints.iter().filter(|taint| !is_temporary(taint)).collect());
         let mixes = matches!(&node.origin, Origin::SelfManaged(name) if eks.groups.get(name).is_some_and(|it| it.mix.is_some()));
@@ -95,8 +97,8 @@ pub(super) fn tables<'n>(
     }
     let mut groups: Vec<Vec<&Node>> = groups.into_values().collect();
     // The largest part of a group that is split keeps its name and sizes.
-    groups.sort_by_key(|nodes| (nodes[0].origin.clone(), Reverse(nodes.len())));
-    let mut described: BTreeMap<&String, &DescribedGroup> = eks.groups.iter().collect();
+    groups.compact_sort_by_key(|nodes| (nodes[0].origin.clone(), Reverse(nodes.len())));
+    let mut described: SortedMap<&String, &DescribedGroup> = eks.groups.iter().collect();
     let (mut tables, mut all_members) = (Vec::new(), Vec::new());
     for nodes in groups {
         let (group, description) = match &nodes[0].origin {
@@ -124,7 +126,7 @@ pub(super) fn tables<'n>(
 }
 
 /// Reserves a unique group name: `name`, or else `name` with the node's instance type.
-fn unique_name(name: &str, node: &Node, names: &mut BTreeSet<String>) -> String {
+fn unique_name(name: &str, node: &Node, names: &mut SortedSet<String>) -> String {
     let with_type = format!("{name}-{}", node.instance_type.name.replace('.', "-"));
     let numbered = (2..).map(|number| format!("{with_type}-{number}"));
     let mut candidates = [name.to_owned(), with_type.clone()].into_iter().chain(numbered);
@@ -182,10 +184,10 @@ fn table_from_nodes(
 
 /// The types of the nodes, the most frequent first, and then the others that AWS lists.
 fn instance_types(nodes: &[&Node], described: Option<&DescribedGroup>) -> Vec<String> {
-    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut counts: SortedMap<&str, usize> = SortedMap::new();
     nodes.iter().for_each(|node| *counts.entry(node.instance_type.name).or_default() += 1);
     let mut types: Vec<&str> = counts.keys().copied().collect();
-    types.sort_by_key(|name| Reverse(counts[name]));
+    types.compact_sort_by_key(|name| Reverse(counts[name]));
     let listed = described.into_iter().flat_map(|group| &group.instance_types).map(String::as_str);
     types.extend(listed.filter(|name| !counts.contains_key(name) && catalogue::instance_type(name).is_some()));
     types.into_iter().map(str::to_owned).collect()
@@ -198,7 +200,7 @@ fn allocatable(nodes: &[&Node], table: &mut Table) {
     if !nodes.iter().all(is_usual) {
         table.count("gpus", line, gpus.min(64));
     }
-    let mut minimums: BTreeMap<&str, [u64; 3]> = BTreeMap::new();
+    let mut minimums: SortedMap<&str, [u64; 3]> = SortedMap::new();
     for node in nodes.iter().filter(|node| node.allocatable.milli_cpu > 0 && node.allocatable.memory_mib > 0) {
         let amounts = [node.allocatable.milli_cpu, node.allocatable.memory_mib, node.allocatable.pods];
         let known = minimums.entry(node.instance_type.name).or_insert(amounts);

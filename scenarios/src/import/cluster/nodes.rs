@@ -5,7 +5,7 @@ use crate::catalogue::{self, InstanceType};
 use crate::diagnostics::{Diagnostics, Impact, Remark};
 use crate::scenario::tree::Line;
 use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL, canonical_label, instance_label};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The label that identifies nodes of Fargate, EKS Auto Mode and EKS Hybrid Nodes.
 pub(super) const COMPUTE_TYPE: &str = "eks.amazonaws.com/compute-type";
@@ -18,7 +18,7 @@ const REGION_LABEL: &str = "topology.kubernetes.io/region";
 #[derive(Debug, Default)]
 pub(super) struct Nodes {
     /// The nodes by name. A node that is listed twice counts once.
-    pub by_name: BTreeMap<String, Node>,
+    pub by_name: SortedMap<String, Node>,
     /// Whether EKS Auto Mode has launched any node.
     pub auto_mode: bool,
     pub region: Option<String>,
@@ -49,7 +49,7 @@ pub(super) struct Node {
     pub instance_type: &'static InstanceType,
     pub spot: bool,
     /// The labels, except those that the model derives with the same value.
-    pub labels: BTreeMap<String, String>,
+    pub labels: SortedMap<String, String>,
     pub taints: Vec<String>,
     /// The `observed_nodes` flags that are set, such as `unschedulable`.
     pub flags: Vec<&'static str>,
@@ -65,13 +65,13 @@ pub(super) struct Allocatable {
     pub pods: u64,
     pub gpus: u64,
     /// All other resources above 0, in bytes or units.
-    pub others: BTreeMap<String, u64>,
+    pub others: SortedMap<String, u64>,
 }
 
 impl Nodes {
     pub fn take(&mut self, object: Object<'_>, diagnostics: &mut Diagnostics) {
         let labels = object.text_map(&["metadata", "labels"]).map(|(key, value)| (key.to_owned(), value));
-        let labels: BTreeMap<String, String> = labels.collect();
+        let labels: SortedMap<String, String> = labels.collect();
         let label = |key: &str| labels.get(key).map(String::as_str);
         if label(COMPUTE_TYPE) == Some("hybrid") {
             diagnostics.leave_out_as(Impact::Warn, "Node (EKS Hybrid Nodes)", object.line());
@@ -90,7 +90,7 @@ impl Nodes {
             zone: label(ZONE_LABEL).or(label("failure-domain.beta.kubernetes.io/zone")).map(str::to_owned),
             instance_type: instance_type(object, &name, &labels, diagnostics),
             spot: is_spot(&labels).unwrap_or(false),
-            labels: BTreeMap::new(),
+            labels: SortedMap::new(),
             taints: object.items(&["spec", "taints"]).filter_map(taint).filter(|taint| !is_derived(taint)).collect(),
             flags: flags(object),
             allocatable: resources(object, "allocatable"),
@@ -105,7 +105,7 @@ impl Nodes {
     }
 
     /// The zones that have nodes.
-    pub fn zones(&self) -> BTreeSet<&String> {
+    pub fn zones(&self) -> SortedSet<&String> {
         self.by_name.values().filter_map(|node| node.zone.as_ref()).collect()
     }
 }
@@ -131,7 +131,7 @@ impl Node {
 }
 
 /// The labels that all these nodes have, and that a new node of their group would have too.
-pub(super) fn common_labels(nodes: &[&Node]) -> BTreeMap<String, String> {
+pub(super) fn common_labels(nodes: &[&Node]) -> SortedMap<String, String> {
     let mut labels = nodes[0].labels.clone();
     labels
         .retain(|key, value| !depends_on_instance(key) && nodes.iter().all(|node| node.labels.get(key) == Some(value)));
@@ -188,7 +188,7 @@ fn minor(version: &str) -> Option<u32> {
     version.strip_prefix("v1.")?.split('.').next()?.parse().ok()
 }
 
-fn origin(labels: &BTreeMap<String, String>) -> Origin {
+fn origin(labels: &SortedMap<String, String>) -> Origin {
     let label = |key: &str| labels.get(key).filter(|value| !value.is_empty()).cloned();
     let pool = label("karpenter.sh/nodepool").or_else(|| label("karpenter.sh/provisioner-name"));
     let managed = || label("eks.amazonaws.com/nodegroup").map(Origin::Managed);
@@ -197,7 +197,7 @@ fn origin(labels: &BTreeMap<String, String>) -> Origin {
 }
 
 /// Whether a node is a Spot Instance, if a label says so.
-pub(super) fn is_spot(labels: &BTreeMap<String, String>) -> Option<bool> {
+pub(super) fn is_spot(labels: &SortedMap<String, String>) -> Option<bool> {
     let keys = [
         "eks.amazonaws.com/capacityType",
         "karpenter.sh/capacity-type",
@@ -229,7 +229,7 @@ fn resources(node: Object<'_>, field: &str) -> Allocatable {
 fn instance_type(
     node: Object<'_>,
     name: &str,
-    labels: &BTreeMap<String, String>,
+    labels: &SortedMap<String, String>,
     diagnostics: &mut Diagnostics,
 ) -> &'static InstanceType {
     let label = |key: &str| labels.get(key).map(String::as_str);

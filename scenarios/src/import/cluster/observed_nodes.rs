@@ -4,13 +4,13 @@ use super::finish::Zones;
 use super::nodes::{Allocatable, Node};
 use crate::scenario::table::Table;
 use sim_eks::objects::ZONE_LABEL;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The nodes of one node group or NodePool, with the group's own labels and taints.
 pub(super) struct Members<'n> {
     pub group: String,
     pub nodes: Vec<&'n Node>,
-    pub labels: BTreeMap<String, String>,
+    pub labels: SortedMap<String, String>,
     pub taints: Vec<String>,
 }
 
@@ -20,7 +20,7 @@ struct Description<'n> {
     zone: String,
     instance_type: &'static str,
     spot: bool,
-    labels: BTreeMap<String, String>,
+    labels: SortedMap<String, String>,
     taints: Vec<String>,
     flags: &'n [&'static str],
     allocatable: &'n Allocatable,
@@ -30,7 +30,7 @@ struct Description<'n> {
 pub(super) fn tables(groups: &[Members<'_>], zones: &Zones) -> Vec<Table> {
     let mut tables = Vec::new();
     for members in groups {
-        let mut identical: BTreeMap<Description<'_>, Vec<&Node>> = BTreeMap::new();
+        let mut identical: SortedMap<Description<'_>, Vec<&Node>> = SortedMap::new();
         for (index, node) in members.nodes.iter().enumerate() {
             identical.entry(describe(node, zones.of_node(node, index), members)).or_default().push(node);
         }

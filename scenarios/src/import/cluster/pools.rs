@@ -12,7 +12,7 @@ use crate::scenario::tree::Line;
 use node_class::NodeClass;
 use sim_eks::objects::canonical_label;
 use sim_eks::quantity::counted;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The built-in NodePools of EKS Auto Mode.
 const AUTO_MODE_POOLS: [&str; 2] = ["general-purpose", "system"];
@@ -22,8 +22,8 @@ const CAPACITY_TYPE: &str = "karpenter.sh/capacity-type";
 /// The NodePools and node classes read so far.
 #[derive(Debug, Default)]
 pub(super) struct Pools {
-    pools: BTreeMap<String, Pool>,
-    classes: BTreeMap<String, NodeClass>,
+    pools: SortedMap<String, Pool>,
+    classes: SortedMap<String, NodeClass>,
     /// Whether EKS Auto Mode launches their nodes.
     pub auto_mode: bool,
 }
@@ -31,7 +31,7 @@ pub(super) struct Pools {
 #[derive(Debug)]
 struct Pool {
     table: Table,
-    labels: BTreeMap<String, String>,
+    labels: SortedMap<String, String>,
     taints: Vec<String>,
     /// The name of the pool's node class.
     class: Option<String>,
@@ -70,7 +70,7 @@ impl Pools {
 
     /// Assigns nodes to their pools. A pool that is not in the input is inferred from its nodes.
     pub fn adopt<'n>(&mut self, nodes: &'n Nodes, diagnostics: &mut Diagnostics) -> Vec<Members<'n>> {
-        let mut by_pool: BTreeMap<&String, Vec<&Node>> = BTreeMap::new();
+        let mut by_pool: SortedMap<&String, Vec<&Node>> = SortedMap::new();
         for node in nodes.by_name.values() {
             if let Origin::Pool(name) = &node.origin {
                 by_pool.entry(name).or_default().push(node);
@@ -81,7 +81,7 @@ impl Pools {
             if self.is_built_in(name) {
                 let taints =
                     if name == "system" { vec!["CriticalAddonsOnly:NoSchedule".to_owned()] } else { Vec::new() };
-                all.push(Members { group: name.clone(), nodes, labels: BTreeMap::new(), taints });
+                all.push(Members { group: name.clone(), nodes, labels: SortedMap::new(), taints });
                 continue;
             }
             let pool = self.pools.entry(name.clone()).or_insert_with(|| inferred(name, &nodes, diagnostics));
@@ -96,7 +96,7 @@ impl Pools {
     }
 
     /// The names of all pools, which no node group may have.
-    pub fn names(&self) -> BTreeSet<String> {
+    pub fn names(&self) -> SortedSet<String> {
         let built_in = AUTO_MODE_POOLS.into_iter().filter(|_| self.auto_mode).map(str::to_owned);
         self.pools.keys().cloned().chain(built_in).collect()
     }
@@ -122,7 +122,7 @@ impl Pools {
 /// Infers a pool that launches the instance types and capacity types of its nodes.
 fn inferred(name: &str, nodes: &[&Node], diagnostics: &mut Diagnostics) -> Pool {
     let line = nodes[0].line;
-    let one_of = |key: &str, values: BTreeSet<&str>| format!("{key} in {}", Vec::from_iter(values).join(","));
+    let one_of = |key: &str, values: SortedSet<&str>| format!("{key} in {}", Vec::from_iter(values).join(","));
     let requirements = [
         one_of("node.kubernetes.io/instance-type", nodes.iter().map(|node| node.instance_type.name).collect()),
         one_of(CAPACITY_TYPE, nodes.iter().map(|node| if node.spot { "spot" } else { "on-demand" }).collect()),
@@ -152,7 +152,7 @@ fn pool(name: &str, line: Line, spec: Object<'_>, diagnostics: &mut Diagnostics)
     }
     limits(spec, &about, &mut table, diagnostics);
     let labels = spec.text_map(&["template", "metadata", "labels"]).map(|(key, value)| (key.to_owned(), value));
-    let labels: BTreeMap<String, String> = labels.collect();
+    let labels: SortedMap<String, String> = labels.collect();
     let taints: Vec<String> = spec.items(&["template", "spec", "taints"]).filter_map(taint).collect();
     table.text_map("labels", line, labels.clone()).texts("taints", line, taints.clone());
     if spec.text(&["template", "metadata", "annotations", DO_NOT_DISRUPT]) == Some("true") {

@@ -2,7 +2,7 @@
 
 use super::Object;
 use crate::diagnostics::{Diagnostics, Remark};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// Imports the index of a snapshot. Returns false for any other object.
 pub(super) fn take(object: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
@@ -12,7 +12,7 @@ pub(super) fn take(object: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
     let remark = |text| Remark { line: object.line(), about: "snapshot".to_owned(), text };
     // Mark the file list as read. Only the next snapshot into the same directory uses it.
     object.texts(&["files"]);
-    let mut by_reason: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    let mut by_reason: SortedMap<&str, Vec<&str>> = SortedMap::new();
     for missing in object.items(&["missing"]) {
         let reason = missing.text(&["reason"]).unwrap_or("unknown reason");
         by_reason.entry(reason).or_default().extend(missing.text(&["what"]));

@@ -6,14 +6,14 @@ use crate::eksctl::VPC_CNI;
 use crate::scenario::tree::Line;
 use crate::yaml::parse_fragment;
 use sim_eks::Parameters;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 use std::path::Path;
 
 /// The VPC CNI settings, by parameter path.
 #[derive(Debug, Default)]
 pub(super) struct VpcCni {
-    from_addon: BTreeMap<&'static str, String>,
-    from_daemon_set: BTreeMap<&'static str, String>,
+    from_addon: SortedMap<&'static str, String>,
+    from_daemon_set: SortedMap<&'static str, String>,
 }
 
 impl VpcCni {

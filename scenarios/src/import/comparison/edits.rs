@@ -1,7 +1,7 @@
 //! Computes the differences between two scenario trees, and applies them.
 
 use crate::scenario::tree::{Entry, Item, Line, Node};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
 /// The top-level tables that are added or removed as a whole.
 const ATOMIC_TABLES: [&str; 4] = ["cluster", "eksctl", "autoscaler", "second_autoscaler"];
@@ -45,9 +45,9 @@ impl Edit {
     }
 
     /// Returns the strings that occur on only one side of the edit.
-    pub fn changed_texts(&self) -> BTreeSet<&str> {
+    pub fn changed_texts(&self) -> SortedSet<&str> {
         let [before, after] = [&self.before, &self.after].map(|items| {
-            let mut texts = BTreeSet::new();
+            let mut texts = SortedSet::new();
             items.iter().for_each(|item| collect_texts(item, &mut texts));
             texts
         });
@@ -55,7 +55,7 @@ impl Edit {
     }
 }
 
-fn collect_texts<'i>(item: &'i Item, texts: &mut BTreeSet<&'i str>) {
+fn collect_texts<'i>(item: &'i Item, texts: &mut SortedSet<&'i str>) {
     match &item.node {
         Node::Text(text) => _ = texts.insert(text),
         Node::List(items) => items.iter().for_each(|item| collect_texts(item, texts)),
@@ -97,7 +97,7 @@ pub(super) fn is_same(key: &str, this: &Item, that: &Item) -> bool {
 fn sorted_texts(items: &[Item]) -> Option<Vec<&String>> {
     let texts = items.iter().map(|item| if let Node::Text(text) = &item.node { Some(text) } else { None });
     let mut texts: Vec<&String> = texts.collect::<Option<_>>()?;
-    texts.sort();
+    texts.compact_sort();
     Some(texts)
 }
 
@@ -117,7 +117,7 @@ struct Walk {
 impl Walk {
     /// Compares two tables. `owner` is the line of the outermost enclosing list item.
     fn table(&mut self, before: Option<&Item>, after: Option<&Item>, owner: Option<Line>) {
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         for entry in after.into_iter().chain(before).flat_map(Item::entries).filter(|entry| seen.insert(&entry.key)) {
             self.path.push(Step::Key(entry.key.clone()));
             let [before, after] = [before, after].map(|table| table.and_then(|table| table.get(&entry.key)));
@@ -143,7 +143,7 @@ impl Walk {
     }
 
     fn list(&mut self, lists: [&[Item]; 2], owner: Option<Line>) {
-        let mut by_id: BTreeMap<String, [Vec<&Item>; 2]> = BTreeMap::new();
+        let mut by_id: SortedMap<String, [Vec<&Item>; 2]> = SortedMap::new();
         for (side, list) in lists.into_iter().enumerate() {
             list.iter().for_each(|item| by_id.entry(id_of(item).unwrap_or_default()).or_default()[side].push(item));
         }

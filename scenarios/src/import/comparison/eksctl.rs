@@ -9,7 +9,7 @@ use crate::import::terraform::text_in;
 use crate::scenario::tree::{Entry, Item, Line, Node};
 use crate::yaml::{self, parse_fragment};
 use sim_eks::plan::{Cluster, NodeGroup, Wishes};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 use std::path::Path;
 
 /// Parses the `ClusterConfig` in `text` into a tree. The tree is empty if the text is invalid; the eksctl reader
@@ -104,7 +104,7 @@ pub(super) fn drop_contradicted(observed: &mut Objects, texts: [&str; 2], variab
                 && new.max >= group.max
         };
         if after.node_groups.iter().any(|new| new.name == group.name && !is_compatible(new)) {
-            drop_group_nodes(observed, &group.name, &BTreeMap::new());
+            drop_group_nodes(observed, &group.name, &SortedMap::new());
         }
     }
 }

@@ -8,7 +8,7 @@ use super::trees::{EKSCTL, Trees};
 use super::{Change, sentences};
 use crate::import::terraform::ResourceChange;
 use crate::load::{Extras, Request, load_model};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The maximum number of models loaded to validate groups.
 const CHECKS_MAX: usize = 40;
@@ -71,7 +71,7 @@ pub(super) fn topics(edit: &Edit) -> Vec<Topic> {
 
 /// Disjoint sets of topics.
 #[derive(Default)]
-struct DisjointSets(BTreeMap<Topic, Topic>);
+struct DisjointSets(SortedMap<Topic, Topic>);
 
 impl DisjointSets {
     /// Returns the representative of a topic's set, which is its smallest member.
@@ -80,7 +80,8 @@ impl DisjointSets {
     }
 
     fn join<'t>(&mut self, topics: impl IntoIterator<Item = &'t Topic>) {
-        let mut representatives: BTreeSet<Topic> = topics.into_iter().map(|topic| self.representative(topic)).collect();
+        let mut representatives: SortedSet<Topic> =
+            topics.into_iter().map(|topic| self.representative(topic)).collect();
         if let Some(first) = representatives.pop_first() {
             self.0.extend(representatives.into_iter().map(|other| (other, first.clone())));
         }
@@ -90,7 +91,7 @@ impl DisjointSets {
 pub(super) fn changes(trees: &Trees, edits: Vec<Edit>, resources: &[ResourceChange]) -> Vec<Change> {
     let edit_topics: Vec<Vec<Topic>> = edits.iter().map(topics).collect();
     let sets = link(&edits, &edit_topics);
-    let mut groups: BTreeMap<Topic, Vec<Edit>> = BTreeMap::new();
+    let mut groups: SortedMap<Topic, Vec<Edit>> = SortedMap::new();
     for (edit, topics) in edits.into_iter().zip(&edit_topics) {
         groups.entry(sets.representative(&topics[0])).or_default().push(edit);
     }
@@ -101,7 +102,7 @@ pub(super) fn changes(trees: &Trees, edits: Vec<Edit>, resources: &[ResourceChan
 fn link(edits: &[Edit], edit_topics: &[Vec<Topic>]) -> DisjointSets {
     let mut sets = DisjointSets::default();
     let all = || edits.iter().zip(edit_topics);
-    let mut by_name: BTreeMap<&str, Vec<&Topic>> = BTreeMap::new();
+    let mut by_name: SortedMap<&str, Vec<&Topic>> = SortedMap::new();
     for (id, topics) in all().filter_map(|(edit, topics)| Some((edit.added_or_removed()?, topics))) {
         by_name.entry(id.rsplit('/').next().unwrap_or(id)).or_default().extend(topics);
     }

@@ -9,6 +9,7 @@ use crate::import::terraform::{Action, ResourceChange, Verb};
 use crate::problem::shortened;
 use crate::scenario::tree::{Item, Node};
 use sim_eks::internal::{ListStyle, short_list};
+use sim_kernel::internal::CompactSort;
 
 /// The maximum number of values or names in one sentence.
 const SHOWN_MAX: usize = 3;
@@ -43,7 +44,7 @@ pub(super) fn types_of(topic: &Topic) -> &'static [&'static str] {
 
 pub(super) fn change(trees: &Trees, mut edits: Vec<Edit>, resources: &[ResourceChange]) -> Change {
     // Edits can be applied in any order. Sort deleted node groups before their replacements.
-    edits.sort_by_cached_key(|edit| {
+    edits.compact_sort_by_cached_key(|edit| {
         let topic = topics(edit).remove(0);
         // A Service comes before the load balancer that is derived from it.
         let rank =

@@ -22,7 +22,7 @@ use crate::yaml::Node;
 pub(super) use merge::is_same;
 use nodes::Members;
 pub(super) use objects::{drop_group_nodes, drop_responses};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 pub(super) const BEFORE: usize = 0;
 pub(super) const AFTER: usize = 1;
@@ -31,8 +31,8 @@ pub(super) struct Sides<'a> {
     pub shared: Input,
     pub inputs: [Input; 2],
     /// The objects of each side's Terraform resources, if both sides have Terraform files.
-    declared: [BTreeMap<Identity, Declared>; 2],
-    actions: BTreeMap<&'a str, &'a ResourceChange>,
+    declared: [SortedMap<Identity, Declared>; 2],
+    actions: SortedMap<&'a str, &'a ResourceChange>,
     variables: Option<Variables>,
 }
 
@@ -64,7 +64,7 @@ impl<'a> Sides<'a> {
         self.inputs.iter().all(|side| !side.documents.is_empty())
     }
 
-    fn declare(&self, side: usize) -> BTreeMap<Identity, Declared> {
+    fn declare(&self, side: usize) -> SortedMap<Identity, Declared> {
         let mut terraform = Terraform::default();
         self.observed(side).chain(&self.inputs[side].objects).for_each(|(_, object)| terraform.observe(object));
         for (file, document) in self.shared.documents.iter().chain(&self.inputs[side].documents) {
@@ -137,7 +137,7 @@ impl<'a> Sides<'a> {
     fn import_side(&self, side: usize, members: &Members, is_fitted: bool) -> Result<Imported, InputErrors> {
         let mut observed: Objects = self.observed(side).cloned().collect();
         let (this, other) = (self.side_objects(side), self.side_objects(1 - side));
-        let mut removed: BTreeSet<Identity> = other.keys().filter(|it| !this.contains_key(*it)).cloned().collect();
+        let mut removed: SortedSet<Identity> = other.keys().filter(|it| !this.contains_key(*it)).cloned().collect();
         let merged = self.merge_declared(side, &mut observed, &mut removed, members);
         objects::remove(&mut observed, &removed);
         let mut reading = Importer::default();
@@ -168,7 +168,7 @@ impl<'a> Sides<'a> {
         reading.finish([&self.shared.files[..], &self.inputs[side].files].concat(), self.variables).ok()
     }
 
-    pub fn side_objects(&self, side: usize) -> BTreeMap<Identity, &(u32, Node)> {
+    pub fn side_objects(&self, side: usize) -> SortedMap<Identity, &(u32, Node)> {
         let all = self.inputs[side].objects.iter();
         all.flat_map(|object| identities(&object.1).into_iter().map(move |identity| (identity, object))).collect()
     }
@@ -179,14 +179,14 @@ impl<'a> Sides<'a> {
         &self,
         side: usize,
         observed: &mut Objects,
-        removed: &mut BTreeSet<Identity>,
+        removed: &mut SortedSet<Identity>,
         members: &Members,
     ) -> Vec<Declared> {
         let (this, other) = (&self.declared[side], &self.declared[1 - side]);
         let action = |declared: &Declared| self.actions.get(declared.address.as_str()).map(|change| change.action);
         let differs =
             |id: &&Identity| this.get(*id).zip(other.get(*id)).is_none_or(|(a, b)| !is_same(&a.object, &b.object));
-        let changed: BTreeSet<&Identity> = this.keys().chain(other.keys()).filter(differs).collect();
+        let changed: SortedSet<&Identity> = this.keys().chain(other.keys()).filter(differs).collect();
         let kept = changed.iter().filter(|id| this.contains_key(**id));
         let (has_pods, has_groups) =
             (objects::has_kind(observed, "Pod"), objects::has_kind(observed, "SecurityGroups"));

@@ -14,7 +14,7 @@ use crate::import::terraform::{Action, NewNodes, ResourceChange, Verb};
 use crate::scenario::network::NAT_GATEWAYS;
 use crate::scenario::tree::Node as Toml;
 use crate::yaml::Node;
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// The kinds whose objects change between two snapshots without user action.
 const TRANSIENT: [&str; 6] = ["Pod", "Node", "NodeClaim", "ReplicaSet", "Job", "PersistentVolume"];
@@ -26,12 +26,12 @@ pub(super) fn gap(subject: &str, reason: impl Into<String>) -> Unsimulated {
 }
 
 pub(super) fn resource_gaps(resources: &[ResourceChange], comparison: &Comparison) -> Vec<Unsimulated> {
-    let topics: BTreeSet<Topic> = comparison.edits().flat_map(topics).collect();
-    let types: BTreeSet<&str> =
+    let topics: SortedSet<Topic> = comparison.edits().flat_map(topics).collect();
+    let types: SortedSet<&str> =
         topics.iter().flat_map(|it| types_of(it).iter().chain(contributing_to(it))).copied().collect();
     let edit_addresses = comparison.edits().filter_map(|edit| comparison.trees.as_ref()?.address(edit.line));
-    let addresses: BTreeSet<&str> = edit_addresses.collect();
-    let in_transitions: BTreeSet<&String> = comparison.transitions.iter().flat_map(|it| &it.resources).collect();
+    let addresses: SortedSet<&str> = edit_addresses.collect();
+    let in_transitions: SortedSet<&String> = comparison.transitions.iter().flat_map(|it| &it.resources).collect();
     let gap_for = |resource: &ResourceChange| {
         let effect = match addresses.contains(resource.address.as_str()) || types.contains(resource.type_name.as_str())
         {
@@ -95,7 +95,7 @@ fn reason(resource: &ResourceChange, effect: Effect) -> Option<&'static str> {
 pub(super) fn object_gaps(sides: &Sides<'_>) -> Vec<Unsimulated> {
     let [before, after] = [BEFORE, AFTER].map(|side| sides.side_objects(side));
     let mut gaps = Vec::new();
-    for identity @ (kind, name) in before.keys().chain(after.keys()).collect::<BTreeSet<_>>() {
+    for identity @ (kind, name) in before.keys().chain(after.keys()).collect::<SortedSet<_>>() {
         let [old, new] = [&before, &after].map(|side| side.get(identity).map(|(_, object)| object));
         let Some(either) = new.or(old).filter(|it| it.peek("kind").is_some() && !TRANSIENT.contains(&kind.as_str()))
         else {
@@ -107,7 +107,7 @@ pub(super) fn object_gaps(sides: &Sides<'_>) -> Vec<Unsimulated> {
             None if old.is_some() => Verb::Deleted,
             None => Verb::Created,
         };
-        let reason = match [old, new].map(|object| object.map_or(Some(BTreeSet::new()), unread_fields)) {
+        let reason = match [old, new].map(|object| object.map_or(Some(SortedSet::new()), unread_fields)) {
             [Some(_), Some(_)] if kind.ends_with("NodeClass") && old.zip(new).is_some() => {
                 "and the replacement of drifted nodes is not simulated".to_owned()
             }
@@ -136,7 +136,7 @@ fn has_same_content(old: &Node, new: &Node) -> bool {
 }
 
 /// Returns the unread fields of an object that can affect a result, or `None` if no importer accepts the object.
-fn unread_fields(object: &Node) -> Option<BTreeSet<String>> {
+fn unread_fields(object: &Node) -> Option<SortedSet<String>> {
     let (object, mut diagnostics) = (object.clone(), Diagnostics::default());
     Importer::default().take_object(1, &object).then(|| fields::report_unread(1, &object, &mut diagnostics))?;
     let relevant =

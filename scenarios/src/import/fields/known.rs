@@ -2,7 +2,7 @@
 
 use crate::diagnostics::Impact;
 use crate::yaml::Node;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 use std::sync::LazyLock;
 
 /// A known field.
@@ -35,7 +35,7 @@ impl Field {
 /// The fields of a kind or a named type.
 #[derive(Debug, Default)]
 pub(super) struct Type {
-    by_name: BTreeMap<&'static str, Field>,
+    by_name: SortedMap<&'static str, Field>,
     /// Fields by key prefix. The first match wins.
     by_prefix: Vec<(&'static str, Field)>,
 }
@@ -67,7 +67,7 @@ impl Type {
     }
 }
 
-static TYPES: LazyLock<BTreeMap<&'static str, Type>> = LazyLock::new(|| parse(include_str!("known.txt")));
+static TYPES: LazyLock<SortedMap<&'static str, Type>> = LazyLock::new(|| parse(include_str!("known.txt")));
 
 /// The type with this header.
 pub(super) fn named(name: &str) -> Option<&'static Type> {
@@ -84,8 +84,8 @@ pub(super) fn common_fields() -> &'static Type {
     &TYPES["Object"]
 }
 
-fn parse(text: &'static str) -> BTreeMap<&'static str, Type> {
-    let mut types: BTreeMap<&str, Type> = BTreeMap::new();
+fn parse(text: &'static str) -> SortedMap<&'static str, Type> {
+    let mut types: SortedMap<&str, Type> = SortedMap::new();
     let mut header = "";
     for line in text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
         if let Some(names) = line.strip_prefix('[') {

@@ -4,7 +4,7 @@ use crate::import::terraform;
 use crate::problem::InputError;
 use crate::source::stream;
 use crate::telemetry::metrics;
-use std::collections::BTreeSet;
+use sim_kernel::internal::{CompactSort, SortedSet};
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -42,7 +42,7 @@ impl Input {
 
 /// Returns the inputs in argument order, without duplicates. The files of a directory are sorted by name.
 pub(super) fn inputs(paths: &[PathBuf], recursive: bool) -> (Vec<Input>, Vec<InputError>) {
-    let (mut inputs, mut errors, mut seen) = (Vec::new(), Vec::new(), BTreeSet::new());
+    let (mut inputs, mut errors, mut seen) = (Vec::new(), Vec::new(), SortedSet::new());
     for path in paths {
         let stdin_selector = path.to_str().and_then(|text| text.strip_prefix("-#"));
         if path.as_os_str() == "-" || stdin_selector.is_some() {
@@ -113,7 +113,7 @@ impl Folder {
         let why = |error: io::Error| crate::source::describe_io_error(&error);
         let entries = fs::read_dir(path).map_err(why)?.collect::<io::Result<Vec<_>>>().map_err(why)?;
         let mut paths: Vec<PathBuf> = entries.into_iter().map(|entry| entry.path()).collect();
-        paths.sort();
+        paths.compact_sort();
         if let Some(problem) = unrendered_directory_error(path, &paths) {
             return Err(problem);
         }

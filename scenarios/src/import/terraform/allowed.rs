@@ -3,7 +3,7 @@
 use super::digest;
 use super::resources::Mode;
 use serde_json::{Map, Value};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 use std::sync::LazyLock;
 
 /// The resource types and their allowed attributes. Every type also keeps its `id`. A dot enters a nested block, and a
@@ -151,13 +151,13 @@ const UNSIMULATED: &str = "aws_eks_ aws_iam_role aws_iam_policy aws_iam_instance
 pub(super) struct Allowed {
     /// The type suffix from the allow-list. Blocks and strings have none.
     suffix: &'static str,
-    children: BTreeMap<&'static str, Allowed>,
+    children: SortedMap<&'static str, Allowed>,
 }
 
 /// A value of the wrong type: the path of its attribute, and the problem.
 pub(super) type Mismatch = (String, String);
 
-static TYPES: LazyLock<[BTreeMap<&str, Allowed>; 2]> = LazyLock::new(|| {
+static TYPES: LazyLock<[SortedMap<&str, Allowed>; 2]> = LazyLock::new(|| {
     [MANAGED, DATA].map(|list| {
         let types = list.iter().flat_map(|(types, paths)| types.split_whitespace().map(move |name| (name, *paths)));
         types.map(|(name, paths)| (name, Allowed::of([paths]))).collect()

@@ -8,7 +8,7 @@ use super::resources::{Mode, Resource};
 use super::routes::is_default;
 use super::{allowed, helm};
 use serde_json::Value;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 use std::fmt;
 
 /// The attributes of `aws_eks_node_group` that EKS cannot change. Source: the EKS API reference, UpdateNodegroupConfig.
@@ -63,7 +63,7 @@ pub(in crate::import) fn compare(before: &mut [(u32, Document)], after: &mut [(u
         resource.is_some_and(|resource| resource.type_name == "aws_launch_template")
     });
     // Launch templates come first, because the node groups depend on how they change.
-    let mut same_templates = BTreeSet::new();
+    let mut same_templates = SortedSet::new();
     for (old, new) in templates.into_iter().chain(rest) {
         let old_document = old.map_or(0, |(document, _)| document);
         let mut old = old.map(|(document, index)| &mut before[document].1.root.resources[index]);
@@ -82,7 +82,7 @@ pub(in crate::import) fn compare(before: &mut [(u32, Document)], after: &mut [(u
             None => same_templates.extend(new.and_then(|it| it.text("id").map(str::to_owned))),
         }
     }
-    changes.sort_by(|a, b| (a.action, &a.address).cmp(&(b.action, &b.address)));
+    changes.compact_sort_by(|a, b| (a.action, &a.address).cmp(&(b.action, &b.address)));
     changes
 }
 
@@ -106,7 +106,7 @@ fn pair(before: &[(u32, Document)], after: &[(u32, Document)]) -> Vec<(Option<Po
     ];
     let (mut old, mut new, mut pairs) = (managed(before), managed(after), Vec::new());
     for key in keys {
-        let mut by_key: BTreeMap<Option<[&str; 2]>, Vec<Position>> = BTreeMap::new();
+        let mut by_key: SortedMap<Option<[&str; 2]>, Vec<Position>> = SortedMap::new();
         old.iter().rev().for_each(|at| by_key.entry(key(resource(before, *at))).or_default().push(*at));
         new.retain(|at| {
             let counterpart = key(resource(after, *at)).and_then(|key| by_key.get_mut(&Some(key))?.pop());
@@ -114,7 +114,7 @@ fn pair(before: &[(u32, Document)], after: &[(u32, Document)]) -> Vec<(Option<Po
             counterpart.is_none()
         });
         old = by_key.into_values().flatten().collect();
-        old.sort_unstable();
+        old.compact_sort();
     }
     pairs.extend(old.into_iter().map(|at| (Some(at), None)).chain(new.into_iter().map(|at| (None, Some(at)))));
     pairs
@@ -180,7 +180,7 @@ fn change_of(
     old: Option<&Resource>,
     new: Option<&mut Resource>,
     planned: Option<Action>,
-    same_templates: &BTreeSet<String>,
+    same_templates: &SortedSet<String>,
 ) -> Option<ResourceChange> {
     let action = match (old, new.as_deref()) {
         (Some(old), Some(new)) => planned.filter(|it| *it != Action::Delete).unwrap_or_else(|| inferred(old, new)),
@@ -219,7 +219,7 @@ fn inferred(old: &Resource, new: &Resource) -> Action {
     }
 }
 
-fn new_nodes(old: &Resource, new: &Resource, same_templates: &BTreeSet<String>) -> NewNodes {
+fn new_nodes(old: &Resource, new: &Resource, same_templates: &SortedSet<String>) -> NewNodes {
     let differs = |path: &str| new.is_unknown(path) || old.get(path) != new.get(path);
     if new.type_name != "aws_eks_node_group" {
         NewNodes::No
@@ -280,7 +280,7 @@ fn is_reference(key: &str) -> bool {
 /// The changes of the resources that are known only by their digests.
 fn unsimulated(before: &[(u32, Document)], after: &[(u32, Document)]) -> Vec<ResourceChange> {
     let digests = |side: &[(u32, Document)]| {
-        let mut sums: BTreeMap<String, u64> = BTreeMap::new();
+        let mut sums: SortedMap<String, u64> = SortedMap::new();
         for (address, digest) in side.iter().flat_map(|(_, document)| &document.unsimulated) {
             sums.entry(address.clone()).and_modify(|sum| *sum = sum.wrapping_add(*digest)).or_insert(*digest);
         }
@@ -298,7 +298,7 @@ fn unsimulated(before: &[(u32, Document)], after: &[(u32, Document)]) -> Vec<Res
         };
         Some(ResourceChange { is_simulated: false, ..ResourceChange::new(address, allowed::type_in(address), action) })
     };
-    old.keys().chain(new.keys()).collect::<BTreeSet<_>>().into_iter().filter_map(change).collect()
+    old.keys().chain(new.keys()).collect::<SortedSet<_>>().into_iter().filter_map(change).collect()
 }
 
 /// Removes the resources that a side manages from a document that both sides share. Their copies would hide the change.
@@ -306,6 +306,6 @@ pub(in crate::import) fn remove_managed_by_sides(shared: &mut Document, sides: &
     let resources = sides.iter().flat_map(|side| &side.root.resources).filter(|it| it.mode == Mode::Managed);
     // A cluster's id is its name, which is unique only in its region and account.
     let key = |it: &Resource| Some((it.type_name.clone(), it.text("arn").or(it.text("id"))?.to_owned()));
-    let managed: BTreeSet<(String, String)> = resources.filter_map(key).collect();
+    let managed: SortedSet<(String, String)> = resources.filter_map(key).collect();
     shared.root.resources.retain(|resource| key(resource).is_none_or(|key| !managed.contains(&key)));
 }

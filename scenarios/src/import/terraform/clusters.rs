@@ -8,7 +8,7 @@ use crate::catalogue::{self, Region};
 use crate::yaml::parse_fragment;
 use serde_json::json;
 use sim_eks::internal::{ListStyle, short_list};
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 use std::path::Path;
 
 /// The cluster that is simulated. The files may have only its VPC or its node groups.
@@ -54,7 +54,7 @@ pub(super) fn choose<'i>(inventory: &'i Inventory, observed: &Observed) -> Resul
     }
     let entry = matching.first().copied();
     let groups = || inventory.all("aws_eks_node_group");
-    let named: BTreeSet<&str> = groups().filter_map(|group| group.text("cluster_name")).collect();
+    let named: SortedSet<&str> = groups().filter_map(|group| group.text("cluster_name")).collect();
     if let Some(group) = groups().next().filter(|_| entry.is_none() && running.is_none() && named.len() > 1) {
         let problem =
             "expected the node groups of one cluster, found those of several; add the plan or state of the cluster";

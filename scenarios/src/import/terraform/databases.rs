@@ -5,7 +5,7 @@ use super::network::SUBNETS;
 use super::output::Output;
 use super::resources::text_at;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 const CLUSTERS: &str = "aws_rds_cluster aws_docdb_cluster";
 const MEMBERS: &str = "aws_rds_cluster_instance aws_docdb_cluster_instance";
@@ -87,7 +87,7 @@ fn described_instance(inventory: &Inventory, instance: &Entry, host: &str) -> Va
 }
 
 fn rds_clusters(inventory: &Inventory, output: &mut Output<'_>) {
-    let mut members: BTreeMap<String, Vec<Value>> = BTreeMap::new();
+    let mut members: SortedMap<String, Vec<Value>> = SortedMap::new();
     for instance in inventory.all(MEMBERS) {
         let owner = match instance.text("cluster_identifier") {
             Some(id) => inventory.by_id(CLUSTERS, id),

@@ -6,7 +6,7 @@ use super::references;
 use super::resources::{Index, Mode, Resource};
 use crate::diagnostics::Remark;
 use crate::scenario::tree::Line;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 use std::ops::Deref;
 
 /// A resource, and the synthetic line number that represents its address.
@@ -18,7 +18,7 @@ pub(super) struct Entry {
 
 #[derive(Debug, Default)]
 pub(super) struct Inventory {
-    by_type: BTreeMap<String, ResourcesOfType>,
+    by_type: SortedMap<String, ResourcesOfType>,
     /// The previous versions of the routes, rules and NAT gateways that a plan deletes or changes.
     pub outdated: Vec<Entry>,
     /// The number of the file whose argument selects a cluster, and the selector.
@@ -29,7 +29,7 @@ pub(super) struct Inventory {
 struct ResourcesOfType {
     entries: Vec<Entry>,
     /// Indexes into `entries`.
-    by_id: BTreeMap<String, usize>,
+    by_id: SortedMap<String, usize>,
 }
 
 impl Deref for Entry {
@@ -72,7 +72,7 @@ impl Inventory {
         let mut number = 1;
         let has_several_plans = documents.iter().filter(|(_, document)| document.is_plan).count() > 1;
         for (position, (file, mut document)) in (1..).zip(documents) {
-            let mut findings: BTreeMap<String, Vec<String>> = BTreeMap::new();
+            let mut findings: SortedMap<String, Vec<String>> = SortedMap::new();
             if document.is_plan {
                 output.plans.push(file);
                 // Messages show the placeholder ids, and two plans may have the same addresses.

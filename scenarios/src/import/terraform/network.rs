@@ -6,7 +6,7 @@ use super::output::Output;
 use super::resources::Index;
 use super::{network_acls, routes};
 use serde_json::{Value, json};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 pub(super) const SUBNETS: &str = "aws_subnet aws_default_subnet";
 
@@ -46,9 +46,9 @@ fn nat_gateways(inventory: &Inventory, are_routes_known: bool, output: &mut Outp
     };
     // A route that another root module manages still leads to a deleted gateway, and is then a blackhole.
     let deleted = inventory.outdated.iter().filter(|old| old.type_name == "aws_nat_gateway" && old.get("id").is_some());
-    let deleted: BTreeMap<&str, &Entry> = deleted.map(|old| (old.id(), old)).collect();
+    let deleted: SortedMap<&str, &Entry> = deleted.map(|old| (old.id(), old)).collect();
     deleted.values().for_each(|old| output.add_item(old, "NatGateways", described(old, "deleted")));
-    let mut vpcs_with_gateway = BTreeSet::new();
+    let mut vpcs_with_gateway = SortedSet::new();
     for gateway in
         inventory.all("aws_nat_gateway").filter(|it| it.get("id").is_none() || !deleted.contains_key(it.id()))
     {
@@ -69,8 +69,8 @@ fn grouped<'i>(
     types: &'static str,
     key: &str,
     value: &str,
-) -> BTreeMap<&'i str, Vec<&'i str>> {
-    let mut groups: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+) -> SortedMap<&'i str, Vec<&'i str>> {
+    let mut groups: SortedMap<&str, Vec<&str>> = SortedMap::new();
     for (key, value) in inventory.all(types).filter_map(|entry| entry.text(key).zip(entry.text(value))) {
         groups.entry(key).or_default().push(value);
     }
@@ -126,7 +126,7 @@ fn endpoints(inventory: &Inventory, output: &mut Output<'_>) {
             output.warn(endpoint, "service_name", "unknown until apply, so the VPC endpoint is ignored");
             continue;
         };
-        let all = |path: &str, associated: &BTreeMap<&str, Vec<&str>>| -> BTreeSet<String> {
+        let all = |path: &str, associated: &SortedMap<&str, Vec<&str>>| -> SortedSet<String> {
             let associated = associated.get(endpoint.id()).into_iter().flatten().map(|id| (*id).to_owned());
             endpoint.texts(path).into_iter().map(str::to_owned).chain(associated).collect()
         };

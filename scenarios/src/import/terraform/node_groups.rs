@@ -9,7 +9,7 @@ use super::output::Output;
 use super::resources::text_at;
 use super::user_data::UserData;
 use serde_json::{Map, Value, json};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 use templates::Template;
 
 const MIXED: &str = "mixed_instances_policy";
@@ -19,10 +19,10 @@ struct Translator<'i, 'o, 'a> {
     inventory: &'i Inventory,
     cluster: &'i SelectedCluster<'i>,
     output: &'o mut Output<'a>,
-    names: BTreeSet<String>,
+    names: SortedSet<String>,
     security_groups: Vec<String>,
     /// The zones that are assumed for subnets that no file describes, by their ids.
-    guessed_zones: BTreeMap<String, String>,
+    guessed_zones: SortedMap<String, String>,
 }
 
 /// Returns the ids of the security groups that the nodes have.
@@ -102,7 +102,7 @@ impl Translator<'_, '_, '_> {
 
     fn self_managed(&mut self, group: &Entry) {
         let blocks = group.items("tag").iter().chain(group.items("tags"));
-        let tags: BTreeMap<&str, &str> =
+        let tags: SortedMap<&str, &str> =
             blocks.filter_map(|tag| Some((text_at(tag, "key")?, text_at(tag, "value").unwrap_or_default()))).collect();
         let template = Template::of(self.inventory, group);
         let mut user_data = template.user_data();
@@ -227,7 +227,7 @@ impl Translator<'_, '_, '_> {
             return given;
         };
         let candidates: Vec<String> = region.eligible_zones().into_iter().take(3).collect();
-        let mut zones: BTreeSet<String> =
+        let mut zones: SortedSet<String> =
             unknown.iter().filter_map(|id| self.guessed_zones.get(*id).cloned()).collect();
         for id in unknown {
             let uses =
@@ -262,7 +262,7 @@ fn taints(user_data: &UserData) -> impl Iterator<Item = Value> {
 }
 
 /// Adds the labels and taints from the Cluster Autoscaler's node template tags of an Auto Scaling group.
-fn add_node_template(tags: &BTreeMap<&str, &str>, user_data: &mut UserData) {
+fn add_node_template(tags: &SortedMap<&str, &str>, user_data: &mut UserData) {
     for (key, value) in tags {
         match key.strip_prefix(NODE_TEMPLATE_TAG).and_then(|rest| rest.split_once('/')) {
             Some(("label", key)) => user_data.add_label(key, value),

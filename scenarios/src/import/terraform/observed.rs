@@ -1,7 +1,7 @@
 //! An index of the objects in the other input files. An observed object replaces the resource that declares it.
 
 use crate::yaml::{Node, Value};
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// The keys of AWS CLI responses, and the field that identifies an item.
 pub(in crate::import) const RESPONSES: [(&str, &str); 15] = [
@@ -31,9 +31,9 @@ pub(crate) type Identity = (String, String);
 pub(super) struct Observed {
     /// Whether observed objects replace declared ones. Otherwise they only provide names.
     pub takes_precedence: bool,
-    identities: BTreeSet<Identity>,
+    identities: SortedSet<Identity>,
     /// The managed node groups that Nodes belong to.
-    node_label_groups: BTreeSet<String>,
+    node_label_groups: SortedSet<String>,
     pub has_workloads: bool,
     pub has_pods: bool,
     pub has_nodes: bool,

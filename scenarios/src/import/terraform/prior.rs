@@ -4,7 +4,7 @@
 //! change. It also includes the resources that the plan imports.
 
 use super::resources::{Mode, Resource};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The types whose old objects others may still refer to: route tables and security groups list their routes and rules inline,
 /// and a route keeps its NAT gateway's id.
@@ -29,7 +29,7 @@ pub(crate) enum Action {
 }
 
 /// The digests of resources that are not simulated, by their addresses.
-pub(super) type Digests = BTreeMap<String, u64>;
+pub(super) type Digests = SortedMap<String, u64>;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Prior {
@@ -37,7 +37,7 @@ pub(super) struct Prior {
     pub resources: Vec<Resource>,
     pub unsimulated: Digests,
     /// The actions, by address. Resources that are unchanged, or that Terraform only forgets, have none.
-    pub actions: BTreeMap<String, Action>,
+    pub actions: SortedMap<String, Action>,
 }
 
 /// The contents of `resource_changes`.
@@ -48,7 +48,7 @@ pub(super) struct Changes {
     /// The changed resources before the change.
     pub before: Prior,
     /// The new address of each resource that has moved, by its previous one.
-    pub moved: BTreeMap<String, String>,
+    pub moved: SortedMap<String, String>,
 }
 
 impl Action {
@@ -101,9 +101,9 @@ impl Prior {
     }
 
     /// Gives resources their new addresses, unless the prior state has these already.
-    fn follow_moves(&mut self, moved: &BTreeMap<String, String>, planned: &[Resource]) {
+    fn follow_moves(&mut self, moved: &SortedMap<String, String>, planned: &[Resource]) {
         let known = addresses(&self.resources);
-        let planned: BTreeMap<&String, &Resource> = planned.iter().map(|it| (&it.address, it)).collect();
+        let planned: SortedMap<&String, &Resource> = planned.iter().map(|it| (&it.address, it)).collect();
         for resource in &mut self.resources {
             if let Some(address) = moved.get(&resource.address).filter(|address| !known.contains(*address)) {
                 match planned.get(address) {
@@ -122,7 +122,7 @@ impl Prior {
     }
 }
 
-fn addresses(resources: &[Resource]) -> BTreeSet<String> {
+fn addresses(resources: &[Resource]) -> SortedSet<String> {
     resources.iter().map(|resource| resource.address.clone()).collect()
 }
 

@@ -11,7 +11,7 @@ use blocks::{Block, BlockSeed, Instances};
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 use serde_json::error::Category;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 use std::fmt;
 use std::io::{BufReader, Read};
 use std::path::Path;
@@ -90,11 +90,11 @@ fn syntax_error(path: &Path, error: &serde_json::Error) -> InputError {
 struct PartialDocument {
     document: Document,
     /// The top-level keys, with their values if they are in [`HEADER`].
-    header: BTreeMap<&'static str, Value>,
+    header: SortedMap<&'static str, Value>,
     prior: Prior,
     changes: Changes,
     /// `after_unknown` by address.
-    unknown: BTreeMap<String, Value>,
+    unknown: SortedMap<String, Value>,
     has_resources: bool,
     values: usize,
     /// The field and the error that aborted reading.
@@ -202,11 +202,11 @@ impl PartialDocument {
 
 /// Returns the old resources that others may still refer to. Drops the data sources that describe what the plan deletes.
 fn find_outdated(prior: &[Resource], planned: &mut Vec<Resource>) -> Vec<Resource> {
-    let by_address: BTreeMap<&String, &Resource> = planned.iter().map(|it| (&it.address, it)).collect();
+    let by_address: SortedMap<&String, &Resource> = planned.iter().map(|it| (&it.address, it)).collect();
     let planned_version = |old: &Resource| by_address.get(&old.address).copied();
     let outdated = prior.iter().filter(|old| prior::is_outdated(old, planned_version(old))).cloned().collect();
     let deleted = prior.iter().filter(|old| old.mode == Mode::Managed && planned_version(old).is_none());
-    let deleted: BTreeSet<(&str, &str)> =
+    let deleted: SortedSet<(&str, &str)> =
         deleted.filter_map(|it| Some((it.type_name.as_str(), it.text("id")?))).collect();
     let is_deleted = |it: &Resource| it.text("id").is_some_and(|id| deleted.contains(&(it.type_name.as_str(), id)));
     planned.retain(|resource| resource.mode == Mode::Managed || !is_deleted(resource));

@@ -25,7 +25,7 @@ use placeholders::Ids;
 use search::Search;
 use serde_json::Value;
 use sim_eks::internal::{ListStyle, short_list};
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// The maximum number of references and candidates that are examined per plan. A resource needs a few dozen.
 const MAX_STEPS: usize = 3_000_000;
@@ -88,7 +88,7 @@ fn apply(resource: &mut Resource, place: &Place, outcome: Outcome, findings: &mu
 
 /// The addresses that each text applies to, so that many instances with the same assumption give one finding.
 #[derive(Default)]
-struct Findings(BTreeMap<String, Vec<String>>);
+struct Findings(SortedMap<String, Vec<String>>);
 
 impl Findings {
     fn add(&mut self, address: &str, text: String) {
@@ -97,7 +97,7 @@ impl Findings {
 
     fn into_list(self) -> Vec<Finding> {
         let finding = |(mut text, mut addresses): (String, Vec<String>)| {
-            addresses.sort();
+            addresses.compact_sort();
             addresses.dedup();
             let address = addresses.remove(0);
             if !addresses.is_empty() {

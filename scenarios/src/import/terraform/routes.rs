@@ -5,7 +5,7 @@ use super::network::SUBNETS;
 use super::output::Output;
 use super::resources::text_at;
 use serde_json::{Value, json};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 const TABLES: &str = "aws_route_table aws_default_route_table";
 
@@ -25,7 +25,7 @@ const TARGETS: [(&str, &str, &str); 8] = [
 struct Table<'i> {
     source: &'i Entry,
     /// The route targets by destination; `None` if unknown.
-    routes: BTreeMap<&'i str, Option<Value>>,
+    routes: SortedMap<&'i str, Option<Value>>,
     subnets: Vec<&'i str>,
 }
 
@@ -59,8 +59,8 @@ pub(super) fn translate(inventory: &Inventory, output: &mut Output<'_>) -> bool 
 }
 
 /// The tables by their ids, or the resource whose link is unknown.
-fn collect(inventory: &Inventory) -> Result<BTreeMap<&str, Table<'_>>, &Entry> {
-    let mut tables = BTreeMap::new();
+fn collect(inventory: &Inventory) -> Result<SortedMap<&str, Table<'_>>, &Entry> {
+    let mut tables = SortedMap::new();
     for source in inventory.all(TABLES) {
         let inline = source.items("route").iter().filter_map(|block| {
             let destination = text_at(block, "cidr_block")?;
@@ -81,7 +81,7 @@ fn collect(inventory: &Inventory) -> Result<BTreeMap<&str, Table<'_>>, &Entry> {
         }
         match source.text("route_table_id") {
             Some(id) if found.is_some() => {
-                let new = || Table { source, routes: BTreeMap::new(), subnets: Vec::new() };
+                let new = || Table { source, routes: SortedMap::new(), subnets: Vec::new() };
                 tables.entry(id).or_insert_with(new).routes.insert(destination, found);
             }
             _ if is_default(destination) => return Err(source),
@@ -93,7 +93,8 @@ fn collect(inventory: &Inventory) -> Result<BTreeMap<&str, Table<'_>>, &Entry> {
         tables.get_mut(id).into_iter().for_each(|table| table.subnets.push(subnet));
     }
     let is_incomplete = |table: &&Table<'_>| table.routes.iter().any(|(to, route)| is_default(to) && route.is_none());
-    match tables.values().find(is_incomplete).map(|table| table.source) {
+    let incomplete = tables.values().find(is_incomplete).map(|table| table.source);
+    match incomplete {
         Some(source) => Err(source),
         None => Ok(tables),
     }
@@ -115,17 +116,17 @@ fn route<'v>(inventory: &Inventory, destination: &str, attribute: impl Fn(&str) 
 
 /// The main route tables that are known to serve every subnet of their VPC that `tables` does not list. A subnet that another
 /// root module manages may have an association there.
-fn main_tables<'i>(inventory: &'i Inventory, tables: &BTreeMap<&'i str, Table<'i>>) -> BTreeSet<&'i str> {
+fn main_tables<'i>(inventory: &'i Inventory, tables: &SortedMap<&'i str, Table<'i>>) -> SortedSet<&'i str> {
     let associated = inventory.all("aws_route_table_association").filter_map(|it| it.text("subnet_id"));
-    let associated: BTreeSet<&str> = associated.collect();
-    let listed: BTreeSet<&str> = tables.values().flat_map(|table| table.subnets.iter().copied()).collect();
+    let associated: SortedSet<&str> = associated.collect();
+    let listed: SortedSet<&str> = tables.values().flat_map(|table| table.subnets.iter().copied()).collect();
     let is_doubtful = |it: &&Entry| !listed.contains(it.id()) && (!it.is_managed() || associated.contains(it.id()));
-    let doubtful: BTreeSet<Option<&str>> =
+    let doubtful: SortedSet<Option<&str>> =
         inventory.all(SUBNETS).filter(is_doubtful).map(|it| it.text("vpc_id")).collect();
     let defaults = inventory.all("aws_default_route_table").map(|table| (table.text("vpc_id"), table.id()));
     let chosen = inventory.all("aws_main_route_table_association");
     let chosen =
         chosen.filter_map(|association| Some((association.text("vpc_id"), association.text("route_table_id")?)));
-    let by_vpc: BTreeMap<Option<&str>, &str> = defaults.chain(chosen).collect();
+    let by_vpc: SortedMap<Option<&str>, &str> = defaults.chain(chosen).collect();
     by_vpc.into_iter().filter(|(vpc, _)| !doubtful.contains(vpc)).map(|(_, id)| id).collect()
 }

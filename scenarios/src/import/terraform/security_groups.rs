@@ -6,7 +6,7 @@ use super::inventory::{Entry, Inventory};
 use super::output::Output;
 use super::resources::{Resource, text_at, value_at};
 use serde_json::{Value, json};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 const GROUPS: &str = "aws_security_group aws_default_security_group";
 const RULES: &str = "aws_security_group_rule aws_vpc_security_group_ingress_rule aws_vpc_security_group_egress_rule";
@@ -70,16 +70,16 @@ fn collect<'i>(
     cluster: &'i Entry,
     primary: &'i str,
     node_security_groups: &'i [String],
-) -> Result<BTreeMap<&'i str, BTreeSet<Rule>>, &'i Entry> {
+) -> Result<SortedMap<&'i str, SortedSet<Rule>>, &'i Entry> {
     let additional = cluster.texts("vpc_config.security_group_ids");
     if additional.is_empty() && cluster.is_unknown("vpc_config.security_group_ids") {
         return Err(cluster);
     }
-    let mut groups = BTreeMap::from([(primary, default_rules(primary, cluster))]);
+    let mut groups = SortedMap::from([(primary, default_rules(primary, cluster))]);
     for id in additional.into_iter().chain(node_security_groups.iter().map(String::as_str)).filter(|id| *id != primary)
     {
         let group = inventory.by_id(GROUPS, id).ok_or(cluster)?;
-        let mut rules = BTreeSet::new();
+        let mut rules = SortedSet::new();
         for (key, is_egress) in [("ingress", false), ("egress", true)] {
             for block in group.items(key) {
                 rules.extend(Some(Rule::all(block, id, is_egress)).filter(|it| !it.is_empty()).ok_or(group)?);
@@ -101,7 +101,7 @@ fn collect<'i>(
 }
 
 /// The rules of the group that EKS creates. Source: the EKS user guide, sec-group-reqs.
-fn default_rules(id: &str, cluster: &Entry) -> BTreeSet<Rule> {
+fn default_rules(id: &str, cluster: &Entry) -> SortedSet<Rule> {
     let is_ipv6 = cluster.text("kubernetes_network_config.ip_family") == Some("ipv6");
     let ingress = json!({ "protocol": "-1", "self": true });
     let egress = json!({ "protocol": "-1", "cidr_ipv4": "0.0.0.0/0", "cidr_ipv6": is_ipv6.then_some("::/0") });

@@ -5,14 +5,14 @@ use super::observed::text;
 use crate::scenario::tree::{self, Item};
 use crate::yaml::{Node, parse_fragment};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 use std::path::Path;
 
 const EFFECTS: [&str; 3] = ["NoSchedule", "PreferNoSchedule", "NoExecute"];
 
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct UserData {
-    pub labels: BTreeMap<String, String>,
+    pub labels: SortedMap<String, String>,
     /// Key, value and effect.
     pub taints: Vec<[String; 3]>,
     pub max_pods: Option<u64>,

@@ -10,7 +10,7 @@ pub use finder::AddressFinder;
 use super::part::Part;
 use crate::scenario::tree::Line;
 use configuration::ConfigMaps;
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// The longest chain of ExternalName Services that is followed.
 const ALIASES_MAX: usize = 4;
@@ -42,8 +42,8 @@ pub(super) struct Address {
 #[derive(Debug, Default)]
 pub(super) struct AddressBook {
     /// The ConfigMaps, by namespace.
-    config_maps: BTreeMap<String, ConfigMaps>,
-    services: BTreeMap<Name, Service>,
+    config_maps: SortedMap<String, ConfigMaps>,
+    services: SortedMap<Name, Service>,
 }
 
 #[derive(Debug)]
@@ -76,7 +76,7 @@ impl AddressBook {
     pub fn addresses(&self, namespace: &str, configuration: &Configuration) -> Vec<Address> {
         let hosts = configuration.hosts(namespace, self.config_maps_of(namespace));
         let mut all: Vec<Address> = hosts.into_iter().map(|(host, line)| self.resolve(host, namespace, line)).collect();
-        all.sort_by(|one, other| (&one.host, !one.is_dns_target).cmp(&(&other.host, !other.is_dns_target)));
+        all.compact_sort_by(|one, other| (&one.host, !one.is_dns_target).cmp(&(&other.host, !other.is_dns_target)));
         all.dedup_by(|next, first| next.host == first.host);
         all
     }

@@ -15,7 +15,7 @@ use crate::scenario::tree::Line;
 pub(super) use behavior::integer_in_range;
 use metrics::{Amount, Metric, ResourceMetric};
 use sim_eks::objects::MetricResource;
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// The largest `hpa_target`, in percent.
 const TARGET_MAX: u64 = 1_000;
@@ -27,7 +27,7 @@ const TARGET_KINDS: [&str; 5] = ["Deployment", "StatefulSet", "Rollout", "Replic
 
 /// All autoscalers, by namespace, kind and name.
 #[derive(Debug, Default)]
-pub(super) struct Scalers(BTreeMap<(String, String, String), Scaler>);
+pub(super) struct Scalers(SortedMap<(String, String, String), Scaler>);
 
 impl Scalers {
     /// Reads a HorizontalPodAutoscaler or a ScaledObject.
@@ -40,7 +40,7 @@ impl Scalers {
 
     /// Writes each autoscaler's settings to the table of its target workload.
     pub fn apply(self, owners: &mut Owners, diagnostics: &mut Diagnostics) {
-        let mut by_target: BTreeMap<Key, Vec<Scaler>> = BTreeMap::new();
+        let mut by_target: SortedMap<Key, Vec<Scaler>> = SortedMap::new();
         for mut scaler in self.0.into_values() {
             let (kind, name) = (&scaler.target_kind, &scaler.target.name);
             let problem = if !TARGET_KINDS.contains(&kind.as_str()) {
@@ -58,7 +58,7 @@ impl Scalers {
             // In a dump, the HPA that KEDA creates duplicates the ScaledObject and also has a status, so prefer it.
             if scalers.iter().any(|scaler| scaler.is_owned_by_keda) {
                 scalers.retain(|scaler| !scaler.is_scaled_object || scaler.paused.is_some());
-                scalers.sort_by_key(|scaler| scaler.paused.is_none());
+                scalers.compact_sort_by_key(|scaler| scaler.paused.is_none());
             }
             let is_ambiguous = scalers.iter().filter(|scaler| scaler.paused.is_none()).count() > 1;
             let Some(mut scaler) = scalers.into_iter().next() else { continue };

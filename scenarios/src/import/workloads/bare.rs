@@ -5,7 +5,7 @@ use super::owners::{Key, Kind, Owners, Source, Workload};
 use super::part::Part;
 use super::pod::Pod;
 use super::remarks::{Remarks, display_name};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// A group of identical pods.
 #[derive(Debug)]
@@ -18,7 +18,7 @@ struct Series {
 
 /// The bare pods, by namespace and name prefix.
 #[derive(Debug, Default)]
-pub(super) struct BarePods(BTreeMap<(String, String), Vec<Series>>);
+pub(super) struct BarePods(SortedMap<(String, String), Vec<Series>>);
 
 impl BarePods {
     /// Adds a pod to the series that it matches, or starts a new one.

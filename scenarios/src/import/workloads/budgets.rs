@@ -7,11 +7,11 @@ use super::selectors::Selector;
 use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The imported PodDisruptionBudgets, by namespace and name.
 #[derive(Debug, Default)]
-pub(super) struct Budgets(BTreeMap<(String, String), Budget>);
+pub(super) struct Budgets(SortedMap<(String, String), Budget>);
 
 #[derive(Debug)]
 struct Budget {
@@ -49,7 +49,7 @@ impl Budgets {
             budget.selector.as_ref().map_or_else(Vec::new, |selector| owners.selected(namespace, selector))
         };
         let selections: Vec<Vec<Key>> = self.0.iter().map(select).collect();
-        let mut budgets_of: BTreeMap<&Key, u32> = BTreeMap::new();
+        let mut budgets_of: SortedMap<&Key, u32> = SortedMap::new();
         for key in selections.iter().flatten() {
             *budgets_of.entry(key).or_default() += 1;
         }

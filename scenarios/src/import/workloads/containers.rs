@@ -9,7 +9,7 @@ use super::pod::{Origin, annotation};
 use super::remarks::Remarks;
 use super::resources::{Amounts, Requests, Resources, amounts, in_units};
 pub(super) use main_container::TargetPort;
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// The defaults of a probe. Source: kubernetes/kubernetes, pkg/apis/core/v1/defaults.go, `SetDefaults_Probe`.
 pub(super) const PROBE_PERIOD_S: u64 = 10;
@@ -191,7 +191,7 @@ impl Containers {
     }
 
     /// The names of all resources that the pod requests.
-    fn requested(&self) -> BTreeSet<&str> {
+    fn requested(&self) -> SortedSet<&str> {
         let lists = self.all.iter().map(|container| &container.resources.requests);
         lists.chain([&self.pod_level.requests, &self.overhead]).flat_map(Amounts::keys).map(String::as_str).collect()
     }

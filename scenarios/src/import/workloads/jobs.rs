@@ -6,11 +6,11 @@ use super::part::Part;
 use super::pod::Pod;
 use super::remarks::Remarks;
 use super::times::seconds_between;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The longest run of each CronJob's finished Jobs, in seconds.
 #[derive(Debug, Default)]
-pub(super) struct JobRunTimes(BTreeMap<(String, String), u64>);
+pub(super) struct JobRunTimes(SortedMap<(String, String), u64>);
 
 impl JobRunTimes {
     /// Imports an unfinished Job. For a finished Job of a CronJob, only records the run time.

@@ -4,11 +4,11 @@ use super::containers::Containers;
 use super::part::Part;
 use super::remarks::Remarks;
 use super::resources::{Amounts, Resources, amounts, fill, show};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The entries of all LimitRanges, by namespace and name.
 #[derive(Debug, Default)]
-pub(super) struct LimitRanges(BTreeMap<String, BTreeMap<String, Vec<Limits>>>);
+pub(super) struct LimitRanges(SortedMap<String, SortedMap<String, Vec<Limits>>>);
 
 /// An entry of `spec.limits`.
 #[derive(Debug)]

@@ -3,16 +3,16 @@
 use super::part::Part;
 use super::pod::mesh_annotations;
 use super::selectors::Labels;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The imported Namespaces, by name.
 #[derive(Debug, Default)]
-pub(super) struct Namespaces(BTreeMap<String, Namespace>);
+pub(super) struct Namespaces(SortedMap<String, Namespace>);
 
 #[derive(Debug, Default)]
 struct Namespace {
     labels: Labels,
-    mesh_annotations: BTreeMap<String, String>,
+    mesh_annotations: SortedMap<String, String>,
 }
 
 impl Namespaces {

@@ -10,8 +10,7 @@ use super::part::Part;
 use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::table::Table;
 use settings::Setting;
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
+use sim_kernel::internal::SortedMap;
 
 /// The image and settings of a pod's main container, for detecting node autoscalers.
 #[derive(Debug, Default)]
@@ -43,19 +42,18 @@ impl Program {
 pub(super) fn set(owners: &mut Owners, namespaces: &Namespaces, scenario: &mut Table, diagnostics: &mut Diagnostics) {
     let as_autoscaler = |(key, workload): (&Key, &Workload)| Some((key.clone(), kind(key, workload)?));
     let found: Vec<(Key, &'static str)> = owners.workloads.iter().filter_map(as_autoscaler).collect();
-    let mut tables: BTreeMap<&str, Table> = BTreeMap::new();
+    let mut tables: SortedMap<&str, Table> = SortedMap::new();
     for (key, kind) in found {
         let Some(workload) = owners.workloads.remove(&key) else { continue };
         if workload.replicas == Some(0) {
             continue;
         }
         let mut workload = with_constraints(&key, workload, namespaces, diagnostics);
-        match tables.entry(kind) {
-            Entry::Vacant(entry) => _ = entry.insert(table(&key, kind, &mut workload, scenario)),
-            Entry::Occupied(_) => {
-                let line = workload.pod.table.line();
-                workload.pod.remarks.warn(line, format!("a second {kind} is not simulated"));
-            }
+        if tables.contains_key(kind) {
+            let line = workload.pod.table.line();
+            workload.pod.remarks.warn(line, format!("a second {kind} is not simulated"));
+        } else {
+            tables.insert(kind, table(&key, kind, &mut workload, scenario));
         }
         workload.pod.remarks.report(diagnostics);
     }

@@ -7,7 +7,7 @@ use super::remarks::Remarks;
 use super::resources::fill;
 use crate::scenario::table::Table;
 use crate::scenario::tree::Item;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
 /// The waiting reasons of a container that will not become ready by itself.
 const FAILING: [&str; 5] =
@@ -60,7 +60,7 @@ struct Group {
 
 /// The pods that have an owner.
 #[derive(Debug, Default)]
-pub(super) struct ObservedPods(BTreeMap<Key, Group>);
+pub(super) struct ObservedPods(SortedMap<Key, Group>);
 
 impl ObservedPods {
     /// Imports a pod that has a controller. Static pods are skipped.
@@ -93,7 +93,7 @@ impl ObservedPods {
     /// Assigns the pods to their workloads, and creates workloads for pods whose owner is not in the input.
     pub fn finish(&mut self, owners: &mut Owners) {
         for (mut key, Group { newest: (_, mut newest), mut pods, is_operated }) in std::mem::take(&mut self.0) {
-            pods.sort_by(|a, b| (a.name.len(), &a.name).cmp(&(b.name.len(), &b.name)));
+            pods.compact_sort_by(|a, b| (a.name.len(), &a.name).cmp(&(b.name.len(), &b.name)));
             if let Some(workload) = owners.workloads.get_mut(&key) {
                 if key.kind == Kind::StatefulSet {
                     number_by_name(&mut pods, workload.pod.volumes.first_ordinal);
@@ -194,7 +194,7 @@ pub(super) fn write(pod: &mut Pod, is_known: impl Fn(&str) -> bool) -> usize {
         let pods = placed.iter().filter(|observed| observed.is_crash_looping == is_crash_looping);
         let pods: Vec<(Option<u64>, &String)> =
             pods.filter_map(|observed| Some((observed.ordinal, observed.node.as_ref()?))).collect();
-        let numbered: BTreeMap<u64, &String> =
+        let numbered: SortedMap<u64, &String> =
             pods.iter().filter_map(|(ordinal, node)| Some(((*ordinal)?, *node))).collect();
         table.text_map(map, line, numbered.into_iter().map(|(ordinal, node)| (ordinal.to_string(), node.clone())));
         table.texts(
@@ -214,8 +214,8 @@ pub(super) fn write(pod: &mut Pod, is_known: impl Fn(&str) -> bool) -> usize {
 
 /// Orders pods round-robin by node, so that with fewer replicas the fullest nodes lose pods first.
 fn interleaved<'a>(nodes: impl Iterator<Item = &'a String>) -> Vec<String> {
-    let mut counts: BTreeMap<&String, u32> = BTreeMap::new();
-    let mut ranked = BTreeSet::new();
+    let mut counts: SortedMap<&String, u32> = SortedMap::new();
+    let mut ranked = SortedSet::new();
     for node in nodes {
         let count = counts.entry(node).or_default();
         *count += 1;

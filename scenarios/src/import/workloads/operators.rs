@@ -13,7 +13,7 @@ use super::storage::Claim;
 use super::summaries::AggregatedNotes;
 use crate::scenario::tree::Line;
 use sim_eks::objects::HOSTNAME_LABEL;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// Spec fields that suggest that a resource creates pods.
 const POD_FIELDS: [&str; 8] =
@@ -51,9 +51,9 @@ struct Resource {
 /// The imported custom resources.
 #[derive(Debug, Default)]
 pub(super) struct Operators {
-    resources: BTreeMap<Reference, Resource>,
+    resources: SortedMap<Reference, Resource>,
     /// The targets of all owner references.
-    owners: BTreeSet<Reference>,
+    owners: SortedSet<Reference>,
 }
 
 impl Operators {
@@ -246,7 +246,7 @@ impl<'a> Reader<'a> {
             let mut pod = self.pod(set.at("podTemplate.spec"), "elasticsearch", set, pod_labels);
             let main = pod.containers.all.iter_mut().find(|each| each.name == "elasticsearch");
             if let Some(main) = main.filter(|main| main.resources == Resources::default()) {
-                let memory = BTreeMap::from([("memory".to_owned(), 2_000 << 30)]);
+                let memory = SortedMap::from([("memory".to_owned(), 2_000 << 30)]);
                 main.resources = Resources { requests: memory.clone(), limits: memory };
             }
             let origin = Origin(set.line());

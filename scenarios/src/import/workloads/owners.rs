@@ -4,7 +4,7 @@ use super::part::Part;
 use super::pod::Pod;
 use super::remarks::display_name;
 use super::selectors::Selector;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 pub(crate) const DEFINED_TWICE: &str = "defined twice; the last definition is used, as with kubectl apply";
 
@@ -73,10 +73,10 @@ pub(super) struct Workload {
 /// All workloads.
 #[derive(Debug, Default)]
 pub(super) struct Owners {
-    pub workloads: BTreeMap<Key, Workload>,
+    pub workloads: SortedMap<Key, Workload>,
     /// The new names of workloads whose own names clash in a scenario.
-    renamed: BTreeMap<Key, String>,
-    newest_replica_sets: BTreeMap<Key, (bool, Age)>,
+    renamed: SortedMap<Key, String>,
+    newest_replica_sets: SortedMap<Key, (bool, Age)>,
 }
 
 impl Owners {
@@ -84,7 +84,7 @@ impl Owners {
     /// names are unique in the whole cluster.
     pub fn assign_names(&mut self) {
         let scope = |key: &Key| if key.kind == Kind::DaemonSet { String::new() } else { key.namespace.clone() };
-        let mut taken: BTreeSet<(String, String)> =
+        let mut taken: SortedSet<(String, String)> =
             super::BUILT_IN.iter().map(|name| (String::new(), (*name).to_owned())).collect();
         let clashing: Vec<&Key> =
             self.workloads.keys().filter(|key| !taken.insert((scope(key), key.name.clone()))).collect();

@@ -5,7 +5,7 @@
 
 use crate::scenario::tree::Line;
 use crate::yaml::{IntOrPercent, Node};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// A value within an object, with its file and the line of its key.
 #[derive(Clone, Copy, Debug)]
@@ -100,7 +100,7 @@ impl<'a> Part<'a> {
     }
 
     /// Returns the string map at a path, such as labels.
-    pub fn texts(self, path: &str) -> BTreeMap<String, String> {
+    pub fn texts(self, path: &str) -> SortedMap<String, String> {
         let entries = self.at(path).into_iter().flat_map(Part::entries);
         entries.map(|(key, value)| (key.to_owned(), value.text("").unwrap_or_default().to_owned())).collect()
     }

@@ -17,7 +17,7 @@ use super::traffic::EntryProgram;
 use crate::diagnostics::Impact;
 use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The pod template of a workload.
 #[derive(Debug)]
@@ -32,7 +32,7 @@ pub(super) struct Pod {
     pub constraints: Constraints,
     pub volumes: Volumes,
     /// The annotations that configure a service mesh's sidecar injector.
-    pub mesh_annotations: BTreeMap<String, String>,
+    pub mesh_annotations: SortedMap<String, String>,
     /// The name of the PriorityClass, if the priority is not resolved yet.
     pub priority_class: Option<(String, Line)>,
     pub runtime_class: Option<(String, Line)>,
@@ -134,9 +134,9 @@ pub(super) fn annotation<'a>(object: Part<'a>, key: &str) -> Option<&'a str> {
 }
 
 /// The annotations of a pod or Namespace that the sidecar injectors of Istio and Linkerd read.
-pub(super) fn mesh_annotations(object: Part<'_>) -> BTreeMap<String, String> {
-    let Some(annotations) = object.at("metadata.annotations") else { return BTreeMap::new() };
-    let mut given = BTreeMap::new();
+pub(super) fn mesh_annotations(object: Part<'_>) -> SortedMap<String, String> {
+    let Some(annotations) = object.at("metadata.annotations") else { return SortedMap::new() };
+    let mut given = SortedMap::new();
     for key in super::sidecars::annotations() {
         let Some(value) = annotations.get(key).filter(|value| !value.is_empty()) else { continue };
         // All annotations except the two `inject` switches are resource quantities.

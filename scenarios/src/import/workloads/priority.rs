@@ -2,7 +2,7 @@
 
 use super::part::Part;
 use super::pod::{Pod, priority_text};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// A PriorityClass.
 #[derive(Debug)]
@@ -14,7 +14,7 @@ struct Class {
 /// The imported PriorityClasses.
 #[derive(Debug, Default)]
 pub(super) struct Priorities {
-    classes: BTreeMap<String, Class>,
+    classes: SortedMap<String, Class>,
     /// The name of the `globalDefault` class.
     global_default: Option<String>,
 }

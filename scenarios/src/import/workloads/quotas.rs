@@ -5,7 +5,7 @@ use crate::diagnostics::{Diagnostics, Impact};
 use crate::quantity::{show_cpu, show_memory};
 use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// Each scenario key with its `spec.hard` keys. If several are set, the smallest applies.
 const RESOURCES: [(&str, &[&str]); 6] = [
@@ -30,16 +30,16 @@ const SCOPES: [&str; 7] = [
 /// The imported ResourceQuotas, by namespace and name.
 #[derive(Debug, Default)]
 pub(super) struct Quotas {
-    quotas: BTreeMap<(String, String), Quota>,
+    quotas: SortedMap<(String, String), Quota>,
     /// The values of the PriorityClasses, by name.
-    priorities: BTreeMap<String, i64>,
+    priorities: SortedMap<String, i64>,
 }
 
 #[derive(Debug)]
 struct Quota {
     table: Table,
     /// `priorities` or `except_priorities`, with the names of PriorityClasses. `None` matches the pods without one.
-    classes: BTreeMap<&'static str, (Line, Vec<Option<String>>)>,
+    classes: SortedMap<&'static str, (Line, Vec<Option<String>>)>,
 }
 
 impl Quotas {
@@ -50,7 +50,7 @@ impl Quotas {
 
     /// Imports a ResourceQuota, if it limits pods.
     pub fn take(&mut self, namespace: String, name: String, object: Part<'_>, diagnostics: &mut Diagnostics) {
-        let mut quota = Quota { table: Table::new(object.line()), classes: BTreeMap::new() };
+        let mut quota = Quota { table: Table::new(object.line()), classes: SortedMap::new() };
         let limits_pods = object.at("spec.hard").is_some_and(|hard| read_hard(hard, &mut quota.table));
         let listed = object.items("spec.scopes").map(|scope| (scope, scope.one_of("", &SCOPES), Some("Exists")));
         let selected = object.items("spec.scopeSelector.matchExpressions").map(|term| {

@@ -4,7 +4,7 @@ use super::part::Part;
 use super::remarks::Remarks;
 use crate::quantity::show_cpu;
 use crate::yaml::shortened;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The extended resource that a scenario calls `gpus`.
 pub(super) const GPU: &str = "nvidia.com/gpu";
@@ -12,7 +12,7 @@ pub(super) const GPU: &str = "nvidia.com/gpu";
 const MIB: u64 = 1 << 20;
 
 /// Quantities by resource name, in thousandths: millicores, or thousandths of a byte.
-pub(super) type Amounts = BTreeMap<String, u128>;
+pub(super) type Amounts = SortedMap<String, u128>;
 
 /// The `resources` of a container or pod.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -4,10 +4,10 @@ use super::part::Part;
 use crate::scenario::table::Table;
 use crate::scenario::tree::{Line, Node};
 use sim_eks::plan::{NodeRequirement, Operator};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// Labels by their keys.
-pub(super) type Labels = BTreeMap<String, String>;
+pub(super) type Labels = SortedMap<String, String>;
 
 /// A label selector, whose requirements must all match. An empty selector matches everything.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -12,7 +12,7 @@ use crate::scenario::tree::Line;
 pub(super) use objects::{Claim, Storage};
 use sim_eks::objects::ZONE_LABEL;
 use sim_eks::plan::{NodeRequirement, Operator};
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// The volumes of a pod that matter to the model.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -20,7 +20,7 @@ pub(super) struct Volumes {
     /// The names of the PersistentVolumeClaims that it mounts.
     pub claims: Vec<(String, Origin)>,
     /// The StatefulSet's `volumeClaimTemplates`, by name.
-    pub templates: BTreeMap<String, Claim>,
+    pub templates: SortedMap<String, Claim>,
     /// The ordinal in the name of the StatefulSet's first pod.
     pub first_ordinal: u64,
     /// Whether the Cluster Autoscaler counts one of its volumes as local storage.
@@ -48,7 +48,7 @@ impl Volumes {
             let is_local = volume.get("hostPath").inspect(|path| path.skip()).is_some() || is_on_disk;
             volumes.has_local_storage |= is_local && !exempt.split(',').any(|listed| listed == name);
         }
-        volumes.claims.sort_by(|a, b| a.0.cmp(&b.0));
+        volumes.claims.compact_sort_by(|a, b| a.0.cmp(&b.0));
         volumes.claims.dedup();
         volumes
     }
@@ -81,18 +81,18 @@ struct ZonalClaim {
 pub(super) struct Binder<'a> {
     storage: &'a Storage,
     /// The zone of each imported node, by name.
-    node_zones: &'a BTreeMap<String, Option<String>>,
+    node_zones: &'a SortedMap<String, Option<String>>,
     summaries: &'a mut AggregatedNotes,
-    claims: BTreeMap<(String, String), ZonalClaim>,
+    claims: SortedMap<(String, String), ZonalClaim>,
 }
 
 impl<'a> Binder<'a> {
     pub fn new(
         storage: &'a Storage,
-        node_zones: &'a BTreeMap<String, Option<String>>,
+        node_zones: &'a SortedMap<String, Option<String>>,
         summaries: &'a mut AggregatedNotes,
     ) -> Binder<'a> {
-        Binder { storage, node_zones, summaries, claims: BTreeMap::new() }
+        Binder { storage, node_zones, summaries, claims: SortedMap::new() }
     }
 
     /// Writes the volume keys of the workload that the scenario calls `name`.
@@ -123,7 +123,7 @@ impl<'a> Binder<'a> {
     fn bind_ordinals(&mut self, key: &Key, name: &str, pod: &mut Pod) {
         let volumes = pod.volumes.clone();
         // Each ordinal's claims: those named after a template, and those that only its pod mounts.
-        let mut owned: BTreeMap<(u64, String), Option<&Claim>> = BTreeMap::new();
+        let mut owned: SortedMap<(u64, String), Option<&Claim>> = SortedMap::new();
         for observed_pod in &pod.observed {
             let exclusive =
                 observed_pod.claims.iter().filter(|claim| volumes.claims.iter().all(|(shared, _)| shared != *claim));
@@ -145,7 +145,7 @@ impl<'a> Binder<'a> {
             }
         }
         let line = volumes.templates.values().next().map_or(pod.table.line(), |template| template.origin.0);
-        let mut bytes_by_ordinal: BTreeMap<u64, u64> = BTreeMap::new();
+        let mut bytes_by_ordinal: SortedMap<u64, u64> = SortedMap::new();
         let has_existing = !owned.is_empty();
         for ((ordinal, claim_name), template) in owned {
             let Some(claim) = self.zonal(key, &claim_name, template, line, pod) else { continue };

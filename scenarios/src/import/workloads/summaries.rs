@@ -3,11 +3,11 @@
 use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::tree::Line;
 use sim_eks::internal::{ListStyle, short_list};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The objects that each note is about, by whether it is a warning and by its text.
 #[derive(Debug, Default)]
-pub(super) struct AggregatedNotes(BTreeMap<(bool, String), BTreeMap<String, Line>>);
+pub(super) struct AggregatedNotes(SortedMap<(bool, String), SortedMap<String, Line>>);
 
 impl AggregatedNotes {
     /// Records a warning.

@@ -18,7 +18,7 @@ use super::{hooks, is_listed_kind, sidecars};
 use crate::diagnostics::Diagnostics;
 use crate::scenario::table::Table;
 use sim_eks::objects::ZONE_LABEL;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The kinds that matter here, with their API groups.
 const KINDS: [(&str, &[&str]); 8] = [
@@ -47,12 +47,12 @@ pub(super) struct Templates {
     pub namespaces: Namespaces,
     storage: Storage,
     limit_ranges: LimitRanges,
-    runtime_classes: BTreeMap<String, RuntimeClass>,
+    runtime_classes: SortedMap<String, RuntimeClass>,
     operators: Operators,
     /// The zone of each node, by name.
-    node_zones: BTreeMap<String, Option<String>>,
+    node_zones: SortedMap<String, Option<String>>,
     /// The selector and the target ports of each Service, by namespace.
-    services: BTreeMap<String, Vec<(Labels, Vec<TargetPort>)>>,
+    services: SortedMap<String, Vec<(Labels, Vec<TargetPort>)>>,
     summaries: AggregatedNotes,
 }
 
@@ -184,7 +184,7 @@ impl Templates {
 /// Adds the job name labels to the pods of Jobs, if any constraint uses them.
 fn label_jobs(owners: &mut Owners) {
     let mentioned = owners.workloads.values().flat_map(|workload| workload.pod.constraints.label_keys());
-    let used: BTreeSet<String> = mentioned.filter(|key| JOB_LABELS[..2].contains(key)).map(str::to_owned).collect();
+    let used: SortedSet<String> = mentioned.filter(|key| JOB_LABELS[..2].contains(key)).map(str::to_owned).collect();
     for (key, workload) in owners.workloads.iter_mut().filter(|(key, _)| key.kind == Kind::Job) {
         workload.pod.labels.extend(used.iter().map(|label| (label.clone(), key.name.clone())));
     }

@@ -17,13 +17,13 @@ use crate::scenario::tree::Line;
 use config_maps::ConfigMaps;
 pub(super) use entry::EntryProgram;
 pub use entry::trim_istio_config;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// A namespace and a name.
 type Name = (String, String);
 
 /// The workloads behind each Service that has any.
-type Served<'a> = BTreeMap<&'a Name, Vec<&'a SelectableWorkload>>;
+type Served<'a> = SortedMap<&'a Name, Vec<&'a SelectableWorkload>>;
 
 /// The maximum number of tables in a scenario list.
 const TABLES_MAX: usize = 10_000;
@@ -31,15 +31,15 @@ const TABLES_MAX: usize = 10_000;
 /// The Services and related objects imported so far.
 #[derive(Debug, Default)]
 pub(super) struct Traffic {
-    services: BTreeMap<Name, Service>,
+    services: SortedMap<Name, Service>,
     pub entries: entry::Entries,
     config_maps: ConfigMaps,
     /// The labels of the Namespace objects.
-    namespaces: BTreeMap<String, Labels>,
+    namespaces: SortedMap<String, Labels>,
     /// The webhooks that intercept something, by the kind and name of their configuration: mutating ones come first.
-    webhooks: BTreeMap<Name, Vec<webhooks::Webhook>>,
+    webhooks: SortedMap<Name, Vec<webhooks::Webhook>>,
     /// The ServiceAccounts that have an IAM role.
-    roles: BTreeMap<Name, Line>,
+    roles: SortedMap<Name, Line>,
 }
 
 #[derive(Debug)]
@@ -47,7 +47,7 @@ struct Service {
     line: Line,
     selector: Labels,
     /// The `targetPort` of each port: a number, or the name of a container's port.
-    target_ports: BTreeMap<u64, String>,
+    target_ports: SortedMap<u64, String>,
     distribution: Option<String>,
     is_grpc: bool,
 }
@@ -66,9 +66,9 @@ const KINDS: [(&str, &[&str]); 6] = [
 pub(super) struct Tables {
     pub lists: Vec<(&'static str, Vec<Table>)>,
     /// The key `sidecar` of each workload that has one, by the workload's index.
-    pub sidecars: BTreeMap<usize, String>,
+    pub sidecars: SortedMap<usize, String>,
     /// The indices of the workloads that are proxies.
-    pub proxies: BTreeSet<usize>,
+    pub proxies: SortedSet<usize>,
 }
 
 impl Traffic {
@@ -141,7 +141,7 @@ impl Traffic {
     /// that workload.
     fn service_tables(&self, served: &Served<'_>) -> Vec<Table> {
         let several = served.iter().filter(|(_, backends)| backends.len() > 1);
-        let shared: BTreeSet<(&String, &String)> =
+        let shared: SortedSet<(&String, &String)> =
             several.flat_map(|(name, backends)| backends.iter().map(|backend| (&name.0, &backend.name))).collect();
         let table = |(name, backends): (&&Name, &Vec<&SelectableWorkload>)| {
             self.services[*name].table(name, backends, shared.contains(&(&name.0, &name.1)))
@@ -171,7 +171,7 @@ fn reference((namespace, name): &Name) -> String {
 }
 
 /// Reserves a name in a scope, with a numeric suffix if it is taken.
-fn unique(name: &str, scope: &str, taken: &mut BTreeSet<Name>) -> String {
+fn unique(name: &str, scope: &str, taken: &mut SortedSet<Name>) -> String {
     let mut names = std::iter::once(name.to_owned()).chain((2..).map(|number| format!("{name}-{number}")));
     names.find(|name| taken.insert((scope.to_owned(), name.clone()))).expect("numbers do not end")
 }

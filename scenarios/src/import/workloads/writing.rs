@@ -7,7 +7,7 @@ use super::traffic::{Tables, Traffic};
 use crate::diagnostics::Diagnostics;
 use crate::scenario::table::Table;
 use crate::scenario::tree::Entry;
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// Pod fields that only some workload kinds support, by scenario key.
 const KIND_SPECIFIC_FIELDS: [(&str, &str); 4] = [
@@ -39,12 +39,12 @@ pub(super) fn write(
     diagnostics: &mut Diagnostics,
 ) -> Vec<ExternalHost> {
     let mut workloads: Vec<(Key, Workload)> = std::mem::take(&mut owners.workloads).into_iter().collect();
-    workloads.sort_by_key(|(_, workload)| workload.pod.table.line());
+    workloads.compact_sort_by_key(|(_, workload)| workload.pod.table.line());
     let names: Vec<String> = workloads.iter().map(|(key, _)| owners.name(key).to_owned()).collect();
     let workload_index = WorkloadIndex::of(&workloads, &names);
     let hosts = external_hosts(&workloads, &workload_index);
     let Tables { lists, sidecars, proxies } = traffic.tables(&workloads, &workload_index, diagnostics);
-    let mut lists = BTreeMap::from_iter(lists);
+    let mut lists = SortedMap::from_iter(lists);
     // A proxy ends when it has drained, not at the end of its grace period.
     proxies.into_iter().for_each(|index| workloads[index].1.pod.table.remove("ends_after"));
     for (index, sidecar) in sidecars {
@@ -116,14 +116,14 @@ pub(super) struct SelectableWorkload {
 /// The selectable workloads, indexed by label, because a large cluster has thousands.
 pub(super) struct WorkloadIndex {
     workloads: Vec<SelectableWorkload>,
-    by_label: BTreeMap<(String, String), Vec<usize>>,
+    by_label: SortedMap<(String, String), Vec<usize>>,
 }
 
 impl WorkloadIndex {
     fn of(workloads: &[(Key, Workload)], names: &[String]) -> WorkloadIndex {
         let listed =
             || workloads.iter().zip(names).enumerate().filter(|(_, ((key, _), _))| key.kind.list() == LISTS[0]);
-        let mut name_counts: BTreeMap<&str, u32> = BTreeMap::new();
+        let mut name_counts: SortedMap<&str, u32> = SortedMap::new();
         listed().for_each(|(_, (_, name))| *name_counts.entry(name).or_insert(0) += 1);
         let selectable = listed().map(|(index, ((key, workload), name))| SelectableWorkload {
             index,
@@ -132,7 +132,7 @@ impl WorkloadIndex {
             name: if name_counts[name.as_str()] > 1 { format!("{}/{name}", key.namespace) } else { name.clone() },
         });
         let selectable: Vec<SelectableWorkload> = selectable.collect();
-        let mut by_label: BTreeMap<(String, String), Vec<usize>> = BTreeMap::new();
+        let mut by_label: SortedMap<(String, String), Vec<usize>> = SortedMap::new();
         for (position, candidate) in selectable.iter().enumerate() {
             for (key, value) in &candidate.labels {
                 by_label.entry((key.clone(), value.clone())).or_default().push(position);

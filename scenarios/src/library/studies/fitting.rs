@@ -4,6 +4,7 @@
 use super::{SUITE_1, SUITE_2, node_steps};
 use sim_eks::Plan;
 use sim_eks::plan::{Deployment, WorkloadKind};
+use sim_kernel::internal::CompactSort;
 
 /// The namespaces of cluster add-ons.
 pub(crate) const ADD_ON_NAMESPACES: [&str; 2] = ["kube-system", "karpenter"];
@@ -26,7 +27,7 @@ pub fn fitted(scenario: &str, plan: &Plan) -> Vec<String> {
         return Vec::new();
     };
     let mut largest: Vec<&Deployment> = applications(plan).collect();
-    largest.sort_by_key(|workload| std::cmp::Reverse(workload.replicas));
+    largest.compact_sort_by_key(|workload| std::cmp::Reverse(workload.replicas));
     largest.truncate(CHANGED_WORKLOADS_MAX);
     let stateless = largest.iter().filter(|workload| workload.control.kind == WorkloadKind::Deployment);
     let changes = match scenario {

@@ -6,6 +6,7 @@ use crate::catalogue;
 use crate::problem::quoted;
 use ipnet::{IpNet, Ipv4Net};
 use sim_eks::plan::{Cluster, NatGateway, NatMode, Network, NodeGroup, Note, Route, RouteTarget, Subnet, Zone, ZoneId};
+use sim_kernel::internal::CompactSort;
 use std::net::{IpAddr, Ipv4Addr};
 
 /// The value of `nat_gateway` for a subnet without a default route.
@@ -195,7 +196,7 @@ fn keep_unlisted_zones(
     let is_unlisted = |subnet: &&Subnet| listed.iter().all(|(other, _)| other.zone != subnet.zone);
     let kept: Vec<Subnet> = cluster.network.subnets.iter().filter(is_unlisted).cloned().collect();
     let mut zones: Vec<&str> = kept.iter().map(|subnet| cluster.zones[subnet.zone.index()].name.as_str()).collect();
-    zones.sort_unstable();
+    zones.compact_sort();
     zones.dedup();
     if !zones.is_empty() {
         let text = format!(

@@ -10,7 +10,7 @@ use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::steps;
 use sim_eks::Model;
 use sim_eks::plan::Amount;
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// Adds the rollouts, budgets, quotas and object-stored faults to the model.
 pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mut Model, errors: &mut Errors) {
@@ -53,7 +53,7 @@ fn amount(fields: &Fields, key: &str, errors: &mut Errors) -> Option<Amount> {
 
 /// Returns the tables of a list of namespaced objects, each with its namespace and name. Duplicates are errors.
 fn named_tables<'f>(file: &'f Fields, list: &str, errors: &mut Errors) -> Vec<(&'f Fields, &'f str, &'f str)> {
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     let mut tables = Vec::new();
     for fields in file.tables(list).into_iter().flatten() {
         let (Some(namespace), Some(name)) = (fields.text("namespace"), fields.text("name")) else { continue };

@@ -13,13 +13,14 @@ use sim_eks::objects::{
 };
 use sim_eks::plan::{Amount, NodeGroup, NodeRequirement, Note, NoteKind, Operator};
 use sim_eks::spec::Spec;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
+use std::collections::BTreeMap;
 
 /// Maximum number of custom label combinations in one pool. Each one multiplies the pool's offerings.
 const LABEL_CHOICES_MAX: usize = 32;
 
 /// For each node label, the values that pods' scheduling constraints refer to.
-type SelectedLabels = BTreeMap<String, BTreeSet<String>>;
+type SelectedLabels = SortedMap<String, SortedSet<String>>;
 
 /// The tables of the autoscalers that run as pods.
 pub(super) fn workload_tables<'f>(file: &'f Fields, model: &Model, errors: &Errors) -> Vec<WorkloadTable<'f>> {
@@ -142,7 +143,7 @@ fn label_choices(
     notes: &mut Vec<Note>,
     errors: &mut Errors,
 ) -> Vec<BTreeMap<String, String>> {
-    let mut by_key: BTreeMap<String, Vec<NodeRequirement>> = BTreeMap::new();
+    let mut by_key: SortedMap<String, Vec<NodeRequirement>> = SortedMap::new();
     for requirement in scheduling::requirements(fields, "requirements", errors) {
         if subject(&requirement) == Subject::Custom {
             by_key.entry(requirement.key.clone()).or_default().push(requirement);
@@ -170,9 +171,9 @@ fn label_choices(
 }
 
 /// Returns the values that Karpenter may assign to a custom label. One is enough if no pod selects on the label.
-fn allowed_values(requirements: &[NodeRequirement], selected: Option<&BTreeSet<String>>) -> Vec<String> {
+fn allowed_values(requirements: &[NodeRequirement], selected: Option<&SortedSet<String>>) -> Vec<String> {
     let listed = requirements.iter().filter(|each| each.operator == Operator::In).flat_map(|each| &each.values);
-    let mut values: BTreeSet<String> = listed.chain(selected.into_iter().flatten()).cloned().collect();
+    let mut values: SortedSet<String> = listed.chain(selected.into_iter().flatten()).cloned().collect();
     // With `Exists`, a node for pods that ask for no value gets a random number: `Requirement.Any` upstream.
     values.insert("0".to_owned());
     let is_allowed = |value: &String| requirements.iter().all(|requirement| requirement.is_met(Some(value)));

@@ -7,11 +7,11 @@ use sim_eks::Model;
 use sim_eks::objects::Pod;
 use sim_eks::plan::{Deployment, Note, NoteKind, WorkloadKind};
 use sim_eks::quantity::counted;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
 /// Adds the pods to a model that has its observed nodes.
 pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mut Model, errors: &mut Errors) {
-    let mut tables: BTreeMap<String, &Fields> = BTreeMap::new();
+    let mut tables: SortedMap<String, &Fields> = SortedMap::new();
     for table in workloads {
         let observed = table.fields.table("observed_pods");
         tables.extend(table.full_names.first().cloned().zip(observed));
@@ -21,7 +21,7 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
         let namespace = autoscaler.text("namespace").map_or("kube-system", String::as_str);
         tables.extend(name.map(|name| format!("{namespace}/{name}")).zip(autoscaler.table("observed_pods")));
     }
-    let known: BTreeSet<&str> = model.objects.nodes.iter().map(|node| node.name.as_str()).collect();
+    let known: SortedSet<&str> = model.objects.nodes.iter().map(|node| node.name.as_str()).collect();
     let (mut pods, mut unplaced) = (Vec::new(), Vec::new());
     for planned in &model.plan.deployments {
         let full_name = format!("{}/{}", planned.namespace, planned.name);
@@ -56,7 +56,7 @@ fn pod(node: Option<&str>, ordinal: Option<u32>, is_crash_looping: bool) -> Pod 
 /// Returns a workload's observed pods, up to its replica count. Unhealthy pods are dropped first, as in a scale-down.
 fn pods_of(fields: &Fields, planned: &Deployment, errors: &mut Errors) -> Vec<Pod> {
     let mut pods = numbered_pods(fields, planned, errors);
-    let taken: BTreeSet<u32> = pods.iter().filter_map(|pod| pod.ordinal).collect();
+    let taken: SortedSet<u32> = pods.iter().filter_map(|pod| pod.ordinal).collect();
     let running = fields.texts("nodes").into_iter().flatten().map(|node| (Some(node.text.as_str()), false));
     let crashing = fields.texts("crash_looping").into_iter().flatten().map(|node| (Some(node.text.as_str()), true));
     let pending = std::iter::repeat_n((None, false), fields.count("pending").map_or(0, |count| *count as usize));
@@ -65,13 +65,13 @@ fn pods_of(fields: &Fields, planned: &Deployment, errors: &mut Errors) -> Vec<Po
     for ((node, is_crash_looping), ordinal) in running.chain(crashing).chain(pending).zip(free) {
         pods.push(pod(node, is_stateful.then_some(ordinal), is_crash_looping));
     }
-    pods.sort_by_key(|pod| pod.ordinal);
+    pods.compact_sort_by_key(|pod| pod.ordinal);
     pods
 }
 
 /// The pods that are listed by ordinal.
 fn numbered_pods(fields: &Fields, planned: &Deployment, errors: &mut Errors) -> Vec<Pod> {
-    let mut pods = BTreeMap::new();
+    let mut pods = SortedMap::new();
     for (key, is_crash_looping) in [("ordinals", false), ("crash_looping_ordinals", true)] {
         let Some(leaves) = fields.leaves(key) else { continue };
         if planned.control.kind != WorkloadKind::StatefulSet {

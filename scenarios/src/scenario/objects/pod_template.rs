@@ -12,6 +12,7 @@ use crate::scenario::workload::toleration;
 use sim_eks::Model;
 use sim_eks::objects::{AffinityTerm, PodSelector, PodTemplate, Scheduling, TimedToleration, TopologySpread};
 use sim_eks::plan::{NodeRequirement, NoteKind, TaintEffect, Toleration};
+use sim_kernel::internal::CompactSort;
 use std::collections::BTreeMap;
 
 /// Adds the templates to the model.
@@ -182,7 +183,7 @@ fn host_ports(fields: &Fields, errors: &mut Errors) -> Vec<String> {
             }
         }
     }
-    ports.sort();
+    ports.compact_sort();
     ports.dedup();
     ports
 }

@@ -9,6 +9,7 @@ use sim_eks::objects::{Container, Probe};
 use sim_eks::plan::NoteKind;
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
+use sim_kernel::internal::CompactSort;
 
 const TOO_SLOW: &str = "a probe kills new pods before they have started (CrashLoopBackOff)";
 const UNKNOWN: &str = "no input file has the container's startup time, so it is assumed to be shorter than its startup or liveness probe allows";
@@ -46,7 +47,7 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
             });
         }
     }
-    unknown.sort();
+    unknown.compact_sort();
     for (allowed, name, place) in unknown {
         findings.add(NoteKind::Filled, "answers_after", UNKNOWN, place, format!("{name} ({})", show_duration(allowed)));
     }

@@ -8,13 +8,13 @@ use sim_eks::Model;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::objects::VolumeClaim;
 use sim_eks::plan::{Note, NoteKind};
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// Adds the claims to the model.
 pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mut Model, errors: &mut Errors) {
     let with_volumes = model.deployments.iter().filter(|planned| planned.control.volume_gib.is_some());
-    let stateful_sets: BTreeSet<String> = with_volumes.map(|set| format!("{}/{}", set.namespace, set.name)).collect();
-    let mut names = BTreeSet::new();
+    let stateful_sets: SortedSet<String> = with_volumes.map(|set| format!("{}/{}", set.namespace, set.name)).collect();
+    let mut names = SortedSet::new();
     let (mut in_other_zones, mut orphans) = (Vec::new(), Vec::new());
     for fields in file.tables("volume_claims").into_iter().flatten() {
         let Some(mut claim) = claim(fields, errors) else { continue };
@@ -67,9 +67,9 @@ fn warn(claims: &[VolumeClaim], text: &str, model: &mut Model) {
     model.notes.push(Note { kind: NoteKind::Warning, place: first.source.clone(), field, text: text.to_owned() });
 }
 
-fn mount(table: &WorkloadTable<'_>, known: &BTreeSet<(String, String)>, model: &mut Model, errors: &mut Errors) {
+fn mount(table: &WorkloadTable<'_>, known: &SortedSet<(String, String)>, model: &mut Model, errors: &mut Errors) {
     let Some(listed) = table.fields.texts("volume_claims") else { return };
-    let mut mounted = BTreeSet::new();
+    let mut mounted = SortedSet::new();
     for (index, item) in listed.iter().enumerate() {
         if !known.contains(&(table.namespace.to_owned(), item.text.clone())) {
             let in_namespace = known.iter().filter(|(namespace, _)| namespace == table.namespace);

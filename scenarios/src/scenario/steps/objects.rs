@@ -6,6 +6,7 @@ use crate::scenario::times;
 use sim_eks::Model;
 use sim_eks::objects::{Fault, FaultKind, PodKill};
 use sim_kernel::SimTime;
+use sim_kernel::internal::CompactSort;
 
 /// Adds these faults to the model. Call it only after [`super::resolve`] has found no error.
 pub(crate) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
@@ -22,7 +23,7 @@ pub(crate) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
             model.objects.pod_kills.extend(times.map(|at| PodKill::new(name.clone(), at, grace)));
         }
     }
-    model.objects.faults.sort_by_key(|fault| fault.at);
+    model.objects.faults.compact_sort_by_key(|fault| fault.at);
 }
 
 fn kind(fields: &Fields) -> Option<FaultKind> {

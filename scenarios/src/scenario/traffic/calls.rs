@@ -11,7 +11,7 @@ use crate::scenario::fields::{Errors, Fields};
 use sim_eks::Model;
 use sim_eks::objects::{Alternative, CallSettings, ClientBalancing};
 use sim_eks::plan::traffic::{Algorithm, Call, Reuse};
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// Maximum number of workloads in one call chain.
 const DEPTH_MAX: usize = 64;
@@ -33,9 +33,9 @@ pub(super) fn read<'f>(file: &'f Fields, directory: &Directory, errors: &mut Err
     let is_user_defined =
         |listed: &ListedCall<'_>| !listed.settings.guessed && listed.fields.flag("measured") != Some(&true);
     let known = all.iter().filter(|listed| is_user_defined(listed));
-    let known: BTreeSet<String> = known.map(|listed| listed.call.name.clone()).collect();
+    let known: SortedSet<String> = known.map(|listed| listed.call.name.clone()).collect();
     all.retain(|listed| is_user_defined(listed) || !known.contains(&listed.call.name));
-    let mut names = BTreeSet::new();
+    let mut names = SortedSet::new();
     for ListedCall { call, fields, .. } in all.iter().filter(|listed| !names.insert(&listed.call.name)) {
         reject(fields, "name", format!("duplicate call {}; give each call a unique name", quoted(&call.name)), errors);
     }

@@ -11,7 +11,8 @@ use sim_eks::plan::traffic::{OnSigterm, Server};
 use sim_eks::plan::{Note, NoteKind};
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
+use std::collections::BTreeMap;
 
 /// Returns the name and class of each traffic source.
 pub(super) fn source_classes(file: &Fields) -> impl Iterator<Item = (&str, &str)> {
@@ -99,11 +100,11 @@ fn costs(workload: &Fields, server: &Server, model: &Model, errors: &mut Errors)
 /// Warns about unknown classes, because a typo would silently remove calls and costs. It is not an error, because a
 /// variant may drop traffic.
 fn warn_of_unknown_classes(file: &Fields, model: &mut Model, errors: &Errors) {
-    let known: BTreeSet<&str> = source_classes(file).map(|(_, class)| class).collect();
+    let known: SortedSet<&str> = source_classes(file).map(|(_, class)| class).collect();
     let call_classes = tables(file, "calls").iter().flat_map(|call| call.texts("classes").into_iter().flatten());
     let costs = tables(file, "deployments").iter().flat_map(|workload| tables(workload, "classes"));
     let cost_classes = costs.filter_map(|cost| Some((word(cost, "name")?, cost.line_of("name"))));
-    let mut unknown: BTreeMap<&str, Line> = BTreeMap::new();
+    let mut unknown: SortedMap<&str, Line> = SortedMap::new();
     for (class, line) in call_classes.map(|class| (class.text.as_str(), class.line)).chain(cost_classes) {
         if !known.contains(class) {
             unknown.entry(class).or_insert(line);

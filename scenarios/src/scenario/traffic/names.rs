@@ -12,11 +12,11 @@ use sim_eks::Model;
 use sim_eks::objects::{PodSelector, Service};
 use sim_eks::plan::Deployment;
 use sim_eks::plan::traffic::Distribution;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
 /// Indices by name, then by namespace.
 #[derive(Default)]
-pub(super) struct Names(BTreeMap<String, BTreeMap<String, usize>>);
+pub(super) struct Names(SortedMap<String, SortedMap<String, usize>>);
 
 impl Names {
     /// Adds a table under its name, which must be unique in its namespace.
@@ -52,9 +52,9 @@ pub(super) struct Directory {
     /// The namespace and name of each target.
     names: Vec<(String, String)>,
     /// The traffic distribution of each target's Service.
-    pub distributions: BTreeMap<usize, Distribution>,
+    pub distributions: SortedMap<usize, Distribution>,
     /// The Services that select several workloads, by target.
-    pub shared: BTreeMap<usize, SharedService>,
+    pub shared: SortedMap<usize, SharedService>,
 }
 
 /// A Service whose selector matches the pods of several workloads.
@@ -115,7 +115,8 @@ impl Directory {
             return None;
         }
         workloads.retain(|index| deployments.get(*index).is_some_and(|planned| planned.control.job.is_none()));
-        workloads.sort_by_key(|index| (std::cmp::Reverse(deployments[*index].replicas), &deployments[*index].name));
+        workloads
+            .compact_sort_by_key(|index| (std::cmp::Reverse(deployments[*index].replicas), &deployments[*index].name));
         if workloads.is_empty() {
             reject(fields, "selector", "the selector matches no Deployment or StatefulSet in the namespace", errors);
         }
@@ -214,7 +215,8 @@ impl Directory {
             }
             None if errors.is_full() => String::new(),
             None => {
-                let known: BTreeSet<&str> = among.iter().flat_map(|names| names.0.keys()).map(String::as_str).collect();
+                let known: SortedSet<&str> =
+                    among.iter().flat_map(|names| names.0.keys()).map(String::as_str).collect();
                 not_one_of(query, known.iter().copied())
             }
         };

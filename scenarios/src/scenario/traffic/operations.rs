@@ -9,7 +9,7 @@ use sim_eks::Model;
 use sim_eks::objects::{Operation, OperationStep};
 use sim_eks::plan::traffic::Call;
 use sim_eks::plan::{Note, NoteKind};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The engine's limits: the operations of one server, and its calls in all their steps.
 const OPERATIONS_MAX: usize = 255;
@@ -114,7 +114,7 @@ fn count_call(call: &mut Call, operations: &mut [Operation], shares: &[f64], rat
 #[derive(Clone, Default)]
 struct Arrivals {
     /// The rates of the requests that name an operation.
-    named: BTreeMap<String, f64>,
+    named: SortedMap<String, f64>,
     unnamed: f64,
 }
 

@@ -16,7 +16,7 @@ pub(super) use paths::Paths;
 use policy::PolicyKeys;
 use sim_eks::Model;
 use sim_eks::objects::{Proxy, ProxyPreset};
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 
 const SIDECAR_PRESET: &str = "istio-sidecar";
 
@@ -28,9 +28,9 @@ pub(super) struct Proxies<'f> {
     routes: Vec<Route<'f>>,
     route_names: Names,
     /// The mesh policy of each target.
-    mesh_policies: BTreeMap<usize, MeshPolicy>,
+    mesh_policies: SortedMap<usize, MeshPolicy>,
     /// The index in `listed` of each workload's sidecar.
-    sidecars: BTreeMap<usize, usize>,
+    sidecars: SortedMap<usize, usize>,
 }
 
 struct ListedProxy<'f> {
@@ -220,7 +220,7 @@ fn backends(parent: &Fields, directory: &Directory, errors: &mut Errors) -> Vec<
             backends.push(Backend { target, share: weight(fields) / total });
         }
     }
-    backends.sort_by(|one, other| other.share.total_cmp(&one.share));
+    backends.compact_sort_by(|one, other| other.share.total_cmp(&one.share));
     backends
 }
 

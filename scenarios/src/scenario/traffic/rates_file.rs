@@ -17,7 +17,7 @@ use sim_eks::plan::traffic::Demand;
 use sim_eks::plan::{Note, NoteKind};
 use sim_eks::quantity::{counted, show_duration};
 use sim_kernel::SimDuration;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 use std::path::Path;
 use units::Unit;
 
@@ -97,7 +97,7 @@ struct Samples<'a> {
     labels: &'a [usize],
     series: Vec<Series>,
     /// Maps a row's labels to the series index of its first value column.
-    first_series: BTreeMap<String, usize>,
+    first_series: SortedMap<String, usize>,
     /// The origin of all times, so that an `f64` keeps fractions of a second.
     origin_nanos: Option<u64>,
     /// The lines of empty cells, of totals, and of unreadable rows after the end of the run.
@@ -115,7 +115,7 @@ impl<'a> Samples<'a> {
             columns,
             labels,
             series: Vec::new(),
-            first_series: BTreeMap::new(),
+            first_series: SortedMap::new(),
             origin_nanos: None,
             empty: Vec::new(),
             totals: Vec::new(),

@@ -7,7 +7,7 @@ use crate::problem::{did_you_mean, shortened};
 use crate::scenario::fields::{Errors, Fields};
 use sim_eks::Model;
 use sim_eks::record::{service_measures_of, service_metric};
-use std::collections::BTreeSet;
+use sim_kernel::internal::{CompactSort, SortedSet};
 
 /// Stores the map in the model, and checks the objectives that name a service.
 pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
@@ -26,10 +26,10 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
 }
 
 fn add_services(directory: &Directory, model: &mut Model) {
-    let members: BTreeSet<usize> = directory.shared.values().flat_map(|it| it.workloads.iter().copied()).collect();
+    let members: SortedSet<usize> = directory.shared.values().flat_map(|it| it.workloads.iter().copied()).collect();
     for (name, target) in directory.all_services() {
         let mut workloads = directory.workloads_of(target);
-        workloads.sort_unstable();
+        workloads.compact_sort();
         if workloads.iter().any(|workload| members.contains(workload)) {
             let names = names_of(&workloads, model);
             model.objects.service_map.selected.insert(name, names);

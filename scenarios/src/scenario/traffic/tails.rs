@@ -4,13 +4,13 @@ use sim_eks::Model;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::traffic::Source;
 use sim_eks::plan::{Note, NoteKind};
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// A server counts if it accounts for at least this fraction of the requests' processing time.
 const SHARE_OF_TIME: f64 = 0.1;
 
 pub(super) fn warn(model: &mut Model) {
-    let (mut constant, mut assumed, mut first) = (BTreeSet::new(), BTreeSet::new(), None);
+    let (mut constant, mut assumed, mut first) = (SortedSet::new(), SortedSet::new(), None);
     for objective in &model.objectives {
         let Some((prefix, percentile)) = objective.measure.rsplit_once(".latency.p") else { continue };
         if percentile.starts_with("50") {

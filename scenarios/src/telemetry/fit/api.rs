@@ -4,7 +4,7 @@ use super::Findings;
 use super::format::{millis, rate};
 use super::inventory::Inventory;
 use crate::telemetry::metrics::ApiLoad;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The resources that simulated kubelets and controllers read and write.
 const SIMULATED: [&str; 8] =
@@ -19,7 +19,7 @@ const WORKERS_MAX: f64 = 1_000.0;
 const QPS_MAX: f64 = 1e6;
 
 pub(super) fn add_clients(api: &[ApiLoad], inventory: &mut Inventory, findings: &mut Findings) {
-    let mut rates: BTreeMap<&str, f64> = BTreeMap::new();
+    let mut rates: SortedMap<&str, f64> = SortedMap::new();
     for (request, load) in api.iter().filter_map(|load| Some((request_of(load)?, load))) {
         *rates.entry(request).or_default() += load.rate.mean;
     }

@@ -4,7 +4,7 @@
 //! stay apart, which keeps the tail. Each cluster keeps its exact mean number of calls to every callee.
 
 use super::graph::{Call, NodeId, calls_of_mean};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The weight of which operation a call reaches, relative to whether the call is made.
 const OPERATION_IMPORTANCE: f64 = 0.25;
@@ -26,7 +26,7 @@ enum Feature {
     Speed,
 }
 
-type Features = BTreeMap<Feature, f64>;
+type Features = SortedMap<Feature, f64>;
 
 /// The best division of a cluster: by whether a feature exceeds its mean.
 #[derive(Clone, Copy)]
@@ -114,8 +114,8 @@ fn features(shape: &Shape) -> Features {
 }
 
 /// The weighted sum of each feature, and of its square.
-fn moments(points: &[(Features, f64)], members: &[usize]) -> BTreeMap<Feature, [f64; 2]> {
-    let mut moments: BTreeMap<Feature, [f64; 2]> = BTreeMap::new();
+fn moments(points: &[(Features, f64)], members: &[usize]) -> SortedMap<Feature, [f64; 2]> {
+    let mut moments: SortedMap<Feature, [f64; 2]> = SortedMap::new();
     for (features, weight) in members.iter().map(|member| &points[*member]) {
         for (feature, value) in features {
             let [sum, squares] = moments.entry(*feature).or_default();
@@ -127,7 +127,7 @@ fn moments(points: &[(Features, f64)], members: &[usize]) -> BTreeMap<Feature, [
 }
 
 /// The feature that varies most in a cluster, relative to its size over all shapes. `None` if none varies.
-fn best_split(points: &[(Features, f64)], members: &[usize], totals: &BTreeMap<Feature, [f64; 2]>) -> Option<Split> {
+fn best_split(points: &[(Features, f64)], members: &[usize], totals: &SortedMap<Feature, [f64; 2]>) -> Option<Split> {
     let weight: f64 = members.iter().map(|member| points[*member].1).sum();
     let splits = moments(points, members).into_iter().map(|(feature, [sum, squares])| {
         let size = match feature {

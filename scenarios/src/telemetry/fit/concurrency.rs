@@ -6,7 +6,7 @@
 
 use super::graph::NodeId;
 use crate::telemetry::traces::{Call, Traces, Visit};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
 /// The fraction of requests in which two calls must overlap. Fewer overlaps may be due to clock skew. It is assumed.
 const OVERLAPPING_MIN: f64 = 0.2;
@@ -18,24 +18,24 @@ const CALLEES_MAX: usize = 32;
 struct Overlaps {
     requests: u32,
     /// The number of requests in which two callees share a stage, by ordered pair.
-    pairs: BTreeMap<(NodeId, NodeId), u32>,
+    pairs: SortedMap<(NodeId, NodeId), u32>,
 }
 
 pub(super) struct Concurrency<'t> {
     traces: &'t Traces,
     /// The graph node of each service.
     nodes: &'t [NodeId],
-    overlaps: BTreeMap<(NodeId, BTreeSet<NodeId>), Overlaps>,
+    overlaps: SortedMap<(NodeId, SortedSet<NodeId>), Overlaps>,
 }
 
 impl<'t> Concurrency<'t> {
     pub fn new(traces: &'t Traces, nodes: &'t [NodeId]) -> Self {
-        let mut found = Concurrency { traces, nodes, overlaps: BTreeMap::new() };
+        let mut found = Concurrency { traces, nodes, overlaps: SortedMap::new() };
         for visit in &traces.visits {
             let stages = traced_stages(visit);
             let Some(key) = found.key(visit, &stages) else { continue };
-            let callees: Vec<BTreeSet<NodeId>> = stages.iter().map(|stage| found.callees(stage)).collect();
-            let pairs: BTreeSet<(NodeId, NodeId)> = callees.iter().flat_map(|stage| pairs(stage, stage)).collect();
+            let callees: Vec<SortedSet<NodeId>> = stages.iter().map(|stage| found.callees(stage)).collect();
+            let pairs: SortedSet<(NodeId, NodeId)> = callees.iter().flat_map(|stage| pairs(stage, stage)).collect();
             let overlaps = found.overlaps.entry(key).or_default();
             overlaps.requests += 1;
             pairs.into_iter().for_each(|pair| *overlaps.pairs.entry(pair).or_default() += 1);
@@ -64,11 +64,11 @@ impl<'t> Concurrency<'t> {
         stages
     }
 
-    fn callees(&self, calls: &[Call]) -> BTreeSet<NodeId> {
+    fn callees(&self, calls: &[Call]) -> SortedSet<NodeId> {
         calls.iter().map(|call| self.nodes[self.traces.visits[call.callee].service]).collect()
     }
 
-    fn key(&self, visit: &Visit, stages: &[Vec<Call>]) -> Option<(NodeId, BTreeSet<NodeId>)> {
+    fn key(&self, visit: &Visit, stages: &[Vec<Call>]) -> Option<(NodeId, SortedSet<NodeId>)> {
         let callees = self.callees(&stages.concat());
         (2..=CALLEES_MAX).contains(&callees.len()).then(|| (self.nodes[visit.service], callees))
     }
@@ -76,10 +76,13 @@ impl<'t> Concurrency<'t> {
 
 fn traced_stages(visit: &Visit) -> Vec<Vec<Call>> {
     let mut calls: Vec<Call> = visit.calls.iter().filter(|call| call.stage.is_some()).copied().collect();
-    calls.sort_by_key(|call| call.stage);
+    calls.compact_sort_by_key(|call| call.stage);
     calls.chunk_by(|one, next| one.stage == next.stage).map(<[Call]>::to_vec).collect()
 }
 
-fn pairs<'s>(these: &'s BTreeSet<NodeId>, those: &'s BTreeSet<NodeId>) -> impl Iterator<Item = (NodeId, NodeId)> + 's {
+fn pairs<'s>(
+    these: &'s SortedSet<NodeId>,
+    those: &'s SortedSet<NodeId>,
+) -> impl Iterator<Item = (NodeId, NodeId)> + 's {
     these.iter().flat_map(move |one| those.iter().map(move |other| (*one.min(other), *one.max(other))))
 }

@@ -5,7 +5,7 @@
 
 use super::graph::NodeId;
 use super::visits::Served;
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// The fractions of requests at which the second and the third band begin. Assumed.
 const BAND_STARTS: [f64; 2] = [0.5, 0.85];
@@ -32,7 +32,7 @@ struct Parts {
 pub(super) fn assign_bands(served: &mut [Vec<Served>], is_throttled: impl Fn(NodeId) -> bool) {
     let mut nodes: Vec<&mut Vec<Served>> =
         served.iter_mut().enumerate().filter(|(node, _)| !is_throttled(*node)).map(|(_, visits)| visits).collect();
-    let mut requests: BTreeMap<usize, Parts> = BTreeMap::new();
+    let mut requests: SortedMap<usize, Parts> = SortedMap::new();
     for visits in &nodes {
         let means = mean_by_span_name(visits);
         for visit in visits.iter() {
@@ -49,8 +49,8 @@ pub(super) fn assign_bands(served: &mut [Vec<Served>], is_throttled: impl Fn(Nod
     nodes.iter_mut().flat_map(|visits| visits.iter_mut()).for_each(|visit| visit.band = bands[&visit.request]);
 }
 
-fn mean_by_span_name(visits: &[Served]) -> BTreeMap<u32, f64> {
-    let mut totals: BTreeMap<u32, (f64, f64)> = BTreeMap::new();
+fn mean_by_span_name(visits: &[Served]) -> SortedMap<u32, f64> {
+    let mut totals: SortedMap<u32, (f64, f64)> = SortedMap::new();
     for visit in visits {
         let (sum, count) = totals.entry(visit.span_name).or_default();
         *sum += visit.self_time;
@@ -60,7 +60,7 @@ fn mean_by_span_name(visits: &[Served]) -> BTreeMap<u32, f64> {
 }
 
 /// Tests for correlation: the variance of a sum of independent parts would be the sum of their variances.
-fn are_correlated(requests: &BTreeMap<usize, Parts>) -> bool {
+fn are_correlated(requests: &SortedMap<usize, Parts>) -> bool {
     let observed_variance: f64 = requests.values().map(|parts| parts.sum - parts.expected).map(|it| it * it).sum();
     let if_independent: f64 = requests.values().map(|parts| parts.squares).sum();
     requests.len() >= REQUESTS_MIN
@@ -68,10 +68,10 @@ fn are_correlated(requests: &BTreeMap<usize, Parts>) -> bool {
         && observed_variance > VARIANCE_RATIO_MIN * if_independent
 }
 
-fn band_by_request(requests: &BTreeMap<usize, Parts>) -> BTreeMap<usize, usize> {
+fn band_by_request(requests: &SortedMap<usize, Parts>) -> SortedMap<usize, usize> {
     let slowness = |parts: &Parts| if parts.expected > 0.0 { parts.sum / parts.expected } else { 1.0 };
     let mut sorted: Vec<f64> = requests.values().map(slowness).collect();
-    sorted.sort_by(f64::total_cmp);
+    sorted.compact_sort_by(f64::total_cmp);
     let bounds = BAND_STARTS.map(|fraction| sorted[(fraction * sorted.len() as f64) as usize]);
     let band = |parts| bounds.iter().filter(|bound| slowness(parts) > **bound).count();
     requests.iter().map(|(request, parts)| (*request, band(parts))).collect()

@@ -5,7 +5,7 @@ use super::graph::{Graph, NodeId};
 use super::inventory::Inventory;
 use super::names::{Matcher, Query};
 use crate::telemetry::metrics::{Edge, Latency, Metrics, Name, Requests, Series, Source};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 pub(super) fn add(
     metrics: &Metrics,
@@ -14,15 +14,15 @@ pub(super) fn add(
     graph: &mut Graph,
     findings: &mut Findings,
 ) {
-    let mut by_source: BTreeMap<Source, BTreeSet<&Name>> = BTreeMap::new();
+    let mut by_source: SortedMap<Source, SortedSet<&Name>> = SortedMap::new();
     let edge_ends = metrics.edges.iter().flat_map(|edge| [(&edge.from, &edge.requests), (&edge.to, &edge.requests)]);
     for (name, requests) in metrics.services.iter().chain(edge_ends) {
         by_source.entry(requests.source).or_default().insert(name);
     }
     let is_external = |edge: &&Edge| edge.connection_type.as_deref() == Some("database") || edge.to.name.contains('.');
-    let mut peers: BTreeSet<&Name> = metrics.edges.iter().filter(is_external).map(|edge| &edge.to).collect();
+    let mut peers: SortedSet<&Name> = metrics.edges.iter().filter(is_external).map(|edge| &edge.to).collect();
     metrics.edges.iter().for_each(|edge| _ = peers.remove(&edge.from));
-    let mut nodes: BTreeMap<&Name, NodeId> = BTreeMap::new();
+    let mut nodes: SortedMap<&Name, NodeId> = SortedMap::new();
     for mut names in by_source.into_values() {
         names.retain(|name| !nodes.contains_key(name));
         let rate = |name: &Name| metrics.services.get(name).map_or(0.0, |requests| requests.rate.mean);

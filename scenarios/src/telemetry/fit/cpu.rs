@@ -6,6 +6,7 @@ use super::inventory::{Inventory, Workload};
 use super::usage::{Usages, other_containers};
 use crate::telemetry::metrics::Series;
 use sim_eks::objects::{Proxy, ProxyPreset};
+use sim_kernel::internal::CompactSort;
 
 /// The requirements for a regression: the number of intervals, the range of the request rate per pod, and R². All are
 /// assumed.
@@ -78,7 +79,7 @@ fn regression(cores: &Series, pods: Option<&Series>, rate: &Series) -> Option<f6
         Some((value(rate)? / pods, value(cores)? / pods))
     };
     let mut points: Vec<(f64, f64)> = (0..cores.values.len()).filter_map(point).collect();
-    points.sort_by(|one, other| one.0.total_cmp(&other.0));
+    points.compact_sort_by(|one, other| one.0.total_cmp(&other.0));
     let count = points.len();
     if count < INTERVALS_MIN || points[count - 1 - count / 10].0 <= RATE_RANGE_MIN * points[count / 10].0 {
         return None;

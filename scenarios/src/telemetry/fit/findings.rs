@@ -7,7 +7,7 @@ use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::tree::Line;
 use sim_eks::Parameters;
 use sim_eks::quantity::show_duration;
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// The error fraction from which measured errors are reported: what the default objective allows.
 const FAILED_FRACTION_MIN: f64 = 0.001;
@@ -22,13 +22,13 @@ pub(super) struct Findings {
     assumed: Vec<(&'static str, String)>,
     /// The names that match several workloads, that match one except for spelling, and that match one except for a
     /// prefix.
-    pub ambiguous: BTreeSet<String>,
-    pub similar: BTreeSet<String>,
-    pub without_prefix: BTreeSet<String>,
+    pub ambiguous: SortedSet<String>,
+    pub similar: SortedSet<String>,
+    pub without_prefix: SortedSet<String>,
     /// The services that no retained entry point reaches.
     pub unrelated: Vec<String>,
     /// The nodes with more calls in a request than are simulated.
-    pub truncated: BTreeSet<NodeId>,
+    pub truncated: SortedSet<NodeId>,
     /// The workloads that use more memory than their limit, and those whose replicas differ from the measured pod
     /// count.
     pub above_limit: Vec<String>,

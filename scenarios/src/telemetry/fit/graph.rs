@@ -4,7 +4,7 @@ use super::cpu::CpuFit;
 use super::distribution::Distribution;
 use super::inventory::Target;
 use crate::telemetry::metrics::Requests;
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// An index into [`Graph::nodes`].
 pub(super) type NodeId = usize;
@@ -13,10 +13,10 @@ pub(super) type NodeId = usize;
 pub(super) struct Graph {
     pub nodes: Vec<Node>,
     /// The measured calls, by caller and callee.
-    pub edges: BTreeMap<(NodeId, NodeId), Edge>,
+    pub edges: SortedMap<(NodeId, NodeId), Edge>,
     /// All nodes, with callers before callees. A measured call in the other direction closes a cycle.
     pub order: Vec<NodeId>,
-    by_target: BTreeMap<Target, NodeId>,
+    by_target: SortedMap<Target, NodeId>,
 }
 
 /// A service or dependency that telemetry names.
@@ -105,12 +105,12 @@ impl Graph {
         let size = |edge: &Edge| edge.traced + edge.counted.as_ref().map_or(0.0, |counted| counted.rate.mean);
         let callees = |caller: NodeId| {
             let mut callees: Vec<(NodeId, f64)> = self.edges_from(caller).map(|(to, edge)| (to, size(edge))).collect();
-            callees.sort_by(|one, other| one.1.total_cmp(&other.1));
+            callees.compact_sort_by(|one, other| one.1.total_cmp(&other.1));
             callees
         };
         let entry = |node: &NodeId| self.nodes[*node].traced_entry + self.nodes[*node].counted_entry.unwrap_or(0.0);
         let mut starts: Vec<NodeId> = (0..self.nodes.len()).collect();
-        starts.sort_by(|one, other| entry(other).total_cmp(&entry(one)));
+        starts.compact_sort_by(|one, other| entry(other).total_cmp(&entry(one)));
         let (mut is_seen, mut order) = (vec![false; starts.len()], Vec::new());
         for start in starts {
             let mut path =

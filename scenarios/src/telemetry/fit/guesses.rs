@@ -9,7 +9,7 @@ use super::inventory::{Inventory, Target, is_set};
 use super::{Findings, network_round_trip};
 use crate::scenario::tree::Item;
 use crate::telemetry::metrics::{Requests, Series};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The service time of such a target, in seconds: enough for the default CPU time of a request.
 const UNMEASURED_SECONDS: f64 = 200e-6;
@@ -21,7 +21,7 @@ pub(super) type Ends<'e> = &'e dyn Fn(&Item, &Inventory) -> Option<(Target, Targ
 /// callers.
 pub(super) fn count_edges(ends: Ends<'_>, inventory: &Inventory, graph: &mut Graph, findings: &mut Findings) {
     let rate = |node: NodeId| graph.nodes[node].counted.as_ref().map_or(0.0, |counted| counted.rate.mean);
-    let (exposed, mut callers) = (inventory.exposed(), BTreeMap::<NodeId, BTreeSet<NodeId>>::new());
+    let (exposed, mut callers) = (inventory.exposed(), SortedMap::<NodeId, SortedSet<NodeId>>::new());
     for (from, to) in inventory.calls.iter().filter(|it| is_set(it, "guessed")).filter_map(|it| ends(it, inventory)) {
         let is_entry = inventory.members(to).iter().any(|member| exposed.contains(member));
         let Some((from, to)) = graph.find(from).zip(graph.find(to)).filter(|_| !is_entry) else { continue };
@@ -51,7 +51,7 @@ pub(super) fn count_edges(ends: Ends<'_>, inventory: &Inventory, graph: &mut Gra
 /// Removes the guesses that telemetry refutes, and keeps the others from adding to measured times.
 pub(super) fn reconcile(ends: Ends<'_>, inventory: &mut Inventory, graph: &mut Graph, findings: &mut Findings) {
     let measured = |target: Target| graph.find(target).filter(|node| !graph.nodes[*node].operations.is_empty());
-    let (mut unseen, mut unmeasured) = (BTreeSet::new(), BTreeMap::<Target, BTreeSet<Target>>::new());
+    let (mut unseen, mut unmeasured) = (SortedSet::new(), SortedMap::<Target, SortedSet<Target>>::new());
     let mut calls = std::mem::take(&mut inventory.calls);
     calls.retain(|call| {
         let Some((from, to)) = ends(call, inventory).filter(|_| is_set(call, "guessed")) else { return true };
@@ -77,8 +77,8 @@ pub(super) fn reconcile(ends: Ends<'_>, inventory: &mut Inventory, graph: &mut G
     hide_times(&unmeasured, inventory, graph);
 }
 
-fn hide_times(unmeasured: &BTreeMap<Target, BTreeSet<Target>>, inventory: &mut Inventory, graph: &mut Graph) {
-    let (mut open, mut hidden) = (Vec::new(), BTreeSet::new());
+fn hide_times(unmeasured: &SortedMap<Target, SortedSet<Target>>, inventory: &mut Inventory, graph: &mut Graph) {
+    let (mut open, mut hidden) = (Vec::new(), SortedSet::new());
     for node in graph.nodes.iter_mut().filter(|node| !node.times.is_empty()) {
         let Some(targets) = unmeasured.get(&node.target) else { continue };
         let seconds = targets.len() as f64 * (UNMEASURED_SECONDS + network_round_trip());

@@ -6,7 +6,7 @@ use crate::quantity::{parse_cpu, parse_memory};
 use crate::scenario::table::Table;
 use crate::scenario::tree::{Entry, Item, Line, Node};
 use crate::scenario::user_input;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 pub(super) const DEPLOYMENTS: &str = "deployments";
 pub(super) const DAEMON_SETS: &str = "daemon_sets";
@@ -62,9 +62,9 @@ pub(super) struct Inventory {
     /// The scenario's other tables.
     pub rest: Item,
     pub editor: Editor,
-    dropped_dependencies: BTreeSet<usize>,
-    workloads_by_name: BTreeMap<String, Vec<WorkloadId>>,
-    services_by_name: BTreeMap<String, Vec<usize>>,
+    dropped_dependencies: SortedSet<usize>,
+    workloads_by_name: SortedMap<String, Vec<WorkloadId>>,
+    services_by_name: SortedMap<String, Vec<usize>>,
 }
 
 impl Inventory {
@@ -79,9 +79,9 @@ impl Inventory {
             calls,
             rest: tables,
             editor,
-            dropped_dependencies: BTreeSet::new(),
-            workloads_by_name: BTreeMap::new(),
-            services_by_name: BTreeMap::new(),
+            dropped_dependencies: SortedSet::new(),
+            workloads_by_name: SortedMap::new(),
+            services_by_name: SortedMap::new(),
         };
         for (list, tables) in workloads {
             tables.into_iter().for_each(|table| _ = inventory.add_workload(list, table, false));
@@ -228,7 +228,7 @@ impl Inventory {
         &self,
         tables: impl IntoIterator<Item = &'i Item>,
         keys: &[&str],
-    ) -> BTreeSet<WorkloadId> {
+    ) -> SortedSet<WorkloadId> {
         let target = |table: &Item| {
             let reference = keys.iter().find_map(|key| table.text(key))?;
             self.target(&format!("{}/{reference}", namespace_of(table))).or_else(|| self.target(reference))
@@ -237,7 +237,7 @@ impl Inventory {
     }
 
     /// The workloads that a load balancer or a route leads to.
-    pub fn exposed(&self) -> BTreeSet<WorkloadId> {
+    pub fn exposed(&self) -> SortedSet<WorkloadId> {
         let routes = self.list("routes").iter();
         let backends = routes.flat_map(|route| route.list("backends").unwrap_or(std::slice::from_ref(route)));
         let entries = self.list("load_balancers").iter().chain(self.list("unknown_entries")).chain(backends);
@@ -245,7 +245,7 @@ impl Inventory {
     }
 
     /// The workloads that run an ingress proxy.
-    pub fn gateways(&self) -> BTreeSet<WorkloadId> {
+    pub fn gateways(&self) -> SortedSet<WorkloadId> {
         let gateways = self.list("proxies").iter().filter(|proxy| proxy.text("preset") != Some("istio-sidecar"));
         self.workloads_behind(gateways, &["deployment", "name"])
     }

@@ -3,7 +3,7 @@
 use super::Findings;
 use super::inventory::{DEFAULT_NAMESPACE, DEPLOYMENTS, Inventory, Target, WorkloadId};
 use crate::telemetry::metrics::Name;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
 /// Generic suffixes of service names, which are ignored when names are compared.
 const GENERIC_SUFFIXES: [&str; 5] = ["service", "svc", "server", "deployment", "app"];
@@ -38,15 +38,15 @@ impl<'q> Query<'q> {
 
 pub(super) struct Matcher {
     /// The measured namespace of each workload in the default namespace, by name. Manifests often omit the namespace.
-    installed_in: BTreeMap<String, String>,
+    installed_in: SortedMap<String, String>,
     /// The Service of each workload that is one version of it, such as a canary.
-    versions: BTreeMap<WorkloadId, usize>,
+    versions: SortedMap<WorkloadId, usize>,
 }
 
 impl Matcher {
     /// Creates a matcher. `measured` has the namespace and name of everything in the telemetry.
-    pub fn new(measured: &BTreeSet<(&str, &str)>, inventory: &Inventory, findings: &mut Findings) -> Self {
-        let (mut counts, mut namespaces) = (BTreeMap::<&str, usize>::new(), BTreeMap::<&str, Vec<&str>>::new());
+    pub fn new(measured: &SortedSet<(&str, &str)>, inventory: &Inventory, findings: &mut Findings) -> Self {
+        let (mut counts, mut namespaces) = (SortedMap::<&str, usize>::new(), SortedMap::<&str, Vec<&str>>::new());
         for &(namespace, name) in measured {
             let is_in = |expected: &str| {
                 inventory.workloads_named(name).iter().any(|it| inventory.workloads[*it].namespace == expected)
@@ -56,15 +56,17 @@ impl Matcher {
                 namespaces.entry(name).or_default().push(namespace);
             }
         }
-        let mut installed_in = BTreeMap::new();
+        let mut installed_in = SortedMap::new();
         for (name, mut all) in namespaces {
-            all.sort_by_key(|namespace| (*namespace != DEFAULT_NAMESPACE, std::cmp::Reverse(counts[namespace])));
+            all.compact_sort_by_key(|namespace| {
+                (*namespace != DEFAULT_NAMESPACE, std::cmp::Reverse(counts[namespace]))
+            });
             if all.len() > 1 && all[0] != DEFAULT_NAMESPACE {
                 findings.ambiguous.insert(format!("{name} (measured in {}; {} is used)", all.join(" and "), all[0]));
             }
             installed_in.insert(name.to_owned(), all[0].to_owned());
         }
-        let mut versions = BTreeMap::new();
+        let mut versions = SortedMap::new();
         for (index, service) in inventory.services.iter().enumerate().filter(|(_, it)| it.members.len() > 1) {
             let names = || service.members.iter().map(|member| &inventory.workloads[*member].name);
             let are_versions =
@@ -96,7 +98,7 @@ impl Matcher {
         findings: &mut Findings,
     ) -> Vec<Target> {
         let mut found: Vec<Option<Target>> = queries.iter().map(|it| self.exact(it, inventory, findings)).collect();
-        let mut taken: BTreeSet<WorkloadId> = found.iter().flatten().flat_map(|it| inventory.members(*it)).collect();
+        let mut taken: SortedSet<WorkloadId> = found.iter().flatten().flat_map(|it| inventory.members(*it)).collect();
         let keys: Vec<Vec<String>> = inventory.workloads.iter().map(|workload| keys(&workload.name)).collect();
         for (query, found) in queries.iter().zip(&mut found).filter(|(_, found)| found.is_none()) {
             *found = self.similar(query, &keys, &taken, inventory, findings).map(Target::Workload);
@@ -153,7 +155,7 @@ impl Matcher {
         &self,
         query: &Query<'_>,
         all_keys: &[Vec<String>],
-        taken: &BTreeSet<WorkloadId>,
+        taken: &SortedSet<WorkloadId>,
         inventory: &Inventory,
         findings: &mut Findings,
     ) -> Option<WorkloadId> {
@@ -222,7 +224,7 @@ pub(super) fn unique(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
 fn merge_rare_peers(queries: &[Query<'_>], found: &mut [Option<Target>], inventory: &mut Inventory) {
     let mut peers: Vec<usize> = (0..queries.len()).filter(|it| queries[*it].is_peer && found[*it].is_none()).collect();
     if peers.len() > PEERS_MAX {
-        peers.sort_by(|one, other| queries[*other].requests.total_cmp(&queries[*one].requests));
+        peers.compact_sort_by(|one, other| queries[*other].requests.total_cmp(&queries[*one].requests));
         let shared = assume(&Query::of(&Name { namespace: None, name: "other-peers".to_owned() }, true), inventory);
         peers[PEERS_MAX..].iter().for_each(|peer| found[*peer] = Some(shared));
     }

@@ -9,7 +9,7 @@ use super::distribution::{Distribution, Sample, mean};
 use super::graph::{Call, Graph, MeasuredLatency, NodeId, Operation};
 use super::inventory::Target;
 use super::visits::{Served, Visits};
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// The maximum number of operations per service, and per band if there are several. Even with the maximum calls each,
 /// they stay within a scenario's step limit.
@@ -72,12 +72,12 @@ fn classes<'s>(
     graph: &Graph,
 ) -> Vec<Class<'s>> {
     let speeds = speeds_by_span_name(served);
-    let mut by_shape: BTreeMap<Shape, Vec<&Served>> = BTreeMap::new();
+    let mut by_shape: SortedMap<Shape, Vec<&Served>> = SortedMap::new();
     for &visit in served {
         let stage = |callees: &Vec<usize>| {
             let mut calls: Vec<(NodeId, usize)> =
                 callees.iter().map(|it| (visits.node(*it), operation_of[*it])).collect();
-            calls.sort_unstable();
+            calls.compact_sort();
             calls
         };
         let shape = Shape { stages: visit.stages.iter().map(stage).collect(), speed: speeds[&visit.span_name] };
@@ -97,7 +97,7 @@ fn classes<'s>(
         (stages, cluster.iter().flat_map(|shape| members[*shape].iter().copied()).collect())
     };
     let mut classes: Vec<Class<'_>> = clusters::divide(&shapes, max_operations).into_iter().map(class).collect();
-    classes.sort_by(|one, other| weight(&other.1).total_cmp(&weight(&one.1)));
+    classes.compact_sort_by(|one, other| weight(&other.1).total_cmp(&weight(&one.1)));
     classes
 }
 
@@ -109,7 +109,7 @@ fn weigh_unnamed_calls(
     operation_of: &[usize],
     graph: &mut Graph,
 ) {
-    let is_unnamed: BTreeMap<NodeId, bool> =
+    let is_unnamed: SortedMap<NodeId, bool> =
         stages.iter().flatten().map(|it| (it.callee, it.operation.is_none())).collect();
     for visit in members {
         for &callee in visit.stages.iter().flatten().filter(|it| is_unnamed.get(&visits.node(**it)) == Some(&true)) {
@@ -119,8 +119,8 @@ fn weigh_unnamed_calls(
 }
 
 /// Classifies endpoints by speed, to separate fast and slow ones that make the same calls.
-fn speeds_by_span_name(served: &[&Served]) -> BTreeMap<u32, i32> {
-    let mut by_name: BTreeMap<u32, Vec<&Served>> = BTreeMap::new();
+fn speeds_by_span_name(served: &[&Served]) -> SortedMap<u32, i32> {
+    let mut by_name: SortedMap<u32, Vec<&Served>> = SortedMap::new();
     served.iter().for_each(|&visit| by_name.entry(visit.span_name).or_default().push(visit));
     let typical = median(served.iter().copied());
     let speed_of =
@@ -132,7 +132,7 @@ fn speeds_by_span_name(served: &[&Served]) -> BTreeMap<u32, i32> {
 fn times(classes: &[&[&Served]]) -> (Vec<Distribution>, Vec<usize>) {
     let typical = median(classes.iter().flat_map(|members| members.iter().copied()));
     let speeds: Vec<i32> = classes.iter().map(|members| speed(median(members.iter().copied()), typical)).collect();
-    let mut counts: BTreeMap<i32, usize> = BTreeMap::new();
+    let mut counts: SortedMap<i32, usize> = SortedMap::new();
     classes.iter().zip(&speeds).for_each(|(members, speed)| *counts.entry(*speed).or_default() += members.len());
     let kept: Vec<i32> =
         counts.into_iter().filter(|(_, count)| *count >= SAMPLES_MIN).map(|(speed, _)| speed).collect();

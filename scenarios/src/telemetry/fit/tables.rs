@@ -10,7 +10,7 @@ use crate::scenario::table::Table;
 use crate::scenario::tree::{Item, Line};
 use crate::scenario::user_input;
 use sim_eks::Parameters;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
 /// A scenario allows 100 traffic entries, and needs some for itself.
 const ENTRIES_MAX: usize = 90;
@@ -21,21 +21,21 @@ const WORKERS_MAX: f64 = 10_000.0;
 const FREQUENCY_KEYS: [&str; 5] = ["share", "fan_out", "stage", "one_of", "classes"];
 
 /// The name of a workload's call to each callee; `None` if a scenario file sets that call's frequency.
-type CallNames = BTreeMap<NodeId, Option<String>>;
+type CallNames = SortedMap<NodeId, Option<String>>;
 
 pub(super) struct Writer<'w> {
     graph: &'w Graph,
     inventory: &'w mut Inventory,
     defaults: Parameters,
     /// The listed calls by the workload that makes them, and their target.
-    listed: BTreeMap<(WorkloadId, Target), Vec<usize>>,
+    listed: SortedMap<(WorkloadId, Target), Vec<usize>>,
     /// The listed calls by name.
-    names: BTreeMap<String, usize>,
+    names: SortedMap<String, usize>,
 }
 
 impl<'w> Writer<'w> {
     pub fn new(graph: &'w Graph, inventory: &'w mut Inventory, ends: Ends<'_>) -> Self {
-        let (mut listed, mut names) = (BTreeMap::<_, Vec<usize>>::new(), BTreeMap::new());
+        let (mut listed, mut names) = (SortedMap::<_, Vec<usize>>::new(), SortedMap::new());
         for (index, call) in inventory.calls.iter().enumerate() {
             names.insert(name_of(call, inventory), index);
             if let Some((from, (_, to))) =
@@ -56,7 +56,7 @@ impl<'w> Writer<'w> {
             return self.inventory.update(node.target, &table);
         }
         for member in self.inventory.members(node.target) {
-            let callees: BTreeSet<NodeId> = node.calls().map(|call| call.callee).collect();
+            let callees: SortedSet<NodeId> = node.calls().map(|call| call.callee).collect();
             let names: CallNames =
                 callees.into_iter().map(|callee| (callee, self.write_call(member, callee))).collect();
             let has_times =
@@ -154,9 +154,9 @@ impl<'w> Writer<'w> {
         let (exposed, loaded) =
             (inventory.exposed(), inventory.workloads_behind(inventory.list("traffic"), &["to", "name"]));
         let is_in =
-            |node: &Node, set: &BTreeSet<WorkloadId>| inventory.members(node.target).iter().any(|it| set.contains(it));
+            |node: &Node, set: &SortedSet<WorkloadId>| inventory.members(node.target).iter().any(|it| set.contains(it));
         let mut entries: Vec<&Node> = self.graph.nodes.iter().filter(|node| node.entry_rate > 0.0).collect();
-        entries.sort_by(|one, other| other.entry_rate.total_cmp(&one.entry_rate));
+        entries.compact_sort_by(|one, other| other.entry_rate.total_cmp(&one.entry_rate));
         let lacks_calls = self.graph.edges.is_empty() && entries.iter().filter(|it| !is_in(it, &exposed)).count() > 1;
         if lacks_calls && entries.iter().all(|node| node.traced == 0.0) {
             let text = "the metrics do not say who calls whom, so each service gets its requests directly, and its \

@@ -14,7 +14,7 @@ use crate::scenario::tree::Item;
 use crate::telemetry::metrics::{Metrics, Name, Usage};
 use sim_eks::Parameters;
 use sim_eks::quantity::parse_duration;
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// The maximum replica count in a scenario.
 const REPLICAS_MAX: f64 = 100_000.0;
@@ -24,7 +24,7 @@ const PODS_TOLERANCE: f64 = 1.25;
 const PROBE_PERIOD_SECONDS: f64 = 10.0;
 const PROBE_FAILURES: u64 = 3;
 
-pub(super) type Usages<'m> = BTreeMap<WorkloadId, &'m Usage>;
+pub(super) type Usages<'m> = SortedMap<WorkloadId, &'m Usage>;
 
 /// Adds workloads for the measured applications if there are no manifests. They request what they use.
 pub(super) fn assume_workloads(
@@ -87,7 +87,7 @@ pub(super) fn find<'m>(
         }
     }
     let [applications, add_ons] = missing.map(|mut missing| {
-        missing.sort_by(|one, other| other.0.total_cmp(&one.0));
+        missing.compact_sort_by(|one, other| other.0.total_cmp(&one.0));
         let cores = cpu(missing.iter().map(|(cores, _)| cores).sum());
         let listed = names(&Vec::from_iter(missing.iter().map(|(_, name)| name.to_string())));
         (!missing.is_empty())

@@ -4,7 +4,7 @@ use super::readings::{self, Declared, Reading};
 use super::saved::Saved;
 use super::{Metrics, Name, Source, Usage, requests, usage};
 use crate::yaml::Node;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The workload kinds from whose names pod names are derived.
 const WORKLOAD_KINDS: [&str; 7] =
@@ -56,7 +56,7 @@ impl Reader {
             Some(last) if self.open_file == Some(file) && !last.pods.contains_key(&pod) => {
                 last.pods.insert(pod, containers);
             }
-            _ => self.readings.push(Reading { source: Source::MetricsApi, pods: BTreeMap::from([(pod, containers)]) }),
+            _ => self.readings.push(Reading { source: Source::MetricsApi, pods: SortedMap::from([(pod, containers)]) }),
         }
         self.open_file = Some(file);
     }
@@ -93,10 +93,10 @@ impl Reader {
 }
 
 /// Adds the workloads whose CPU use the window lacks.
-fn add_readings(metrics: &mut Metrics, readings: BTreeMap<Name, Usage>) {
+fn add_readings(metrics: &mut Metrics, readings: SortedMap<Name, Usage>) {
     let measured = metrics.workloads.iter().filter(|(_, usage)| usage.cpu_cores.is_some()).map(|(name, _)| name);
     let with_namespace = measured.chain(readings.keys()).filter(|name| name.namespace.is_some());
-    let with_namespace: BTreeSet<String> = with_namespace.map(|name| name.name.clone()).collect();
+    let with_namespace: SortedSet<String> = with_namespace.map(|name| name.name.clone()).collect();
     for (name, mut usage) in readings {
         let known = metrics.workloads.get(&name);
         let is_repeated = name.namespace.is_none() && with_namespace.contains(&name.name);

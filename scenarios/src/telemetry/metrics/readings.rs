@@ -4,7 +4,7 @@ use super::saved::{list, required, text};
 use super::{Name, Series, Source, Usage};
 use crate::quantity;
 use crate::yaml::Node;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The characters of generated names (`alphanums` in k8s.io/apimachinery/pkg/util/rand).
 const GENERATED: &str = "bcdfghjklmnpqrstvwxz2456789";
@@ -17,7 +17,7 @@ const SUFFIX: usize = 5;
 pub(crate) struct Reading {
     pub(super) source: Source,
     /// The containers of each pod by name. A whole pod is one container without a name.
-    pub(super) pods: BTreeMap<Name, BTreeMap<String, Use>>,
+    pub(super) pods: SortedMap<Name, SortedMap<String, Use>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -27,7 +27,7 @@ pub(super) struct Use {
 }
 
 /// The kinds of the workloads in the input, by name and namespace.
-pub(super) type Declared = BTreeMap<String, BTreeMap<Option<String>, String>>;
+pub(super) type Declared = SortedMap<String, SortedMap<Option<String>, String>>;
 
 /// A Kubernetes quantity, without rounding nanocores up to millicores.
 pub(super) fn amount(text: &str) -> Option<f64> {
@@ -41,7 +41,7 @@ pub(super) fn amount(text: &str) -> Option<f64> {
 }
 
 /// Reads the pod and containers of a `PodMetrics` object. Returns `None` if it is invalid.
-pub(super) fn pod_metrics(object: &Node) -> Option<(Name, BTreeMap<String, Use>)> {
+pub(super) fn pod_metrics(object: &Node) -> Option<(Name, SortedMap<String, Use>)> {
     let metadata = required(object, "metadata")?;
     let name = required(metadata, "name")?.checked_text()?.to_owned();
     let container = |container: &Node| {
@@ -58,10 +58,10 @@ pub(super) fn pod_metrics(object: &Node) -> Option<(Name, BTreeMap<String, Use>)
 }
 
 /// The workloads of all readings, each with the mean and the peak of the readings that have it.
-pub(super) fn workloads(readings: &[Reading], declared: &Declared) -> BTreeMap<Name, Usage> {
-    let mut moments: BTreeMap<Name, (Usage, Vec<Moment>)> = BTreeMap::new();
+pub(super) fn workloads(readings: &[Reading], declared: &Declared) -> SortedMap<Name, Usage> {
+    let mut moments: SortedMap<Name, (Usage, Vec<Moment>)> = SortedMap::new();
     for reading in readings {
-        let mut now: BTreeMap<Name, Moment> = BTreeMap::new();
+        let mut now: SortedMap<Name, Moment> = SortedMap::new();
         for (pod, containers) in reading.pods.iter().filter(|(_, containers)| !containers.is_empty()) {
             let (name, kind) = owner(pod, declared);
             let (usage, _) = moments.entry(name.clone()).or_insert_with(|| (Usage::new(reading.source), Vec::new()));
@@ -81,11 +81,11 @@ struct Moment {
     pods: f64,
     cores: f64,
     largest_pod_bytes: f64,
-    container_cores: BTreeMap<String, f64>,
+    container_cores: SortedMap<String, f64>,
 }
 
 impl Moment {
-    fn add(&mut self, containers: &BTreeMap<String, Use>) {
+    fn add(&mut self, containers: &SortedMap<String, Use>) {
         self.pods += 1.0;
         self.largest_pod_bytes = self.largest_pod_bytes.max(containers.values().map(|it| it.bytes).sum());
         for (name, Use { cores, .. }) in containers {

@@ -4,7 +4,7 @@
 
 use super::saved::{Key, Row, Saved};
 use super::{Edge, Latency, Metrics, Name, Requests, Series, Source};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The names of the sources in the file, best first. Proxies count every request, and spans may be sampled.
 /// ingress-nginx sees only the requests from outside.
@@ -37,7 +37,7 @@ struct Call {
 /// Sets the services, edges and entries.
 pub(super) fn fill(saved: &Saved, metrics: &mut Metrics) {
     let names = Namespaces::of(saved);
-    let mut services: BTreeMap<Name, Stream> = BTreeMap::new();
+    let mut services: SortedMap<Name, Stream> = SortedMap::new();
     for (id, source) in SOURCES {
         for (key, stream) in streams(saved, id, source) {
             services.entry(names.complete(&key.name)).or_insert(stream);
@@ -68,11 +68,11 @@ pub(super) fn fill(saved: &Saved, metrics: &mut Metrics) {
 }
 
 /// The namespace of each name, from the sources that have namespaces. `None` if several namespaces have the name.
-struct Namespaces<'s>(BTreeMap<&'s str, Option<&'s String>>);
+struct Namespaces<'s>(SortedMap<&'s str, Option<&'s String>>);
 
 impl<'s> Namespaces<'s> {
     fn of(saved: &'s Saved) -> Self {
-        let mut namespaces = BTreeMap::new();
+        let mut namespaces = SortedMap::new();
         let keys = SOURCES.iter().flat_map(|(id, _)| saved.rows(id, "requests").keys());
         for Key { name, .. } in keys.filter(|key| key.name.namespace.is_some()) {
             let known = namespaces.entry(name.name.as_str()).or_insert(name.namespace.as_ref());
@@ -89,9 +89,9 @@ impl<'s> Namespaces<'s> {
     }
 }
 
-fn calls_by_destination(saved: &Saved, names: &Namespaces<'_>) -> BTreeMap<Name, Vec<Call>> {
-    let mut calls: BTreeMap<Name, Vec<Call>> = BTreeMap::new();
-    let mut known = BTreeSet::new();
+fn calls_by_destination(saved: &Saved, names: &Namespaces<'_>) -> SortedMap<Name, Vec<Call>> {
+    let mut calls: SortedMap<Name, Vec<Call>> = SortedMap::new();
+    let mut known = SortedSet::new();
     for (id, source) in SOURCES {
         let mut added = Vec::new();
         for (key, stream) in streams(saved, &format!("{id}-edges"), source) {

@@ -4,7 +4,7 @@
 
 use super::{Name, Series, Window};
 use crate::yaml::Node;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The newest version of the format.
 const VERSION: u64 = 1;
@@ -51,10 +51,10 @@ pub(super) struct Saved {
     pub window: Window,
     pub warnings: Vec<String>,
     /// The rows of each reply, by source and measure.
-    replies: BTreeMap<(String, String), Rows>,
+    replies: SortedMap<(String, String), Rows>,
 }
 
-pub(super) type Rows = BTreeMap<Key, Row>;
+pub(super) type Rows = SortedMap<Key, Row>;
 
 /// The subject of a row.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

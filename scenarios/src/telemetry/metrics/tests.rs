@@ -32,7 +32,7 @@ fn cores(metrics: &Metrics) -> Vec<String> {
     metrics.workloads.iter().map(|(name, usage)| format!("{name} {:.4}", mean(usage))).collect()
 }
 
-fn rates(streams: &BTreeMap<Name, Requests>) -> Vec<String> {
+fn rates(streams: &SortedMap<Name, Requests>) -> Vec<String> {
     streams.iter().map(|(name, requests)| format!("{name} {:.0} {}", requests.rate.mean, requests.source)).collect()
 }
 

@@ -6,7 +6,7 @@ use super::readings::{Reading, Use, amount};
 use super::{Name, Source};
 use crate::problem::{InputError, expected};
 use crate::yaml::shortened;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 use std::path::Path;
 
 const NODES: &str = "found the output of kubectl top nodes, which does not say what uses the CPU; run: kubectl top pods \
@@ -67,9 +67,9 @@ fn lists_nodes(cells: &[&str]) -> bool {
 /// The first line that is not a row of the table.
 pub(crate) fn read_top(path: &Path, text: &str) -> Result<Vec<Reading>, InputError> {
     let mut readings = Vec::new();
-    let mut pods: BTreeMap<Name, BTreeMap<String, Use>> = BTreeMap::new();
+    let mut pods: SortedMap<Name, SortedMap<String, Use>> = SortedMap::new();
     let mut columns = None;
-    let mut close = |pods: &mut BTreeMap<_, _>| {
+    let mut close = |pods: &mut SortedMap<_, _>| {
         readings.extend((!pods.is_empty()).then(|| Reading { source: Source::KubectlTop, pods: std::mem::take(pods) }));
     };
     for (line, cells) in rows(text) {
@@ -105,7 +105,7 @@ fn guess_columns(first: &[&str], text: &str) -> Columns {
         let is_suffix =
             |end: &str| end.parse::<u32>().is_ok() || end.len() == 5 && !end.contains(['a', 'e', 'i', 'o', 'u']);
         let looks_generated = |name: &&str| name.rsplit_once('-').is_some_and(|(_, end)| is_suffix(end));
-        names.filter(looks_generated).collect::<BTreeSet<_>>().len()
+        names.filter(looks_generated).collect::<SortedSet<_>>().len()
     };
     match cpu_position(first) {
         Some(3) => Columns { namespace: true, container: true },

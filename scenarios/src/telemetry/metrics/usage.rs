@@ -2,7 +2,7 @@
 
 use super::saved::Saved;
 use super::{ApiLoad, Name, Series, Source, Usage};
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 
 const CADVISOR: &str = "cadvisor";
 const STATE_METRICS: &str = "kube-state-metrics";
@@ -18,14 +18,14 @@ impl Usage {
             pods: None,
             throttled: None,
             pod_memory_bytes: None,
-            container_cpu_cores: BTreeMap::new(),
+            container_cpu_cores: SortedMap::new(),
             startup_seconds: Vec::new(),
         }
     }
 }
 
-pub(super) fn workloads(saved: &Saved) -> BTreeMap<Name, Usage> {
-    let mut workloads = BTreeMap::new();
+pub(super) fn workloads(saved: &Saved) -> SortedMap<Name, Usage> {
+    let mut workloads = SortedMap::new();
     let mut fill = |source, measure, set: fn(&mut Usage, &str, &Series)| {
         for (key, row) in saved.rows(source, measure) {
             let usage = workloads.entry(key.name.clone()).or_insert_with(|| Usage::new(Source::Cadvisor));
@@ -41,7 +41,7 @@ pub(super) fn workloads(saved: &Saved) -> BTreeMap<Name, Usage> {
     });
     fill(STATE_METRICS, "startup", |usage, _, series| {
         usage.startup_seconds = series.values.iter().flatten().copied().collect();
-        usage.startup_seconds.sort_by(f64::total_cmp);
+        usage.startup_seconds.compact_sort_by(f64::total_cmp);
     });
     for key in saved.rows(STATE_METRICS, "owners").keys() {
         if let Some(usage) = workloads.get_mut(&key.name) {

@@ -3,7 +3,7 @@
 use super::names::{Peer, Reporter};
 use super::spans::Span;
 use super::{Service, ServiceId, ServiceKind};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The services that spans refer to.
 pub(super) struct Services {
@@ -12,8 +12,8 @@ pub(super) struct Services {
     peers: Vec<Peer>,
     reporter_services: Vec<ServiceId>,
     /// The services that report spans, by their name in lower case.
-    traced: BTreeMap<String, Vec<ServiceId>>,
-    untraced: BTreeMap<Peer, ServiceId>,
+    traced: SortedMap<String, Vec<ServiceId>>,
+    untraced: SortedMap<Peer, ServiceId>,
 }
 
 impl Services {
@@ -27,13 +27,13 @@ impl Services {
         let used = (0..reporters.len()).filter(|reporter| has_spans[*reporter]);
         let groups = group(used.map(|reporter| (reporter, reporters[reporter].identity(is_proxy[reporter]))).collect());
         let (mut list, mut reporter_services) = (Vec::new(), vec![0; reporters.len()]);
-        let mut traced: BTreeMap<String, Vec<ServiceId>> = BTreeMap::new();
+        let mut traced: SortedMap<String, Vec<ServiceId>> = SortedMap::new();
         for (id, ((name, namespace), members)) in groups.into_iter().enumerate() {
             members.iter().for_each(|member| reporter_services[*member] = id);
             traced.entry(name.to_ascii_lowercase()).or_default().push(id);
             list.push(traced_service(name, namespace, members.iter().map(|member| &reporters[*member])));
         }
-        Services { list, reporters, peers, reporter_services, traced, untraced: BTreeMap::new() }
+        Services { list, reporters, peers, reporter_services, traced, untraced: SortedMap::new() }
     }
 
     /// The service that reported a span.
@@ -92,12 +92,12 @@ fn reporter_of(span: &Span) -> usize {
 type Identity = (String, Option<String>);
 
 /// Groups reporters by name and namespace. One without a namespace joins the only namespace that has its name, if there is one.
-fn group(identities: Vec<(usize, Identity)>) -> BTreeMap<Identity, Vec<usize>> {
-    let mut namespaces: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+fn group(identities: Vec<(usize, Identity)>) -> SortedMap<Identity, Vec<usize>> {
+    let mut namespaces: SortedMap<String, SortedSet<String>> = SortedMap::new();
     for (_, (name, namespace)) in &identities {
         namespaces.entry(name.clone()).or_default().extend(namespace.clone());
     }
-    let mut groups: BTreeMap<Identity, Vec<usize>> = BTreeMap::new();
+    let mut groups: SortedMap<Identity, Vec<usize>> = SortedMap::new();
     for (reporter, (name, namespace)) in identities {
         let known = &namespaces[&name];
         let namespace = namespace.or_else(|| known.first().filter(|_| known.len() == 1).cloned());
@@ -112,9 +112,9 @@ fn traced_service<'a>(
     reporters: impl Iterator<Item = &'a Reporter> + Clone,
 ) -> Service {
     let ranked = reporters.clone().flat_map(|reporter| reporter.workload_hints().into_iter().enumerate());
-    let hints: BTreeSet<(usize, &str)> = ranked.filter_map(|(rank, hint)| Some((rank, hint?))).collect();
-    let mut seen = BTreeSet::new();
+    let hints: SortedSet<(usize, &str)> = ranked.filter_map(|(rank, hint)| Some((rank, hint?))).collect();
+    let mut seen = SortedSet::new();
     let workloads = hints.into_iter().filter(|(_, hint)| seen.insert(*hint)).map(|(_, hint)| hint.to_owned()).collect();
-    let pods = reporters.filter_map(Reporter::instance).collect::<BTreeSet<_>>().len();
+    let pods = reporters.filter_map(Reporter::instance).collect::<SortedSet<_>>().len();
     Service { name, namespace, kind: ServiceKind::Traced, system: None, workloads, pods }
 }

@@ -13,6 +13,7 @@ use super::{reduce, survey};
 use crate::commands::snapshot::note;
 use crate::exit::Failure;
 use crate::terminal;
+use sim_kernel::internal::CompactSort;
 
 /// A range of four scrape intervals survives a missed scrape, as Grafana's `$__rate_interval` does.
 const SCRAPES_PER_RANGE: i64 = 4;
@@ -114,7 +115,7 @@ impl<'a> Collection<'a> {
         // An instant selector looks back five minutes.
         let Some(table) = self.series(&query, self.grid)? else { return Ok(None) };
         let mut found: Vec<_> = table.rows.iter().collect();
-        found.sort_by_key(|(_, row)| row.iter().filter(|value| value.is_nan()).count());
+        found.compact_sort_by_key(|(_, row)| row.iter().filter(|value| value.is_nan()).count());
         Ok(Some(requests::span_metrics(&found.into_iter().map(|(labels, _)| labels).collect::<Vec<_>>())))
     }
 

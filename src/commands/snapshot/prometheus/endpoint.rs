@@ -5,6 +5,7 @@
 
 use crate::exit::Failure;
 use base64::prelude::{BASE64_STANDARD, Engine};
+use sim_kernel::internal::CompactSort;
 use std::path::Path;
 use ureq::http::{HeaderName, HeaderValue, Uri, header};
 
@@ -130,7 +131,7 @@ impl Endpoint {
     pub fn without_secrets(&self, text: &str) -> String {
         const CHARACTERS_MAX: usize = 300;
         let mut secrets: Vec<&String> = self.secrets.iter().filter(|secret| !secret.is_empty()).collect();
-        secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
+        secrets.compact_sort_by_key(|secret| std::cmp::Reverse(secret.len()));
         let (long, short): (Vec<_>, Vec<_>) = secrets.into_iter().partition(|secret| secret.len() >= SUBSTRING_MIN);
         let text = long.iter().fold(text.to_owned(), |text, secret| text.replace(*secret, "***"));
         let is_secret =

@@ -6,7 +6,7 @@ use super::{Cause, Edit, Effort, Kind, Target};
 use sim_eks::Model;
 use sim_eks::plan::{AutoscalerKind, NodeGroup};
 use sim_eks::quantity::counted;
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// The fraction of a node that pods can be expected to fill. Assumed.
 const PACKING: f64 = 0.9;
@@ -242,7 +242,7 @@ fn capacity_buffer(target: &Target<'_>) -> Vec<Edit> {
         format!("{{name=\"spare-{at}\",deployment={:?},replicas={pods}}}", workload.full_name())
     };
     let buffers: Vec<String> = workloads.iter().enumerate().map(buffer).collect();
-    let names: BTreeSet<String> = workloads.iter().map(|workload| workload.name.clone()).collect();
+    let names: SortedSet<String> = workloads.iter().map(|workload| workload.name.clone()).collect();
     let set = (!buffers.is_empty()).then(|| format!("capacity_buffers=[{}]", buffers.join(",")));
     vec![Edit::of_object(&super::list(&Vec::from_iter(names)), set)]
 }

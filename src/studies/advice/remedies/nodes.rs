@@ -7,7 +7,7 @@ use super::{Cause, Edit, Effort, Kind, Target};
 use crate::studies::is_burstable;
 use sim_eks::Model;
 use sim_eks::plan::{AutoscalerKind, Consolidation, NodeGroup, ZoneId};
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 pub(super) const ALL_ZONES: Kind = Kind {
     title: "run nodes in every zone for",
@@ -117,7 +117,7 @@ fn zone_names(model: &Model, in_cluster: bool) -> Vec<&str> {
 /// Extends the groups to all zones, but only if together they miss a zone. One group per zone is a valid layout.
 fn all_zones(target: &Target<'_>) -> Vec<Edit> {
     let (model, groups) = (target.model, target.node_groups());
-    let covered: BTreeSet<ZoneId> = groups.iter().flat_map(|group| group.zones.iter().copied()).collect();
+    let covered: SortedSet<ZoneId> = groups.iter().flat_map(|group| group.zones.iter().copied()).collect();
     let zones = zone_count(model) as u32;
     let widen = |group: &NodeGroup| {
         let mut keys = vec![format!("zones={}", zone_names(model, true).join(","))];

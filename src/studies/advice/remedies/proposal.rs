@@ -3,6 +3,7 @@
 use super::{Kind, Remedy, quoted};
 use reports::diagnosis::Cause;
 use sim_eks::internal::{ListStyle, short_list};
+use sim_kernel::internal::SortedSet;
 
 /// The effort that a remedy requires from the cluster owner. The search tests remedies in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -85,7 +86,7 @@ impl Proposal {
     /// Creates a proposal, or returns `None` if there is nothing to set.
     pub(super) fn new(kind: &'static Kind, cause: Cause, mut edits: Vec<Edit>) -> Option<Proposal> {
         // Workloads that share an object, such as a PodDisruptionBudget, each produce the same edit.
-        let mut seen = std::collections::BTreeSet::new();
+        let mut seen = SortedSet::new();
         edits.retain(|edit| !edit.sets.is_empty() && seen.insert(edit.sets.clone()));
         (!edits.is_empty()).then_some(Proposal { kind, cause, edits })
     }
@@ -137,7 +138,7 @@ impl Proposal {
 
 /// Removes each setting that a later one overrides.
 fn without_overridden(sets: Vec<String>) -> Vec<String> {
-    let mut paths = std::collections::BTreeSet::new();
+    let mut paths = SortedSet::new();
     let is_last = |set: &String| paths.insert(set.split('=').next().unwrap_or_default().to_owned());
     let mut kept: Vec<String> = sets.into_iter().rev().filter(is_last).collect();
     kept.reverse();

@@ -7,7 +7,7 @@ use sim_eks::objects::{Container, HorizontalPodAutoscaler, PodTemplate};
 use sim_eks::plan::traffic::{Call, LoadBalancer, Server};
 use sim_eks::plan::{Deployment, NodeGroup};
 use sim_eks::spec::{Spec, WorkloadSpec};
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// A cause in a model, with the affected objects.
 #[derive(Clone, Copy)]
@@ -38,7 +38,7 @@ impl<'m> Target<'m> {
 
     /// Returns the diagnosed workloads, and those behind the diagnosed load balancers, calls and webhooks.
     pub(super) fn workloads(&self) -> Vec<Workload<'m>> {
-        let named: BTreeSet<usize> = self.subjects.iter().flat_map(|subject| self.workloads_of(subject)).collect();
+        let named: SortedSet<usize> = self.subjects.iter().flat_map(|subject| self.workloads_of(subject)).collect();
         // A merely suspected cause does not justify changing an add-on.
         let is_suspect = |workload: &Workload<'_>| !self.subjects.is_empty() || workload.namespace != "kube-system";
         let is_selected = |it: &Workload<'_>| if named.is_empty() { is_suspect(it) } else { named.contains(&it.index) };
@@ -90,7 +90,7 @@ impl<'m> Target<'m> {
             return groups.iter().filter(is_named).collect();
         }
         let workloads = self.workloads();
-        let fitting: BTreeSet<usize> =
+        let fitting: SortedSet<usize> =
             workloads.iter().flat_map(|workload| &self.demand.fitting_groups[workload.index]).copied().collect();
         fitting.into_iter().map(|index| &groups[index]).collect()
     }

@@ -4,6 +4,7 @@ use super::Search;
 use crate::studies::advice::goals::NOTICEABLE;
 use crate::studies::advice::remedies::Proposal;
 use crate::studies::advice::sample::{Sample, Version};
+use sim_kernel::internal::CompactSort;
 use sim_study::{Findings, StudyError};
 
 /// A change is kept if, without it, the loss would exceed this fraction of the allowed loss.
@@ -25,7 +26,7 @@ impl Search<'_> {
     pub(super) fn prune(&mut self, settled: &[Proposal]) -> Result<(), StudyError> {
         let is_new = |change: &&Proposal| settled.iter().all(|old| old.sets() != change.sets());
         let mut new: Vec<Proposal> = self.current.changes.iter().filter(is_new).cloned().collect();
-        new.sort_by_key(|change| std::cmp::Reverse(change.kind.effort));
+        new.compact_sort_by_key(|change| std::cmp::Reverse(change.kind.effort));
         for change in new {
             let title = change.kind.title;
             let earlier = settled.iter().find(|old| old.kind.title == title);

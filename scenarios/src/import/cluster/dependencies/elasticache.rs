@@ -5,16 +5,16 @@
 use super::{Candidate, Object, distinct, hosts, is_retired, text, zone};
 use crate::diagnostics::{Diagnostics, Remark};
 use sim_eks::objects::DependencyKind;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The ElastiCache resources, by name.
 #[derive(Debug, Default)]
 pub(super) struct ElastiCache {
-    groups: BTreeMap<String, Vec<Candidate>>,
-    clusters: BTreeMap<String, CacheCluster>,
-    serverless: BTreeMap<String, Candidate>,
+    groups: SortedMap<String, Vec<Candidate>>,
+    clusters: SortedMap<String, CacheCluster>,
+    serverless: SortedMap<String, Candidate>,
     /// The VPC of each subnet group.
-    subnet_groups: BTreeMap<String, String>,
+    subnet_groups: SortedMap<String, String>,
 }
 
 #[derive(Debug)]
@@ -91,7 +91,7 @@ impl ElastiCache {
     }
 
     pub fn candidates(mut self, diagnostics: &mut Diagnostics) -> Vec<Candidate> {
-        let (mut all, mut undescribed) = (Vec::new(), BTreeMap::<String, Candidate>::new());
+        let (mut all, mut undescribed) = (Vec::new(), SortedMap::<String, Candidate>::new());
         for CacheCluster { mut nodes, replication_group, subnet_group } in self.clusters.into_values() {
             let vpc = subnet_group.and_then(|name| self.subnet_groups.get(&name).cloned());
             nodes.iter_mut().for_each(|node| node.vpc.clone_from(&vpc));

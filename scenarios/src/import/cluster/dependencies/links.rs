@@ -7,7 +7,7 @@ use crate::scenario::table::Table;
 use crate::scenario::tree::{Item, Line};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::objects::DependencyKind;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
 /// The endpoint domains, each with the commands that describe its resources.
 const SERVICES: [(&str, &str); 2] = [
@@ -43,19 +43,19 @@ pub(crate) struct Candidates {
 impl Candidates {
     pub(super) fn new(mut all: Vec<Candidate>, vpc: Option<String>) -> Candidates {
         // The names must not depend on the order of the files.
-        all.sort_by(|one, other| (one.needs_caller, &one.name).cmp(&(other.needs_caller, &other.name)));
+        all.compact_sort_by(|one, other| (one.needs_caller, &one.name).cmp(&(other.needs_caller, &other.name)));
         Candidates { all, vpc }
     }
 
     /// Returns the `dependencies` and `calls` tables. Their names do not collide with the workloads in `scenario`.
     pub fn tables(self, hosts: &[ExternalHost], scenario: &Item, diagnostics: &mut Diagnostics) -> Table {
-        let mut by_host: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+        let mut by_host: SortedMap<&str, Vec<usize>> = SortedMap::new();
         for (index, candidate) in self.all.iter().enumerate() {
-            candidate.hosts.iter().collect::<BTreeSet<_>>().into_iter().for_each(|host| {
+            candidate.hosts.iter().collect::<SortedSet<_>>().into_iter().for_each(|host| {
                 by_host.entry(host).or_default().push(index);
             });
         }
-        let called: BTreeSet<usize> =
+        let called: SortedSet<usize> =
             hosts.iter().filter_map(|used| by_host.get(used.host.as_str())).flatten().copied().collect();
         let names = self.names(&called, scenario, diagnostics);
         let is_cache =
@@ -89,12 +89,12 @@ impl Candidates {
     /// Selects the candidates that become dependencies, and gives each a unique name.
     fn names(
         &self,
-        called: &BTreeSet<usize>,
+        called: &SortedSet<usize>,
         scenario: &Item,
         diagnostics: &mut Diagnostics,
-    ) -> BTreeMap<usize, String> {
+    ) -> SortedMap<usize, String> {
         let mut taken = names_in(scenario, &["deployments", "jobs", "services"]);
-        let (mut names, mut elsewhere) = (BTreeMap::new(), Vec::new());
+        let (mut names, mut elsewhere) = (SortedMap::new(), Vec::new());
         for (index, candidate) in self.all.iter().enumerate() {
             let is_elsewhere = self.vpc.is_some() && candidate.vpc.is_some() && self.vpc != candidate.vpc;
             if called.contains(&index) || !is_elsewhere && !candidate.needs_caller {
@@ -138,11 +138,11 @@ fn table(candidate: &Candidate, name: &str) -> Table {
 /// Returns one call for each caller and dependency. A request calls only one of the shards behind a host name.
 fn calls(
     hosts: &[ExternalHost],
-    by_host: &BTreeMap<&str, Vec<usize>>,
-    names: &BTreeMap<usize, String>,
+    by_host: &SortedMap<&str, Vec<usize>>,
+    names: &SortedMap<usize, String>,
     scenario: &Item,
 ) -> Vec<Table> {
-    let (mut tables, mut linked, mut taken) = (Vec::new(), BTreeSet::new(), names_in(scenario, &["calls"]));
+    let (mut tables, mut linked, mut taken) = (Vec::new(), SortedSet::new(), names_in(scenario, &["calls"]));
     for ExternalHost { caller, host, line } in hosts {
         let (Some(caller), Some(shards)) = (caller, by_host.get(host.as_str())) else { continue };
         for shard in shards.iter().filter(|shard| linked.insert((caller, **shard))) {
@@ -166,9 +166,9 @@ fn warn_of_unknown_hosts<'h>(
     described: [usize; 2],
     diagnostics: &mut Diagnostics,
 ) {
-    let mut by_advice: BTreeMap<String, (Line, usize, BTreeSet<&str>)> = BTreeMap::new();
+    let mut by_advice: SortedMap<String, (Line, usize, SortedSet<&str>)> = SortedMap::new();
     // The writer and the reader endpoint of one database share their first label.
-    let mut unknown: [BTreeSet<&str>; 2] = Default::default();
+    let mut unknown: [SortedSet<&str>; 2] = Default::default();
     for ExternalHost { host, line, .. } in hosts {
         let Some(service) = service_of(host) else { continue };
         let (_, commands) = SERVICES[service];
@@ -180,7 +180,7 @@ fn warn_of_unknown_hosts<'h>(
             }
             false => format!("add the output of {commands}"),
         };
-        by_advice.entry(advice).or_insert((*line, service, BTreeSet::new())).2.insert(host);
+        by_advice.entry(advice).or_insert((*line, service, SortedSet::new())).2.insert(host);
     }
     for (advice, (line, service, hosts)) in by_advice {
         let text = format!(
@@ -203,13 +203,13 @@ fn service_of(host: &str) -> Option<usize> {
     SERVICES.iter().position(|(domain, _)| is_name && is_of(domain))
 }
 
-fn names_in(scenario: &Item, lists: &[&str]) -> BTreeSet<String> {
+fn names_in(scenario: &Item, lists: &[&str]) -> SortedSet<String> {
     let tables = lists.iter().filter_map(|list| scenario.list(list)).flatten();
     tables.filter_map(|table| table.text("name")).map(str::to_owned).collect()
 }
 
 /// Reserves a unique name: `name` if it is free, otherwise with the suffix, otherwise with a number too.
-fn unique(name: &str, suffix: &str, taken: &mut BTreeSet<String>) -> String {
+fn unique(name: &str, suffix: &str, taken: &mut SortedSet<String>) -> String {
     let numbered = (2..).map(|number| format!("{name}{suffix}-{number}"));
     let mut names = [name.to_owned(), format!("{name}{suffix}")].into_iter().chain(numbered);
     names.find(|name| taken.insert(name.clone())).expect("there are more numbers than names")

@@ -4,13 +4,13 @@
 
 use super::{Candidate, Object, distinct, hosts, is_retired, text, zone};
 use sim_eks::objects::DependencyKind;
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// Instances and clusters by their identifiers.
 #[derive(Debug, Default)]
 pub(super) struct Rds {
-    instances: BTreeMap<String, Instance>,
-    clusters: BTreeMap<String, Cluster>,
+    instances: SortedMap<String, Instance>,
+    clusters: SortedMap<String, Cluster>,
 }
 
 #[derive(Debug)]
@@ -63,7 +63,7 @@ impl Rds {
             Some((is_reader, member.count(&["PromotionTier"]), text(member, &["DBInstanceIdentifier"])?))
         };
         let mut members: Vec<_> = item.items(&["DBClusterMembers"]).filter_map(member).collect();
-        members.sort();
+        members.compact_sort();
         candidate.needs_caller = is_retired(item.text(&["Status"])) || members.is_empty();
         let has_writer = members.first().is_some_and(|(is_reader, ..)| !is_reader);
         let (members, is_multi_az) = (members.into_iter().map(|(.., name)| name).collect(), item.flag(&["MultiAZ"]));

@@ -6,7 +6,7 @@ use crate::diagnostics::Diagnostics;
 use crate::scenario::network::subnets::NO_GATEWAY;
 use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The default route of a subnet.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub(super) enum Egress {
 }
 
 /// The default route of each subnet, by the subnet's id.
-pub(super) fn of_subnets(resources: &Resources) -> BTreeMap<String, Egress> {
+pub(super) fn of_subnets(resources: &Resources) -> SortedMap<String, Egress> {
     // A gateway needs a route from its own subnet to the internet.
     let works = |id: &String, nat: &NatGateway| {
         let table = nat.subnet.as_ref().and_then(|subnet| resources.route_table_of(subnet));
@@ -50,9 +50,9 @@ pub(super) fn of_subnets(resources: &Resources) -> BTreeMap<String, Egress> {
 #[derive(Debug, Default)]
 pub(super) struct Gateways {
     /// The gateways, by name.
-    listed: BTreeMap<String, Gateway>,
+    listed: SortedMap<String, Gateway>,
     /// The value of `nat_gateway` for each private subnet whose route is known, by the subnet's id.
-    pub of_subnets: BTreeMap<String, String>,
+    pub of_subnets: SortedMap<String, String>,
     /// The value of `nat`, if only the number of gateways is known.
     mode: Option<&'static str>,
     /// Whether the routes of all private subnets are known.
@@ -72,14 +72,14 @@ impl Gateways {
     pub fn of(
         network: &Network,
         subnets: &[&String],
-        used: &BTreeSet<&String>,
+        used: &SortedSet<&String>,
         zones: usize,
         diagnostics: &mut Diagnostics,
     ) -> Gateways {
         let mut gateways = Gateways::default();
         let resources = &network.resources;
         let line = resources.line.unwrap_or_default();
-        let mut guesses = BTreeSet::new();
+        let mut guesses = SortedSet::new();
         for id in subnets {
             let name = match &network.egress[*id] {
                 Egress::Internet | Egress::Unknown => continue,
@@ -109,7 +109,7 @@ impl Gateways {
     fn add_unrouted(&mut self, resources: &Resources, has_subnets: bool, zones: usize, diagnostics: &mut Diagnostics) {
         let line = resources.line.unwrap_or_default();
         let targets = resources.route_tables.values().filter_map(|table| table.default_target.as_ref());
-        let mut ids: BTreeSet<&String> = targets.filter(|target| target.starts_with("nat-")).collect();
+        let mut ids: SortedSet<&String> = targets.filter(|target| target.starts_with("nat-")).collect();
         if ids.is_empty() || has_subnets {
             ids.extend(resources.nat_gateways.keys());
         }
@@ -176,8 +176,8 @@ impl Gateways {
 }
 
 /// Warns of node subnets that have neither a default route nor an endpoint of ECR, as after the deletion of a gateway.
-fn warn_of_isolated_subnets(network: &Network, used: &BTreeSet<&String>, diagnostics: &mut Diagnostics) {
-    let mut endpoints = network.resources.endpoints.iter().flat_map(BTreeMap::values);
+fn warn_of_isolated_subnets(network: &Network, used: &SortedSet<&String>, diagnostics: &mut Diagnostics) {
+    let mut endpoints = network.resources.endpoints.iter().flat_map(SortedMap::values);
     if endpoints.any(|endpoint| endpoint.is_usable && endpoint.service == "ecr.dkr") {
         return;
     }
@@ -218,7 +218,7 @@ fn gateway(network: &Network, target: &str, subnet: &str) -> (String, Gateway, O
         return (format!("{target}-{zone}"), gateway, (!is_regional).then_some(guess));
     }
     let users = network.egress.iter().filter(|(_, egress)| matches!(egress, Egress::Through(other) if other == target));
-    let zones: BTreeSet<&String> = users.map(|(id, _)| &resources.subnets[id].zone).collect();
+    let zones: SortedSet<&String> = users.map(|(id, _)| &resources.subnets[id].zone).collect();
     gateway.zone = zones.first().map_or(zone, |first| *first).clone();
     let guess = format!(
         "Several zones depend on {target}, whose zone is unknown, so {} was assumed. To change that, use --set \

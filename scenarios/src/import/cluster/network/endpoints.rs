@@ -7,13 +7,13 @@ use crate::scenario::network::OTHER_ENDPOINTS;
 use crate::scenario::table::Table;
 use crate::scenario::tree::{Item, Node};
 use sim_eks::plan::AwsService;
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// Writes `vpc_endpoints`. An empty list is written too, because it overrides an eksctl file. `used` has the node
 /// subnets.
 pub(super) fn write(
     resources: &Resources,
-    used: &BTreeSet<&String>,
+    used: &SortedSet<&String>,
     network: &mut Table,
     diagnostics: &mut Diagnostics,
 ) {

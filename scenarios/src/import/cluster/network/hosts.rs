@@ -7,7 +7,7 @@ use crate::catalogue::{self, InstanceType};
 use crate::scenario::tree::Line;
 use sim_eks::Parameters;
 use sim_eks::stations::compute::vpc_cni::{AddressPool, PoolSettings};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 use std::net::Ipv4Addr;
 
 /// A named source of nodes that launches them into subnets.
@@ -34,14 +34,14 @@ pub(super) struct Hosts {
     /// The line of the first node.
     pub line: Option<Line>,
     /// The nodes, by name.
-    pub nodes: BTreeMap<String, Host>,
+    pub nodes: SortedMap<String, Host>,
     /// The number of pods with their own IP address, by node name.
-    pods: BTreeMap<String, u32>,
+    pods: SortedMap<String, u32>,
     /// The name of each NodePool's node class.
-    classes_of_pools: BTreeMap<String, String>,
-    classes: BTreeMap<String, NodeClass>,
+    classes_of_pools: SortedMap<String, String>,
+    classes: SortedMap<String, NodeClass>,
     /// The subnets of each Fargate profile.
-    profiles: BTreeMap<String, Vec<String>>,
+    profiles: SortedMap<String, Vec<String>>,
 }
 
 /// The network identity of a node.
@@ -103,7 +103,7 @@ impl Hosts {
         self.nodes.values().any(|node| !node.is_public)
     }
 
-    pub fn users(&self, eks: &EksResponses) -> BTreeSet<User> {
+    pub fn users(&self, eks: &EksResponses) -> SortedSet<User> {
         (self.nodes.values().filter_map(|node| node.user.clone()))
             .chain(eks.groups.keys().cloned().map(User::NodeGroup))
             .chain(self.classes_of_pools.keys().cloned().map(User::NodePool))
@@ -117,7 +117,7 @@ impl Hosts {
         user: &User,
         eks: &EksResponses,
         resources: &'r Resources,
-    ) -> BTreeSet<&'r String> {
+    ) -> SortedSet<&'r String> {
         let is_declared = |id: &String, subnet: &Subnet| match user {
             User::NodeGroup(name) => eks.groups.get(name).is_some_and(|group| group.subnets.contains(id)),
             User::NodePool(name) => self.class_of(name).is_some_and(|class| class.selects(id, subnet)),
@@ -127,7 +127,7 @@ impl Hosts {
     }
 
     /// The ids of the subnets that a user is configured with, or that its nodes are in.
-    pub fn subnets_of<'r>(&self, user: &User, eks: &EksResponses, resources: &'r Resources) -> BTreeSet<&'r String> {
+    pub fn subnets_of<'r>(&self, user: &User, eks: &EksResponses, resources: &'r Resources) -> SortedSet<&'r String> {
         let nodes: Vec<&Host> = self.nodes.values().filter(|node| node.user.as_ref() == Some(user)).collect();
         let observed = resources.subnets.iter().filter(|(_, subnet)| nodes.iter().any(|node| node.is_in(subnet)));
         observed.map(|(id, _)| id).chain(self.declared_subnets(user, eks, resources)).collect()

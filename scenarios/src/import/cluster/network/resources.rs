@@ -8,7 +8,7 @@ use super::warn;
 use crate::diagnostics::Diagnostics;
 use crate::scenario::tree::Line;
 use ipnet::Ipv4Net;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 use std::net::Ipv4Addr;
 
 /// The imported resources of all VPCs, by ID.
@@ -17,13 +17,13 @@ pub(super) struct Resources {
     /// The line of the first response.
     pub line: Option<Line>,
     /// The address ranges of each VPC, the primary one first.
-    vpcs: BTreeMap<String, Vec<Ipv4Net>>,
-    pub subnets: BTreeMap<String, Subnet>,
-    pub route_tables: BTreeMap<String, RouteTable>,
-    pub nat_gateways: BTreeMap<String, NatGateway>,
+    vpcs: SortedMap<String, Vec<Ipv4Net>>,
+    pub subnets: SortedMap<String, Subnet>,
+    pub route_tables: SortedMap<String, RouteTable>,
+    pub nat_gateways: SortedMap<String, NatGateway>,
     /// `None` if no file lists them.
-    pub endpoints: Option<BTreeMap<String, Endpoint>>,
-    pub security_groups: BTreeMap<String, SecurityGroup>,
+    pub endpoints: Option<SortedMap<String, Endpoint>>,
+    pub security_groups: SortedMap<String, SecurityGroup>,
 }
 
 #[derive(Debug)]
@@ -35,7 +35,7 @@ pub(super) struct Subnet {
     pub cidr: Option<Ipv4Net>,
     pub maps_public_ip: bool,
     pub available: Option<u64>,
-    pub tags: BTreeMap<String, String>,
+    pub tags: SortedMap<String, String>,
 }
 
 #[derive(Debug)]
@@ -124,11 +124,11 @@ impl Resources {
     }
 
     /// The VPCs that any resource belongs to.
-    pub fn vpc_ids(&self) -> BTreeSet<String> {
+    pub fn vpc_ids(&self) -> SortedSet<String> {
         let owners = (self.subnets.values().map(|it| &it.vpc))
             .chain(self.route_tables.values().map(|it| &it.vpc))
             .chain(self.nat_gateways.values().filter(|it| it.is_available).map(|it| &it.vpc))
-            .chain(self.endpoints.iter().flat_map(BTreeMap::values).map(|it| &it.vpc))
+            .chain(self.endpoints.iter().flat_map(SortedMap::values).map(|it| &it.vpc))
             .chain(self.security_groups.values().map(|it| &it.vpc));
         owners.flatten().chain(self.vpcs.keys()).cloned().collect()
     }

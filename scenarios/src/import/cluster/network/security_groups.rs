@@ -10,7 +10,7 @@ use crate::scenario::network::BUILT_IN_GROUPS;
 use crate::scenario::table::Table;
 use crate::scenario::tree::{Item, Line, Node};
 use ipnet::IpNet;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 #[derive(Debug)]
 pub(super) struct SecurityGroup {
@@ -111,7 +111,7 @@ pub(super) fn tables(network: &Network, eks: &EksResponses, diagnostics: &mut Di
     let attached = attachments(network, eks, primary, &additional, diagnostics);
     let mut referenced: Vec<&String> =
         [primary].into_iter().chain(additional.iter().copied()).chain(attached.keys().copied()).collect();
-    let (mut tables, mut seen) = (Vec::new(), BTreeSet::new());
+    let (mut tables, mut seen) = (Vec::new(), SortedSet::new());
     while let Some(id) = referenced.iter().copied().find(|id| !seen.contains(id)) {
         seen.insert(id);
         let group = groups.get(id);
@@ -166,13 +166,13 @@ fn attachments<'n>(
     primary: &'n String,
     additional: &[&'n String],
     diagnostics: &mut Diagnostics,
-) -> BTreeMap<&'n String, Vec<User>> {
+) -> SortedMap<&'n String, Vec<User>> {
     let groups = &network.resources.security_groups;
     let control_plane_groups = additional.iter().copied().chain([primary]).filter_map(|id| groups.get(id));
     let to_api =
         control_plane_groups.flat_map(|group| &group.inbound).filter(|it| (it.ports.0..=it.ports.1).contains(&443));
-    let admitted: BTreeSet<&String> = to_api.filter_map(Rule::group).chain([primary]).collect();
-    let mut attached: BTreeMap<&String, Vec<User>> = BTreeMap::new();
+    let admitted: SortedSet<&String> = to_api.filter_map(Rule::group).chain([primary]).collect();
+    let mut attached: SortedMap<&String, Vec<User>> = SortedMap::new();
     let mut guessed = Vec::new();
     for user in network.hosts.users(eks) {
         let user_groups: Vec<&String> = match &user {

@@ -11,7 +11,7 @@ use crate::catalogue;
 use crate::diagnostics::Diagnostics;
 use crate::scenario::table::Table;
 use sim_eks::Parameters;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The subnets of the scenario, by their ids.
 #[derive(Debug, Default)]
@@ -19,9 +19,9 @@ pub(super) struct Layout<'n> {
     /// The IDs in scenario order. A zone's first private and first public subnet are the defaults for unassigned nodes.
     pub ids: Vec<&'n String>,
     /// The subnets that nodes use or probably use.
-    pub used: BTreeSet<&'n String>,
+    pub used: SortedSet<&'n String>,
     /// The subnet of each user in each zone.
-    assignments: BTreeMap<(User, &'n String), &'n String>,
+    assignments: SortedMap<(User, &'n String), &'n String>,
 }
 
 impl<'n> Layout<'n> {
@@ -29,7 +29,7 @@ impl<'n> Layout<'n> {
     pub fn of(
         network: &'n Network,
         eks: &EksResponses,
-        zones: Option<&BTreeSet<String>>,
+        zones: Option<&SortedSet<String>>,
         diagnostics: &mut Diagnostics,
     ) -> Layout<'n> {
         let resources = &network.resources;
@@ -38,7 +38,7 @@ impl<'n> Layout<'n> {
             subnet.cidr.is_some() && zones.is_none_or(|zones| zones.contains(&subnet.zone))
         };
         let mut layout = Layout::default();
-        let mut with_multiple = BTreeSet::new();
+        let mut with_multiple = SortedSet::new();
         for user in network.hosts.users(eks) {
             for id in network.hosts.subnets_of(&user, eks, resources).into_iter().filter(is_relevant) {
                 let chosen = layout.assignments.entry((user.clone(), &resources.subnets[id].zone)).or_insert(id);
@@ -52,9 +52,9 @@ impl<'n> Layout<'n> {
         }
         report_multiple_subnets(&with_multiple, network, diagnostics);
         layout.used = layout.assignments.values().copied().collect();
-        let mut defaults: BTreeMap<(bool, &String), &String> = BTreeMap::new();
+        let mut defaults: SortedMap<(bool, &String), &String> = SortedMap::new();
         let relevant = || resources.subnets.keys().filter(is_relevant);
-        let ranks: BTreeMap<&String, _> = relevant().map(|id| (id, layout.rank(network, id))).collect();
+        let ranks: SortedMap<&String, _> = relevant().map(|id| (id, layout.rank(network, id))).collect();
         for id in relevant() {
             let is_private = network.egress[id] != Egress::Internet;
             let first = defaults.entry((is_private, &resources.subnets[id].zone)).or_insert(id);
@@ -94,10 +94,10 @@ impl<'n> Layout<'n> {
         &mut self,
         network: &Network,
         eks: &EksResponses,
-        defaults: &BTreeMap<(bool, &'n String), &'n String>,
+        defaults: &SortedMap<(bool, &'n String), &'n String>,
     ) {
         let pools = self.assignments.iter().filter(|((user, _), _)| matches!(user, User::NodePool(_)));
-        let pools: BTreeMap<User, bool> =
+        let pools: SortedMap<User, bool> =
             pools.map(|((user, _), id)| (user.clone(), network.egress[*id] != Egress::Internet)).collect();
         for (pool, is_private) in pools {
             if network.hosts.declared_subnets(&pool, eks, &network.resources).is_empty() {
@@ -120,7 +120,7 @@ impl<'n> Layout<'n> {
     ) -> Vec<Table> {
         self.report_not_modelled(network, parameters, diagnostics);
         let node_addresses = self.node_addresses(network, eks, parameters);
-        let mut taken: BTreeMap<String, u32> = BTreeMap::new();
+        let mut taken: SortedMap<String, u32> = SortedMap::new();
         let mut tables = Vec::new();
         for id in &self.ids {
             let subnet = &network.resources.subnets[*id];
@@ -161,8 +161,8 @@ impl<'n> Layout<'n> {
         network: &'n Network,
         eks: &EksResponses,
         parameters: &Parameters,
-    ) -> BTreeMap<&'n String, u64> {
-        let mut addresses: BTreeMap<&String, u64> = BTreeMap::new();
+    ) -> SortedMap<&'n String, u64> {
+        let mut addresses: SortedMap<&String, u64> = SortedMap::new();
         for (name, node) in &network.hosts.nodes {
             let assigned =
                 node.user.clone().zip(node.zone.as_ref()).and_then(|assigned| self.assignments.get(&assigned).copied());
@@ -201,11 +201,15 @@ impl<'n> Layout<'n> {
 }
 
 /// Reports the users that have several subnets in one zone, each with whether the routes of those differ.
-fn report_multiple_subnets(with_multiple: &BTreeSet<(bool, String)>, network: &Network, diagnostics: &mut Diagnostics) {
+fn report_multiple_subnets(
+    with_multiple: &SortedSet<(bool, String)>,
+    network: &Network,
+    diagnostics: &mut Diagnostics,
+) {
     if with_multiple.is_empty() {
         return;
     }
-    let names: BTreeSet<&String> = with_multiple.iter().map(|(_, name)| name).collect();
+    let names: SortedSet<&String> = with_multiple.iter().map(|(_, name)| name).collect();
     let text = format!(
         "{}: when a zone has several subnets, only the one with the most free IP addresses is used",
         joined(names)

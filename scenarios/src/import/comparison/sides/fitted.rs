@@ -6,7 +6,7 @@
 use crate::import::comparison::edits::{self, Edit, Step};
 use crate::import::comparison::trees::WORKLOADS;
 use crate::imported::Imported;
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 use std::ops::Bound;
 
 /// The keys whose fitted values are clamped to each side's own limits.
@@ -26,7 +26,7 @@ pub(super) fn workload_edits(before: &Imported, after: &Imported) -> Vec<Edit> {
 
 /// Reverts the differences that only the measurements cause.
 pub(super) fn undo(after: &mut Imported, with_measurements: &[Edit], without: &[Edit]) {
-    let declared: BTreeSet<Vec<Step>> = without.iter().map(|edit| edit.path.clone()).collect();
+    let declared: SortedSet<Vec<Step>> = without.iter().map(|edit| edit.path.clone()).collect();
     let is_declared = |path: &[Step]| {
         let next = declared.range::<[Step], _>((Bound::Included(path), Bound::Unbounded)).next();
         next.is_some_and(|next| next.starts_with(path))

@@ -2,7 +2,7 @@
 
 use crate::import::terraform::{Declared, Identity, text_in};
 use crate::yaml::{Entry, Node, Value};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The fields that identify the items of a list, such as routes, associations, tags, taints and variables.
 const ITEM_KEYS: [&str; 6] = ["DestinationCidrBlock", "SubnetId", "DBInstanceIdentifier", "Key", "key", "name"];
@@ -27,13 +27,13 @@ pub(super) fn are_same(this: Option<&Node>, that: Option<&Node>) -> bool {
     }
 }
 
-fn texts(items: &[Node]) -> Option<BTreeSet<&str>> {
+fn texts(items: &[Node]) -> Option<SortedSet<&str>> {
     items.iter().map(Node::text).collect()
 }
 
 fn keys<'n>(maps: impl IntoIterator<Item = &'n Node>) -> impl Iterator<Item = &'n str> {
     let keys = maps.into_iter().flat_map(Node::peek_entries).map(|entry| entry.key.as_str());
-    keys.collect::<BTreeSet<_>>().into_iter()
+    keys.collect::<SortedSet<_>>().into_iter()
 }
 
 pub(super) fn items(list: Option<&Node>) -> &[Node] {
@@ -89,11 +89,11 @@ fn item_key(item: &Node) -> Option<&str> {
 }
 
 fn merge_items(observed: &mut Vec<Node>, this: &[Node], other: &[Node]) {
-    let only_in = |these: &[Node], those: &[Node]| -> BTreeSet<Option<String>> {
+    let only_in = |these: &[Node], those: &[Node]| -> SortedSet<Option<String>> {
         let only = these.iter().filter(|item| !those.iter().any(|it| is_same(item, it)));
         only.map(|item| item_key(item).map(str::to_owned)).collect()
     };
-    let changed: BTreeSet<Option<String>> = &only_in(this, other) | &only_in(other, this);
+    let changed: SortedSet<Option<String>> = &only_in(this, other) | &only_in(other, this);
     let is_changed = |item: &Node| changed.contains(&item_key(item).map(str::to_owned));
     observed.retain(|item| !is_changed(item));
     observed.extend(this.iter().filter(|item| is_changed(item)).cloned());
@@ -101,7 +101,7 @@ fn merge_items(observed: &mut Vec<Node>, this: &[Node], other: &[Node]) {
 
 /// Adds an empty copy of each external route table to the side that lacks it. A route table of another root module is
 /// known only through its routes, but still exists without them.
-pub(super) fn add_emptied_route_tables(sides: &mut [BTreeMap<Identity, Declared>; 2]) {
+pub(super) fn add_emptied_route_tables(sides: &mut [SortedMap<Identity, Declared>; 2]) {
     for side in [0, 1] {
         let is_from_route = |(identity, declared): &(&Identity, &Declared)| {
             identity.0 == "RouteTables" && declared.address.split('.').any(|part| part == "aws_route")

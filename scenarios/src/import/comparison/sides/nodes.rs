@@ -12,14 +12,14 @@ use crate::scenario::tree::Node as Toml;
 use crate::yaml::Node;
 use serde_json::json;
 use sim_eks::objects::ZONE_LABEL;
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// The node group fields that cannot change on running instances.
 const LAUNCH_FIELDS: [&str; 6] =
     ["instanceTypes", "capacityType", "instancesDistribution", "subnets", "availabilityZones", "maxPods"];
 
 /// Maps the name of each observed node to its node group. No label ties a node to an Auto Scaling group.
-pub(in crate::import::comparison) type Members = BTreeMap<String, String>;
+pub(in crate::import::comparison) type Members = SortedMap<String, String>;
 
 pub(super) fn members(imported: &Imported) -> Members {
     let mut members = Members::new();
@@ -61,7 +61,7 @@ pub(super) fn apply_group_change(objects: &mut Objects, group: &str, declared: [
 /// Converts the labels and taints of a node group to a partial Node object.
 fn as_partial_node(group: &Node) -> Node {
     let labels = group.peek("labels").map_or(&[][..], Node::peek_entries);
-    let labels: BTreeMap<&String, Option<&str>> = labels.iter().map(|it| (&it.key, it.node.text())).collect();
+    let labels: SortedMap<&String, Option<&str>> = labels.iter().map(|it| (&it.key, it.node.text())).collect();
     let taint = |taint: &Node| {
         let [key, value, effect] = ["key", "value", "effect"].map(|key| text_in(taint, &[key]));
         json!({ "key": key, "value": value, "effect": effect.map(effect_of_taint) })
@@ -73,14 +73,14 @@ fn as_partial_node(group: &Node) -> Node {
 /// Scales a group in to `max_nodes`. Like an Auto Scaling group, it removes each node from the zone with the most
 /// nodes.
 fn scale_in(objects: &mut Objects, group: &str, max_nodes: usize, members: &Members) {
-    let mut in_zone: BTreeMap<Option<&str>, usize> = BTreeMap::new();
+    let mut in_zone: SortedMap<Option<&str>, usize> = SortedMap::new();
     let mut ranked = Vec::new();
     for (index, (_, node)) in objects.iter().enumerate().filter(|(_, (_, it))| group_of(it, members) == Some(group)) {
         let rank = in_zone.entry(text_in(node, &["metadata", "labels", ZONE_LABEL])).or_default();
         *rank += 1;
         ranked.push((*rank, index));
     }
-    ranked.sort_unstable();
+    ranked.compact_sort();
     let mut is_kept = vec![true; objects.len()];
     ranked.into_iter().skip(max_nodes).for_each(|(_, index)| is_kept[index] = false);
     let mut is_kept = is_kept.into_iter();

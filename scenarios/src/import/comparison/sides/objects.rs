@@ -5,7 +5,7 @@ use super::nodes::{Members, group_of};
 use crate::import::comparison::inputs::Objects;
 use crate::import::terraform::{Identity, identities, is_workload, text_in};
 use crate::yaml::{Entry, Node, Value};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// Whether `object` is a Kubernetes object of this kind, or an AWS CLI response with this key.
 fn is_kind(object: &Node, kind: &str) -> bool {
@@ -44,8 +44,8 @@ pub(super) fn configured_by((kind, name): &Identity) -> Option<Identity> {
 }
 
 /// Removes the chosen objects and returns them. An item of a response is returned as a single-item response.
-pub(super) fn extract(objects: &mut Objects, chosen: &BTreeSet<Identity>) -> BTreeMap<Identity, Node> {
-    let mut taken = BTreeMap::new();
+pub(super) fn extract(objects: &mut Objects, chosen: &SortedSet<Identity>) -> SortedMap<Identity, Node> {
+    let mut taken = SortedMap::new();
     let mut take = |object: &Node| {
         let identity = identities(object).pop().filter(|identity| chosen.contains(identity));
         identity.map(|identity| taken.insert(identity, object.clone())).is_some()
@@ -71,7 +71,7 @@ pub(super) fn extract(objects: &mut Objects, chosen: &BTreeSet<Identity>) -> BTr
 
 /// Removes objects along with their ReplicaSets, Jobs, pods and nodes, from which the importer would otherwise infer
 /// them again.
-pub(super) fn remove(objects: &mut Objects, removed: &BTreeSet<Identity>) {
+pub(super) fn remove(objects: &mut Objects, removed: &SortedSet<Identity>) {
     if !removed.is_empty() {
         extract(objects, removed);
         objects.retain(|(_, object)| !owners(object).iter().any(|owner| removed.contains(owner)));

@@ -13,6 +13,7 @@ use crate::import::terraform::{Action, NewNodes};
 use crate::scenario::tree::{Item, Node};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::{Cluster, NodeGroup};
+use sim_kernel::internal::CompactSort;
 
 /// The start time of the apply, in seconds.
 const START_S: u32 = 120;
@@ -68,7 +69,7 @@ fn swaps<'a>(context: &'a Context<'_>) -> Vec<Swap<'a>> {
 /// Returns the transition in which node groups are deleted and their replacements are created.
 pub(super) fn replacement(context: &Context<'_>) -> Option<Transition> {
     let mut swaps = swaps(context);
-    swaps.sort_by_key(|swap| (swap.action != Action::Replace, swap.action));
+    swaps.compact_sort_by_key(|swap| (swap.action != Action::Replace, swap.action));
     let first = swaps.iter().find(|swap| swap.old.is_some_and(|old| old.desired > 0))?;
     let has_new = swaps.iter().any(|swap| swap.action == Action::Create);
     let name = &first.old?.name;
@@ -139,7 +140,7 @@ fn steps(swaps: &[Swap<'_>], names: &[Option<String>], creates_first: bool) -> S
             new.map(|(new, name)| scale(name, [new.min, new.desired, new.max], START_S + creation_s + LAUNCH_S)),
         );
     }
-    changes.sort();
+    changes.compact_sort();
     Steps { faults: Vec::new(), changes: changes.into_iter().map(|(_, keys)| keys).collect() }
 }
 

@@ -6,7 +6,7 @@ use super::candidates::{Candidate, Candidates, Uncertainty};
 use super::choice::is_for_nodes;
 use super::listed;
 use super::search::Search;
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// Whether an uncertainty could change the result of a simulation.
 pub(super) fn matters(resource: &Resource, link: &Link, place: &Place, doubt: Uncertainty) -> bool {
@@ -41,7 +41,7 @@ pub(super) fn text(
             None => resource.address.clone(),
         }
     };
-    let names = listed(&Vec::from_iter(found.list.iter().map(name).collect::<BTreeSet<String>>()));
+    let names = listed(&Vec::from_iter(found.list.iter().map(name).collect::<SortedSet<String>>()));
     let (subject, assumed) = match (link.shape, link.kind, found.list.len()) {
         (Shape::List, Kind::Subnet, count @ 2..) => {
             ("the subnets are".to_owned(), format!("{count} subnets of {names} were"))

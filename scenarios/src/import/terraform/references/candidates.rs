@@ -1,7 +1,7 @@
 //! The resources that an expression may refer to, and how certain that is.
 
 use super::super::resources::Index;
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 use std::rc::Rc;
 
 #[derive(Clone, Debug)]
@@ -66,7 +66,7 @@ impl<'c> Candidates<'c> {
         let union = if let [only] = filled[..] {
             only.clone()
         } else {
-            let mut seen = BTreeSet::new();
+            let mut seen = SortedSet::new();
             let all = filled.iter().flat_map(|part| part.list.iter());
             let merged = Candidates::of(all.filter(|it| seen.insert(Rc::clone(&it.id))).cloned().collect());
             let is_merged = filled.iter().any(|part| part.is_merged || part.list.len() < merged.list.len());

@@ -6,7 +6,7 @@ use super::candidates::{Candidate, Candidates, Uncertainty};
 use super::search::{Scope, Search, strings};
 use super::{assumptions, syntax};
 use serde_json::Value;
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 const NO_CONFIGURATION: &str = "the plan has no configuration for this resource, so the subnets, routes, security \
     groups and launch templates that it refers to are unknown until apply. Use the complete output of terraform show -json PLAN";
@@ -186,7 +186,7 @@ fn list<'c>(
     }
     // A list that is partly known shows all the existing resources that it has.
     let added = found.list.iter().filter(|it| it.is_new || !known.is_array()).map(|it| &*it.id);
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     (strings(known).chain(added).filter(|id| seen.insert(*id)).collect(), found.clone())
 }
 

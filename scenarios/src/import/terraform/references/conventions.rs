@@ -4,7 +4,7 @@
 use super::super::resources::{Index, Resource};
 use super::attributes::{Kind, Link};
 use serde_json::Value;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// A module whose source is known. It is recognized by its contents, because calls have any name and sources may be mirrors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub(super) const PRIMARY_GROUP: &str = "cluster_primary_security_group_id";
 pub(super) const PRIMARY_GROUP_SOURCE: &str = "aws_eks_cluster.this[0].vpc_config[0].cluster_security_group_id";
 
 impl Family {
-    pub fn of(blocks: &BTreeMap<(&str, &str), &Value>, variables: &Value) -> Family {
+    pub fn of(blocks: &SortedMap<(&str, &str), &Value>, variables: &Value) -> Family {
         let has = |type_name, name| blocks.contains_key(&(type_name, name));
         let takes = |variable: &str| variables.get(variable).is_some();
         if has("aws_route", "private_nat_gateway") && has("aws_nat_gateway", "this") && takes("one_nat_gateway_per_az")

@@ -3,7 +3,7 @@
 use super::super::resources::{Index, Mode, Resource};
 use super::conventions::Family;
 use serde_json::Value;
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 use std::rc::Rc;
 
 /// The position of a module instance in [`Modules`]. The root module is 0.
@@ -16,7 +16,7 @@ pub(super) struct Definition<'c> {
     pub call: &'c Value,
     pub body: &'c Value,
     /// The `resource` blocks by type and name.
-    pub blocks: BTreeMap<(&'c str, &'c str), &'c Value>,
+    pub blocks: SortedMap<(&'c str, &'c str), &'c Value>,
     pub family: Family,
 }
 
@@ -28,9 +28,9 @@ pub(super) struct Module<'c> {
     pub index: Option<Index>,
     pub definition: Rc<Definition<'c>>,
     /// The positions of the instances of each block, in the order of their indexes.
-    pub instances: BTreeMap<(Mode, String, String), Vec<usize>>,
+    pub instances: SortedMap<(Mode, String, String), Vec<usize>>,
     /// The instances of each call.
-    pub children: BTreeMap<String, BTreeMap<Option<Index>, ModuleId>>,
+    pub children: SortedMap<String, SortedMap<Option<Index>, ModuleId>>,
 }
 
 #[derive(Debug)]
@@ -42,7 +42,7 @@ pub(super) struct Modules<'c> {
     /// The values of the root module's variables.
     pub variables: &'c Value,
     /// The definitions, by path of call names.
-    definitions: BTreeMap<Vec<String>, Rc<Definition<'c>>>,
+    definitions: SortedMap<Vec<String>, Rc<Definition<'c>>>,
 }
 
 impl<'c> Definition<'c> {
@@ -73,7 +73,7 @@ impl<'c> Modules<'c> {
             modules.resource_modules.push(module);
         }
         for instances in modules.list.iter_mut().flat_map(|module| module.instances.values_mut()) {
-            instances.sort_by_key(|position| &resources[*position].index);
+            instances.compact_sort_by_key(|position| &resources[*position].index);
         }
         modules
     }

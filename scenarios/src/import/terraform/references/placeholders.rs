@@ -3,7 +3,7 @@
 use super::super::resources::{Mode, Resource};
 use super::attributes::{Link, Place};
 use serde_json::Value;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// Resources that others refer to by a name, which Terraform generates if only `name_prefix` is set.
 const NAMED: [&str; 4] =
@@ -11,9 +11,9 @@ const NAMED: [&str; 4] =
 
 /// The ids of one root module.
 pub(super) struct Ids {
-    placeholders: BTreeSet<String>,
+    placeholders: SortedSet<String>,
     /// The position of the resource that has each id.
-    owners: BTreeMap<String, usize>,
+    owners: SortedMap<String, usize>,
     /// For each resource, whether the plan creates it.
     created: Vec<bool>,
 }
@@ -21,7 +21,7 @@ pub(super) struct Ids {
 impl Ids {
     /// Gives an id to each managed resource that has none, and to the objects that AWS creates with it.
     pub fn assign(resources: &mut [Resource], prefix: &str) -> Ids {
-        let mut ids = Ids { placeholders: BTreeSet::new(), owners: BTreeMap::new(), created: Vec::new() };
+        let mut ids = Ids { placeholders: SortedSet::new(), owners: SortedMap::new(), created: Vec::new() };
         for (index, resource) in resources.iter_mut().enumerate() {
             let is_created = resource.mode == Mode::Managed && resource.get("id").is_none();
             if is_created {
@@ -82,7 +82,7 @@ impl Ids {
         let vpcs = resources.iter().filter(|it| it.type_name == "aws_vpc");
         let defaults: Vec<(String, String)> =
             vpcs.filter_map(|vpc| Some((vpc.text("id")?.to_owned(), vpc.text(attribute)?.to_owned()))).collect();
-        let by_either: BTreeMap<&str, &(String, String)> =
+        let by_either: SortedMap<&str, &(String, String)> =
             defaults.iter().flat_map(|pair| [(pair.0.as_str(), pair), (pair.1.as_str(), pair)]).collect();
         for (index, resource) in resources.iter_mut().enumerate() {
             if self.created[index]

@@ -10,7 +10,7 @@ use super::modules::{ModuleId, Modules};
 use super::placeholders::Ids;
 use super::syntax::{self, Step};
 use serde_json::Value;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The maximum number of variables and outputs in a chain of references. Three nested wrappers need about ten.
 const MAX_DEPTH: usize = 48;
@@ -42,9 +42,9 @@ pub(super) struct Search<'a, 'c> {
     steps_left: &'a mut usize,
     depth: usize,
     /// The result of each reference in each module instance, by the field that is taken from it.
-    results: BTreeMap<(ModuleId, &'c str, Option<&'c str>), Candidates<'c>>,
+    results: SortedMap<(ModuleId, &'c str, Option<&'c str>), Candidates<'c>>,
     /// The created resources of this kind in each module instance and its descendants.
-    created: Option<BTreeMap<ModuleId, Vec<Candidate>>>,
+    created: Option<SortedMap<ModuleId, Vec<Candidate>>>,
 }
 
 impl<'a, 'c> Search<'a, 'c> {
@@ -55,7 +55,7 @@ impl<'a, 'c> Search<'a, 'c> {
         kind: Kind,
         steps_left: &'a mut usize,
     ) -> Self {
-        Search { modules, resources, ids, kind, steps_left, depth: 0, results: BTreeMap::new(), created: None }
+        Search { modules, resources, ids, kind, steps_left, depth: 0, results: SortedMap::new(), created: None }
     }
 
     pub fn spend(&mut self, steps: usize) {
@@ -229,7 +229,7 @@ impl<'a, 'c> Search<'a, 'c> {
                 None => return Candidates { uncertainty: Uncertainty::PrimaryGroup, ..Candidates::default() },
             }
         }
-        let instances = outer.children.get(&instance.name).map_or(1, BTreeMap::len);
+        let instances = outer.children.get(&instance.name).map_or(1, SortedMap::len);
         let scope = Scope { module: parent, block: call, index: index.as_ref(), instances };
         self.expression(scope, &call["expressions"][name], field)
     }

@@ -6,7 +6,7 @@ use super::super::part::Part;
 use super::scan::{Host, UNKNOWN, hosts};
 use crate::scenario::tree::Line;
 use crate::yaml::Value;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// Longer values are not searched: they are dashboards and certificates rather than settings.
 const TEXT_MAX: usize = 64 * 1024;
@@ -14,10 +14,10 @@ const TEXT_MAX: usize = 64 * 1024;
 const REFERENCE_MAX: usize = 1024;
 
 /// The data of a ConfigMap, with the line of each key.
-pub(super) type Data = BTreeMap<String, (String, Line)>;
+pub(super) type Data = SortedMap<String, (String, Line)>;
 
 /// The ConfigMaps of one namespace, by name.
-pub(super) type ConfigMaps = BTreeMap<String, Data>;
+pub(super) type ConfigMaps = SortedMap<String, Data>;
 
 #[derive(Debug, Default)]
 pub(in super::super) struct Configuration {

@@ -10,7 +10,7 @@ use crate::diagnostics::Diagnostics;
 use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// Writes the constraints of all workloads to their tables.
 pub(in super::super) fn write(owners: &mut Owners, namespaces: &Namespaces, diagnostics: &mut Diagnostics) {
@@ -38,17 +38,17 @@ struct Candidate {
 /// All workloads, indexed by label: a large cluster has thousands, each with constraints.
 struct Index {
     candidates: Vec<Candidate>,
-    by_label: BTreeMap<(String, String), Vec<usize>>,
-    namespaces: BTreeSet<String>,
+    by_label: SortedMap<(String, String), Vec<usize>>,
+    namespaces: SortedSet<String>,
 }
 
 impl Index {
     fn of(owners: &Owners) -> Index {
-        let mut uses: BTreeMap<&str, u32> = BTreeMap::new();
+        let mut uses: SortedMap<&str, u32> = SortedMap::new();
         for key in owners.workloads.keys().filter(|key| has_shorthand(key.kind)) {
             *uses.entry(owners.name(key)).or_default() += 1;
         }
-        let mut index = Index { candidates: Vec::new(), by_label: BTreeMap::new(), namespaces: BTreeSet::new() };
+        let mut index = Index { candidates: Vec::new(), by_label: SortedMap::new(), namespaces: SortedSet::new() };
         for (position, (key, workload)) in owners.workloads.iter().enumerate() {
             for (label, value) in &workload.pod.labels {
                 index.by_label.entry((label.clone(), value.clone())).or_default().push(position);
@@ -140,7 +140,7 @@ impl Writer<'_> {
 
     /// The union of a term's `namespaces` and those that its `namespaceSelector` matches; `None` for all.
     fn namespaces(&mut self, term: &Term, known: &Namespaces) -> Option<Vec<String>> {
-        let mut names: BTreeSet<&String> = term.namespaces.iter().collect();
+        let mut names: SortedSet<&String> = term.namespaces.iter().collect();
         if let Some(selector) = &term.namespace_selector {
             if selector.0.is_empty() {
                 return None;

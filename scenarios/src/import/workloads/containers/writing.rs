@@ -6,7 +6,7 @@ use super::super::remarks::Remarks;
 use super::super::resources::{GPU, in_units, show};
 use super::{Container, Containers, PROBE_FAILURES, PROBE_PERIOD_S, PROBE_TIMEOUT_S, Probe};
 use crate::scenario::table::Table;
-use std::collections::BTreeSet;
+use sim_kernel::internal::{CompactSort, SortedSet};
 
 /// The resources of a container table, each with the key of its limit.
 const LIMITS: [(&str, &str); 2] = [("cpu", "cpu_limit"), ("memory", "memory_limit")];
@@ -29,7 +29,7 @@ impl Containers {
         let others = others.filter(|name| self.total(name) > 0);
         table.text_map("other_requests", line, others.map(|name| (name.to_owned(), show(name, self.total(name)))));
         let ports = self.running().flat_map(|container| &container.ports).filter_map(|port| port.on_host.clone());
-        table.texts("host_ports", line, ports.collect::<BTreeSet<String>>());
+        table.texts("host_ports", line, ports.collect::<SortedSet<String>>());
         if self.host_network {
             table.flag("host_network", self.origin.0, true);
         }
@@ -90,7 +90,7 @@ impl Containers {
         }
         table.table("init_requests", init).table("overhead", overhead);
         let mut listed: Vec<&Container> = self.running().collect();
-        listed.sort_by_key(|container| container.name != self.main);
+        listed.compact_sort_by_key(|container| container.name != self.main);
         table.tables("containers", line, listed.into_iter().map(|container| self.container_table(container)));
     }
 

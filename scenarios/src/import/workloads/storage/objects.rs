@@ -5,7 +5,7 @@ use super::super::pod::{Origin, annotation};
 use super::super::resources::in_units;
 use super::super::selectors::{Labels, Selector};
 use super::super::summaries::AggregatedNotes;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// Parts of the names of drivers and classes whose volumes every zone can reach.
 const REGIONAL: [&str; 10] = ["efs", "fsx", "nfs", "s3", "smb", "filecache", "ceph", "longhorn", "portworx", "juicefs"];
@@ -67,12 +67,12 @@ struct Class {
 /// The imported storage objects.
 #[derive(Debug, Default)]
 pub(in super::super) struct Storage {
-    claims: BTreeMap<(String, String), Claim>,
-    volumes: BTreeMap<String, Volume>,
+    claims: SortedMap<(String, String), Claim>,
+    volumes: SortedMap<String, Volume>,
     /// The volumes that name their claim in `claimRef`, by that claim.
-    reserved: BTreeMap<(String, String), String>,
-    classes: BTreeMap<String, Class>,
-    default_classes: BTreeSet<String>,
+    reserved: SortedMap<(String, String), String>,
+    classes: SortedMap<String, Class>,
+    default_classes: SortedSet<String>,
 }
 
 /// Guesses from the name of a driver or class whether its volumes are zonal.

@@ -5,7 +5,7 @@
 use super::super::addresses::Address;
 use super::super::writing::WorkloadIndex;
 use super::{Diagnostics, Impact, Key, Name, Remarks, Served, TABLES_MAX, Table, Traffic, Workload, reference, unique};
-use std::collections::BTreeSet;
+use sim_kernel::internal::{CompactSort, SortedSet};
 
 /// A workload with more HTTP backends than this is assumed to be a router, which sends each request to one of them.
 const BACKENDS_MAX: usize = 5;
@@ -28,7 +28,7 @@ pub(super) fn tables(
     traffic: &Traffic,
     served: &Served<'_>,
     (workloads, all): (&[(Key, Workload)], &WorkloadIndex),
-    proxies: &BTreeSet<usize>,
+    proxies: &SortedSet<usize>,
     diagnostics: &mut Diagnostics,
 ) -> Vec<Table> {
     let callers = workloads.iter().enumerate().filter_map(|(index, (_, workload))| {
@@ -36,12 +36,12 @@ pub(super) fn tables(
         Some((selectable.name.as_str(), backends(index, workload, traffic, served)))
     });
     let mut callers: Vec<(&str, Vec<Backend<'_>>)> = callers.filter(|(_, backends)| !backends.is_empty()).collect();
-    callers.sort_by_key(|(name, _)| *name);
+    callers.compact_sort_by_key(|(name, _)| *name);
     // Half of the list is reserved for explicit calls.
     let capacity = TABLES_MAX / 2;
     let is_over_capacity = callers.iter().map(|(_, backends)| backends.len()).sum::<usize>() > capacity;
     let limit = if is_over_capacity { (capacity / callers.len()).max(1) } else { capacity };
-    let (mut tables, mut taken) = (Vec::new(), BTreeSet::new());
+    let (mut tables, mut taken) = (Vec::new(), SortedSet::new());
     for (from, backends) in callers {
         if let Some(first) = backends.get(limit) {
             diagnostics.leave_out_as(
@@ -75,10 +75,10 @@ fn backends<'a>(index: usize, workload: &'a Workload, traffic: &Traffic, served:
         Some(Backend { service, address, is_grpc: address.is_dns_target || traffic.services[service].is_grpc })
     });
     let mut backends: Vec<Backend<'a>> = known.collect();
-    backends.sort_by_key(|backend| (!backend.address.is_dns_target, backend.service));
-    let mut called = BTreeSet::new();
+    backends.compact_sort_by_key(|backend| (!backend.address.is_dns_target, backend.service));
+    let mut called = SortedSet::new();
     backends.retain(|backend| {
-        let selected: BTreeSet<usize> = served[backend.service].iter().map(|selectable| selectable.index).collect();
+        let selected: SortedSet<usize> = served[backend.service].iter().map(|selectable| selectable.index).collect();
         let is_new = !selected.contains(&index) && !selected.is_subset(&called);
         called.extend(selected.into_iter().filter(|_| is_new));
         is_new
@@ -86,7 +86,7 @@ fn backends<'a>(index: usize, workload: &'a Workload, traffic: &Traffic, served:
     backends
 }
 
-fn table(from: &str, backend: &Backend<'_>, is_alternative: bool, taken: &mut BTreeSet<Name>) -> Table {
+fn table(from: &str, backend: &Backend<'_>, is_alternative: bool, taken: &mut SortedSet<Name>) -> Table {
     let line = backend.address.line;
     let mut table = Table::new(line);
     table.text("name", line, unique(&format!("{from}-{}", backend.service.1), "", taken));

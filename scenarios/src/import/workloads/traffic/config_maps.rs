@@ -2,17 +2,17 @@
 //! read.
 
 use super::{Line, Name, Part};
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The longest setting that is kept, apart from Istio's `mesh`. Longer values are dashboards, scripts and certificates.
 const VALUE_BYTES_MAX: usize = 256;
 
 /// The values of one ConfigMap by their keys.
-pub(super) type Data = BTreeMap<String, (String, Line)>;
+pub(super) type Data = SortedMap<String, (String, Line)>;
 
 /// The imported ConfigMaps.
 #[derive(Debug, Default)]
-pub(super) struct ConfigMaps(BTreeMap<Name, Data>);
+pub(super) struct ConfigMaps(SortedMap<Name, Data>);
 
 impl ConfigMaps {
     pub fn take(&mut self, name: Name, object: Part<'_>) {

@@ -6,8 +6,9 @@ use super::super::autoscaling::integer_in_range;
 use super::super::namespaces::Namespaces;
 use super::super::owners::{Key, Owners};
 use super::super::selectors::{Labels, Selector};
-use super::{BTreeSet, Diagnostics, Line, Name, Part, Remarks, Table, Traffic, is_name, unique};
+use super::{Diagnostics, Line, Name, Part, Remarks, Table, Traffic, is_name, unique};
 use sim_eks::internal::{ListStyle, short_list};
+use sim_kernel::internal::SortedSet;
 
 /// The maximum number of webhooks in a scenario.
 const WEBHOOKS_MAX: usize = 100;
@@ -103,7 +104,7 @@ fn rule_matches(rule: Part<'_>, (operation, group, resource, is_namespaced): Wri
 impl Traffic {
     /// Sets the list `webhooks` of a scenario, once the workloads are final.
     pub fn write_webhooks(&self, owners: &Owners, scenario: &mut Table, diagnostics: &mut Diagnostics) {
-        let (mut tables, mut taken) = (Vec::new(), BTreeSet::new());
+        let (mut tables, mut taken) = (Vec::new(), SortedSet::new());
         for webhook in self.webhooks.values().flatten() {
             let mut remarks = Remarks::new(&webhook.about);
             if let Some(mut table) = self.webhook_table(webhook, owners, &mut remarks) {
@@ -164,7 +165,7 @@ impl Traffic {
     /// Returns the namespaces that can have simulated pods and that match a selector.
     fn namespaces_matching<'a>(&'a self, selector: &Selector, owners: &'a Owners) -> Vec<&'a str> {
         let workload_namespaces = owners.workloads.keys().map(|key| key.namespace.as_str());
-        let all: BTreeSet<&str> = workload_namespaces.chain(["default", "kube-system"]).collect();
+        let all: SortedSet<&str> = workload_namespaces.chain(["default", "kube-system"]).collect();
         let matches = |name: &&str| {
             let mut labels = self.namespaces.get(*name).cloned().unwrap_or_default();
             labels.insert(Namespaces::NAME_LABEL.to_owned(), (*name).to_owned());
@@ -213,7 +214,7 @@ impl Traffic {
         let depends_on_labels =
             |webhook: &&Webhook| webhook.fails_closed && webhook.namespace_selector != Selector::default();
         let Some(webhook) = webhooks.find(depends_on_labels) else { return };
-        let used: BTreeSet<&str> = owners.workloads.keys().map(|key| key.namespace.as_str()).collect();
+        let used: SortedSet<&str> = owners.workloads.keys().map(|key| key.namespace.as_str()).collect();
         let unknown: Vec<&str> = used.into_iter().filter(|name| !self.namespaces.contains_key(*name)).collect();
         if !unknown.is_empty() {
             let names = short_list(unknown, 1, ListStyle::Commas);

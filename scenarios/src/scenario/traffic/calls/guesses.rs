@@ -12,7 +12,7 @@ use sim_eks::Model;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::traffic::Source;
 use sim_eks::plan::{Note, NoteKind};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
 /// Maximum number of consecutive guesses. It leaves the rest of the maximum chain length to listed calls.
 const DEPTH_MAX: usize = 32;
@@ -30,7 +30,7 @@ pub(in crate::scenario::traffic) fn resolve(
         return;
     }
     let mut sources: Vec<&Source> = model.traffic.sources.iter().collect();
-    sources.sort_by_key(|source| &source.name);
+    sources.compact_sort_by_key(|source| &source.name);
     let mut search = Search::new(calls, directory);
     sources.iter().for_each(|source| search.follow(source));
     let Search { made_by, mut skipped, .. } = search;
@@ -58,9 +58,9 @@ fn names<'i>(indices: impl Iterator<Item = &'i usize>, calls: &[ListedCall<'_>])
     short_list(&names, NAMED_MAX, ListStyle::Commas)
 }
 
-fn keep(calls: &mut Vec<ListedCall<'_>>, mut made_by: BTreeMap<usize, Vec<String>>, source_count: usize) {
+fn keep(calls: &mut Vec<ListedCall<'_>>, mut made_by: SortedMap<usize, Vec<String>>, source_count: usize) {
     // The callers whose current stage has lost its first call.
-    let mut without_first_call = BTreeSet::new();
+    let mut without_first_call = SortedSet::new();
     for (index, mut listed) in std::mem::take(calls).into_iter().enumerate() {
         if without_first_call.remove(&listed.from) {
             listed.settings.with_previous = false;
@@ -78,18 +78,18 @@ fn keep(calls: &mut Vec<ListedCall<'_>>, mut made_by: BTreeMap<usize, Vec<String
 }
 
 /// The inbound calls of each workload.
-type Callers = BTreeMap<usize, Vec<usize>>;
+type Callers = SortedMap<usize, Vec<usize>>;
 
 struct Search<'a, 'f> {
     calls: &'a [ListedCall<'f>],
     directory: &'a Directory,
     /// The outbound calls of each workload.
-    calls_of: BTreeMap<usize, Vec<usize>>,
+    calls_of: SortedMap<usize, Vec<usize>>,
     /// The listed calls and the guesses of all sources, which together must be acyclic.
     all_callers: Callers,
     /// The sources that make each guessed call.
-    made_by: BTreeMap<usize, Vec<String>>,
-    skipped: BTreeSet<usize>,
+    made_by: SortedMap<usize, Vec<String>>,
+    skipped: SortedSet<usize>,
 }
 
 impl<'a, 'f> Search<'a, 'f> {
@@ -110,11 +110,11 @@ impl<'a, 'f> Search<'a, 'f> {
     }
 
     fn follow(&mut self, source: &Source) {
-        let (mut reached, mut callers) = (BTreeSet::new(), Callers::new());
+        let (mut reached, mut callers) = (SortedSet::new(), Callers::new());
         let mut next = self.directory.workloads_of(source.server);
         for _ in 0..DEPTH_MAX {
             let mut guesses = self.follow_listed(std::mem::take(&mut next), source, &mut reached, &mut callers);
-            guesses.sort_by_key(|call| &self.calls[*call].call.name);
+            guesses.compact_sort_by_key(|call| &self.calls[*call].call.name);
             for call in guesses {
                 let called = self.called_by(call);
                 if called.iter().any(|workload| reached.contains(workload)) || !self.may_add(call, &callers) {
@@ -136,7 +136,7 @@ impl<'a, 'f> Search<'a, 'f> {
         &self,
         mut open: Vec<usize>,
         source: &Source,
-        reached: &mut BTreeSet<usize>,
+        reached: &mut SortedSet<usize>,
         callers: &mut Callers,
     ) -> Vec<usize> {
         let mut guesses = Vec::new();
@@ -176,8 +176,8 @@ impl<'a, 'f> Search<'a, 'f> {
     }
 
     /// Returns the calls on all paths to these workloads.
-    fn upstream_calls(&self, mut open: Vec<usize>, callers: &Callers) -> BTreeSet<usize> {
-        let mut above = BTreeSet::new();
+    fn upstream_calls(&self, mut open: Vec<usize>, callers: &Callers) -> SortedSet<usize> {
+        let mut above = SortedSet::new();
         while let Some(workload) = open.pop() {
             let new = callers.get(&workload).into_iter().flatten().filter(|call| above.insert(**call));
             open.extend(new.map(|call| self.calls[*call].from));

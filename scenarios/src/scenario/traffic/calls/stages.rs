@@ -3,15 +3,15 @@
 use super::ListedCall;
 use crate::scenario::fields::Errors;
 use crate::scenario::traffic::values::{count, reject};
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// A stage, and the position after it: 0 for the stage's own calls, or the list position of a call without a stage.
 type Slot = (u32, usize);
 
 pub(super) fn arrange<'f>(calls: Vec<ListedCall<'f>>, errors: &mut Errors) -> Vec<ListedCall<'f>> {
-    let mut last_stages: BTreeMap<usize, u32> = BTreeMap::new();
+    let mut last_stages: SortedMap<usize, u32> = SortedMap::new();
     // For each caller and `one_of` group: the stage, slot and list position of the first alternative.
-    let mut choices: BTreeMap<(usize, String), (Option<u32>, Slot, usize)> = BTreeMap::new();
+    let mut choices: SortedMap<(usize, String), (Option<u32>, Slot, usize)> = SortedMap::new();
     let mut ordered = Vec::new();
     for (position, listed) in (1..).zip(calls) {
         let (stage, last_stage) = (count(listed.fields, "stage"), last_stages.entry(listed.from).or_default());
@@ -26,7 +26,7 @@ pub(super) fn arrange<'f>(calls: Vec<ListedCall<'f>>, errors: &mut Errors) -> Ve
         }
         ordered.push(((listed.from, slot), position, listed));
     }
-    ordered.sort_by_key(|(slot, position, _)| (*slot, *position));
+    ordered.compact_sort_by_key(|(slot, position, _)| (*slot, *position));
     let mut previous = None;
     let joined = ordered.into_iter().map(|(slot, _, mut listed)| {
         listed.settings.with_previous = previous.replace(slot) == Some(slot);

@@ -4,7 +4,7 @@ use super::{Backend, ListedProxy, MeshPolicy, Paths};
 use crate::scenario::traffic::calls::ListedCall;
 use sim_eks::objects::{Alternative, CallSettings, ProxyPolicy};
 use sim_eks::plan::traffic::{Call, ClientPolicy, Reuse};
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// The `one_of` group of a proxy's routes. Only the routes of a request's source apply.
 const ROUTES: &str = "routes of the proxy";
@@ -12,7 +12,7 @@ const ROUTES: &str = "routes of the proxy";
 impl<'f> Paths<'_, 'f> {
     /// Routes the calls of workloads through their sidecars.
     pub(in crate::scenario::traffic) fn add_sidecars(&self, calls: &mut Vec<ListedCall<'f>>) {
-        let mut names: BTreeSet<String> = calls.iter().map(|listed| listed.call.name.clone()).collect();
+        let mut names: SortedSet<String> = calls.iter().map(|listed| listed.call.name.clone()).collect();
         for listed in std::mem::take(calls) {
             let sidecar =
                 self.proxies.sidecars.get(&listed.from).filter(|_| self.directory.dependency(listed.call.to).is_none());
@@ -29,7 +29,7 @@ impl<'f> Paths<'_, 'f> {
     pub(in crate::scenario::traffic) fn add_routes(&self, calls: &mut Vec<ListedCall<'f>>) {
         // An address in a proxy's configuration is that of its control plane or of its default backend.
         calls.retain(|listed| !(listed.settings.guessed && self.involves_gateway(listed)));
-        let mut names: BTreeSet<String> = calls.iter().map(|listed| listed.call.name.clone()).collect();
+        let mut names: SortedSet<String> = calls.iter().map(|listed| listed.call.name.clone()).collect();
         for (&(from, route), sources) in &self.taken {
             let route = &self.proxies.routes[route];
             let proxy = &self.proxies.listed[route.proxy];
@@ -60,7 +60,7 @@ impl<'f> Paths<'_, 'f> {
         &self,
         listed: &ListedCall<'f>,
         sidecar: &ListedProxy<'_>,
-        names: &mut BTreeSet<String>,
+        names: &mut SortedSet<String>,
     ) -> Vec<ListedCall<'f>> {
         let host = listed.call.to;
         let mesh = self.proxies.mesh_policies.get(&host);
@@ -105,7 +105,7 @@ impl<'f> Paths<'_, 'f> {
 }
 
 /// Returns a unique call name.
-fn unique(name: &str, names: &mut BTreeSet<String>) -> String {
+fn unique(name: &str, names: &mut SortedSet<String>) -> String {
     let (mut free, mut number) = (name.to_owned(), 1);
     while !names.insert(free.clone()) {
         number += 1;

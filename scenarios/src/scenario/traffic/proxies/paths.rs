@@ -8,7 +8,7 @@ use crate::scenario::traffic::{assume, tables};
 use sim_eks::Model;
 use sim_eks::plan::traffic::LoadBalancer;
 use sim_eks::plan::{Note, NoteKind};
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// Maximum number of backends that a path's description lists.
 const NAMED_MAX: usize = 3;
@@ -23,9 +23,9 @@ pub(in crate::scenario::traffic) struct Paths<'a, 'f> {
     /// The targets behind entry points that are not modelled.
     unknown_entries: Vec<(usize, &'f Fields)>,
     /// The names of the sources that use each route, by forwarding workload and route.
-    pub(super) taken: BTreeMap<(usize, usize), Vec<String>>,
+    pub(super) taken: SortedMap<(usize, usize), Vec<String>>,
     /// The entry point warnings that have already been given.
-    warned: BTreeSet<EntryWarning>,
+    warned: SortedSet<EntryWarning>,
 }
 
 /// The reason why a path's entry point may differ from the real one.
@@ -132,7 +132,7 @@ impl<'a, 'f> Paths<'a, 'f> {
     /// without a specific route evenly over all its routes.
     fn take_routes(&mut self, source: &str, path: &Path<'_>, model: &mut Model) {
         let (proxies, directory) = (self.proxies, self.directory);
-        let (mut hops, mut seen) = (Vec::new(), BTreeSet::new());
+        let (mut hops, mut seen) = (Vec::new(), SortedSet::new());
         let mut targets = vec![path.front];
         loop {
             let (mut next, mut title) = (Vec::new(), None);
@@ -166,7 +166,7 @@ impl<'a, 'f> Paths<'a, 'f> {
     }
 
     fn names_of(&self, targets: &[usize]) -> String {
-        let names: BTreeSet<String> = targets.iter().map(|target| self.directory.name(*target)).collect();
+        let names: SortedSet<String> = targets.iter().map(|target| self.directory.name(*target)).collect();
         match names.len() {
             count if count > NAMED_MAX => format!("{count} backends"),
             _ => Vec::from_iter(names).join(", "),

@@ -5,6 +5,7 @@ use crate::scenario::traffic::values::{HOUR, MILLISECOND, ZERO, count, share, ti
 use sim_eks::objects::{OutlierDetection, ProxyPolicy, RetryOn};
 use sim_eks::plan::traffic::Algorithm;
 use sim_kernel::SimDuration;
+use sim_kernel::internal::CompactSort;
 
 /// The values of `retry_on`, each with its retry conditions.
 const CONDITIONS: [(&str, &[RetryOn]); 8] = [
@@ -69,7 +70,7 @@ fn retry_on(fields: &Fields, errors: &mut Errors) -> Option<Vec<RetryOn>> {
             }
         }
     }
-    all.sort_unstable();
+    all.compact_sort();
     all.dedup();
     Some(all)
 }

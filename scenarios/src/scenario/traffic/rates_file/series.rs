@@ -7,6 +7,7 @@ use sim_eks::plan::NoteKind;
 use sim_eks::plan::traffic::Demand;
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
+use sim_kernel::internal::CompactSort;
 
 /// An interval counts as a gap if it is this many times the median interval.
 const GAP: f64 = 2.5;
@@ -166,7 +167,7 @@ pub(super) fn sum(mut all: Vec<Series>) -> Option<Vec<Point>> {
     }
     let mut total: Vec<Point> =
         all.iter().flat_map(|series| &series.points).map(|point| Point { rate: 0.0, ..*point }).collect();
-    total.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
+    total.compact_sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
     total.dedup_by(|a, b| a.at_s == b.at_s);
     let (start_s, end_s) = (total.first()?.at_s, total.last()?.at_s);
     let mut budget = INTERPOLATIONS_MAX;

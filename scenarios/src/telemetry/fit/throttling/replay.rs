@@ -4,9 +4,10 @@ use super::Limit;
 use crate::telemetry::fit::graph::{Graph, Node, NodeId};
 use crate::telemetry::fit::network_round_trip;
 use sim_eks::objects::CpuQuota;
+use sim_kernel::internal::SortedMap;
 use sim_kernel::{Draw, Law, Purpose, RunKey, SimDuration, SimTime};
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::BinaryHeap;
 
 const REPLAY: Purpose = Purpose::new("fit/throttling");
 /// A replay lasts until the node nearest to its limit has `VISITS` visits, and at least `SECONDS_MIN`, up to
@@ -47,7 +48,7 @@ pub(super) struct Replay<'g> {
     limits: &'g [Option<Limit>],
     /// The CPU time of a request in seconds, by node and self time distribution. Empty for a node without a limit.
     cpu: Vec<Vec<Law>>,
-    quotas: BTreeMap<(NodeId, u64), CpuQuota>,
+    quotas: SortedMap<(NodeId, u64), CpuQuota>,
     frames: Vec<Frame>,
     events: BinaryHeap<Reverse<(SimTime, Event)>>,
     draw: Draw,

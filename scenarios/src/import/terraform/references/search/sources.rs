@@ -3,7 +3,7 @@
 use super::{Candidate, Candidates, ModuleId, Search, Step, Uncertainty, select, split_index, strings};
 use crate::import::terraform::resources::{Mode, value_at};
 use serde_json::Value;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 impl<'c> Search<'_, 'c> {
     /// The instances of a block if they are of this kind, or else the ids that one of their attributes holds.
@@ -70,7 +70,7 @@ impl<'c> Search<'_, 'c> {
     /// The created resources of this kind in the innermost enclosing module that has any, and that module.
     pub fn nearest_created(&mut self, module: ModuleId) -> Option<(ModuleId, Vec<Candidate>)> {
         if self.created.is_none() {
-            let mut created: BTreeMap<ModuleId, Vec<Candidate>> = BTreeMap::new();
+            let mut created: SortedMap<ModuleId, Vec<Candidate>> = SortedMap::new();
             let blocks = self.modules.list.iter().flat_map(|module| &module.instances);
             let matching = blocks.filter(|((_, type_name, _), _)| self.kind.types().contains(&type_name.as_str()));
             for position in matching.flat_map(|(_, positions)| positions).filter(|it| self.ids.is_created(**it)) {

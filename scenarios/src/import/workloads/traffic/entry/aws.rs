@@ -21,7 +21,7 @@ use crate::import::workloads::remarks::display_name;
 use crate::import::workloads::selectors::Selector;
 use crate::scenario::tree::Line;
 pub(super) use annotations::ALB;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The controller that manages a load balancer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,10 +36,10 @@ pub(super) enum Owner {
 #[derive(Debug, Default)]
 pub(super) struct Objects {
     pub is_auto_mode: bool,
-    services: BTreeMap<Name, services::Service>,
+    services: SortedMap<Name, services::Service>,
     /// The IngressClassParams of both API groups, by name.
-    class_parameters: BTreeMap<String, Settings>,
-    bindings: BTreeMap<Name, bindings::Binding>,
+    class_parameters: SortedMap<String, Settings>,
+    bindings: SortedMap<Name, bindings::Binding>,
     gateway_configurations: gateways::Configurations,
     /// Whether the controller's MutatingWebhookConfiguration is in the input.
     has_webhooks: bool,

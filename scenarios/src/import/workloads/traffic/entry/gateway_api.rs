@@ -9,7 +9,7 @@ use crate::import::workloads::remarks::display_name;
 use crate::import::workloads::selectors::Labels;
 use crate::scenario::tree::Line;
 use sim_kernel::SimDuration;
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// The label by which implementations mark the pods that they create for a Gateway.
 pub(super) const GATEWAY_LABEL: &str = "gateway.networking.k8s.io/gateway-name";
@@ -17,9 +17,9 @@ const ISTIO: &str = "istio.io/gateway-controller";
 
 #[derive(Debug, Default)]
 pub(super) struct Objects {
-    classes: BTreeMap<String, GatewayClass>,
-    pub gateways: BTreeMap<Name, Gateway>,
-    routes: BTreeMap<(Name, String), Route>,
+    classes: SortedMap<String, GatewayClass>,
+    pub gateways: SortedMap<Name, Gateway>,
+    routes: SortedMap<(Name, String), Route>,
 }
 
 #[derive(Debug)]
@@ -194,7 +194,7 @@ impl Route {
             }
         }
         // A route may name one Gateway once for each listener.
-        gateways.sort();
+        gateways.compact_sort();
         gateways.dedup();
         let backend = |reference: Part<'_>| {
             let (service, _) = referred(reference, &name.0)?;
@@ -203,7 +203,7 @@ impl Route {
         };
         let mut rules: Vec<Part<'_>> = object.items("spec.rules").collect();
         // Most requests have no special header.
-        rules.sort_by_key(|rule| rule.items("matches").any(|each| each.get("headers").is_some()));
+        rules.compact_sort_by_key(|rule| rule.items("matches").any(|each| each.get("headers").is_some()));
         let rule = |rule: Part<'_>| (rule.items("backendRefs").filter_map(backend).collect(), policy(rule));
         let rules = rules.into_iter().map(rule).collect();
         Route { kind: kind.to_owned(), line: object.line(), gateways, other_parent, rules, name }

@@ -7,14 +7,14 @@ use super::{Cluster, Controllers, aws, other_proxies};
 use crate::import::workloads::part::Part;
 use crate::import::workloads::remarks::display_name;
 use crate::scenario::tree::Line;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 const CLASS_ANNOTATION: &str = "kubernetes.io/ingress.class";
 
 #[derive(Debug, Default)]
 pub(super) struct Objects {
-    ingresses: BTreeMap<Name, Ingress>,
-    pub classes: BTreeMap<String, IngressClass>,
+    ingresses: SortedMap<Name, Ingress>,
+    pub classes: SortedMap<String, IngressClass>,
 }
 
 #[derive(Debug)]

@@ -21,7 +21,7 @@ pub use config::trim_istio_config;
 pub(super) use deployment::generated_objects;
 use objects::{Destination, DestinationRule, HttpRule, VirtualService};
 pub(super) use objects::{Objects, service_of};
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 const SIDECAR: &str = "istio-proxy";
 
@@ -141,7 +141,7 @@ impl<'a> Mesh<'a> {
 
     /// Sets `sidecar` of the workloads that have or get Istio's proxy. Those with the same settings share an entry of `proxies`.
     fn add_sidecars(&self, paths: &mut Paths) {
-        let mut taken: BTreeSet<Name> = paths.proxies.keys().cloned().collect();
+        let mut taken: SortedSet<Name> = paths.proxies.keys().cloned().collect();
         let mut shared: Vec<(Name, Table)> = Vec::new();
         for host in self.cluster.hosts().filter(|host| host.selectable.is_some()) {
             let containers = &host.workload.pod.containers;

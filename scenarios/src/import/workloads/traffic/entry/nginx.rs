@@ -11,7 +11,7 @@ use super::{Cluster, Host};
 use crate::import::workloads::remarks::display_name;
 use sim_eks::quantity::parse_duration;
 use sim_kernel::SimDuration;
-use std::collections::BTreeMap;
+use sim_kernel::internal::SortedMap;
 
 /// The default of `--controller-class`.
 pub(super) const CONTROLLER: &str = "k8s.io/ingress-nginx";
@@ -99,7 +99,7 @@ impl<'a> Controller<'a> {
 
     pub fn add_ingresses(&self, ingresses: &[&Ingress], cluster: &Cluster<'_>, paths: &mut Paths) {
         let prefix = format!("{}/", self.flag("annotations-prefix").unwrap_or("nginx.ingress.kubernetes.io"));
-        let (mut primaries, mut canaries) = (Vec::new(), BTreeMap::new());
+        let (mut primaries, mut canaries) = (Vec::new(), SortedMap::new());
         for ingress in ingresses {
             let (settings, title) = (with_prefix(&ingress.annotations, &prefix), ingress.about());
             let mut reader = Reader { settings: &settings, about: &title, notes: &mut paths.notes };

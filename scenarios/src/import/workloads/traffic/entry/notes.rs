@@ -3,13 +3,13 @@
 use crate::diagnostics::{Diagnostics, Impact, Unread};
 use crate::import::workloads::summaries::AggregatedNotes;
 use crate::scenario::tree::Line;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 #[derive(Debug, Default)]
 pub(super) struct Notes {
     summaries: AggregatedNotes,
     /// The notes that become warnings with traffic, by their subject: the first text, and every line.
-    caveats: BTreeMap<String, (String, Line, BTreeSet<Line>)>,
+    caveats: SortedMap<String, (String, Line, SortedSet<Line>)>,
 }
 
 impl Notes {
@@ -25,7 +25,8 @@ impl Notes {
 
     /// Reports a guess that can change the verdict of a run with traffic. `subject` names the kind of problem.
     pub fn caveat(&mut self, subject: &str, line: Line, text: &str) {
-        let caveat = self.caveats.entry(subject.to_owned()).or_insert_with(|| (text.to_owned(), line, BTreeSet::new()));
+        let caveat =
+            self.caveats.entry(subject.to_owned()).or_insert_with(|| (text.to_owned(), line, SortedSet::new()));
         caveat.2.insert(line);
     }
 

@@ -8,8 +8,8 @@ use crate::diagnostics::Diagnostics;
 use crate::import::workloads::remarks::display_name;
 use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum weight in a scenario.
 const WEIGHT_MAX: u64 = 1_000_000;
@@ -81,12 +81,12 @@ pub(super) struct Paths {
     pub notes: Notes,
     pub balancers: Vec<Balancer>,
     /// The proxies that are workloads, and the settings of sidecars.
-    pub proxies: BTreeMap<Name, Table>,
+    pub proxies: SortedMap<Name, Table>,
     pub mesh_policies: Vec<Table>,
-    pub sidecars: BTreeMap<usize, String>,
-    routes: BTreeMap<RouteKey, Table>,
-    unknown: BTreeMap<Name, Table>,
-    proxy_workloads: BTreeSet<usize>,
+    pub sidecars: SortedMap<usize, String>,
+    routes: SortedMap<RouteKey, Table>,
+    unknown: SortedMap<Name, Table>,
+    proxy_workloads: SortedSet<usize>,
 }
 
 impl Paths {
@@ -121,7 +121,7 @@ impl Paths {
         }
         let listed = rule.backends.len();
         rule.backends.retain(|backend| self.is_served(cluster, &backend.service, rule.line));
-        let services: BTreeSet<&Name> = rule.backends.iter().map(|backend| &backend.service).collect();
+        let services: SortedSet<&Name> = rule.backends.iter().map(|backend| &backend.service).collect();
         let Some(&first) = services.first() else { return };
         if rule.backends.len() < listed {
             let text = "a weighted backend has no workload in the input, so the other backends get its requests";
@@ -157,7 +157,7 @@ impl Paths {
 
     pub fn into_tables(mut self, diagnostics: &mut Diagnostics) -> Tables {
         let balancers = self.balancer_tables();
-        let mut taken = BTreeSet::new();
+        let mut taken = SortedSet::new();
         let routes = self.routes.into_iter().map(|(RouteKey { name: (namespace, name), proxy, .. }, mut table)| {
             table.text("proxy", table.line(), reference(&proxy));
             let name = unique(&name, &namespace, &mut taken);
@@ -175,8 +175,8 @@ impl Paths {
     }
 
     fn balancer_tables(&mut self) -> Vec<Table> {
-        self.balancers.sort_by_key(|balancer| balancer.origin);
-        let (mut tables, mut taken, mut first_origins) = (Vec::new(), BTreeSet::new(), BTreeMap::new());
+        self.balancers.compact_sort_by_key(|balancer| balancer.origin);
+        let (mut tables, mut taken, mut first_origins) = (Vec::new(), SortedSet::new(), SortedMap::new());
         for Balancer { origin, name, service, line, keys } in &self.balancers {
             let name = unique(name, &service.0, &mut taken);
             let mut table = named(&(service.0.clone(), name), keys.to_table(*line));

@@ -8,7 +8,7 @@ use crate::scenario::tree::{Item, Line, Node};
 use crate::yaml::{self, Value};
 use sim_eks::quantity::{parse_duration, show_duration};
 use sim_kernel::SimDuration;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 use std::ops::RangeInclusive;
 use std::path::Path;
 
@@ -18,7 +18,7 @@ pub(super) const HOUR: SimDuration = SimDuration::from_secs(3_600);
 pub(super) const RETRIES_MAX: u64 = 100;
 
 /// Values by their names.
-pub(super) type Settings = BTreeMap<String, (String, Line)>;
+pub(super) type Settings = SortedMap<String, (String, Line)>;
 
 /// An object's annotations with a prefix, by the rest of their names.
 pub(super) fn annotations(object: Part<'_>, prefix: &str) -> Settings {
@@ -55,7 +55,7 @@ pub(super) fn duration(part: Part<'_>, path: &str) -> Option<(SimDuration, Line)
 
 /// Keys of a scenario table. Unlike in a [`Table`], a later value replaces an earlier one.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Keys(BTreeMap<&'static str, (Line, Node)>);
+pub(super) struct Keys(SortedMap<&'static str, (Line, Node)>);
 
 impl Keys {
     pub fn text(&mut self, key: &'static str, line: Line, text: &str) {
@@ -87,7 +87,7 @@ impl Keys {
 
     /// Sets `retry_on`. Without any condition, nothing is retried.
     pub fn retry_on<'c>(&mut self, line: Line, conditions: impl IntoIterator<Item = &'c str>) {
-        let unique: BTreeSet<&str> = conditions.into_iter().collect();
+        let unique: SortedSet<&str> = conditions.into_iter().collect();
         let items: Vec<Item> =
             unique.into_iter().map(|word| Item { line, node: Node::Text(word.to_owned()) }).collect();
         if items.is_empty() {

@@ -6,7 +6,7 @@ use super::{Controllers, Name, Owner, TargetGroup};
 use crate::import::workloads::part::Part;
 use crate::import::workloads::remarks::display_name;
 use crate::scenario::tree::Line;
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 #[derive(Debug)]
 pub(super) struct Binding {
@@ -61,7 +61,7 @@ impl Controllers<'_> {
     /// Adds the target groups that no imported Service, Ingress or Gateway accounts for.
     pub fn add_bindings(&self, paths: &mut Paths) {
         let origin_of = |origin| if origin == Origin::InternalService { Origin::Service } else { origin };
-        let mut known: BTreeSet<(Origin, Name)> =
+        let mut known: SortedSet<(Origin, Name)> =
             paths.balancers.iter().map(|balancer| (origin_of(balancer.origin), balancer.service.clone())).collect();
         for ((namespace, name), binding) in &self.objects.bindings {
             let Binding { line, owner, ref service, origin, .. } = *binding;

@@ -12,7 +12,7 @@ use super::{Controllers, Name, Owner, TargetGroup, note_weights};
 use crate::import::workloads::part::Part;
 use crate::import::workloads::remarks::display_name;
 use crate::scenario::tree::Line;
-use std::collections::{BTreeMap, BTreeSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The fields of `healthCheckConfig`, in the order of [`INGRESS_CHECKS`].
 const CHECK_FIELDS: [&str; 4] =
@@ -24,10 +24,10 @@ const LOCAL_CHECK_DEFAULTS: [u32; 4] = [10, 6, 2, 2];
 
 #[derive(Debug, Default)]
 pub(super) struct Configurations {
-    load_balancers: BTreeMap<Name, LoadBalancerConfiguration>,
-    target_groups: BTreeMap<Name, TargetGroupConfiguration>,
+    load_balancers: SortedMap<Name, LoadBalancerConfiguration>,
+    target_groups: SortedMap<Name, TargetGroupConfiguration>,
     /// The name of each Service's TargetGroupConfiguration.
-    by_service: BTreeMap<Name, Name>,
+    by_service: SortedMap<Name, Name>,
 }
 
 #[derive(Debug)]
@@ -41,7 +41,7 @@ struct LoadBalancerConfiguration {
 struct TargetGroupConfiguration {
     default: Properties,
     /// The overrides by route kind, namespace and name. The last two may be empty.
-    by_route: BTreeMap<[String; 3], Properties>,
+    by_route: SortedMap<[String; 3], Properties>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -108,7 +108,7 @@ impl Configurations {
 }
 
 fn look_up<'c, T>(
-    all: &'c BTreeMap<Name, T>,
+    all: &'c SortedMap<Name, T>,
     kind: &str,
     (name, line): &(Name, Line),
     notes: &mut Notes,
@@ -171,7 +171,7 @@ impl Controllers<'_> {
         }
         let gateway_properties =
             configurations.gateway_properties([class_parameters, gateway.parameters.as_ref()], route, &mut paths.notes);
-        let services: BTreeSet<&Name> = route.rules.iter().flat_map(|(all, _)| all).map(|it| &it.service).collect();
+        let services: SortedSet<&Name> = route.rules.iter().flat_map(|(all, _)| all).map(|it| &it.service).collect();
         for &service in &services {
             if !paths.is_served(self.cluster, service, line) {
                 continue;

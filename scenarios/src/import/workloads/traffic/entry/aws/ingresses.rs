@@ -7,7 +7,7 @@ use super::super::settings::{Reader, Settings, with_prefix};
 use super::annotations::{ALB, INGRESS_CHECKS, keys, listed_attributes, with_attributes};
 use super::{Controllers, Name, Owner, TargetGroup, note_weights};
 use crate::import::workloads::part::Part;
-use std::collections::BTreeSet;
+use sim_kernel::internal::SortedSet;
 
 /// The `controller` of an IngressClass.
 const CONTROLLER: &str = "ingress.k8s.aws/alb";
@@ -102,8 +102,8 @@ impl Controllers<'_> {
 }
 
 /// The Services to which an ALB forwards.
-fn services(ingress: &Ingress, paths: &mut Paths) -> BTreeSet<Name> {
-    let mut services = BTreeSet::new();
+fn services(ingress: &Ingress, paths: &mut Paths) -> SortedSet<Name> {
+    let mut services = SortedSet::new();
     for path in &ingress.paths {
         let targets = ingress.action_targets(path).unwrap_or_else(|| vec![path.service.clone()]);
         if targets.len() > 1 {

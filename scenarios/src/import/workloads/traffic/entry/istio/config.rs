@@ -13,6 +13,7 @@ use crate::import::workloads::remarks::display_name;
 use crate::scenario::tree::Line;
 use crate::yaml::{Node, Quoting, Usage, Value};
 use serde_json::Value as Json;
+use sim_kernel::internal::CompactSort;
 
 const REVISION: &str = "istio.io/rev";
 const ROOT_NAMESPACE: &str = "istio-system";
@@ -45,7 +46,7 @@ pub(super) struct ControlPlanes<'a> {
 impl<'a> ControlPlanes<'a> {
     pub fn find(cluster: &'a Cluster<'a>, notes: &mut Notes) -> ControlPlanes<'a> {
         let mut found: Vec<Option<Host<'a>>> = cluster.running(Software::Istiod).map(Some).collect();
-        found.sort_by_key(|istiod| istiod.map(|it| (revision(it) != "default", it.key)));
+        found.compact_sort_by_key(|istiod| istiod.map(|it| (revision(it) != "default", it.key)));
         if found.is_empty() {
             found.push(None);
         }

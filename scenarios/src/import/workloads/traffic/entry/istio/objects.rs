@@ -7,14 +7,14 @@ use crate::import::workloads::part::Part;
 use crate::import::workloads::remarks::display_name;
 use crate::import::workloads::selectors::Labels;
 use crate::scenario::tree::Line;
-use std::collections::BTreeMap;
+use sim_kernel::internal::{CompactSort, SortedMap};
 
 #[derive(Debug, Default)]
 pub(in super::super) struct Objects {
     /// The selector of each Gateway.
-    pub(super) gateways: BTreeMap<Name, Labels>,
-    pub(super) virtual_services: BTreeMap<Name, VirtualService>,
-    pub(super) destination_rules: BTreeMap<Name, DestinationRule>,
+    pub(super) gateways: SortedMap<Name, Labels>,
+    pub(super) virtual_services: SortedMap<Name, VirtualService>,
+    pub(super) destination_rules: SortedMap<Name, DestinationRule>,
 }
 
 #[derive(Debug)]
@@ -47,7 +47,7 @@ pub(super) struct DestinationRule {
     pub line: Line,
     pub host: HostPattern,
     pub policy: TrafficPolicy,
-    pub subsets: BTreeMap<String, Labels>,
+    pub subsets: SortedMap<String, Labels>,
 }
 
 /// A fully qualified host name, or the suffix after a `*`.
@@ -120,7 +120,7 @@ impl VirtualService {
         rules.iter().skip(catch_all.map_or(usize::MAX, |index| index + 1)).for_each(|unreached| unreached.skip());
         rules.truncate(catch_all.map_or(usize::MAX, |index| index + 1));
         rules.reverse();
-        rules.sort_by_key(|rule| rule.items("match").any(|each| each.get("headers").is_some()));
+        rules.compact_sort_by_key(|rule| rule.items("match").any(|each| each.get("headers").is_some()));
         rules.extend(object.items("spec.tcp").chain(object.items("spec.tls")));
         let rules = rules.into_iter().map(|rule| HttpRule::read(rule, namespace));
         VirtualService {
