@@ -5,8 +5,8 @@ use crate::diagnosis::events::lost_zones;
 use crate::numbers::{NONE, show};
 use crate::summary::{clock, counted};
 use crate::text::harmless;
-use sim_eks::plan::{ClientPlace, Plan};
-use sim_eks::record::{ClosedWay, PlacedClient, WayRecord};
+use sim_eks::plan::{ClientLocation, Plan};
+use sim_eks::record::{BlockedPath, EndpointPath, PlacedClient};
 use sim_eks::spec::Spec;
 use sim_eks::{NodesAt, Record};
 use sim_kernel::SimTime;
@@ -47,7 +47,7 @@ pub fn cells(client: &PlacedClient) -> [String; 8] {
     .map(|cell| harmless(&cell))
 }
 
-fn describe_path(path: &WayRecord) -> String {
+fn describe_path(path: &EndpointPath) -> String {
     match (path.open, path.round_trip_s) {
         (true, Some(time)) => format!("{}, {}", path.text, show(Unit::Seconds, time)),
         (true, None) => path.text.clone(),
@@ -59,16 +59,16 @@ fn describe_path(path: &WayRecord) -> String {
 /// blocked.
 pub fn is_worth_showing(plan: &Plan, record: &Record) -> bool {
     let closed = |client: &PlacedClient| !client.way_at_start.open || !client.way_at_end.open;
-    let usual =
-        record.places.len() <= 2 && plan.clients.iter().all(|client| matches!(client.place, ClientPlace::Internet(_)));
+    let usual = record.places.len() <= 2
+        && plan.clients.iter().all(|client| matches!(client.place, ClientLocation::Internet(_)));
     !record.places.is_empty() && (!usual || record.places.iter().any(closed) || !record.closed_ways.is_empty())
 }
 
 /// Returns a sentence for each blocked path. Sources that were blocked at the same times for the same reason share one.
 pub fn blocked_paths(plan: &Plan, record: &Record) -> Vec<String> {
-    let mut groups: Vec<(&ClosedWay, Vec<&ClosedWay>)> = Vec::new();
+    let mut groups: Vec<(&BlockedPath, Vec<&BlockedPath>)> = Vec::new();
     for path in &record.closed_ways {
-        let is_same_outage = |known: &&mut (&ClosedWay, Vec<&ClosedWay>)| {
+        let is_same_outage = |known: &&mut (&BlockedPath, Vec<&BlockedPath>)| {
             let nodes = known.0.nodes.is_some() == path.nodes.is_some();
             let zones_failed = is_in_failed_zone(plan, known.0) && is_in_failed_zone(plan, path);
             nodes && known.0.closed == path.closed && (zones_failed || known.0.why == path.why)
@@ -82,7 +82,7 @@ pub fn blocked_paths(plan: &Plan, record: &Record) -> Vec<String> {
 }
 
 /// Returns whether a path starts at nodes in a zone that fails.
-fn is_in_failed_zone(plan: &Plan, path: &ClosedWay) -> bool {
+fn is_in_failed_zone(plan: &Plan, path: &BlockedPath) -> bool {
     path.nodes.as_ref().is_some_and(|nodes| lost_zones(Spec::of_plan(plan)).any(|lost| lost == nodes.zone))
 }
 
@@ -90,7 +90,7 @@ fn zone_name<'a>(plan: &'a Plan, nodes: &NodesAt) -> &'a str {
     plan.cluster.zones.get(nodes.zone.index()).map_or("?", |zone| zone.name.as_str())
 }
 
-fn sentence(plan: &Plan, path: &ClosedWay, all: &[&ClosedWay]) -> String {
+fn sentence(plan: &Plan, path: &BlockedPath, all: &[&BlockedPath]) -> String {
     let source = match all {
         [_] => path.from.clone(),
         several if path.nodes.is_some() => nodes(plan, several),
@@ -109,7 +109,7 @@ fn sentence(plan: &Plan, path: &ClosedWay, all: &[&ClosedWay]) -> String {
     format!("{source}: API server unreachable {}{more}: {why}", spans.join(", "))
 }
 
-fn nodes(plan: &Plan, several: &[&ClosedWay]) -> String {
+fn nodes(plan: &Plan, several: &[&BlockedPath]) -> String {
     let mut groups: Vec<&str> = Vec::new();
     let mut zones: Vec<&str> = Vec::new();
     for nodes in several.iter().filter_map(|path| path.nodes.as_ref()) {

@@ -3,7 +3,7 @@
 
 use crate::text::harmless;
 use crate::{Document, Report, numbers};
-use sim_eks::measures::{self, Told};
+use sim_eks::measures::{self, MetricVisibility};
 use sim_eks::objects::Objects;
 use sim_eks::parameters::VersionRule;
 use sim_eks::plan::NoteKind;
@@ -217,7 +217,7 @@ const TRACE_METRICS: [&str; 3] = ["pods.start.p50", "pods.start.p99", "pods.fini
 /// Returns whether the summaries of a plan show a metric.
 pub fn is_summary_metric(plan: &Plan, name: &str) -> bool {
     let matters = plan.pod_trace.is_some() || !TRACE_METRICS.contains(&name);
-    matters && measures::find(name).is_some_and(|row| row.told == Told::Summary)
+    matters && measures::find(name).is_some_and(|row| row.told == MetricVisibility::Summary)
 }
 
 /// Describes the control plane resource with the highest peak utilization, as a sentence with a trailing space. Returns

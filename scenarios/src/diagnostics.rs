@@ -44,7 +44,7 @@ impl Diagnostics {
         self.not_modelled.entry(name.into()).or_insert((0, line)).0 += 1;
     }
 
-    /// Like [`Self::exclude_files`], for a feature that can change a verdict.
+    /// Like [`Self::leave_out`], for a feature that can change a verdict.
     pub fn leave_out_as(&mut self, class: Impact, name: impl Into<String>, line: Line) {
         let name = name.into();
         self.classes.insert(name.clone(), class);

@@ -36,7 +36,7 @@ use crate::scenario::sets::Set;
 use crate::source;
 use crate::yaml::{Node, documents, shortened};
 use findings::Findings;
-use sim_eks::plan::{Cluster, KubernetesVersion, Note, Wishes};
+use sim_eks::plan::{Cluster, CreationOptions, KubernetesVersion, Note};
 use std::path::Path;
 
 /// Maximum file size in MiB.
@@ -52,7 +52,7 @@ pub struct ClusterFile {
     /// The cluster.
     pub cluster: Cluster,
     /// The options that eksctl applies when it creates the cluster.
-    pub wishes: Wishes,
+    pub wishes: CreationOptions,
     /// Applied defaults, unmodelled fields, and settings that eksctl or EKS would reject. They are sorted by line, with
     /// file-level notes first.
     pub notes: Vec<Note>,

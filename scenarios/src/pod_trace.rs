@@ -15,7 +15,7 @@ use crate::source::table::{
     Clock, Decimal, ERRORS_MAX, Numbers, Remark, Row, Table, TimeSurvey, elapsed_nanos, is_null, is_total,
     skipped_totals,
 };
-use sim_eks::plan::{Control, Deployment, Note, NoteKind, Placing, PodTrace, TracePod};
+use sim_eks::plan::{Control, Deployment, Note, NoteKind, PodTrace, SchedulingConstraints, TracePod};
 use sim_eks::quantity::{Resources, counted, show_duration};
 use sim_kernel::{Digest, SimDuration, SimTime};
 use std::collections::BTreeMap;
@@ -407,7 +407,7 @@ fn digest(text: &str, Window { from, length }: Window) -> Digest {
 /// Builds a zero-replica Deployment that represents one pod shape.
 fn shape((milli_cpu, memory_mib, gpus): Size) -> Deployment {
     let gpu_suffix = if gpus > 0 { format!("-{gpus}-gpus") } else { String::new() };
-    let placing = Placing { gpus: gpus as u32, ..Placing::default() };
+    let placing = SchedulingConstraints { gpus: gpus as u32, ..SchedulingConstraints::default() };
     Deployment {
         namespace: "trace".to_owned(),
         name: format!("{}-{}{gpu_suffix}", show_cpu(milli_cpu), show_memory(memory_mib)),

@@ -58,7 +58,7 @@ use fields::{Errors, Fields, Leaf};
 pub(crate) use places::Places;
 use sets::Set;
 use sim_eks::plan::{
-    Change, Client, Cluster, Creation, Deployment, Modes, Note, NoteKind, PodTrace, Step, Support, Wishes,
+    Change, Client, Cluster, Creation, CreationOptions, Deployment, Modes, Note, NoteKind, PodTrace, Step, Support,
 };
 use sim_eks::quantity::show_duration;
 use sim_eks::{Model, Parameters, Plan};
@@ -183,7 +183,7 @@ pub(crate) struct ImportedTables<'a> {
 /// The contents of an eksctl file.
 pub(crate) struct EksctlCluster {
     pub cluster: Cluster,
-    pub wishes: Wishes,
+    pub wishes: CreationOptions,
     pub notes: Vec<Note>,
 }
 
@@ -385,7 +385,7 @@ fn resolve(
 fn settings(
     file: &Fields,
     overrides: &Overrides<'_>,
-    cluster: Option<&(Cluster, Wishes)>,
+    cluster: Option<&(Cluster, CreationOptions)>,
     errors: &mut Errors,
 ) -> settings::Settings {
     let version = cluster.map(|(cluster, _)| cluster.version);
@@ -416,7 +416,7 @@ fn leaves_of<'f>(file: &'f Fields, table: &str) -> &'f [Leaf] {
 fn creation(
     file: &Fields,
     cluster: &mut Cluster,
-    wishes: &Wishes,
+    wishes: &CreationOptions,
     clients: &mut Vec<Client>,
     errors: &mut Errors,
 ) -> Option<Creation> {
@@ -509,13 +509,13 @@ fn cluster(
     hooks: &Hooks<'_>,
     notes: &mut Vec<Note>,
     errors: &mut Errors,
-) -> Option<(Cluster, Wishes)> {
+) -> Option<(Cluster, CreationOptions)> {
     let path = match (overrides.cluster, file.text("cluster"), file.table("cluster")) {
         (Some(path), _, _) => path.to_owned(),
         (None, Some(path), _) => source.folder.join(path),
         (None, None, Some(table)) => {
             let cluster = cluster::inline(table, file.table("network"), notes, errors)?;
-            return Some((cluster, Wishes::default()));
+            return Some((cluster, CreationOptions::default()));
         }
         (None, None, None) => {
             if !file.is_invalid("cluster") {

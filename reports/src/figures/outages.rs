@@ -9,7 +9,7 @@ use crate::blast_radius::duration;
 use crate::chart::{Gantt, GanttRow, MarkKind, Span, SpanStyle};
 use crate::summary::{self, counted};
 use sim_eks::Record;
-use sim_eks::record::{ClosedWay, DependencyRecord, ServiceImpact};
+use sim_eks::record::{BlockedPath, DependencyRecord, ServiceImpact};
 use sim_kernel::SimTime;
 use sim_kernel::internal::CompactSort;
 use sim_study::Findings;
@@ -194,7 +194,7 @@ fn dependency(dependency: &DependencyRecord, end_s: f64) -> Affected {
     row_from_spans(Kind::Dependency, format!("dependency {}", dependency.name), spans.collect())
 }
 
-fn unreachable(path: &ClosedWay, end_s: f64) -> Affected {
+fn unreachable(path: &BlockedPath, end_s: f64) -> Affected {
     let spans = path.closed.iter().map(|period| span(SpanStyle::Down, *period, end_s));
     row_from_spans(Kind::Client, format!("API path from {}", path.from), spans.collect())
 }

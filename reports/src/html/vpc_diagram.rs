@@ -6,7 +6,7 @@
 //! one on the right for paths to the EKS ENIs, and a horizontal bus runs between adjacent rows.
 
 use crate::text::{truncate, xml};
-use sim_eks::plan::{ClientPlace, Family, Network, Plan, ZoneId};
+use sim_eks::plan::{ClientLocation, Family, Network, Plan, ZoneId};
 use sim_eks::record::NetworkMoment;
 use sim_eks::{Flow, Path};
 use std::fmt::Write;
@@ -185,14 +185,14 @@ impl<'a> Diagram<'a> {
         let top = self.y + 6.0;
         let clients = self.plan.clients.iter();
         let outside: Vec<_> =
-            clients.filter(|client| !matches!(client.place, ClientPlace::Subnet { .. })).cloned().collect();
+            clients.filter(|client| !matches!(client.place, ClientLocation::Subnet { .. })).cloned().collect();
         let in_a_row = ((WIDTH - 90.0) / (CLIENT_WIDTH + GAP)) as usize;
         for (n, client) in outside.iter().enumerate() {
             let (row, place) = (n / in_a_row, n % in_a_row);
             let (x, y) = (80.0 + place as f64 * (CLIENT_WIDTH + GAP), top + row as f64 * (BOX + 10.0));
-            let connected = matches!(client.place, ClientPlace::Connected { .. });
+            let connected = matches!(client.place, ClientLocation::Connected { .. });
             let from = match &client.place {
-                ClientPlace::Connected { network, .. } => {
+                ClientLocation::Connected { network, .. } => {
                     self.network.connected.get(*network).map_or("?", |network| network.name.as_str())
                 }
                 _ => "internet",
@@ -338,7 +338,7 @@ impl<'a> Diagram<'a> {
             self.sources.push(Source { name, at, zone: Some(zone), connected: false, paths });
         }
         for client in &plan.clients {
-            if matches!(&client.place, ClientPlace::Subnet { subnet, .. } if *subnet == index) {
+            if matches!(&client.place, ClientLocation::Subnet { subnet, .. } if *subnet == index) {
                 let at = self.boxed("client", x, y, width, &client.name, !is_zone_down);
                 self.add_source(&client.name, at, Some(zone), false);
                 y += BOX + GAP;

@@ -3,15 +3,15 @@
 use super::vpc::{has_subnets, is_fully_private, nested, nested_bool};
 use crate::yaml::{Node, documents};
 use sim_eks::Parameters;
-use sim_eks::plan::Wishes;
+use sim_eks::plan::CreationOptions;
 use std::path::Path;
 
 /// Add-ons for which EKS recommends policies.
 const WITH_POLICIES: [&str; 2] = ["aws-ebs-csi-driver", "aws-efs-csi-driver"];
 
 /// Reads the cluster creation options.
-pub(super) fn options(root: &Node) -> Wishes {
-    Wishes {
+pub(super) fn options(root: &Node) -> CreationOptions {
+    CreationOptions {
         vpc_is_given: has_subnets(root) || nested(root, "vpc", "id").is_some(),
         ends_private: is_fully_private(root) && root.get("outpost").is_none(),
         with_oidc: nested_bool(root, "iam", "withOIDC") == Some(true),

@@ -8,8 +8,8 @@ use super::workload::{budget, tolerations};
 use crate::problem::quoted;
 use sim_eks::Model;
 use sim_eks::plan::{
-    AutoscalerKind, AwsService, Cluster, Control, Deployment, Expander, NodeAutoscaler, NodeRequirement, Note,
-    NoteKind, Operator, SYSTEM_CLUSTER_CRITICAL, Toleration, Wishes,
+    AutoscalerKind, AwsService, Cluster, Control, CreationOptions, Deployment, Expander, NodeAutoscaler,
+    NodeRequirement, Note, NoteKind, Operator, SYSTEM_CLUSTER_CRITICAL, Toleration,
 };
 use sim_eks::quantity::Resources;
 
@@ -31,7 +31,7 @@ const CLUSTER_AUTOSCALER_REQUESTS: Resources = Resources { milli_cpu: 100, memor
 /// Returns the kind of the node autoscaler. If the user's cluster replaces the scenario's (`is_user_cluster`), its
 /// autoscaler takes precedence. An eksctl file has no NodePools, so its Karpenter is used only if the scenario has an
 /// autoscaler.
-pub(super) fn kind<'f>(file: &'f Fields, wishes: &Wishes, is_user_cluster: bool) -> Option<&'f str> {
+pub(super) fn kind<'f>(file: &'f Fields, wishes: &CreationOptions, is_user_cluster: bool) -> Option<&'f str> {
     let auto_mode = wishes.auto_mode.then_some("auto-mode");
     let Some(fields) = file.table("autoscaler") else { return auto_mode };
     let from_cluster = auto_mode.or(wishes.karpenter.then_some("karpenter")).filter(|_| is_user_cluster);

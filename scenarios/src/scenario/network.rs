@@ -9,8 +9,8 @@ use super::fields::{Errors, Fields, LocatedText, not_one_of};
 use crate::problem::quoted;
 use ipnet::{IpNet, Ipv4Net, Ipv6Net};
 use sim_eks::plan::{
-    AwsService, Client, ClientPlace, Cluster, ConnectedNetwork, Connection, EndpointAccess, Family, NatMode, Network,
-    NodeGroup, Note, NoteKind, Peer, Rule, Subnet, VpcLayout,
+    AwsService, Client, ClientLocation, Cluster, ConnectedNetwork, Connection, EndpointAccess, Family, NatMode,
+    Network, NodeGroup, Note, NoteKind, Peer, Rule, Subnet, VpcLayout,
 };
 use sim_kernel::internal::CompactSort;
 use std::net::IpAddr;
@@ -475,7 +475,13 @@ fn place_clients(file: &Fields, clients: &mut [Client], cluster: &mut Cluster, e
     }
 }
 
-fn place(fields: &Fields, client: &str, nth: u32, cluster: &mut Cluster, errors: &mut Errors) -> Option<ClientPlace> {
+fn place(
+    fields: &Fields,
+    client: &str,
+    nth: u32,
+    cluster: &mut Cluster,
+    errors: &mut Errors,
+) -> Option<ClientLocation> {
     let name = fields.text("place")?.clone();
     let address = address(fields, errors)?;
     let subnet = subnet_of(fields, &name, cluster, errors);
@@ -543,7 +549,7 @@ fn place_in_subnet(
     address: Option<IpAddr>,
     vpc: &mut Network,
     errors: &mut Errors,
-) -> Option<ClientPlace> {
+) -> Option<ClientLocation> {
     let cidr = vpc.subnets[subnet].cidr;
     // Allocate from the end, because nodes and EKS network interfaces allocate from the start.
     let last = u32::from(cidr.broadcast()) - 1;
@@ -564,7 +570,7 @@ fn place_in_subnet(
         Some(names) => groups(fields, names, vpc, errors)?,
         None => vec![vpc.group_named(&format!("{client}-sg"))],
     };
-    Some(ClientPlace::Subnet { subnet, address, groups })
+    Some(ClientLocation::Subnet { subnet, address, groups })
 }
 
 /// Resolves a list of security group names.
@@ -594,16 +600,16 @@ fn place_outside_vpc(
     address: Option<IpAddr>,
     vpc: &Network,
     errors: &mut Errors,
-) -> Option<ClientPlace> {
+) -> Option<ClientLocation> {
     let mut reject = |key: &str, problem: String| errors.add(fields.line_of(key), fields.field(key), problem);
     if name == PLACES[0] {
-        let ClientPlace::Internet(default) = ClientPlace::default() else { return None };
+        let ClientLocation::Internet(default) = ClientLocation::default() else { return None };
         let address = address.unwrap_or(default);
         if matches!(address, IpAddr::V4(v4) if v4.is_private()) {
             reject("address", format!("{address} is a private address, but the client is on the internet"));
             return None;
         }
-        return Some(ClientPlace::Internet(address));
+        return Some(ClientLocation::Internet(address));
     }
     let Some(network) = vpc.connected.iter().position(|other| other.name == name) else {
         let connected = vpc.connected.iter().map(|other| other.name.as_str());
@@ -618,7 +624,7 @@ fn place_outside_vpc(
         reject("address", format!("{address} is not in the CIDR block of {name} ({cidr})"));
         return None;
     }
-    Some(ClientPlace::Connected { network, address })
+    Some(ClientLocation::Connected { network, address })
 }
 
 /// The location keys, which do not apply to clients that run on the nodes.

@@ -2,13 +2,13 @@
 
 use super::fields::{Errors, Fields, LocatedText};
 use crate::problem::{did_you_mean, quoted};
-use sim_eks::plan::{Deployment, NodeRequirement, Operator, Placing, PodTerm, Topology};
+use sim_eks::plan::{Deployment, NodeRequirement, Operator, PodTerm, SchedulingConstraints, Topology};
 use std::str::FromStr;
 
 /// Reads a workload's scheduling constraints, except for pod affinity terms.
-pub(crate) fn placing(fields: &Fields, errors: &mut Errors) -> Placing {
+pub(crate) fn placing(fields: &Fields, errors: &mut Errors) -> SchedulingConstraints {
     let skew = |key| fields.count(key).map(|skew| *skew as u32);
-    Placing {
+    SchedulingConstraints {
         node_affinity: requirements(fields, "node_affinity", errors),
         preferred_nodes: parse_each(fields, "preferred_nodes", PREFERENCE, |text| weighted(text, requirement), errors),
         pod_terms: Vec::new(),

@@ -11,9 +11,10 @@ use super::scheduling;
 use crate::problem::quoted;
 use crate::quantity::show_memory;
 use sim_eks::plan::{
-    Amount, AutoscalerBounds, Client, ClientPlace, Cluster, Control, DaemonSet, Deployment, DisruptionBudget,
-    ExternalClient, NodeGroup, Note, NoteKind, Placing, PodMemory, PodStart, PodTerm, SYSTEM_CLUSTER_CRITICAL,
-    SYSTEM_NODE_CRITICAL, Selection, TaintEffect, Toleration, Topology, WorkloadCall, WorkloadClient, WorkloadKind,
+    Amount, AutoscalerBounds, Client, ClientLocation, Cluster, Control, DaemonSet, Deployment, DisruptionBudget,
+    ExternalClient, NodeGroup, Note, NoteKind, PodMemory, PodStart, PodTerm, SYSTEM_CLUSTER_CRITICAL,
+    SYSTEM_NODE_CRITICAL, SchedulingConstraints, Selection, TaintEffect, Toleration, Topology, WorkloadCall,
+    WorkloadClient, WorkloadKind,
 };
 use sim_eks::quantity::{Resources, counted, show_duration};
 use sim_kernel::internal::SortedSet;
@@ -390,7 +391,7 @@ fn coredns(index: usize) -> Deployment {
         // One of the two pods may be unavailable during a rolling update or a drain (since v1.9.3-eksbuild.6).
         control: Control {
             priority: SYSTEM_CLUSTER_CRITICAL,
-            placing: Placing { pod_terms: vec![apart], ..Placing::default() },
+            placing: SchedulingConstraints { pod_terms: vec![apart], ..SchedulingConstraints::default() },
             max_unavailable: Some(1),
             budget: Some(DisruptionBudget::MaxUnavailable(Amount::Pods(1))),
             ..Control::default()
@@ -506,7 +507,7 @@ pub(crate) fn clients(file: &Fields, notes: &mut Vec<Note>, errors: &mut Errors)
             .map(|(name, class)| Client {
                 name: name.to_owned(),
                 class,
-                place: ClientPlace::default(),
+                place: ClientLocation::default(),
                 count: 1,
                 oidc: false,
             })
@@ -535,7 +536,7 @@ pub(crate) fn clients(file: &Fields, notes: &mut Vec<Note>, errors: &mut Errors)
             errors.add(fields.line_of(key), fields.field(key), problem);
         }
         let oidc = fields.text("login").is_some_and(|login| login == "oidc");
-        clients.push(Client { name, class, place: ClientPlace::default(), count: count as u32, oidc });
+        clients.push(Client { name, class, place: ClientLocation::default(), count: count as u32, oidc });
     }
     clients
 }

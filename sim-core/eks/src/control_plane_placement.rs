@@ -36,7 +36,7 @@ impl Placement {
     pub fn possibilities(cluster: &Cluster, count: u64, pins: &PlacementParameters) -> Vec<Placement> {
         let zones: Vec<ZoneId> = (0..CONTROL_PLANE_ZONES).map(ZoneId).collect();
         let mut all = Vec::new();
-        for api_servers in spreads(cluster, count, &pins.api_server_zones) {
+        for api_servers in even_distributions(cluster, count, &pins.api_server_zones) {
             for &etcd_leader in zones.iter().filter(|zone| allows(cluster, &pins.etcd_leader_zone, **zone)) {
                 for &controllers in api_servers.iter().filter(|zone| allows(cluster, &pins.controllers_zone, **zone)) {
                     all.push(Placement { api_servers: api_servers.clone(), etcd_leader, controllers });
@@ -80,13 +80,13 @@ impl Placement {
             return Case { label: "every placement".to_owned(), probability: 1.0 };
         }
         let all = Self::of_plan(plan);
-        let same_case = all.iter().filter(|other| other.held(&zones) == self.held(&zones)).count();
+        let same_case = all.iter().filter(|other| other.components_in(&zones) == self.components_in(&zones)).count();
         Case { label: self.label(&zones), probability: same_case as f64 / all.len() as f64 }
     }
 
     /// Returns a label for each kind of component in `zones`: API servers, the etcd leader and the
     /// kube-controller-manager leader.
-    fn held(&self, zones: &BTreeSet<ZoneId>) -> [Option<&'static str>; 3] {
+    fn components_in(&self, zones: &BTreeSet<ZoneId>) -> [Option<&'static str>; 3] {
         let servers = self.api_servers.iter().filter(|zone| zones.contains(zone)).count();
         let servers = match servers {
             0 => None,
@@ -98,7 +98,7 @@ impl Placement {
     }
 
     fn label(&self, zones: &BTreeSet<ZoneId>) -> String {
-        let held: Vec<&str> = self.held(zones).into_iter().flatten().collect();
+        let held: Vec<&str> = self.components_in(zones).into_iter().flatten().collect();
         let (subject, followers) = match zones.len() {
             1 => ("the zone", "an etcd follower"),
             _ => ("the zones", "etcd followers"),
@@ -123,7 +123,7 @@ fn allows(cluster: &Cluster, pin: &Pin, zone: ZoneId) -> bool {
 
 /// Returns every even distribution of `count` API servers over the allowed zones. Each zone gets the same number, and
 /// the remainder goes to any subset of the zones.
-fn spreads(cluster: &Cluster, count: u64, pin: &Pin) -> Vec<Vec<ZoneId>> {
+fn even_distributions(cluster: &Cluster, count: u64, pin: &Pin) -> Vec<Vec<ZoneId>> {
     let zones: Vec<ZoneId> = (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| allows(cluster, pin, *zone)).collect();
     if zones.is_empty() || matches!(pin, Pin::Zones(_)) && (zones.len() as u64) > count {
         return Vec::new();
@@ -167,7 +167,7 @@ mod tests {
         let all = Placement::possibilities(&cluster(), 2, &pins);
         assert_eq!(all.len(), 18);
         let first = BTreeSet::from([ZoneId(0)]);
-        assert_eq!(all.iter().filter(|placement| placement.held(&first)[0].is_some()).count(), 12);
+        assert_eq!(all.iter().filter(|placement| placement.components_in(&first)[0].is_some()).count(), 12);
     }
 
     /// Each server is equally likely to hold the controller leases.

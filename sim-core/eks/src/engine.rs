@@ -47,7 +47,7 @@ impl Model for Engine {
 
     #[inline]
     fn foresee(&self, event: &Event) {
-        self.0.foresee_event(event);
+        self.0.prefetch_event(event);
     }
 
     #[inline]

@@ -19,7 +19,7 @@ pub(crate) struct Step {
     /// Whether the step is a fault, rather than an operator's decision.
     pub is_fault: bool,
     /// Whether the step is a write to the Kubernetes API, and so has to wait for an API server.
-    pub is_a_write: bool,
+    pub is_write: bool,
     /// The text for the timeline.
     pub summary: String,
     /// The summary with the duration.
@@ -228,14 +228,14 @@ impl Effect {
 
 impl Launches {
     /// Returns whether the filter matches the launch of an offering by a group in a zone.
-    pub fn include(&self, group: GroupId, zone: ZoneId, offering: &Offering) -> bool {
+    pub fn matches(&self, group: GroupId, zone: ZoneId, offering: &Offering) -> bool {
         (offering.spot || !self.only_spot)
             && self.instance_type.as_ref().is_none_or(|required| *required == offering.instance_type)
-            && self.concern(group, zone)
+            && self.matches_group_and_zone(group, zone)
     }
 
     /// Returns whether the filter matches any launch by a group in a zone.
-    pub fn concern(&self, group: GroupId, zone: ZoneId) -> bool {
+    pub fn matches_group_and_zone(&self, group: GroupId, zone: ZoneId) -> bool {
         self.zone.is_none_or(|required| required == zone) && self.group.is_none_or(|required| required == group)
     }
 }

@@ -19,7 +19,7 @@ pub struct Declared {
     /// Whether higher or lower values are better.
     pub better: Better,
     /// Whether summaries show the metric.
-    pub told: Told,
+    pub told: MetricVisibility,
     /// A short display name, such as `nodes deleted`.
     pub heading: &'static str,
     /// The definition, in one sentence.
@@ -28,12 +28,15 @@ pub struct Declared {
 
 /// The outputs that show a metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Told {
+pub enum MetricVisibility {
     /// Summaries and reports.
     Summary,
     /// Only the full list of metrics.
     List,
 }
+
+#[doc(hidden)]
+pub use MetricVisibility as Told;
 
 /// The condition under which a run has a metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -90,7 +93,7 @@ macro_rules! rows {
             name: $name,
             unit: Unit::$unit,
             better: Better::$better,
-            told: Told::$told,
+            told: MetricVisibility::$told,
             heading: $heading,
             definition: $definition,
         }),*]
@@ -336,7 +339,7 @@ const MEMORY_USE: &[Declared] = rows! {
     "memory.killed" => Count, Down, Summary, "containers OOMKilled", "Containers that the kernel killed because they exceeded their memory limit or their node ran out of memory.";
 };
 
-const KEPT: &[Declared] = rows! {
+const REFUSED_CONSOLIDATIONS: &[Declared] = rows! {
     "consolidation.refused" => Count, Neither, List, "nodes kept by the Balanced policy", "Nodes that the Balanced consolidation policy kept, because removing or replacing them would have saved too little to justify disrupting their pods.";
     "consolidation.unsaved" => Usd, Down, List, "savings forgone by the Balanced policy", "Cost that the rejected consolidations would have saved after the warm-up, counting the largest one at each moment.";
 };
@@ -371,7 +374,7 @@ pub(crate) const AUTO_MODE: &[&[Declared]] = &[AUTO_MODE_COST, AUTO_MODE_COST_OF
 /// The metrics of a run in which pods' memory usage may differ from their requests.
 pub(crate) const MEMORY: &[&[Declared]] = &[MEMORY_USE];
 /// The metrics of a cluster in which a NodePool uses the `Balanced` consolidation policy.
-pub(crate) const BALANCED: &[&[Declared]] = &[KEPT];
+pub(crate) const BALANCED: &[&[Declared]] = &[REFUSED_CONSOLIDATIONS];
 
 /// All metrics in record order, with the condition under which each group exists.
 pub const TABLE: &[(Exists, &[&[Declared]])] = &[
@@ -427,12 +430,12 @@ fn between<'a>(name: &'a str, (before, after): (&str, &str)) -> Option<&'a str> 
 /// Returns a metric's heading, including its client or workload, such as `longest outage, admin`.
 pub fn heading(name: &str) -> Option<String> {
     let row = find(name)?;
-    Some(row.whose(name).map_or_else(|| row.heading.to_owned(), |subject| format!("{}, {subject}", row.heading)))
+    Some(row.subject_of(name).map_or_else(|| row.heading.to_owned(), |subject| format!("{}, {subject}", row.heading)))
 }
 
 impl Declared {
     /// Returns the part of a metric's name that matches this row's `*` placeholder, if any.
-    fn whose<'a>(&self, measure: &'a str) -> Option<&'a str> {
+    fn subject_of<'a>(&self, measure: &'a str) -> Option<&'a str> {
         between(measure, self.name.split_once('*')?)
     }
 }

@@ -82,7 +82,7 @@ impl Model {
     }
 
     /// Ends all reversible faults at `now`, and removes the faults that have not started. Returns the number of both.
-    pub(crate) fn call_off_faults(&mut self, now: SimTime) -> usize {
+    pub(crate) fn abort_faults(&mut self, now: SimTime) -> usize {
         let mut count = self.plan.steps.extract_if(.., |step| step.at > now && step.change.is_fault()).count();
         count += self.objects.faults.extract_if(.., |fault| fault.at > now).count();
         for step in &mut self.plan.steps {

@@ -38,7 +38,7 @@ impl Spec<'_> {
 /// All known omissions.
 pub const OMISSIONS: &[Omission] = &[
     Omission {
-        concern: Concern::Rules,
+        concern: Concern::SecurityGroupRules,
         what: "The effect of security groups and routes on SSH and on traffic between pods or to CoreDNS. Only `ekssim paths` shows it.",
         effect: "A rule that blocks traffic between nodes affects no workload.",
     },
@@ -48,7 +48,7 @@ pub const OMISSIONS: &[Omission] = &[
         effect: "The control plane instances exist from the start and get requests once the API is available. Add-ons take a random time. eksctl finishes sooner than it would with Karpenter.",
     },
     Omission {
-        concern: Concern::Rules,
+        concern: Concern::SecurityGroupRules,
         what: "Network ACLs, UDP, and rules that match only some of the nodes in a subnet.",
         effect: "Only security groups and routes determine reachability, and a rule applies to all of a node group's nodes in a subnet or to none.",
     },
@@ -118,7 +118,7 @@ pub const OMISSIONS: &[Omission] = &[
         effect: "No write is reviewed twice, and a webhook outside the cluster is reachable unless it fails itself.",
     },
     Omission {
-        concern: Concern::Logins,
+        concern: Concern::StsFaults,
         what: "STS rate limits, concurrent requests that share one STS call, cached authentication failures, and the renewal of IRSA and Pod Identity credentials.",
         effect: "STS does not throttle a burst of authentications. Among pods, an STS outage affects only new ones that get traffic and need credentials.",
     },
@@ -208,7 +208,7 @@ pub const OMISSIONS: &[Omission] = &[
         effect: "An older real scheduler is slower when it preempts. Unschedulable pods do not use up the scheduler's API rate limit.",
     },
     Omission {
-        concern: Concern::Placing,
+        concern: Concern::SchedulingConstraints,
         what: "The scheduler's ImageLocality score, dynamic resource allocation, and tolerations of a cordon.",
         effect: "A node that already has a pod's image is not preferred, and a cordoned node accepts only DaemonSet pods.",
     },
@@ -283,22 +283,22 @@ pub const OMISSIONS: &[Omission] = &[
         effect: "Pods on a self-managed node get only the kubelet's graceful shutdown: up to 150 s with Amazon Linux 2023 and Kubernetes 1.34 or later, and none with other AMIs and versions.",
     },
     Omission {
-        concern: Concern::LossyZones,
+        concern: Concern::ZoneImpairments,
         what: "Messages of more than one TCP segment: congestion windows, fast retransmit and head-of-line blocking.",
         effect: "In a zone with packet loss, a large response is as fast as a small one, and a busy connection recovers a lost packet only after the retransmission timeout. Loss above 20 % is rejected as input, because TCP's backoff would exceed the clients' timeouts.",
     },
     Omission {
-        concern: Concern::LossyZones,
+        concern: Concern::ZoneImpairments,
         what: "Lost heartbeats between etcd members in a zone with packet loss. Entries, votes and read requests are retransmitted as TCP would.",
         effect: "A member in such a zone keeps following its leader. A real one might occasionally start an election that it cannot win.",
     },
     Omission {
-        concern: Concern::CutZones,
+        concern: Concern::ZonePartitions,
         what: "Instance launches and status checks in a partitioned zone.",
         effect: "Instances in that zone count as healthy, and new ones boot there normally.",
     },
     Omission {
-        concern: Concern::LossyZones,
+        concern: Concern::ZoneImpairments,
         what: "The effect of an impaired zone on the path from etcd to the API servers' watch caches.",
         effect: "Controllers see changes that cross the boundary of a slow zone tens of milliseconds too early.",
     },

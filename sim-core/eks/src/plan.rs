@@ -11,14 +11,14 @@ pub(crate) mod metric_names;
 mod network;
 mod node_pool;
 mod offering;
-mod placing;
+mod scheduling;
 mod start;
 mod stop_condition;
 mod storage;
 mod support;
+mod targets;
 pub mod traffic;
 mod variant;
-mod victims;
 mod workload;
 
 use crate::ids::GroupId;
@@ -26,19 +26,25 @@ use crate::parameters::Parameters;
 pub use ami::AmiFamily;
 pub use capacity_buffer::CapacityBuffer;
 pub use change::{Change, PartitionTarget, Step, StsTrouble};
-pub use creation::{Creation, CreationTask, Wishes, Work};
+#[doc(hidden)]
+pub use creation::CreationOptions as Wishes;
+pub use creation::{Creation, CreationOptions, CreationTask, Work};
 pub use disturbance::Disturbance;
 pub use fargate::{FargateProfile, FargateSelector};
 pub(crate) use max_pods::PREFIX;
 pub use max_pods::{max_pods, pods_recommended};
+#[doc(hidden)]
+pub use network::ClientLocation as ClientPlace;
 pub use network::{
-    AwsService, ClientPlace, ConnectedNetwork, Connection, EndpointAccess, Family, NatGateway, NatMode, Network,
+    AwsService, ClientLocation, ConnectedNetwork, Connection, EndpointAccess, Family, NatGateway, NatMode, Network,
     NodeSecurity, Peer, Route, RouteTarget, Rule, SecurityGroup, Subnet, VpcDns, VpcLayout,
 };
 pub use node_pool::{Consolidation, NodePool};
 pub(crate) use offering::OS;
 pub use offering::{Mix, Offering};
-pub use placing::{NodeRequirement, Operator, Placing, PodTerm, Topology};
+#[doc(hidden)]
+pub use scheduling::SchedulingConstraints as Placing;
+pub use scheduling::{NodeRequirement, Operator, PodTerm, SchedulingConstraints, Topology};
 use serde::{Deserialize, Serialize};
 use sim_kernel::{Digest, SimDuration, SimTime};
 pub use sim_study::{Bound, Objective};
@@ -47,8 +53,8 @@ use std::collections::BTreeMap;
 pub use stop_condition::{StopCondition, StopMetric};
 pub use storage::{MemberChoice, StorageChange};
 pub use support::Support;
+pub use targets::{NodeChoice, PodChoice, Victims};
 pub use variant::Variant;
-pub use victims::{NodeChoice, PodChoice, Victims};
 pub use workload::{
     Amount, AutoscalerBounds, AutoscalerKind, Client, Control, DaemonSet, Deployment, DisruptionBudget, Expander,
     ExternalClient, Job, NodeAutoscaler, PodMemory, PodTrace, SYSTEM_CLUSTER_CRITICAL, SYSTEM_NODE_CRITICAL, Selection,
@@ -421,15 +427,15 @@ impl Plan {
     /// Returns a hash of everything that determines the results, so plans with equal hashes give equal records. Source
     /// locations are excluded.
     pub fn hash(&self) -> Digest {
-        let bytes = serde_json::to_vec(&self.without_places()).expect("a plan is plain data");
+        let bytes = serde_json::to_vec(&self.without_source_locations()).expect("a plan is plain data");
         Digest::of_bytes(&bytes)
     }
 
-    fn without_places(&self) -> Plan {
+    fn without_source_locations(&self) -> Plan {
         let mut plan = self.clone();
         plan.notes.clear();
         plan.settings.iter_mut().for_each(|setting| setting.origin.clear());
-        plan.variants.iter_mut().for_each(|variant| variant.plan = variant.plan.without_places());
+        plan.variants.iter_mut().for_each(|variant| variant.plan = variant.plan.without_source_locations());
         plan
     }
 

@@ -12,10 +12,10 @@ mod node_groups;
 mod outage;
 mod paths;
 mod pod_waits;
+mod reachability;
 mod requests;
 pub(crate) mod trace;
 mod traffic;
-mod ways;
 
 use crate::measures::{self, names, rows_of};
 use crate::plan::metric_names::{listed_workloads, served_workloads, workload_names};
@@ -39,6 +39,11 @@ pub use outage::{
 pub use paths::{Flow, NodesAt, Path};
 pub use pod_waits::DecidingFilter;
 pub use pod_waits::{PodWait, SchedulingFailure, Shortage, WaitPhase, WaitStep, WorkloadWaits};
+#[doc(hidden)]
+pub use reachability::BlockedPath as ClosedWay;
+#[doc(hidden)]
+pub use reachability::EndpointPath as WayRecord;
+pub use reachability::{BlockedPath, EndpointPath, InterfaceRecord, NetworkMoment, NetworkRecord, PlacedClient};
 pub use requests::{
     ApiFailures, ApiUser, Blockage, BusyWindow, FailureEpisode, FlowRecord, PodExit, RequestDetails, RunPhase,
     ServerLoad, ServerState,
@@ -52,7 +57,6 @@ pub use traffic::{
     FailedRequests, FailureCause, Symptom, failure_in_words, is_about_requests, request_measures, senders,
     symptom_in_metrics, traffic_measures,
 };
-pub use ways::{ClosedWay, InterfaceRecord, NetworkMoment, NetworkRecord, PlacedClient, WayRecord};
 
 /// The names of the metrics that every record has, in record order. Objectives may use any of them.
 pub const MEASURES: &[&str] = &names::<{ rows_of(measures::ALWAYS) }>(measures::ALWAYS);
@@ -108,7 +112,7 @@ pub fn workload_measures(deployments: &[Deployment]) -> Vec<String> {
 }
 
 /// Returns the index and name of each workload that gets its own metrics.
-pub(crate) fn told_workloads(plan: &Plan) -> Vec<(usize, String)> {
+pub(crate) fn reported_workloads(plan: &Plan) -> Vec<(usize, String)> {
     let are_few = listed_workloads(plan).len() <= WORKLOADS_TOLD;
     served_workloads(plan).filter(|(_, name)| are_few || has_objective(plan, name)).collect()
 }
@@ -148,7 +152,7 @@ pub struct Record {
     pub places: Vec<PlacedClient>,
     /// The sources that could not reach the API endpoint for some time.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub closed_ways: Vec<ClosedWay>,
+    pub closed_ways: Vec<BlockedPath>,
     /// The network snapshots. Only the first replication has them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network: Option<NetworkRecord>,

@@ -17,7 +17,7 @@ use crate::engine::metrics::costs::RunCost;
 use crate::engine::metrics::cpu::cpu_results;
 use crate::engine::metrics::handlers::usage::WorkloadUsage;
 use crate::engine::metrics::last_pod::last_pods;
-use crate::engine::metrics::limits::{Resource, Wanted};
+use crate::engine::metrics::limits::{Resource, ResourceDemand};
 use crate::engine::metrics::traffic;
 use crate::engine::metrics::traffic::TrafficResults;
 use crate::engine::world::World;
@@ -91,7 +91,7 @@ impl Subject for Run {
         let now = self.simulation.now();
         let world = &mut self.simulation.model.0;
         world.key = world.key.branch(k);
-        if let Some(serving) = &mut world.serving {
+        if let Some(serving) = &mut world.traffic {
             serving.stream.rekey(now, world.key);
         }
     }
@@ -99,7 +99,7 @@ impl Subject for Run {
     fn apply(&mut self, change: &Change) {
         let now = self.simulation.now();
         self.branches.iter_mut().for_each(Branches::on_change);
-        self.simulation.act(|Engine(world), calendar| world.make_change_now(now, change, calendar));
+        self.simulation.act(|Engine(world), calendar| world.apply_change_now(now, change, calendar));
     }
 
     /// Returns the fraction of the API servers and etcd members that are down.
@@ -182,7 +182,7 @@ impl Run {
         }
         let plan = model.with_max_pods().map_or_else(|| model.clone(), |plan| Arc::new(model.with_plan(plan)));
         let mut world = World::new(plan.clone(), &placement, key, &mut calendar);
-        world.ways_begin(replication == 0);
+        world.start_reachability_sampling(replication == 0);
         let mut simulation = Simulation::new(Engine(world));
         *simulation.future() = calendar;
         let case = placement.case(&plan);
@@ -194,7 +194,7 @@ impl Run {
     pub fn finish_detailed(mut self) -> DetailedRecord {
         let work = self.work();
         let (now, mut digest) = (self.simulation.now(), self.simulation.digest());
-        self.simulation.act(|Engine(world), calendar| world.stop_skipping_tries(now, calendar));
+        self.simulation.act(|Engine(world), calendar| world.stop_skipping_attempts(now, calendar));
         let mut world = self.simulation.model.0;
         let zone_name = |zone: ZoneId| world.model.zone_name(zone);
         let placement = PlacementRecord {
@@ -222,7 +222,7 @@ impl Run {
         measures.extend(more_measures);
         series.extend(more_series);
         balances.extend(more_balances);
-        let mut cost = RunCost::of(&world.bill, world.standing.as_deref(), &world.model, now);
+        let mut cost = RunCost::of(&world.bill, world.baseline_usage.as_deref(), &world.model, now);
         let traffic = world.traffic_results(now, &mut cost, &mut balances, &mut digest);
         measures.extend(cost.measures(&world.model));
         let outages = world.cluster.outages.results(&world.model, now);
@@ -238,7 +238,7 @@ impl Run {
             let counted_from = SimTime::ZERO + world.model.warm_up;
             measures.extend(world.karpenter.refused.measures(now, counted_from));
         }
-        measures.extend(world.cluster.probe.own_measures(now, &world.cluster.pods));
+        measures.extend(world.cluster.metrics.per_workload_measures(now, &world.cluster.pods));
         measures.extend(outages.named);
         measures.extend(world.cluster.pod_counts.replicas(&world.model, &world.cluster.deployments));
         let open_waits = world.count_open_waits(now, &mut measures);
@@ -246,7 +246,7 @@ impl Run {
         measures.extend(traffic.measures);
         world.cpu.iter_mut().for_each(|cpu| cpu.wake_all());
         let (cpu, cpu_measures) =
-            cpu_results(&world.model, &world.cluster, world.cpu.as_deref(), world.serving.as_deref());
+            cpu_results(&world.model, &world.cluster, world.cpu.as_deref(), world.traffic.as_deref());
         measures.extend(cpu_measures);
         series.extend(traffic.series);
         series.retain(|series| world.model.collection.has_series(&series.name));
@@ -254,7 +254,7 @@ impl Run {
         measures.extend(dependencies.measures);
         measures.extend(self.branches.iter().flat_map(|branches| branches.measures(&world)));
         let clients = world.metrics.requests.records();
-        let (places, closed_ways) = (world.placed_clients(), world.closed_ways());
+        let (places, closed_ways) = (world.placed_clients(), world.blocked_paths());
         let network = world.network_record(now);
         let creation = world.creation_record();
         let events = world.metrics.timeline.details(&world.model);
@@ -295,7 +295,7 @@ impl Run {
             last_pod: last_pods.remove("workload.recovery"),
             last_pods,
             unfinished: [
-                world.cluster.probe.unfinished(),
+                world.cluster.metrics.unfinished(),
                 &open_waits,
                 &traffic.unfinished,
                 &dependencies.unfinished,
@@ -330,7 +330,7 @@ impl Run {
     /// or without them.
     pub fn work(&mut self) -> u64 {
         let now = self.simulation.now();
-        let attempts = self.simulation.model.0.serving.as_mut().map_or(0, |serving| {
+        let attempts = self.simulation.model.0.traffic.as_mut().map_or(0, |serving| {
             let stream = serving.stream.at(now);
             stream.flows().iter().flat_map(|flow| &flow.windows).map(|counts| counts.sent + counts.retries).sum()
         });
@@ -393,9 +393,9 @@ fn groups_of_last_pods(model: &Model, last_pods: &BTreeMap<String, LastPod>) -> 
 impl World {
     /// Samples the demand on each control plane resource. Called once per series window.
     #[cold]
-    pub(crate) fn look_for_limits(&mut self, now: SimTime) {
+    pub(crate) fn sample_resource_demand(&mut self, now: SimTime) {
         let mut demands = Vec::with_capacity(64);
-        let mut add = |resource, total, per_second| demands.push(Wanted { resource, total, per_second });
+        let mut add = |resource, total, per_second| demands.push(ResourceDemand { resource, total, per_second });
         for server in &self.api.servers {
             add(Resource::ApiServerCpu, server.cores.busy_time().as_secs_f64(), server.cores.count() as f64);
             for level in Level::ALL.into_iter().filter(|level| *level != Level::Exempt) {
@@ -407,8 +407,8 @@ impl World {
             add(Resource::EtcdCpu, total, cores);
         }
         add(Resource::Scheduler, self.cluster.scheduler.busy_time().as_secs_f64(), 1.0);
-        let others =
-            [Component::Scheduler, Component::ControllerManager].map(|component| self.other_rates_of_leader(component));
+        let others = [Component::Scheduler, Component::ControllerManager]
+            .map(|component| self.leader_tier_parameters(component));
         for controller in Controller::ALL {
             let resource = match controller {
                 Controller::Scheduler => Resource::SchedulerClient,
@@ -427,9 +427,9 @@ impl World {
 
     /// Returns the parameters with the client rate limits of a component's leader, if its tier differs from the plan's.
     /// Only the tier affects these limits. The result is boxed because moving it takes microseconds.
-    fn other_rates_of_leader(&self, component: Component) -> Option<Box<Parameters>> {
-        let kind = self.kind_of_leader(component);
-        (kind.tier != self.model.parameters.control_plane.tier).then(|| Box::new(self.parameters_of(kind)))
+    fn leader_tier_parameters(&self, component: Component) -> Option<Box<Parameters>> {
+        let kind = self.leader_instance_kind(component);
+        (kind.tier != self.model.parameters.control_plane.tier).then(|| Box::new(self.instance_parameters(kind)))
     }
 
     /// Returns the results of application traffic. Its requests are not events, so their counts are added to the
@@ -441,10 +441,10 @@ impl World {
         balances: &mut Vec<Balance>,
         digest: &mut Digest,
     ) -> TrafficResults {
-        let Some(serving) = &mut self.serving else { return TrafficResults::default() };
+        let Some(serving) = &mut self.traffic else { return TrafficResults::default() };
         let stream = serving.stream.at(end);
         digest.handled(end, &stream.flows());
-        cost.add_traffic(&self.model, stream.flows(), self.standing.as_ref().map(|standing| standing.end), end);
+        cost.add_traffic(&self.model, stream.flows(), self.baseline_usage.as_ref().map(|standing| standing.end), end);
         balances.push(traffic::balance(stream.flows(), stream.in_flight()));
         let mut results = TrafficResults::of(&self.model, &mut serving.stream, &self.metrics, serving.last_change, end);
         crate::engine::metrics::proxies::add_measures(&self.model, serving.stream.at(end), end, &mut results.measures);

@@ -6,7 +6,7 @@ use sim_eks::Model;
 use sim_eks::aim::ClientClass;
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{ApiFailures, Blockage, DetailedRecord};
-use sim_eks::stations::network::Closure;
+use sim_eks::stations::network::BlockReason;
 use sim_kernel::SimTime;
 
 /// Returns the cause of a blocked path, as a part with amount 1.
@@ -18,10 +18,10 @@ pub(super) fn blocked(model: &Model, failures: &ApiFailures, blockage: &Blockage
     match blockage {
         Blockage::Setting(closure) => {
             let cause = match closure {
-                Closure::NoRuleInbound { .. } | Closure::NoRuleOutbound { .. } | Closure::NoRoute { .. } => {
-                    Cause::SecurityGroup
-                }
-                Closure::Dead { .. } => Cause::Fault,
+                BlockReason::NoRuleInbound { .. }
+                | BlockReason::NoRuleOutbound { .. }
+                | BlockReason::NoRoute { .. } => Cause::SecurityGroup,
+                BlockReason::Dead { .. } => Cause::Fault,
                 _ => Cause::EndpointAccess,
             };
             part(cause, format!("{closure}, so {sender} cannot reach the API server"))

@@ -4,7 +4,7 @@ use super::phases::cluster_part;
 use super::run::{Run, Window, overlap, recurs_for, seconds};
 use crate::diagnosis::{Cause, Part, Stage, Subject, api, baseline, events, faults};
 use sim_eks::aim::ClientClass;
-use sim_eks::record::{ClosedWay, EventKind, Fact, PodWait, SUBNET_IS_FULL, WaitPhase};
+use sim_eks::record::{BlockedPath, EventKind, Fact, PodWait, SUBNET_IS_FULL, WaitPhase};
 use sim_kernel::SimDuration;
 use sim_kernel::internal::CompactSort;
 
@@ -38,12 +38,12 @@ pub(super) fn api_outage(run: &Run<'_>, window: Window) -> Option<Part> {
     if let Some(part) = leaderless.filter(|part| 2.0 * part.amount > seconds(window)) {
         return Some(Part { amount: 1.0, impact: 1.0, ..part });
     }
-    let closed_for = |path: &ClosedWay| -> f64 {
+    let closed_for = |path: &BlockedPath| -> f64 {
         let closed = path.closed.iter().filter_map(|(from, until)| overlap((*from, until.unwrap_or(run.end)), window));
         closed.map(seconds).sum()
     };
     let is_from_healthy_zone =
-        |path: &ClosedWay| path.nodes.as_ref().is_some_and(|nodes| !run.has_failed(nodes.zone, window));
+        |path: &BlockedPath| path.nodes.as_ref().is_some_and(|nodes| !run.has_failed(nodes.zone, window));
     let mut paths = run.record.closed_ways.iter().enumerate().filter(|(_, path)| is_from_healthy_zone(path));
     let (index, _) = paths.find(|(_, path)| 2.0 * closed_for(path) > seconds(window))?;
     let effects = [EventKind::NodeNotReadyFalsely, EventKind::EvictionsStop];

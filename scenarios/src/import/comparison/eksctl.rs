@@ -8,7 +8,7 @@ use crate::environment::{Variables, filled_in};
 use crate::import::terraform::text_in;
 use crate::scenario::tree::{Entry, Item, Line, Node};
 use crate::yaml::{self, parse_fragment};
-use sim_eks::plan::{Cluster, NodeGroup, Wishes};
+use sim_eks::plan::{Cluster, CreationOptions, NodeGroup};
 use sim_kernel::internal::SortedMap;
 use std::path::Path;
 
@@ -53,14 +53,14 @@ pub(super) fn text_of(item: &Item) -> String {
     }
 }
 
-fn read(text: &str) -> Option<(Cluster, Wishes)> {
+fn read(text: &str) -> Option<(Cluster, CreationOptions)> {
     crate::eksctl::parse(Path::new(""), text).ok().map(|file| (file.cluster, file.wishes))
 }
 
 /// Detects edits of an eksctl file that do not affect the simulation.
 pub(super) struct NoOpDetector<'t> {
     /// The tree and the parsed cluster of each side.
-    sides: [(&'t Item, (Cluster, Wishes)); 2],
+    sides: [(&'t Item, (Cluster, CreationOptions)); 2],
 }
 
 impl<'t> NoOpDetector<'t> {
@@ -72,7 +72,7 @@ impl<'t> NoOpDetector<'t> {
 
     /// Whether both sides still parse to the same cluster with the other side's value.
     pub fn is_no_op(&self, edit: &Edit) -> bool {
-        let is_unchanged = |((config, parsed), values): (&(&Item, (Cluster, Wishes)), &Vec<Item>)| {
+        let is_unchanged = |((config, parsed), values): (&(&Item, (Cluster, CreationOptions)), &Vec<Item>)| {
             let mut config = (*config).clone();
             edits::put(&mut config, &edit.path[1..], values);
             read(&text_of(&config)).as_ref() == Some(parsed)

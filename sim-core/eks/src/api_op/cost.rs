@@ -211,15 +211,15 @@ impl ApiOp {
         let (base, codec) = match self.verb_kind() {
             Verb::Watch => return server.watch_cpu.duration(draw) * objects,
             Verb::List => {
-                let per_object = server.list_object_cpu.as_secs_f64() + encoding(bytes, server);
+                let per_object = server.list_object_cpu.as_secs_f64() + encode_seconds(bytes, server);
                 (&server.list_cpu, objects as f64 * per_object)
             }
-            Verb::Get => (&server.get_cpu, encoding(bytes, server)),
-            Verb::Delete => (&server.delete_cpu, encoding(bytes, server)),
-            Verb::Create => (&server.create_cpu, writing(bytes, server)),
-            Verb::Update => (&server.update_cpu, writing(bytes, server)),
+            Verb::Get => (&server.get_cpu, encode_seconds(bytes, server)),
+            Verb::Delete => (&server.delete_cpu, encode_seconds(bytes, server)),
+            Verb::Create => (&server.create_cpu, write_seconds(bytes, server)),
+            Verb::Update => (&server.update_cpu, write_seconds(bytes, server)),
             // The stored object is converted to JSON, merged with the patch, and then processed like an update.
-            Verb::Patch => (&server.patch_cpu, 2.0 * writing(bytes, server)),
+            Verb::Patch => (&server.patch_cpu, 2.0 * write_seconds(bytes, server)),
         };
         let speedup = if caller.speaks_protobuf() { server.protobuf_speedup } else { 1.0 };
         base.duration(draw) + SimDuration::from_secs_f64(codec / speedup)
@@ -234,12 +234,12 @@ impl ApiOp {
 }
 
 /// Returns the CPU seconds to encode an object as JSON.
-fn encoding(bytes: u64, server: &ApiServerParameters) -> f64 {
+fn encode_seconds(bytes: u64, server: &ApiServerParameters) -> f64 {
     bytes as f64 * 1e-6 / server.json_mb_per_s
 }
 
 /// Returns the CPU seconds to decode, admit, compare and encode a written JSON object.
-fn writing(bytes: u64, server: &ApiServerParameters) -> f64 {
+fn write_seconds(bytes: u64, server: &ApiServerParameters) -> f64 {
     bytes as f64 * 1e-6 / server.write_mb_per_s
 }
 

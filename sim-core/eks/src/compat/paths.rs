@@ -153,16 +153,16 @@ pub mod probes {
     pub use crate::engine::clients::outage::Outage;
     pub use crate::engine::metrics::Metrics as Probes;
     pub use crate::engine::metrics::addresses::AddressProbe;
-    pub use crate::engine::metrics::affected_zone::StruckZone;
+    pub use crate::engine::metrics::affected_zone::AffectedZoneLatency as StruckZone;
     pub use crate::engine::metrics::clients::ClientProbe;
-    pub use crate::engine::metrics::control_plane_latency::InnerProbe;
+    pub use crate::engine::metrics::control_plane_latency::ControlPlaneLatency as InnerProbe;
     pub use crate::engine::metrics::coredns::CoreDnsProbe;
     pub use crate::engine::metrics::creation::CreationProbe;
     pub use crate::engine::metrics::flow_control::FlowProbe;
     pub use crate::engine::metrics::gauge::Gauge;
     pub use crate::engine::metrics::images::ImageProbe;
-    pub use crate::engine::metrics::limits::{LimitProbe, Resource, Wanted};
-    pub use crate::engine::metrics::reachability::WayProbe;
+    pub use crate::engine::metrics::limits::{LimitProbe, Resource, ResourceDemand as Wanted};
+    pub use crate::engine::metrics::reachability::ReachabilityMetrics as WayProbe;
     pub use crate::engine::metrics::requests::RequestProbe;
     pub use crate::engine::metrics::slo::SloProbe;
     pub use crate::engine::metrics::timeline::Timeline;
@@ -195,7 +195,7 @@ pub mod probes {
         pub use crate::engine::metrics::images::ImageProbe;
     }
     pub mod limits {
-        pub use crate::engine::metrics::limits::{LimitProbe, Resource, Wanted};
+        pub use crate::engine::metrics::limits::{LimitProbe, Resource, ResourceDemand as Wanted};
     }
     pub mod requests {
         pub use crate::engine::metrics::requests::RequestProbe;
@@ -204,14 +204,14 @@ pub mod probes {
         pub use crate::engine::metrics::slo::SloProbe;
     }
     pub mod struck_zone {
-        pub use crate::engine::metrics::affected_zone::StruckZone;
+        pub use crate::engine::metrics::affected_zone::AffectedZoneLatency as StruckZone;
     }
     pub mod timeline {
         pub use crate::cause::{Cause, TimelineEventId as FactId};
         pub use crate::engine::metrics::timeline::Timeline;
     }
     pub mod ways {
-        pub use crate::engine::metrics::reachability::WayProbe;
+        pub use crate::engine::metrics::reachability::ReachabilityMetrics as WayProbe;
     }
     pub mod paths {
         pub use crate::record::{Flow, NodesAt, Path};
@@ -221,7 +221,7 @@ pub mod probes {
 pub mod stations {
     pub mod clients {
         pub mod audience {
-            pub use crate::engine::api_server::watchers::Audience;
+            pub use crate::engine::api_server::watchers::WatcherCounts as Audience;
         }
         pub mod backoff {
             pub use crate::engine::clients::backoff::Backoff;
@@ -251,15 +251,16 @@ pub mod stations {
         }
         pub mod consolidation {
             pub use crate::engine::node_autoscaling::karpenter::consolidation::{
-                BALANCED_THRESHOLD, Candidate, NOTHING, Quiet, Refused, Settled, Stakes, by_ratio, eviction_cost,
-                interleaved, score,
+                BALANCED_THRESHOLD, Candidate, ConsolidationState as Settled, NOTHING, NodeCosts as Stakes,
+                PodEventTracker as Quiet, RejectedConsolidations as Refused, by_ratio, eviction_cost, interleaved,
+                score,
             };
         }
         pub mod drain {
             pub use crate::engine::controllers::drain::Drain;
         }
         pub mod fargate {
-            pub use crate::engine::fargate::launcher::{Fargate, Turn};
+            pub use crate::engine::fargate::launcher::{Fargate, NextLaunch as Turn};
         }
         pub mod fargate_patch {
             pub use crate::engine::fargate::patching::FargatePatch;
@@ -278,8 +279,8 @@ pub mod stations {
             };
         }
         pub mod karpenter {
-            pub use crate::engine::node_autoscaling::karpenter::provisioner::{
-                Candidate, NodeClaim, Pool, Priced, most_together, pack,
+            pub use crate::engine::node_autoscaling::karpenter::bin_packing::{
+                Candidate, NodeClaim, Pool, PricedOffering as Priced, most_together, pack,
             };
             pub use crate::engine::node_autoscaling::karpenter::state::{Disruption, Karpenter, Reason, Replacement};
         }
@@ -303,17 +304,19 @@ pub mod stations {
         }
         pub mod scale_in {
             pub use crate::engine::node_autoscaling::cluster_autoscaler::scale_down::{
-                Phase, Removal, ScaleIn, utilisation,
+                Phase, Removal, ScaleDown as ScaleIn, utilisation,
             };
         }
         pub mod scan_loop {
             pub use crate::engine::node_autoscaling::cluster_autoscaler::scan_loop::ScanLoop;
         }
         pub mod volumes {
-            pub use crate::engine::controllers::volumes::{Attachment, Host, Reconciliation, Volume, Volumes};
+            pub use crate::engine::controllers::volumes::{
+                Attachment, NodeHealth as Host, Reconciliation, Volume, Volumes,
+            };
         }
         pub mod vpc_cni {
-            pub use crate::engine::network::vpc_cni::{AddressPool, PoolSettings, Want};
+            pub use crate::engine::network::vpc_cni::{AddressPool, PoolChange as Want, PoolSettings};
             pub use crate::plan::{max_pods, pods_recommended};
         }
         pub mod zonal_shift {
@@ -322,18 +325,22 @@ pub mod stations {
     }
     pub mod control_plane {
         pub use crate::engine::api_server::cores::{Cores, Job};
-        pub use crate::engine::api_server::fleet::{Fleet, Kind, Reason, Role, Roll};
+        pub use crate::engine::api_server::fleet::{Fleet, Kind, Reason, Role, RollingUpdate as Roll};
         pub use crate::engine::api_server::flow_control::{Admission, FlowControl, Seat};
         pub use crate::engine::api_server::flow_control::{Listed, Width};
         pub use crate::engine::api_server::load_balancer::Nlb;
-        pub use crate::engine::api_server::requests::{Entry, MemberCall, Passage, Request, Requests, Standing};
+        pub use crate::engine::api_server::requests::{
+            ClientPhase as Passage, Entry, MemberCall, Request, Requests, ServerPhase as Standing,
+        };
         pub use crate::engine::api_server::scaling::Scaling;
         pub use crate::engine::api_server::server::{ApiServer, EtcdLink, LinkState, Phase};
         pub use crate::engine::etcd::consensus::{Etcd, Leadership};
-        pub use crate::engine::etcd::cpu::{Done, EtcdMachines, ObjectTimes, Pace};
+        pub use crate::engine::etcd::cpu::{Completion as Done, EtcdMachines, ObjectTimes, Pace};
         pub use crate::engine::etcd::journal::Journal;
         pub use crate::engine::etcd::raft::MemberChange;
-        pub use crate::engine::etcd::raft::{Effect, Fate, Ground, Turn, View};
+        pub use crate::engine::etcd::raft::{
+            Effect, EntryStatus as Fate, RaftContext as Turn, RaftEnvironment as Ground, View,
+        };
         pub use crate::engine::etcd::revisions::Revisions;
         pub use crate::engine::etcd::storage::Database;
         pub use crate::engine::etcd::volume::LogVolumes;
@@ -348,15 +355,17 @@ pub mod stations {
             pub use crate::engine::controllers::client::ControllerClient;
         }
         pub mod cores {
-            pub use crate::engine::api_server::cores::{Cores, Job, Ring};
+            pub use crate::engine::api_server::cores::{CoreTimer as Ring, Cores, Job};
         }
         pub mod etcd {
             pub use crate::engine::etcd::consensus::{Etcd, Leadership, MemberReplacement};
             pub use crate::engine::etcd::raft::MemberChange;
-            pub use crate::engine::etcd::raft::{Effect, Fate, Ground, Proposed, Turn, View};
+            pub use crate::engine::etcd::raft::{
+                Effect, EntryStatus as Fate, Proposed, RaftContext as Turn, RaftEnvironment as Ground, View,
+            };
             pub use crate::engine::etcd::raft::{Index, Term};
             pub mod cpu {
-                pub use crate::engine::etcd::cpu::{Done, EtcdMachines, FifoCores, ObjectTimes, Pace};
+                pub use crate::engine::etcd::cpu::{Completion as Done, EtcdMachines, FifoCores, ObjectTimes, Pace};
             }
             pub mod journal {
                 pub use crate::engine::etcd::journal::Journal;
@@ -372,7 +381,7 @@ pub mod stations {
             }
         }
         pub mod fleet {
-            pub use crate::engine::api_server::fleet::{Fleet, Instance, Kind, Reason, Role, Roll};
+            pub use crate::engine::api_server::fleet::{Fleet, Instance, Kind, Reason, Role, RollingUpdate as Roll};
         }
         pub mod flow_control {
             pub use crate::engine::api_server::flow_control::{Admission, FlowControl, Seat};
@@ -389,30 +398,34 @@ pub mod stations {
             pub use crate::engine::api_server::load_balancer::Nlb;
         }
         pub mod node_lifecycle {
-            pub use crate::engine::controllers::node_lifecycle::{Look, NodeLifecycle, ZoneState};
+            pub use crate::engine::controllers::node_lifecycle::{MonitorPass as Look, NodeLifecycle, ZoneState};
         }
         pub mod placement {
             pub use crate::engine::scheduler::framework::Admits;
             pub use crate::engine::scheduler::framework::Obstacle;
             pub use crate::engine::scheduler::framework::disk_pressure;
             pub use crate::engine::scheduler::framework::is_tolerated;
-            pub use crate::engine::scheduler::framework::{Found, Placement};
+            pub use crate::engine::scheduler::framework::{Placement, SearchResult as Found};
             pub use crate::record::DecidingFilter;
         }
         pub mod pod_gc {
             pub use crate::engine::controllers::pod_gc::PodGc;
         }
         pub mod preemption {
-            pub use crate::engine::scheduler::preemption::{Amounts, Candidate, Resident, Search, covers};
+            pub use crate::engine::scheduler::preemption::{
+                Amounts, Candidate, PotentialVictim as Resident, Search, covers,
+            };
         }
         pub mod requests {
-            pub use crate::engine::api_server::requests::{Entry, MemberCall, Passage, Request, Requests, Standing};
+            pub use crate::engine::api_server::requests::{
+                ClientPhase as Passage, Entry, MemberCall, Request, Requests, ServerPhase as Standing,
+            };
         }
         pub mod scaling {
             pub use crate::engine::api_server::scaling::Scaling;
         }
         pub mod scheduler {
-            pub use crate::engine::scheduler::queue::{QueueTiming, Reasons, SchedulerQueue, Waiting};
+            pub use crate::engine::scheduler::queue::{QueueTiming, QueuedPod as Waiting, Reasons, SchedulerQueue};
         }
         pub mod watch_cache {
             pub use crate::engine::api_server::watch_cache::WatchCache;
@@ -424,27 +437,29 @@ pub mod stations {
             pub use crate::engine::controllers::work_queue::WorkQueue;
         }
         pub mod zone_taints {
-            pub use crate::engine::controllers::zone_taints::ZoneTaints;
+            pub use crate::engine::controllers::taint_queue::ZoneTaints;
         }
     }
     pub mod external_client {
         pub use crate::engine::clients::external::External;
     }
     pub mod network {
-        pub use crate::engine::clients::connections::{Connection, ConnectionState, Connections, Far, Owner};
+        pub use crate::engine::clients::connections::{Connection, ConnectionState, Connections, Owner, Peer as Far};
         pub use crate::engine::ec2::api::{Ec2Action, Ec2Api};
-        pub use crate::engine::network::dns::{Address, Addressed, Addresses, Dns};
+        pub use crate::engine::network::dns::{Address, AddressOwner as Addressed, Addresses, Dns};
         pub use crate::engine::network::interfaces::{Interface, Interfaces};
-        pub use crate::engine::network::path_failure::Breach;
+        pub use crate::engine::network::path_failure::PathFailure as Breach;
         pub use crate::engine::network::regions::Distances;
         pub use crate::engine::network::vpc::{DnsView, Site, SiteAt, SiteId, Vpc};
-        pub use crate::engine::network::zones::{Impairment, Leg, Legs, Origin, Place, Way, Zones};
-        pub use crate::record::trace::{Closure, Hop, NO_NAMES, Trace};
+        pub use crate::engine::network::zones::{Impairment, Leg, Legs, NetworkLink as Way, Origin, Place, Zones};
+        pub use crate::record::trace::{BlockReason as Closure, Hop, NO_NAMES, Trace};
         pub mod connections {
-            pub use crate::engine::clients::connections::{Connection, ConnectionState, Connections, Far, NONE, Owner};
+            pub use crate::engine::clients::connections::{
+                Connection, ConnectionState, Connections, NONE, Owner, Peer as Far,
+            };
         }
         pub mod dns {
-            pub use crate::engine::network::dns::{Address, Addressed, Addresses, Dns};
+            pub use crate::engine::network::dns::{Address, AddressOwner as Addressed, Addresses, Dns};
         }
         pub mod ec2_api {
             pub use crate::engine::ec2::api::{Ec2Action, Ec2Api};
@@ -453,20 +468,22 @@ pub mod stations {
             pub use crate::engine::network::interfaces::{Interface, Interfaces};
         }
         pub mod packet_filter {
-            pub use crate::engine::network::security_groups::{End, Passed, inbound, outbound};
+            pub use crate::engine::network::security_groups::{
+                FlowEnd as End, MatchedRule as Passed, inbound, outbound,
+            };
         }
         pub mod regions {
             pub use crate::engine::network::regions::{Distances, measured_ms, measured_regions};
         }
         pub mod trace {
-            pub use crate::record::trace::{Closure, Hop, NO_NAMES, Trace};
+            pub use crate::record::trace::{BlockReason as Closure, Hop, NO_NAMES, Trace};
         }
         pub mod vpc {
             pub use crate::engine::network::vpc::NatGateways;
-            pub use crate::engine::network::vpc::{DnsView, Site, SiteAt, SiteId, Target, Vpc, Ways};
+            pub use crate::engine::network::vpc::{DnsView, Site, SiteAccess as Ways, SiteAt, SiteId, Target, Vpc};
         }
         pub mod zones {
-            pub use crate::engine::network::zones::{Impairment, Leg, Legs, Origin, Place, Way, Zones};
+            pub use crate::engine::network::zones::{Impairment, Leg, Legs, NetworkLink as Way, Origin, Place, Zones};
         }
     }
     pub mod services {
@@ -474,21 +491,23 @@ pub mod stations {
             pub use crate::engine::controllers::pod_autoscaler::{Autoscaler, Rule, Sample};
         }
         pub mod bill {
-            pub use crate::engine::metrics::bill::{Bill, ControlPlane, Instances, Meter, Standing};
+            pub use crate::engine::metrics::bill::{BaselineBill as Standing, Bill, ControlPlane, Instances, Meter};
         }
         pub mod coredns {
             pub use crate::engine::network::coredns::{
-                CoreDns, DnsSettings, Offered, Replica, Served, serve, serve_repeated,
+                CoreDns, DnsSettings, OfferedLoad as Offered, QueryOutcome as Served, Replica, serve, serve_repeated,
             };
         }
         pub mod creation {
-            pub use crate::engine::creation::tasks::{Asking, Creation, Phase, Remote, State, Task};
+            pub use crate::engine::creation::tasks::{
+                Creation, Phase, PollingStrategy as Asking, ResourceStatus as Remote, State, Task,
+            };
         }
         pub mod daemon_set {
             pub use crate::engine::controllers::daemon_set::DaemonSet;
         }
         pub mod deployment {
-            pub use crate::engine::controllers::deployment::{Deployment, Part, Strategy};
+            pub use crate::engine::controllers::deployment::{Deployment, ReplicaSetSize as Part, Strategy};
         }
         pub mod disruption_budget {
             pub use crate::engine::controllers::disruption_budget::disruptions_allowed;
@@ -497,7 +516,9 @@ pub mod stations {
             pub use crate::engine::fargate::size::{fargate_hours, fargate_size, fargate_usd_per_hour};
         }
         pub mod identity {
-            pub use crate::engine::api_server::authentication::{Sts, TokenCache, Trouble, Verdict};
+            pub use crate::engine::api_server::authentication::{
+                Sts, StsFailure as Trouble, TokenCache, TokenReview as Verdict,
+            };
         }
         pub mod job {
             pub use crate::engine::controllers::job::{Action, Backoff, Job, Phase};
@@ -506,7 +527,9 @@ pub mod stations {
             pub use crate::engine::kubelet::load::{Load, last_scrape};
         }
         pub mod pod {
-            pub use crate::engine::cluster::pod::{Containers, Object, Owner, Pod, PodChange, Standing, Way, ZoneSet};
+            pub use crate::engine::cluster::pod::{
+                Containers, Object, Owner, Pod, PodChange, PodEndpointStatus as Standing, StartupTimes as Way, ZoneSet,
+            };
         }
         pub mod pods {
             pub use crate::engine::cluster::pod_table::Pods;
@@ -521,7 +544,9 @@ pub mod stations {
             pub use crate::engine::controllers::endpoint_slice::Service;
         }
         pub mod stateful_set {
-            pub use crate::engine::controllers::stateful_set::{Action, Loss, Member, StatefulSet};
+            pub use crate::engine::controllers::stateful_set::{
+                Action, PodLoss as Loss, StatefulPod as Member, StatefulSet,
+            };
         }
     }
     pub mod submitter {

@@ -27,7 +27,7 @@ pub(crate) mod connections;
 pub(crate) mod dial;
 pub(crate) mod exec_streams;
 pub(crate) mod external;
-pub(crate) mod handlers;
+mod handlers;
 pub(crate) mod informer;
 pub(crate) mod outage;
 pub(crate) mod runaway;

@@ -16,8 +16,8 @@
 //! `update_pod` for changes that only affect traffic and metrics. Committed writes arrive through
 //! `on_cluster_write_committed` of the controllers.
 
-pub(crate) mod handlers;
-pub(crate) mod initial;
+mod handlers;
+mod initial;
 pub(crate) mod node;
 pub(crate) mod pod;
 pub(crate) mod pod_table;
@@ -31,7 +31,7 @@ use crate::engine::controllers::deployment::Deployment;
 use crate::engine::controllers::drain::Drain;
 use crate::engine::controllers::endpoint_slice::Service;
 use crate::engine::controllers::job::Job;
-use crate::engine::controllers::node_lifecycle::{Look, NodeLifecycle};
+use crate::engine::controllers::node_lifecycle::{MonitorPass, NodeLifecycle};
 use crate::engine::controllers::pod_autoscaler::Autoscaler;
 use crate::engine::controllers::pod_gc::PodGc;
 use crate::engine::controllers::replica_set::ReplicaSet;
@@ -45,18 +45,18 @@ use crate::engine::fargate::patching::FargatePatch;
 use crate::engine::kubelet::image_store::ImageStores;
 use crate::engine::kubelet::load::Load;
 use crate::engine::kubelet::memory::Memory;
-use crate::engine::metrics::cluster::ClusterProbe;
-use crate::engine::metrics::node_scaling::ScalingProbe;
+use crate::engine::metrics::cluster::ClusterMetrics;
+use crate::engine::metrics::node_scaling::ScalingMetrics;
 use crate::engine::metrics::pod_counts::PodCounts;
 use crate::engine::metrics::pod_latency::PodLatency;
-use crate::engine::metrics::pod_waits::PodWaitProbe;
+use crate::engine::metrics::pod_waits::PodWaitTracker;
 pub(crate) use crate::engine::metrics::recovery::Wait;
 use crate::engine::metrics::service_outages::Outages;
 use crate::engine::network::vpc_cni::AddressPool;
 use crate::engine::network::zonal_shift::ZonalShift;
 use crate::engine::node_autoscaling::autoscaler::NodeAutoscaler;
 use crate::engine::node_autoscaling::karpenter::state::Karpenter;
-use crate::engine::scheduler::framework::{Found, Placement};
+use crate::engine::scheduler::framework::{Placement, SearchResult};
 use crate::engine::scheduler::preemption::Candidate;
 use crate::engine::scheduler::queue::{QueueTiming, SchedulerQueue};
 use crate::engine::settings::pull_settings;
@@ -85,7 +85,7 @@ pub struct ClusterState {
     /// The memory usage of pods whose usage differs from their request.
     pub(crate) memory: Memory,
     /// The VPC CNI's IP address pool on each node.
-    pub(crate) pools: Vec<AddressPool>,
+    pub(crate) address_pools: Vec<AddressPool>,
     pub(crate) pods: Pods,
     pub(crate) deployments: Vec<Deployment>,
     pub(crate) replica_sets: Vec<ReplicaSet>,
@@ -106,7 +106,7 @@ pub struct ClusterState {
     pub(crate) fargate: Fargate,
     pub(crate) lifecycle: NodeLifecycle,
     /// The findings of the last node monitor pass, kept to reuse their allocations.
-    pub(crate) look: Look,
+    pub(crate) monitor_pass: MonitorPass,
     pub(crate) cloud_nodes: CloudNodes,
     pub(crate) pod_gc: PodGc,
     pub(crate) drain: Drain,
@@ -119,9 +119,9 @@ pub struct ClusterState {
     pub(crate) placement: Placement,
     pub(crate) scheduler: SchedulerQueue,
     /// The result of the current scheduling cycle.
-    pub(crate) found: Found,
+    pub(crate) cycle_result: SearchResult,
     /// The preemption candidate of the current scheduling cycle.
-    pub(crate) candidate: Option<Candidate>,
+    pub(crate) preemption_candidate: Option<Candidate>,
     /// The pods that have preempted others and wait for their nominated node.
     pub(crate) nominations: Vec<Nomination>,
     /// The lowest priority of any pod. Pods at this priority skip the preemption search.
@@ -129,36 +129,36 @@ pub struct ClusterState {
     /// The API client of each controller, with its queued requests.
     pub(crate) clients: [ControllerClient<(ApiOp, Cause)>; Controller::COUNT],
     /// The controllers' work queues.
-    pub(crate) work: [WorkQueue; Controller::COUNT],
+    pub(crate) work_queues: [WorkQueue; Controller::COUNT],
     /// The pods that the node lifecycle controller still has to mark unready, by node.
-    pub(crate) marking: Vec<(NodeId, Vec<PodId>)>,
+    pub(crate) pods_to_mark_unready: Vec<(NodeId, Vec<PodId>)>,
     /// The time of the next poll of the taint queues.
-    pub(crate) taint_alarm: Option<SimTime>,
-    pub(crate) probe: ClusterProbe,
+    pub(crate) next_taint_poll: Option<SimTime>,
+    pub(crate) metrics: ClusterMetrics,
     /// The time that each service is down or degraded.
     pub(crate) outages: Outages,
     pub(crate) pod_counts: PodCounts,
     /// The pod that ended the longest wait of each kind.
     pub(crate) last_pods: std::collections::BTreeMap<Wait, LastPod>,
     /// The reasons why replicas are not serving.
-    pub(crate) pod_waits: PodWaitProbe,
+    pub(crate) pod_waits: PodWaitTracker,
     pub(crate) latency: PodLatency,
     /// The state that Karpenter and the Cluster Autoscaler have in common.
     pub(crate) autoscaler: NodeAutoscaler,
-    pub(crate) scaling: ScalingProbe,
+    pub(crate) scaling: ScalingMetrics,
     /// The account's EC2 rate limit on instance launches.
     pub(crate) run_instances: TokenBucket,
     pub(crate) spot_at_risk: Vec<AtRisk>,
     /// Pods whose last endpoint change the kube-proxies of these zones have missed.
-    pub(crate) unheard: Vec<(ZoneSet, PodId)>,
+    pub(crate) stale_endpoints: Vec<(ZoneSet, PodId)>,
     /// The zones that most other zones cannot reach.
     pub(crate) cut_off: ZoneSet,
-    gone: usize,
+    removed_pods: usize,
 }
 
 /// A periodic timer that a leader starts.
 #[derive(Clone, Copy)]
-pub(crate) enum Clock {
+pub(crate) enum LeaderTimer {
     /// The node monitor pass.
     NodeMonitor,
     /// The poll of the taint queues.
@@ -173,7 +173,7 @@ pub(crate) enum Clock {
 
 const PHASE: Purpose = Purpose::new("cluster/phase");
 
-impl Clock {
+impl LeaderTimer {
     /// Returns the first tick of a timer that a leader starts at `now`. At time 0 the phase is uniform over the period.
     /// Later, timers start within a short startup delay, so that they never tick at the same instant.
     pub(crate) fn first_tick(
@@ -235,7 +235,7 @@ impl ClusterState {
             images: Images::of(plan),
             image_stores: ImageStores::new(pull_settings(&parameters.image)),
             memory: Memory::default(),
-            pools: Vec::new(),
+            address_pools: Vec::new(),
             pods: Pods::default(),
             deployments: planned().map(|(id, _, size)| Deployment::new(size, ReplicaSetId(id))).collect(),
             replica_sets: planned().map(|(id, planned, size)| replica_set(id, planned, size)).collect(),
@@ -249,7 +249,7 @@ impl ClusterState {
             groups: plan.cluster.node_groups.iter().map(|group| node_group(group, plan, starts_empty)).collect(),
             fargate: fargate_at_start(plan, starts_empty),
             lifecycle: NodeLifecycle::new(&parameters.node_lifecycle, zones),
-            look: Look::default(),
+            monitor_pass: MonitorPass::default(),
             cloud_nodes: CloudNodes::default(),
             drain: Drain::default(),
             patch: FargatePatch::default(),
@@ -258,32 +258,32 @@ impl ClusterState {
             shift: ZonalShift::default(),
             placement: Placement::of_model(plan),
             scheduler: SchedulerQueue::new(queue_timing(plan), SimTime::ZERO),
-            found: Found::default(),
-            candidate: None,
+            cycle_result: SearchResult::default(),
+            preemption_candidate: None,
             nominations: Vec::new(),
             lowest_priority: lowest_priority(plan),
             clients: Controller::ALL.map(|controller| client(plan, controller)),
-            work: Controller::ALL.map(|controller| work_queue(plan, controller)),
-            marking: Vec::new(),
-            taint_alarm: None,
-            probe: ClusterProbe::new(plan),
+            work_queues: Controller::ALL.map(|controller| work_queue(plan, controller)),
+            pods_to_mark_unready: Vec::new(),
+            next_taint_poll: None,
+            metrics: ClusterMetrics::new(plan),
             outages: Outages::default(),
             pod_counts: PodCounts::default(),
             last_pods: std::collections::BTreeMap::new(),
-            pod_waits: PodWaitProbe::new(plan),
+            pod_waits: PodWaitTracker::new(plan),
             latency: PodLatency::new(plan),
             autoscaler: NodeAutoscaler::default(),
-            scaling: ScalingProbe::new(plan),
+            scaling: ScalingMetrics::new(plan),
             run_instances: TokenBucket::per_second(
                 parameters.ec2.run_instances_rate,
                 parameters.ec2.run_instances_burst,
             ),
             spot_at_risk: Vec::new(),
-            unheard: Vec::new(),
+            stale_endpoints: Vec::new(),
             cut_off: ZoneSet::default(),
-            gone: 0,
+            removed_pods: 0,
         };
-        state.fill(plan, key, karpenter, joins);
+        state.populate(plan, key, karpenter, joins);
         state.outages = Outages::new(plan, &state.deployments);
         state
     }
@@ -310,12 +310,12 @@ impl ClusterState {
 
     /// Returns the number of pods that have been removed.
     pub fn gone(&self) -> usize {
-        self.gone
+        self.removed_pods
     }
 
     /// Returns the number of pod objects.
     pub fn pod_objects(&self) -> u64 {
-        (self.pods.len() - self.gone) as u64
+        (self.pods.len() - self.removed_pods) as u64
     }
 
     /// Adds a node. Its Node object follows once its kubelet registers.
@@ -329,7 +329,7 @@ impl ClusterState {
             self.image_stores.limit(NodeId(self.node_count()), qps, burst);
         }
         self.nodes.push(node);
-        self.pools.push(AddressPool::new(SimTime::ZERO));
+        self.address_pools.push(AddressPool::new(SimTime::ZERO));
     }
 
     /// Returns the workload id of a DaemonSet. DaemonSets follow all other workloads.
@@ -357,16 +357,16 @@ impl ClusterState {
     }
 
     /// Counts the removal of a pod object.
-    pub(crate) fn forget_pod(&mut self, workload: WorkloadId, was_pending: bool) {
+    fn forget_pod(&mut self, workload: WorkloadId, was_pending: bool) {
         self.pods.loses_object(workload);
-        self.gone += 1;
-        self.probe.pod_is_gone(was_pending);
+        self.removed_pods += 1;
+        self.metrics.on_pod_removed(was_pending);
     }
 
     /// Returns the conservation checks: everything that entered a queue or table has left it, was dropped, or is still
     /// in it.
-    pub(crate) fn balances(&self, plan: &Plan) -> Vec<Balance> {
-        let mut balances = self.probe.balances(&self.nodes, &self.pods);
+    fn balances(&self, plan: &Plan) -> Vec<Balance> {
+        let mut balances = self.metrics.balances(&self.nodes, &self.pods);
         if !plan.cluster.fargate_profiles.is_empty() {
             balances.push(self.fargate.balance());
         }
@@ -386,7 +386,7 @@ impl ClusterState {
         for controller in Controller::ALL.into_iter().filter(is_listed) {
             let name = controller.name();
             balances.push(self.clients[controller.index()].balance(format!("requests of the {name}")));
-            balances.push(self.work[controller.index()].balance(format!("work queue of the {name}")));
+            balances.push(self.work_queues[controller.index()].balance(format!("work queue of the {name}")));
         }
         balances
     }
@@ -427,11 +427,11 @@ impl ClusterState {
     ) -> (Vec<Measure>, Vec<Series>, Vec<Balance>) {
         let stateful = self.stateful_sets.iter().filter_map(StatefulSet::updating_since);
         let rollout = self.deployments.iter().filter_map(Deployment::updating_since).chain(stateful).min();
-        self.probe.updates_stay(end, rollout, control_plane_update);
-        let mut measures = self.probe.measures(end, &self.pods);
+        self.metrics.close_unfinished_updates(end, rollout, control_plane_update);
+        let mut measures = self.metrics.measures(end, &self.pods);
         measures.extend(self.latency.measures());
         measures.extend(self.scaling.measures(end));
-        let series = self.probe.series(model, end);
+        let series = self.metrics.series(model, end);
         let balances = self.balances(model);
         (measures, series, balances)
     }

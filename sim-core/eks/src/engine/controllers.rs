@@ -14,7 +14,7 @@
 //! | `stateful_set`, `daemon_set`, `daemon_set_view`, `job`, `cron_job` | the other workload kinds |
 //! | `pod_autoscaler` | the HorizontalPodAutoscaler and its metrics |
 //! | `endpoint_slice`, `volumes` | EndpointSlices; the attach-detach controller |
-//! | `node_lifecycle`, `taint_queue`, `taint_eviction`, `cloud_node`, `pod_gc` | the response to failed nodes |
+//! | `handle_node_lifecycle_event`, `taint_queue`, `taint_eviction`, `cloud_node`, `pod_gc` | the response to failed nodes |
 //! | `budgets`, `budget_view`, `disruption_budget`, `drain`, `quotas` | evictions and ResourceQuota admission |
 //! | `state`, `events` | policies compiled from the model; timeline events |
 //!
@@ -26,30 +26,30 @@
 //! - `queue_request`, `request_pod_deletion` and `request_eviction`, for components that send requests;
 //! - `budget_view` and `daemon_set_view`, for read-only queries.
 
-pub(crate) mod argo_rollout;
+mod argo_rollout;
 pub(crate) mod budget_view;
-pub(crate) mod budgets;
+mod budgets;
 pub(crate) mod client;
 pub(crate) mod cloud_node;
-pub(crate) mod cron_job;
+mod cron_job;
 pub(crate) mod daemon_set;
 pub(crate) mod daemon_set_view;
 pub(crate) mod deployment;
 pub(crate) mod disruption_budget;
 pub(crate) mod drain;
 pub(crate) mod endpoint_slice;
-pub(crate) mod events;
-pub(crate) mod handlers;
+mod events;
+mod handlers;
 pub(crate) mod job;
 pub(crate) mod node_lifecycle;
 pub(crate) mod pod_autoscaler;
 pub(crate) mod pod_gc;
-pub(crate) mod quotas;
+mod quotas;
 pub(crate) mod replica_set;
-pub(crate) mod scale_down;
+mod scale_down;
 pub(crate) mod state;
 pub(crate) mod stateful_set;
-pub(crate) mod taint_eviction;
+mod taint_eviction;
+pub(crate) mod taint_queue;
 pub(crate) mod volumes;
 pub(crate) mod work_queue;
-pub(crate) mod zone_taints;

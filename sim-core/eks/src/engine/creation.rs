@@ -18,7 +18,7 @@
 //! Entry points: `start_cluster_creation`, `handle_creation_event`, `record_node_join_time`,
 //! `notify_eksctl_of_ready_node` and `creation_record`.
 
-pub(crate) mod handlers;
-pub(crate) mod listing;
+mod handlers;
+mod listing;
 mod record;
 pub(crate) mod tasks;

@@ -16,5 +16,5 @@
 //! for timers.
 
 pub(crate) mod failover;
-pub(crate) mod handlers;
+mod handlers;
 pub(crate) mod state;

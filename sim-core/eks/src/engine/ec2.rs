@@ -14,7 +14,7 @@
 //! | `capacity` | whether a launch would succeed, and why not |
 //! | `membership` | which instances are in service, and which to remove |
 //! | `boot` | boot times by AMI and instance family |
-//! | `group_update` | the state of a managed node group update |
+//! | `handle_group_update_event` | the state of a managed node group update |
 //! | `api` | throttling of the VPC CNI's calls to EC2 |
 //!
 //! Entry points: `handle_instance_event`, `reconcile_node_group`, `set_desired_size`, `request_instance`,
@@ -24,7 +24,7 @@
 pub(crate) mod api;
 pub(crate) mod auto_scaling_group;
 pub(crate) mod boot;
-pub(crate) mod capacity;
+mod capacity;
 pub(crate) mod group_update;
-pub(crate) mod handlers;
-pub(crate) mod membership;
+mod handlers;
+mod membership;

@@ -28,12 +28,12 @@
 //! - Events: `handle_etcd_event`, `handle_etcd_member_event` and `handle_etcd_storage_event`.
 //! - `etcd_links` and `etcd_database` borrow the state for connections and for database maintenance.
 
-pub(crate) mod batching;
+mod batching;
 pub(crate) mod consensus;
 pub(crate) mod cpu;
-pub(crate) mod disk;
-pub(crate) mod environment;
-pub(crate) mod handlers;
+mod disk;
+mod environment;
+mod handlers;
 pub(crate) mod journal;
 pub(crate) mod raft;
 pub(crate) mod revisions;

@@ -38,10 +38,10 @@ pub enum Event {
     /// An API server runs out of memory. Payload: server, server generation.
     OutOfMemory(ApiServerId, u32),
     /// An API server redistributes seats among its priority levels.
-    SeatsShared(ApiServerId),
+    RebalanceSeats(ApiServerId),
     /// A write releases the final seats that it held to notify watchers. Payload: server, priority level, seats, server
     /// generation.
-    LastSeats(ApiServerId, Level, u16, u32),
+    ReleaseFinalSeats(ApiServerId, Level, u16, u32),
     /// A request times out in the queue of its priority level.
     QueueDeadline(RequestRef),
     /// A client connection advances by one step.
@@ -51,9 +51,9 @@ pub enum Event {
     /// An event of a kubelet's watches. Payload: node, informer generation, step.
     Watches(NodeId, u32, WatchStep),
     /// An event of an in-cluster API client. Payload: worker index, process or informer generation, step.
-    Workload(u32, u32, WorkloadStep),
+    InClusterClient(u32, u32, WorkloadStep),
     /// An administrator or a CI system starts a command. Payload: client index, command number.
-    External(u32, u32),
+    ExternalCommand(u32, u32),
     /// A CI job retries. Payload: client index, job number.
     CiRetry(u32, u32),
     /// A raft message arrives or a raft timer fires.
@@ -78,7 +78,7 @@ pub enum Event {
     /// An event of a `kubectl exec` stream. Payload: slot, slot generation, step.
     Stream(u32, u32, StreamStep),
     /// An endpoint access update advances by one step. Payload: update number, step.
-    Access(u32, AccessStep),
+    EndpointAccessUpdate(u32, AccessStep),
     /// A change to an EKS network interface reaches DNS or the `kubernetes` Service. Payload: interface index,
     /// generation, step.
     Interface(u8, u32, InterfaceStep),
@@ -87,7 +87,7 @@ pub enum Event {
     /// EKS checks the load of a standard-tier control plane.
     Scaling,
     /// A rolling replacement of the API servers checks whether it can proceed. Payload: its generation.
-    Roll(u32),
+    RollingReplacement(u32),
     /// EKS upgrades a control plane whose version is out of support. Payload: attempt number.
     SupportEnded(u32),
     /// A fault or change starts. Payload: its index in the plan.
@@ -95,7 +95,7 @@ pub enum Event {
     /// A planned fault reaches the end of its duration.
     StepEnds,
     /// A change is retried because the API server did not accept it. Payload: its index in the plan.
-    StepAgain(u32),
+    RetryStep(u32),
     /// A timer of the node lifecycle controller fires. Payload: leader generation, timer.
     NodeLifecycle(u32, NodeLifecycleClock),
     /// The tolerations of some pods on a node expire.
@@ -111,7 +111,7 @@ pub enum Event {
     /// A key is added to a controller's work queue. Payload: controller, key, leader generation.
     Work(Controller, u32, u32),
     /// The scheduler observes an unscheduled pod. Payload: pod, leader generation.
-    SchedulerHears(PodId, u32),
+    UnscheduledPodObserved(PodId, u32),
     /// A scheduler timer fires. Payload: leader generation, timer.
     Scheduler(u32, SchedulerClock),
     /// The churn client is due to delete pods. Payload: the sequence number of the tick.
@@ -119,7 +119,7 @@ pub enum Event {
     /// A pod from the pod trace is submitted. Payload: row index.
     PodArrives(u32),
     /// A pod from the pod trace is resubmitted. Payload: row index.
-    SubmitAgain(u32),
+    ResubmitPod(u32),
     /// A pod's lifecycle advances by one step. Payload: pod, pod generation, step.
     Pod(PodId, u32, PodStep),
     /// An instance's lifecycle advances by one step. Payload: node, instance generation, step.
@@ -127,7 +127,7 @@ pub enum Event {
     /// An event of a node's VPC CNI address pool. Payload: node, instance generation, step.
     AddressPool(NodeId, u32, PoolStep),
     /// A node's image pulls make progress. Payload: node, instance generation, timer generation.
-    Images(NodeId, u32, u32),
+    ImagePullProgress(NodeId, u32, u32),
     /// A node group reconciles its size with its desired capacity.
     NodeGroup(GroupId),
     /// A node group checks whether its zones are balanced.
@@ -171,7 +171,7 @@ pub enum Event {
     /// A timer of the node CPU model fires.
     Cpu(CpuStep),
     /// An API request on the fast path has been served.
-    Resampled(RequestRef),
+    FastPathResponse(RequestRef),
 }
 
 /// A timer of the node CPU model.

@@ -17,8 +17,8 @@
 //! Entry points: `start_fargate_scheduler`, `handle_fargate_event`, `on_fargate_pod_created`, `on_micro_vm_ready`,
 //! `on_micro_vm_terminated` and `start_fargate_patching`.
 
-pub(crate) mod handlers;
-pub(crate) mod initial;
+mod handlers;
 pub(crate) mod launcher;
+mod micro_vm;
 pub(crate) mod patching;
 pub(crate) mod size;

@@ -19,10 +19,10 @@
 //! Entry points: `start_steps`, `handle_step_event`, `end_faults` and `check_stop_condition`. A new kind of fault needs
 //! an arm in `apply_effect` and `revert_effect`, or a query in the component that it affects.
 
-pub(crate) mod alarm;
-pub(crate) mod effects;
+mod alarm;
+mod effects;
 pub(crate) mod handlers;
-pub(crate) mod messages;
-pub(crate) mod selector;
+mod messages;
+mod selector;
 pub(crate) mod state;
-pub(crate) mod stress;
+mod stress;

@@ -26,13 +26,13 @@
 
 pub(crate) mod client;
 pub(crate) mod cpu;
-pub(crate) mod handlers;
-pub(crate) mod image_puller;
+mod handlers;
+mod image_puller;
 pub(crate) mod image_store;
 pub(crate) mod load;
 pub(crate) mod memory;
-pub(crate) mod node_memory;
+mod node_memory;
 pub(crate) mod pod_startup;
 pub(crate) mod registry;
-pub(crate) mod startup_probes;
-pub(crate) mod view;
+mod startup_probes;
+mod view;

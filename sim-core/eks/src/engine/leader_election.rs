@@ -12,6 +12,6 @@
 //! Entry points: `leader`, `start_leader_election`, `handle_candidate_event`, `on_leader_lease_committed`,
 //! `on_leader_lease_response` and `stop_candidate`.
 
-pub(crate) mod candidates;
-pub(crate) mod handlers;
+mod candidates;
+mod handlers;
 pub(crate) mod lease;

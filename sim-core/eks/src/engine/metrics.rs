@@ -23,9 +23,9 @@
 
 pub(crate) mod addresses;
 pub(crate) mod affected_zone;
-pub(crate) mod api_causes;
+mod api_causes;
 pub(crate) mod bill;
-pub(crate) mod bursts;
+mod bursts;
 pub(crate) mod clients;
 pub(crate) mod cluster;
 pub(crate) mod control_plane_latency;
@@ -50,7 +50,7 @@ pub(crate) mod recovery;
 pub(crate) mod replica_loss;
 pub(crate) mod requests;
 pub(crate) mod servers;
-pub(crate) mod service_connections;
+mod service_connections;
 pub(crate) mod service_outages;
 pub(crate) mod slo;
 pub(crate) mod timeline;
@@ -59,16 +59,16 @@ pub(crate) mod traffic;
 use crate::collection::Collection;
 use crate::plan::Plan;
 use addresses::AddressProbe;
-use affected_zone::StruckZone;
+use affected_zone::AffectedZoneLatency;
 use clients::ClientProbe;
-use control_plane_latency::InnerProbe;
+use control_plane_latency::ControlPlaneLatency;
 use coredns::CoreDnsProbe;
 use coredns::Repeats;
 use creation::CreationProbe;
 use flow_control::FlowProbe;
 use images::ImageProbe;
 use limits::LimitProbe;
-use reachability::WayProbe;
+use reachability::ReachabilityMetrics;
 use requests::RequestProbe;
 use sim_kernel::SimTime;
 use slo::SloProbe;
@@ -80,9 +80,9 @@ pub struct Metrics {
     /// The failed requests of each source of traffic.
     pub(crate) bursts: Vec<bursts::Bursts>,
     /// The pods behind each Service over time.
-    pub(crate) servers: servers::ServerProbe,
+    pub(crate) servers: servers::ServerHistory,
     /// The causes of failed API requests, and the API server CPU time by client.
-    pub(crate) api_causes: api_causes::ApiCauseProbe,
+    pub(crate) api_causes: api_causes::ApiCauseCollector,
     /// The events of the run and their causes.
     pub timeline: Timeline,
     /// API requests by client class.
@@ -90,11 +90,11 @@ pub struct Metrics {
     /// API requests by named client.
     pub clients: ClientProbe,
     /// The reachability of the API endpoint from each site.
-    pub ways: WayProbe,
+    pub ways: ReachabilityMetrics,
     /// The latency of API calls as the Kubernetes SLOs define it.
     pub slo: SloProbe,
     /// Kubelet request latency inside and outside the zones that faults target.
-    pub struck_zone: StruckZone,
+    pub struck_zone: AffectedZoneLatency,
     /// Rejections and queue waits of API Priority and Fairness.
     pub flow: FlowProbe,
     /// The demand on each control plane resource.
@@ -108,7 +108,7 @@ pub struct Metrics {
     /// Image pulls.
     pub images: ImageProbe,
     /// The latency of etcd alone, and the lag of watches.
-    pub inner: InnerProbe,
+    pub inner: ControlPlaneLatency,
 }
 
 impl Metrics {
@@ -123,20 +123,20 @@ impl Metrics {
         let counted_from = SimTime::ZERO + plan.warm_up;
         Metrics {
             bursts: vec![bursts::Bursts::default(); plan.traffic.sources.len()],
-            servers: servers::ServerProbe::new(plan.traffic.servers.len()),
-            api_causes: api_causes::ApiCauseProbe::new(plan),
+            servers: servers::ServerHistory::new(plan.traffic.servers.len()),
+            api_causes: api_causes::ApiCauseCollector::new(plan),
             timeline: Timeline::new(off),
             requests: RequestProbe::new(plan.window(), counted_from, off).collecting(collection),
             clients: ClientProbe::new(plan).with_latency(has_latency),
-            ways: WayProbe::new(plan),
+            ways: ReachabilityMetrics::new(plan),
             slo: SloProbe::new(counted_from, !has_latency),
-            struck_zone: StruckZone::new(plan).with_latency(has_latency),
+            struck_zone: AffectedZoneLatency::new(plan).with_latency(has_latency),
             flow: FlowProbe::new(counted_from, off),
             limits: LimitProbe::new(plan.window(), counted_from, off),
             addresses: AddressProbe::default(),
             creation: CreationProbe::default(),
             coredns: CoreDnsProbe::new(counted_from, Repeats::of(&plan.parameters.coredns)),
-            inner: InnerProbe::new(counted_from, !has_latency),
+            inner: ControlPlaneLatency::new(counted_from, !has_latency),
             images: ImageProbe::new(counted_from, off),
         }
     }

@@ -2,7 +2,7 @@
 //! user guides, and aws/amazon-vpc-cni-k8s for address pools.
 //!
 //! Reachability is decided in two steps, each in one place. Routes and security rules say what a new connection may do
-//! (`Vpc::ways`, recomputed after a change). `NetworkView::path_failure` says what on the path has failed. Connections,
+//! (`Vpc::access`, recomputed after a change). `NetworkView::path_failure` says what on the path has failed. Connections,
 //! requests and `ekssim paths` all use these two, so they cannot disagree.
 //!
 //! Not modelled: the latency, bandwidth and port limits of NAT gateways and VPC endpoints, the VPC CNI's read-only EC2
@@ -31,7 +31,7 @@ pub(crate) mod dns;
 pub(crate) mod handlers;
 pub(crate) mod interfaces;
 pub(crate) mod path_failure;
-pub(crate) mod paths;
+mod paths;
 pub(crate) mod pod_link;
 pub(crate) mod regions;
 pub(crate) mod security_groups;

@@ -14,7 +14,7 @@
 //! | `autoscaler` | the unschedulable pods, the leases, and fitting pods onto nodes |
 //! | `cluster_view` | the read-only queries that both autoscalers use |
 //! | `simulation` | moving pods off nodes temporarily, to test a removal |
-//! | `cluster_autoscaler`, `karpenter` | the state, decisions and handlers of each autoscaler |
+//! | `handle_cluster_autoscaler_event`, `karpenter` | the state, decisions and handlers of each autoscaler |
 //! | `handlers` | tracking unschedulable pods, leader election, and the check that a leader can act |
 //!
 //! Entry points: `start_node_autoscalers`, `on_pod_unschedulable`, `on_unschedulable_pod_resolved`,
@@ -23,6 +23,6 @@
 pub(crate) mod autoscaler;
 pub(crate) mod cluster_autoscaler;
 pub(crate) mod cluster_view;
-pub(crate) mod handlers;
+mod handlers;
 pub(crate) mod karpenter;
-pub(crate) mod simulation;
+mod simulation;

@@ -23,9 +23,9 @@
 //! `on_binding_failed` for the outcome of a binding.
 
 pub(crate) mod capacity;
-pub(crate) mod cycle;
+mod cycle;
 pub(crate) mod framework;
-pub(crate) mod handlers;
+mod handlers;
 pub(crate) mod preemption;
 pub(crate) mod queue;
 pub(crate) mod unschedulable;

@@ -20,9 +20,9 @@
 //! Entry points: `start_traffic`, `handle_traffic_event`, `sync_pod_to_traffic`, `sync_endpoint_to_traffic`,
 //! `sync_node_to_traffic`, `sync_traffic_environment` and `run_pre_stop_hook`.
 
-pub(crate) mod aggregation;
-pub(crate) mod dns_lookups;
-pub(crate) mod fail_open;
-pub(crate) mod handlers;
-pub(crate) mod proxies;
+mod aggregation;
+mod dns_lookups;
+mod fail_open;
+mod handlers;
+mod proxies;
 pub(crate) mod state;

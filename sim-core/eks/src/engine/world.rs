@@ -11,13 +11,13 @@ use crate::engine::clients::state::Clients;
 use crate::engine::cluster::ClusterState;
 use crate::engine::controllers::state::Controllers;
 use crate::engine::creation::tasks::Creation;
-use crate::engine::dependencies::state::Tracked;
+use crate::engine::dependencies::state::TrackedDependency;
 use crate::engine::etcd::state::EtcdCluster;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::state::Faults;
 use crate::engine::kubelet::cpu::Cpu;
 use crate::engine::metrics::Metrics;
-use crate::engine::metrics::bill::{Bill, Standing};
+use crate::engine::metrics::bill::{BaselineBill, Bill};
 use crate::engine::network::dns::Addresses;
 use crate::engine::network::state::Network;
 use crate::engine::network::vpc::Vpc;
@@ -68,9 +68,9 @@ pub struct World {
     /// Karpenter's state.
     pub(crate) karpenter: Karpenter,
     /// The link to the application traffic, if the model has any.
-    pub(crate) serving: Option<Box<Serving>>,
+    pub(crate) traffic: Option<Box<Serving>>,
     /// Databases and other services outside the cluster.
-    pub(crate) dependencies: Vec<Tracked>,
+    pub(crate) dependencies: Vec<TrackedDependency>,
     /// The CPU of the nodes, if anything uses it.
     pub(crate) cpu: Option<Box<Cpu>>,
     /// The creation tasks, if the run creates the cluster.
@@ -80,7 +80,7 @@ pub struct World {
     /// The billable usage so far.
     pub(crate) bill: Bill,
     /// The billable usage before the first fault or change.
-    pub(crate) standing: Option<Box<Standing>>,
+    pub(crate) baseline_usage: Option<Box<BaselineBill>>,
     /// The metrics collectors and the timeline.
     pub(crate) metrics: Metrics,
 }
@@ -111,26 +111,26 @@ impl World {
             controllers: Controllers::new(&model),
             cluster_autoscaler: ClusterAutoscaler::new(model.cluster.node_groups.len()),
             karpenter,
-            serving: None,
+            traffic: None,
             cpu: None,
             dependencies: dependencies::state::of(&model, key),
-            creation: tasks(&model),
+            creation: creation_tasks(&model),
             faults: Faults::new(&model),
-            bill: bill(&model),
-            standing: None,
+            bill: new_bill(&model),
+            baseline_usage: None,
             metrics: Metrics::collecting(&model, model.collection),
             vpc,
             model,
             key,
         };
-        world.begin(calendar);
+        world.start_components(calendar);
         world
     }
 
     /// Starts every component. Periodic timers start at a random phase, as in a cluster that has been running for a
     /// while.
-    fn begin(&mut self, calendar: &mut Calendar) {
-        self.steady_state_begins();
+    fn start_components(&mut self, calendar: &mut Calendar) {
+        self.start_fast_path();
         for component in Component::ALL {
             let loopbacks = self.server_ids().map(|server| self.open_loopback(component, server)).collect();
             self.api.loopbacks.push(loopbacks);
@@ -140,40 +140,40 @@ impl World {
             self.api.servers[server.index()].flow_control.is_in_its_rounds(phase);
         }
         self.begin_pod_waits();
-        self.address_pools_begin(calendar);
-        self.nat_gateways_begin();
-        self.bill_begins();
-        self.checks_run(calendar);
-        self.note_locked_out(SimTime::ZERO);
-        self.scaling_runs(calendar);
-        self.support_runs_out(calendar);
-        self.kubelets_run(calendar);
+        self.start_address_pools(calendar);
+        self.start_nat_gateways();
+        self.start_billing();
+        self.start_nlb_health_checks(calendar);
+        self.record_locked_out_sites(SimTime::ZERO);
+        self.start_control_plane_scaling(calendar);
+        self.schedule_forced_upgrade(calendar);
+        self.start_kubelets(calendar);
         self.api.fill_token_caches(&self.model.parameters, self.key, &self.clients, &self.connections);
-        self.workloads_run(calendar);
-        self.candidates_run(calendar);
+        self.start_workload_clients(calendar);
+        self.start_leader_election(calendar);
         for component in Component::ALL {
-            self.component_acts(SimTime::ZERO, component, calendar);
+            self.on_started_leading(SimTime::ZERO, component, calendar);
         }
         for client in 0..self.clients.externals.len() as u32 {
-            self.external_waits(SimTime::ZERO, client, calendar);
+            self.schedule_next_command(SimTime::ZERO, client, calendar);
         }
         self.api.webhooks.initialize(&self.model, &self.cluster);
-        self.dns_begins();
-        self.daemon_sets_wait(calendar);
-        self.creation_begins(calendar);
-        self.jobs_wait(calendar);
-        self.gates_at_start(calendar);
-        self.memory_begins(calendar);
-        self.observed_crash_loops_begin(calendar);
-        self.pod_trace_begins(calendar);
-        self.churn_begins(calendar);
-        self.node_autoscaler_begins(calendar);
-        self.traffic_begins(calendar);
-        self.cpu_begins(calendar);
-        self.steps_begin(calendar);
-        self.stop_conditions_begin(calendar);
+        self.start_coredns();
+        self.schedule_daemon_set_creations(calendar);
+        self.start_cluster_creation(calendar);
+        self.schedule_job_creations(calendar);
+        self.start_scheduling_gates(calendar);
+        self.start_memory_tracking(calendar);
+        self.start_observed_crash_loops(calendar);
+        self.start_pod_trace(calendar);
+        self.start_churn(calendar);
+        self.start_node_autoscalers(calendar);
+        self.start_traffic(calendar);
+        self.start_cpu_model(calendar);
+        self.start_steps(calendar);
+        self.start_stop_conditions(calendar);
         self.etcd_database().start(calendar);
-        self.etcd_turn(SimTime::ZERO, None, calendar, |etcd, turn| etcd.begin(turn));
+        self.step_raft(SimTime::ZERO, None, calendar, |etcd, turn| etcd.begin(turn));
     }
 
     /// Returns the IDs of all API servers.
@@ -187,7 +187,7 @@ impl World {
     }
 
     /// Applies a write that etcd has committed, and notifies its watchers.
-    pub(crate) fn committed(
+    pub(crate) fn on_write_committed(
         &mut self,
         now: SimTime,
         op: ApiOp,
@@ -195,18 +195,18 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        self.fan_out(now, op, calendar);
+        self.fan_out_to_watchers(now, op, calendar);
         match op {
             ApiOp::RenewLeadership(..) | ApiOp::AcquireLeadership(..) => {
-                self.leadership_committed(now, op, started_at, calendar)
+                self.on_leader_lease_committed(now, op, started_at, calendar)
             }
             ApiOp::ReadLeadership(..) | ApiOp::Get(_) | ApiOp::List(_) | ApiOp::Apply(_) | ApiOp::Workload(..) => {}
-            _ => self.cluster_committed(now, op, cause, calendar),
+            _ => self.on_cluster_write_committed(now, op, cause, calendar),
         }
     }
 
     /// Passes the outcome of an API request to the component that sent it.
-    pub(crate) fn answered(
+    pub(crate) fn on_api_response(
         &mut self,
         now: SimTime,
         caller: Caller,
@@ -217,27 +217,29 @@ impl World {
     ) {
         match (caller, op) {
             (Caller::Kubelet(node), ApiOp::RenewLease(_) | ApiOp::ReportStatus(_) | ApiOp::RegisterNode(_)) => {
-                self.kubelet_answered(now, node, op, outcome, cause, calendar);
+                self.on_kubelet_response(now, node, op, outcome, cause, calendar);
             }
-            (Caller::Submitter(_) | Caller::Churn(_), _) => self.submitter_answered(now, caller, op, outcome, calendar),
+            (Caller::Submitter(_) | Caller::Churn(_), _) => {
+                self.on_submitter_response(now, caller, op, outcome, calendar)
+            }
             (Caller::Kubelet(node), ApiOp::ListWatched(_) | ApiOp::BeginWatches(_)) => {
-                self.kubelet_watch_answered(now, node, op, outcome, calendar);
+                self.on_kubelet_watch_response(now, node, op, outcome, calendar);
             }
-            (Caller::Workload(worker), _) => self.workload_answered(now, worker, op, outcome, calendar),
+            (Caller::Workload(worker), _) => self.on_worker_response(now, worker, op, outcome, calendar),
             (_, ApiOp::FillInformers(component, server)) => {
-                self.informers_filled(now, component, server, outcome, calendar);
+                self.on_leader_lists_response(now, component, server, outcome, calendar);
             }
-            (Caller::External(client), _) => self.external_answered(now, client, op, outcome, cause, calendar),
+            (Caller::External(client), _) => self.on_command_response(now, client, op, outcome, cause, calendar),
             (_, ApiOp::RenewLeadership(..) | ApiOp::ReadLeadership(..) | ApiOp::AcquireLeadership(..)) => {
-                self.leadership_answered(now, op, outcome, cause, calendar);
+                self.on_leader_lease_response(now, op, outcome, cause, calendar);
             }
-            _ => self.cluster_answered(now, op, outcome, cause, calendar),
+            _ => self.on_cluster_response(now, op, outcome, cause, calendar),
         }
     }
 }
 
 /// Creates the bill, which starts after the warm-up.
-fn bill(plan: &Plan) -> Bill {
+fn new_bill(plan: &Plan) -> Bill {
     let (cluster, cost) = (&plan.cluster, &plan.parameters.cost);
     let begins = SimTime::ZERO + plan.warm_up;
     Bill::new(cluster.offerings().count(), cluster.zones.len(), begins, cost.instance_minimum)
@@ -245,15 +247,15 @@ fn bill(plan: &Plan) -> Bill {
 }
 
 /// Returns the creation tasks, if the run creates the cluster.
-fn tasks(plan: &Plan) -> Option<Creation> {
+fn creation_tasks(plan: &Plan) -> Option<Creation> {
     plan.creation.as_ref().map(|creation| Creation::new(creation.tasks.iter().map(|task| task.after.clone())))
 }
 
 impl World {
     #[inline]
-    pub(crate) fn foresee_event(&self, event: &Event) {
+    pub(crate) fn prefetch_event(&self, event: &Event) {
         if let Event::Kubelet(node, ..) = event {
-            self.kubelet_comes(*node);
+            self.prefetch_kubelet(*node);
         }
     }
 
@@ -261,86 +263,108 @@ impl World {
     pub(crate) fn handle_event(&mut self, now: SimTime, event: Event, calendar: &mut Calendar) {
         let may_change = self.before_event(now, &event);
         if self.metrics.limits.is_due(now) {
-            self.look_at_dns(now);
-            self.look_for_limits(now);
-            self.look_at_ways(now);
+            self.sample_dns(now);
+            self.sample_resource_demand(now);
+            self.sample_reachability(now);
         }
         match event {
-            Event::Request(request, step) => self.api_request(now, request, step, calendar),
-            Event::Resampled(request) => self.resampled_request_is_served(now, request, calendar),
-            Event::RequestDeadline(request) => self.request_deadline(now, request, calendar),
-            Event::ServerDeadline(request) => self.server_deadline(now, request, calendar),
-            Event::OutOfMemory(server, life) => self.out_of_memory(now, server, life, calendar),
-            Event::SeatsShared(server) => self.seats_shared(now, server, calendar),
-            Event::LastSeats(server, level, seats, life) => self.last_seats(now, server, level, seats, life, calendar),
-            Event::Core(server, core, generation) => self.core(now, server, core, generation, calendar),
-            Event::QueueDeadline(request) => self.queue_deadline(now, request, calendar),
-            Event::Connection(connection, step) => self.connection(now, connection, step, calendar),
-            Event::Kubelet(node, generation, clock) => self.kubelet(now, node, generation, clock, calendar),
-            Event::Watches(node, generation, step) => self.watches(now, node, generation, step, calendar),
-            Event::Workload(worker, generation, step) => self.workload(now, worker, generation, step, calendar),
-            Event::External(client, command) => self.external(now, client, command, calendar),
-            Event::CiRetry(client, job) => self.ci_retry(now, client, job, calendar),
-            Event::Etcd(step) => self.etcd_step(now, step, calendar),
-            Event::EtcdStorage(step) => self.etcd_storage(now, step, calendar),
+            Event::Request(request, step) => self.handle_request_event(now, request, step, calendar),
+            Event::FastPathResponse(request) => self.on_resampled_request_served(now, request, calendar),
+            Event::RequestDeadline(request) => self.on_client_timeout(now, request, calendar),
+            Event::ServerDeadline(request) => self.on_server_timeout(now, request, calendar),
+            Event::OutOfMemory(server, life) => self.on_server_out_of_memory(now, server, life, calendar),
+            Event::RebalanceSeats(server) => self.on_borrowing_period_end(now, server, calendar),
+            Event::ReleaseFinalSeats(server, level, seats, life) => {
+                self.release_final_seats(now, server, level, seats, life, calendar)
+            }
+            Event::Core(server, core, generation) => self.on_core_timer(now, server, core, generation, calendar),
+            Event::QueueDeadline(request) => self.on_queue_timeout(now, request, calendar),
+            Event::Connection(connection, step) => self.handle_connection_event(now, connection, step, calendar),
+            Event::Kubelet(node, generation, clock) => {
+                self.handle_kubelet_event(now, node, generation, clock, calendar)
+            }
+            Event::Watches(node, generation, step) => self.handle_watch_event(now, node, generation, step, calendar),
+            Event::InClusterClient(worker, generation, step) => {
+                self.handle_worker_event(now, worker, generation, step, calendar)
+            }
+            Event::ExternalCommand(client, command) => self.on_command_due(now, client, command, calendar),
+            Event::CiRetry(client, job) => self.retry_ci_job(now, client, job, calendar),
+            Event::Etcd(step) => self.handle_etcd_event(now, step, calendar),
+            Event::EtcdStorage(step) => self.handle_etcd_storage_event(now, step, calendar),
             Event::EtcdLink(server, member, generation, step) => {
                 self.etcd_links().handle_event(now, server, member, generation, step, calendar)
             }
             Event::Candidate(component, server, generation, step) => {
-                self.candidate(now, component, server, generation, step, calendar);
+                self.handle_candidate_event(now, component, server, generation, step, calendar);
             }
-            Event::Nlb(zone, generation, step) => self.balancing(now, zone, generation, step, calendar),
-            Event::Target(server, node, number, step) => self.target(now, server, node, number, step, calendar),
-            Event::Start(part, life) => self.start(now, part, life, calendar),
-            Event::Member(member, life, step) => self.member_life(now, member, life, step, calendar),
-            Event::Stream(place, generation, step) => self.stream(now, place, generation, step),
-            Event::Access(update, step) => self.access_goes_on(now, update, step),
-            Event::Interface(place, turns, step) => self.interface(now, place, turns, step),
-            Event::Server(server, life, step) => self.server_life(now, server, life, step, calendar),
-            Event::Nat(nat, step) => self.nat_gateway(now, nat, step, calendar),
-            Event::Scaling => self.scaling_looks(now, calendar),
-            Event::Roll(generation) => self.roll_goes_on(now, generation, calendar),
-            Event::SupportEnded(tries) => self.forced_upgrade(now, tries, calendar),
-            Event::Step(position) => self.step_is_due(now, position, calendar),
+            Event::Nlb(zone, generation, step) => self.handle_nlb_event(now, zone, generation, step, calendar),
+            Event::Target(server, node, number, step) => {
+                self.handle_nlb_target_event(now, server, node, number, step, calendar)
+            }
+            Event::Start(part, life) => self.handle_start_event(now, part, life, calendar),
+            Event::Member(member, life, step) => self.handle_etcd_member_event(now, member, life, step, calendar),
+            Event::Stream(place, generation, step) => self.handle_stream_event(now, place, generation, step),
+            Event::EndpointAccessUpdate(update, step) => self.handle_endpoint_access_event(now, update, step),
+            Event::Interface(place, turns, step) => self.handle_interface_event(now, place, turns, step),
+            Event::Server(server, life, step) => self.handle_server_event(now, server, life, step, calendar),
+            Event::Nat(nat, step) => self.handle_nat_event(now, nat, step, calendar),
+            Event::Scaling => self.evaluate_control_plane_scaling(now, calendar),
+            Event::RollingReplacement(generation) => self.advance_server_roll(now, generation, calendar),
+            Event::SupportEnded(tries) => self.on_forced_upgrade_due(now, tries, calendar),
+            Event::Step(position) => self.handle_step_event(now, position, calendar),
             Event::StepEnds => self.end_faults(now, calendar),
-            Event::StepAgain(index) => self.try_step(now, index, calendar),
-            Event::NodeLifecycle(generation, clock) => self.node_lifecycle(now, generation, clock, calendar),
-            Event::TolerationEnds(node) => self.toleration_ends(now, node, calendar),
-            Event::CloudNodeTick(generation) => self.cloud_node_tick(now, generation, calendar),
-            Event::PodGcTick(generation) => self.pod_gc_tick(now, generation, calendar),
-            Event::Dispatch(controller, generation) => self.dispatch(now, controller, generation, calendar),
-            Event::Evict(pod) => self.evict(now, pod, calendar),
-            Event::Work(controller, key, generation) => self.work_comes(now, controller, key, generation, calendar),
-            Event::SchedulerHears(pod, generation) => self.scheduler_learns(now, pod, generation, calendar),
-            Event::Scheduler(generation, clock) => self.scheduler(now, generation, clock, calendar),
-            Event::Churn(turn) => self.churn(now, turn, calendar),
-            Event::PodArrives(row) => self.pod_arrives(now, row, calendar),
-            Event::SubmitAgain(row) => self.submit(now, row, None, calendar),
-            Event::Pod(pod, generation, step) => self.pod(now, pod, generation, step, calendar),
-            Event::Instance(node, generation, step) => self.instance(now, node, generation, step, calendar),
-            Event::AddressPool(node, generation, step) => self.address_pool(now, node, generation, step, calendar),
-            Event::Disk(node, turn) => self.kubelet_looks_at_disk(now, node, turn, calendar),
+            Event::RetryStep(index) => self.try_step(now, index, calendar),
+            Event::NodeLifecycle(generation, clock) => {
+                self.handle_node_lifecycle_event(now, generation, clock, calendar)
+            }
+            Event::TolerationEnds(node) => self.handle_toleration_event(now, node, calendar),
+            Event::CloudNodeTick(generation) => self.handle_cloud_node_event(now, generation, calendar),
+            Event::PodGcTick(generation) => self.handle_pod_gc_event(now, generation, calendar),
+            Event::Dispatch(controller, generation) => {
+                self.handle_dispatch_event(now, controller, generation, calendar)
+            }
+            Event::Evict(pod) => self.request_eviction(now, pod, calendar),
+            Event::Work(controller, key, generation) => {
+                self.handle_work_event(now, controller, key, generation, calendar)
+            }
+            Event::UnscheduledPodObserved(pod, generation) => {
+                self.handle_scheduler_watch_event(now, pod, generation, calendar)
+            }
+            Event::Scheduler(generation, clock) => self.handle_scheduler_event(now, generation, clock, calendar),
+            Event::Churn(turn) => self.on_churn_due(now, turn, calendar),
+            Event::PodArrives(row) => self.on_trace_pod_arrival(now, row, calendar),
+            Event::ResubmitPod(row) => self.submit_trace_pod(now, row, None, calendar),
+            Event::Pod(pod, generation, step) => self.handle_pod_event(now, pod, generation, step, calendar),
+            Event::Instance(node, generation, step) => {
+                self.handle_instance_event(now, node, generation, step, calendar)
+            }
+            Event::AddressPool(node, generation, step) => {
+                self.handle_address_pool_event(now, node, generation, step, calendar)
+            }
+            Event::Disk(node, turn) => self.handle_disk_event(now, node, turn, calendar),
             Event::StopCondition(index) => self.check_stop_condition(now, index, calendar),
-            Event::Memory(node, turn) => self.memory_is_due(now, node, turn, calendar),
-            Event::Images(node, life, generation) => self.images_arrive(now, node, life, generation, calendar),
-            Event::NodeGroup(group) => self.node_group(now, group, calendar),
-            Event::AutoscalerLease => self.autoscaler_lease(now, calendar),
-            Event::Karpenter(step) => self.karpenter(now, step, calendar),
-            Event::Rebalance(group) => self.rebalance(now, group, calendar),
-            Event::Autoshift(zone) => self.autoshift(now, zone, calendar),
+            Event::Memory(node, turn) => self.handle_memory_event(now, node, turn, calendar),
+            Event::ImagePullProgress(node, life, generation) => {
+                self.handle_images_event(now, node, life, generation, calendar)
+            }
+            Event::NodeGroup(group) => self.reconcile_node_group(now, group, calendar),
+            Event::AutoscalerLease => self.renew_autoscaler_leases(now, calendar),
+            Event::Karpenter(step) => self.handle_karpenter_event(now, step, calendar),
+            Event::Rebalance(group) => self.handle_rebalance_event(now, group, calendar),
+            Event::Autoshift(zone) => self.handle_autoshift_event(now, zone, calendar),
             Event::NodeRepair(node, look) => self.repair_node(now, node, look, calendar),
-            Event::ClusterAutoscaler(step) => self.cluster_autoscaler(now, step, calendar),
-            Event::DaemonSet(id) => self.daemon_set_is_created(now, id, calendar),
-            Event::Job(id) => self.job_is_due(now, id, calendar),
-            Event::Volume(id, life, step) => self.volume(now, id, life, step, calendar),
-            Event::GroupUpdate(update, step) => self.group_update(now, update, step, calendar),
-            Event::Creation(task, step) => self.creation(now, task, step, calendar),
-            Event::Fargate(generation, step) => self.fargate(now, generation, step, calendar),
-            Event::Cpu(step) => self.cpu_is_due(now, step, calendar),
+            Event::ClusterAutoscaler(step) => self.handle_cluster_autoscaler_event(now, step, calendar),
+            Event::DaemonSet(id) => self.create_daemon_set(now, id, calendar),
+            Event::Job(id) => self.handle_job_event(now, id, calendar),
+            Event::Volume(id, life, step) => self.handle_volume_event(now, id, life, step, calendar),
+            Event::GroupUpdate(update, step) => self.handle_group_update_event(now, update, step, calendar),
+            Event::Creation(task, step) => self.handle_creation_event(now, task, step, calendar),
+            Event::Fargate(generation, step) => self.handle_fargate_event(now, generation, step, calendar),
+            Event::Cpu(step) => self.handle_cpu_event(now, step, calendar),
             Event::SidecarExits(pod, life) => self.on_sidecar_exit(now, pod, life),
-            Event::Traffic(step) => self.traffic(now, step, calendar),
+            Event::Traffic(step) => self.handle_traffic_event(now, step, calendar),
             Event::Dependency(index) => self.advance_dependency(now, index as usize, calendar),
-            Event::FargatePatch(step) => self.fargate_patch(now, step, calendar),
+            Event::FargatePatch(step) => self.handle_fargate_patch_event(now, step, calendar),
         }
         self.after_event(now, may_change, calendar);
     }

@@ -39,7 +39,7 @@ impl Step {
             start,
             action,
             is_fault: change.is_fault(),
-            is_a_write: change.is_a_write(),
+            is_write: change.is_a_write(),
             summary: model.summarise(change),
             description: model.describe(change),
         }
@@ -54,7 +54,7 @@ impl Step {
             start: stored.at,
             action: Action::Fault(fault(target, effect, stored.lasts)),
             is_fault: true,
-            is_a_write: false,
+            is_write: false,
             summary: stored.kind.describe(),
             description: stored.description(),
         }

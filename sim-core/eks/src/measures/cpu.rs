@@ -1,6 +1,6 @@
 //! The metrics of nodes' and pods' CPU. A run has them if it has traffic, `load` or stress.
 
-use super::{Better, Declared, Told, Unit};
+use super::{Better, Declared, MetricVisibility, Unit};
 
 /// The cluster-wide metrics.
 pub const CLUSTER: &[Declared] = rows! {

@@ -1,6 +1,6 @@
 //! The metrics of dependencies outside the cluster.
 
-use super::{Better, Declared, Told, Unit};
+use super::{Better, Declared, MetricVisibility, Unit};
 
 /// The metrics across all dependencies.
 const TOTAL: &[Declared] = rows! {

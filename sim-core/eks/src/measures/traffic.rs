@@ -1,6 +1,6 @@
 //! The request metrics, which are the same for all traffic and for each source, service and call.
 
-use super::{Better, Declared, Told, Unit};
+use super::{Better, Declared, MetricVisibility, Unit};
 
 /// Declares the metrics of one phase of the run.
 macro_rules! phase {

@@ -27,7 +27,7 @@ impl Model {
             }
         }
         let servers = (self.workload_count()..).zip(&self.objects.dependencies);
-        traffic.servers.extend(servers.map(|(index, dependency)| stand_in(index, dependency)));
+        traffic.servers.extend(servers.map(|(index, dependency)| dependency_server(index, dependency)));
         Cow::Owned(traffic)
     }
 
@@ -65,7 +65,7 @@ impl Model {
 }
 
 /// Returns the server for a dependency, which has unlimited capacity.
-fn stand_in(deployment: usize, dependency: &Dependency) -> Server {
+fn dependency_server(deployment: usize, dependency: &Dependency) -> Server {
     Server {
         name: dependency.name.clone(),
         deployment,

@@ -7,7 +7,7 @@ use crate::plan::{Offering, ZoneId};
 
 impl Model {
     /// Returns the group, offering and zone of an observed node, or `None` if the cluster has no such group or zone.
-    pub(crate) fn launch_of(&self, node: &Node) -> Option<(GroupId, OfferingId, ZoneId)> {
+    pub(crate) fn locate_observed_node(&self, node: &Node) -> Option<(GroupId, OfferingId, ZoneId)> {
         let index = self.cluster.node_groups.iter().position(|group| group.name == node.group)?;
         let group = &self.cluster.node_groups[index];
         let zone = group.zones.iter().find(|zone| self.cluster.zones[zone.index()].name == node.zone)?;

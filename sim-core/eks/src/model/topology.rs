@@ -24,7 +24,7 @@ impl Model {
         self.add_call_graph(&traffic, &mut topology);
         self.add_proxies(&traffic, &mut topology);
         self.connect_to_dependencies(&mut topology);
-        self.follow_check_intervals(&mut topology);
+        self.derive_registration_times(&mut topology);
         let parameters = &self.parameters;
         topology.tcp.syn_timeout = parameters.connection.syn_retry;
         topology.tcp.timeout_max = parameters.network.rto_max;
@@ -34,7 +34,7 @@ impl Model {
 
     /// Schedules the first health check of a new ALB or Classic Load Balancer target within one check interval, unless
     /// the user has set the registration time. An NLB's registration time is a measured value, and much longer.
-    fn follow_check_intervals(&self, topology: &mut Topology) {
+    fn derive_registration_times(&self, topology: &mut Topology) {
         let (alb, classic) = (AlbParameters::default(), ClassicLbParameters::default());
         for (options, group) in topology.groups.iter_mut().zip(&topology.layout.groups) {
             let balancer = &topology.layout.balancers[group.balancer.index()];

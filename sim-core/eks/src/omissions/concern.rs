@@ -13,7 +13,7 @@ pub(super) enum Concern {
     ClusterAutoscaler,
     /// The cluster is created or deleted.
     Creation,
-    CutZones,
+    ZonePartitions,
     Disturbances,
     /// Faults delay or partition the network of pods or nodes.
     PodNetworks,
@@ -33,21 +33,21 @@ pub(super) enum Concern {
     Jobs,
     Karpenter,
     /// A fault affects the AWS Security Token Service.
-    Logins,
-    LossyZones,
+    StsFaults,
+    ZoneImpairments,
     ManagedGroups,
     /// Pods use memory beyond what they request.
     Memory,
     /// There are EC2 instances.
     Nodes,
     /// Pods have scheduling constraints.
-    Placing,
+    SchedulingConstraints,
     /// Pods have priorities.
     Priorities,
     /// Nodes reach AWS through NAT gateways or VPC endpoints.
     PrivateNodes,
     /// Security groups differ from those that EKS and eksctl create.
-    Rules,
+    SecurityGroupRules,
     SelfManagedNodes,
     /// Application requests are simulated.
     Traffic,
@@ -85,14 +85,14 @@ impl Concern {
             Concern::Creation => {
                 plan.creation.is_some() || changes(|change| matches!(change, Change::DeleteCluster { .. }))
             }
-            Concern::CutZones => changes(|change| matches!(change, Change::ZoneCut { .. })),
+            Concern::ZonePartitions => changes(|change| matches!(change, Change::ZoneCut { .. })),
             Concern::Disturbances => changes(|change| matches!(change, Change::Disturbance { .. })),
-            Concern::PodNetworks => has_disturbance(hits_pod_networks),
-            Concern::Stress => has_disturbance(takes_resources),
+            Concern::PodNetworks => has_disturbance(affects_pod_networks),
+            Concern::Stress => has_disturbance(consumes_resources),
             Concern::AwsLimits => {
                 has_disturbance(|fault| matches!(fault, Disturbance::AwsErrors(..) | Disturbance::VcpuQuota { .. }))
             }
-            Concern::EtcdFaults => changes(hits_etcd),
+            Concern::EtcdFaults => changes(affects_etcd),
             Concern::Fargate => !plan.cluster.fargate_profiles.is_empty(),
             Concern::Faults => spec.schedule().next().is_some(),
             Concern::FourthZone => plan.cluster.zones.len() > 3,
@@ -100,12 +100,12 @@ impl Concern {
             Concern::Ipv6 => network.family == Family::IPv6,
             Concern::Jobs => pods(|control| control.job.is_some()),
             Concern::Karpenter => groups(|group| group.pool.is_some()),
-            Concern::Logins => changes(|change| matches!(change, Change::StsTrouble { .. })),
-            Concern::LossyZones => changes(|change| matches!(change, Change::ZoneImpairment { .. })),
+            Concern::StsFaults => changes(|change| matches!(change, Change::StsTrouble { .. })),
+            Concern::ZoneImpairments => changes(|change| matches!(change, Change::ZoneImpairment { .. })),
             Concern::ManagedGroups => groups(|group| group.managed && group.pool.is_none()),
             Concern::Memory => changes(Change::takes_memory) || pods(|control| control.memory.used_mib.is_some()),
             Concern::Nodes => groups(|_| true),
-            Concern::Placing => {
+            Concern::SchedulingConstraints => {
                 let mut workloads = spec.workloads().filter(|workload| !workload.is_daemon_set());
                 workloads.any(|workload| has_scheduling_constraints(&workload))
             }
@@ -113,7 +113,7 @@ impl Concern {
             Concern::PrivateNodes => {
                 network.regional_nat || !network.nat_gateways.is_empty() || !network.vpc_endpoints.is_empty()
             }
-            Concern::Rules => {
+            Concern::SecurityGroupRules => {
                 network.security_groups.len() > Network::SHARED_NODE_GROUP + 1
                     || changes(|change| matches!(change, Change::SecurityRule { .. }))
             }
@@ -157,17 +157,17 @@ fn loses_capacity(change: &Change) -> bool {
     )
 }
 
-fn hits_pod_networks(fault: Disturbance) -> bool {
+fn affects_pod_networks(fault: Disturbance) -> bool {
     use Disturbance::*;
     matches!(fault, Latency(..) | PacketLoss(..) | Partition(_) | PortBlackhole(_) | SlowZone(..))
 }
 
-fn takes_resources(fault: Disturbance) -> bool {
+fn consumes_resources(fault: Disturbance) -> bool {
     use Disturbance::*;
     matches!(fault, PodStress(..) | NodeStress { .. } | OomUnderLoad { .. } | DiskFill(..))
 }
 
-fn hits_etcd(change: &Change) -> bool {
+fn affects_etcd(change: &Change) -> bool {
     matches!(
         change,
         Change::ZonePowerLoss { .. }

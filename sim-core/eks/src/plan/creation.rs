@@ -79,7 +79,7 @@ pub enum Work {
 
 /// The options in an eksctl config that affect only cluster creation.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Wishes {
+pub struct CreationOptions {
     /// Whether the cluster uses an existing VPC.
     pub vpc_is_given: bool,
     /// Whether the cluster is fully private, so that its public endpoint is disabled at the end.
@@ -99,6 +99,9 @@ pub struct Wishes {
     /// The parameters that the add-on configuration sets, as (path, value).
     pub parameters: Vec<(String, String)>,
 }
+
+#[doc(hidden)]
+pub use CreationOptions as Wishes;
 
 /// eksctl's default add-ons, and whether each is installed before the node groups.
 const DEFAULT_ADDONS: [(&str, bool); 4] =
@@ -121,7 +124,7 @@ impl Tasks {
 
 impl Creation {
     /// Builds the tasks that create `cluster`.
-    pub fn of(cluster: &Cluster, options: &Wishes) -> Creation {
+    pub fn of(cluster: &Cluster, options: &CreationOptions) -> Creation {
         let mut tasks = Tasks::default();
         let addons = options.all_addons();
         let (before, after): (Vec<_>, Vec<_>) = addons.iter().partition(|(name, _)| comes_before_nodes(name));
@@ -169,7 +172,7 @@ fn made_by_eksctl(cluster: &Cluster) -> impl Iterator<Item = usize> {
     (0..cluster.node_groups.len()).filter(|group| cluster.node_groups[*group].pool.is_none())
 }
 
-impl Wishes {
+impl CreationOptions {
     /// Returns the configured add-ons and eksctl's default ones.
     fn all_addons(&self) -> Vec<(String, bool)> {
         let mut addons = self.addons.clone();

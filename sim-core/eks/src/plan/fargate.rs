@@ -57,9 +57,9 @@ impl FargateProfile {
 impl FargateSelector {
     fn selects(&self, deployment: &Deployment) -> bool {
         let has = |(key, value): (&String, &String)| {
-            deployment.control.labels.get(key).is_some_and(|found| is_like(found, value))
+            deployment.control.labels.get(key).is_some_and(|found| matches_wildcard(found, value))
         };
-        is_like(&deployment.namespace, &self.namespace) && self.labels.iter().all(has)
+        matches_wildcard(&deployment.namespace, &self.namespace) && self.labels.iter().all(has)
     }
 }
 
@@ -104,12 +104,12 @@ impl Cluster {
 }
 
 /// Whether `text` matches `pattern`, in which `*` matches any text and `?` any single character.
-fn is_like(text: &str, pattern: &str) -> bool {
+fn matches_wildcard(text: &str, pattern: &str) -> bool {
     let (text, pattern): (Vec<char>, Vec<char>) = (text.chars().collect(), pattern.chars().collect());
     // `reached[i]` is whether the text read so far matches the first `i` characters of the pattern.
     let mut reached = vec![false; pattern.len() + 1];
     reached[0] = true;
-    pass_stars(&pattern, &mut reached);
+    skip_stars(&pattern, &mut reached);
     for character in text {
         let mut next = vec![false; pattern.len() + 1];
         for (at, expected) in pattern.iter().enumerate().filter(|(at, _)| reached[*at]) {
@@ -119,14 +119,14 @@ fn is_like(text: &str, pattern: &str) -> bool {
                 expected => next[at + 1] |= *expected == character,
             }
         }
-        pass_stars(&pattern, &mut next);
+        skip_stars(&pattern, &mut next);
         reached = next;
     }
     reached[pattern.len()]
 }
 
 /// Advances past each `*`, which may match the empty string.
-fn pass_stars(pattern: &[char], reached: &mut [bool]) {
+fn skip_stars(pattern: &[char], reached: &mut [bool]) {
     for (at, expected) in pattern.iter().enumerate() {
         reached[at + 1] |= reached[at] && *expected == '*';
     }
@@ -143,10 +143,10 @@ mod tests {
         for (text, pattern) in
             [("prod", "prod"), ("prod-1", "prod*"), ("prod", "prod*"), ("a", "?"), ("xay", "*a*"), ("", "*")]
         {
-            assert!(is_like(text, pattern), "{text} is like {pattern}");
+            assert!(matches_wildcard(text, pattern), "{text} is like {pattern}");
         }
         for (text, pattern) in [("prod", "pro"), ("prod", "prod?"), ("", "?"), ("ab", "a"), ("aab", "*ac*")] {
-            assert!(!is_like(text, pattern), "{text} is not like {pattern}");
+            assert!(!matches_wildcard(text, pattern), "{text} is not like {pattern}");
         }
     }
 

@@ -100,7 +100,12 @@ mod tests {
     }
 
     /// Returns each offering's `maxPods` under the given VPC CNI settings.
-    fn settled(offerings: &[Offering], is_managed: bool, prefix_delegation: bool, custom_networking: bool) -> Vec<u32> {
+    fn computed_max_pods(
+        offerings: &[Offering],
+        is_managed: bool,
+        prefix_delegation: bool,
+        custom_networking: bool,
+    ) -> Vec<u32> {
         let defaults = crate::Parameters::default().vpc_cni;
         let cni = VpcCniParameters { prefix_delegation, custom_networking, ..defaults };
         let pods = |mut offering: Offering| {
@@ -115,24 +120,28 @@ mod tests {
     #[test]
     fn vpc_cni_addresses_limit_max_pods() {
         let m5_large = [offering("m5.large", 2, 3, 10)];
-        assert_eq!(settled(&m5_large, true, false, false), [29]);
-        assert_eq!(settled(&m5_large, true, true, false), [110]);
-        assert_eq!(settled(&m5_large, true, false, true), [20]);
+        assert_eq!(computed_max_pods(&m5_large, true, false, false), [29]);
+        assert_eq!(computed_max_pods(&m5_large, true, true, false), [110]);
+        assert_eq!(computed_max_pods(&m5_large, true, false, true), [20]);
         let explicit = [Offering { max_pods: 50, ..m5_large[0].clone() }];
-        assert_eq!(settled(&explicit, true, true, false), [50], "an explicit value is kept");
+        assert_eq!(computed_max_pods(&explicit, true, true, false), [50], "an explicit value is kept");
     }
 
     #[test]
     fn managed_groups_hold_110_pods_or_250_at_most() {
         let types = [offering("m5.4xlarge", 16, 8, 30), offering("m5.16xlarge", 64, 15, 50)];
-        assert_eq!(settled(&types, true, false, false), [110, 250]);
-        assert_eq!(settled(&types, false, false, false), [234, 737], "the image of a self-managed node knows no bound");
+        assert_eq!(computed_max_pods(&types, true, false, false), [110, 250]);
+        assert_eq!(
+            computed_max_pods(&types, false, false, false),
+            [234, 737],
+            "the image of a self-managed node knows no bound"
+        );
     }
 
     /// Source: awsdocs/amazon-eks-user-guide, networking/cni-increase-ip-addresses: prefixes need the Nitro System.
     #[test]
     fn nodes_on_xen_get_no_prefixes() {
         let types = [offering("t2.xlarge", 4, 3, 15), offering("i3.metal", 72, 15, 50)];
-        assert_eq!(settled(&types, true, true, false), [44, 250]);
+        assert_eq!(computed_max_pods(&types, true, true, false), [44, 250]);
     }
 }

@@ -4,15 +4,15 @@ use super::{Deployment, Plan};
 use std::collections::BTreeMap;
 
 /// Whether a workload is long-running, that is, not a Job.
-fn is_served(deployment: &&Deployment) -> bool {
+fn is_long_running(deployment: &&Deployment) -> bool {
     deployment.control.job.is_none()
 }
 
 /// Returns the metric names of all workloads except Jobs. Ambiguous names get a namespace prefix.
 pub(crate) fn workload_names(deployments: &[Deployment]) -> impl Iterator<Item = String> {
     let mut counts: BTreeMap<&str, u32> = BTreeMap::new();
-    deployments.iter().filter(is_served).for_each(|deployment| *counts.entry(&deployment.name).or_default() += 1);
-    let names = deployments.iter().filter(is_served);
+    deployments.iter().filter(is_long_running).for_each(|deployment| *counts.entry(&deployment.name).or_default() += 1);
+    let names = deployments.iter().filter(is_long_running);
     names.map(move |Deployment { namespace, name, .. }| match counts[name.as_str()] {
         1 => name.clone(),
         _ => format!("{namespace}/{name}"),
@@ -22,7 +22,7 @@ pub(crate) fn workload_names(deployments: &[Deployment]) -> impl Iterator<Item =
 /// Returns the index and metric name of each Deployment and StatefulSet.
 pub(crate) fn served_workloads(plan: &Plan) -> impl Iterator<Item = (usize, String)> {
     let listed = listed_workloads(plan);
-    (0..listed.len()).filter(|index| is_served(&&listed[*index])).zip(workload_names(listed))
+    (0..listed.len()).filter(|index| is_long_running(&&listed[*index])).zip(workload_names(listed))
 }
 
 /// Returns the workloads, excluding the pod templates of a pod trace.

@@ -208,7 +208,7 @@ pub struct EndpointAccess {
 /// A client's network location.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum ClientPlace {
+pub enum ClientLocation {
     /// On the internet, at this address.
     Internet(IpAddr),
     /// In a connected network, at this address.
@@ -240,20 +240,20 @@ impl Connection {
     }
 }
 
-impl Default for ClientPlace {
+impl Default for ClientLocation {
     /// Returns an internet location in a range reserved for documentation (RFC 5737).
     fn default() -> Self {
-        ClientPlace::Internet(IpAddr::V4([198, 51, 100, 1].into()))
+        ClientLocation::Internet(IpAddr::V4([198, 51, 100, 1].into()))
     }
 }
 
-impl ClientPlace {
+impl ClientLocation {
     /// The client's address.
     pub fn address(&self) -> IpAddr {
         match self {
-            ClientPlace::Internet(address)
-            | ClientPlace::Connected { address, .. }
-            | ClientPlace::Subnet { address, .. } => *address,
+            ClientLocation::Internet(address)
+            | ClientLocation::Connected { address, .. }
+            | ClientLocation::Subnet { address, .. } => *address,
         }
     }
 }
@@ -421,14 +421,14 @@ impl Network {
     }
 
     /// Describes a client's location.
-    pub fn describe_place(&self, place: &ClientPlace) -> String {
+    pub fn describe_place(&self, place: &ClientLocation) -> String {
         match place {
-            ClientPlace::Internet(address) => format!("on the internet, {address}"),
-            ClientPlace::Connected { network, address } => {
+            ClientLocation::Internet(address) => format!("on the internet, {address}"),
+            ClientLocation::Connected { network, address } => {
                 let name = self.connected.get(*network).map_or("?", |network| network.name.as_str());
                 format!("in {name}, {address}")
             }
-            ClientPlace::Subnet { subnet, address, groups } => {
+            ClientLocation::Subnet { subnet, address, groups } => {
                 let name = self.subnets.get(*subnet).map_or("?", |subnet| subnet.name.as_str());
                 let groups: Vec<&str> =
                     groups.iter().filter_map(|group| Some(self.security_groups.get(*group)?.name.as_str())).collect();
@@ -518,6 +518,6 @@ impl Subnet {
 }
 
 /// Returns the zones in which the VPC has subnets.
-fn own_zones(zones: &[Zone]) -> impl Iterator<Item = (ZoneId, &Zone)> {
+fn cluster_zones(zones: &[Zone]) -> impl Iterator<Item = (ZoneId, &Zone)> {
     (0u8..).map(ZoneId).zip(zones).filter(|(_, zone)| zone.in_cluster)
 }

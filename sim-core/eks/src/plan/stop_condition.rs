@@ -1,6 +1,6 @@
 //! Stop conditions, which abort an experiment as in AWS Fault Injection Service.
 
-use super::victims::percent;
+use super::targets::percent;
 use crate::quantity::show_duration;
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimDuration;

@@ -4,19 +4,19 @@ use super::KubernetesVersion;
 use crate::quantity::Date;
 
 /// The start and end dates of a version's extended support.
-struct Days {
+struct SupportDates {
     minor: u32,
     extended_from: Date,
     ends: Date,
 }
 
-const fn days(minor: u32, extended_from: Date, ends: Date) -> Days {
-    Days { minor, extended_from, ends }
+const fn days(minor: u32, extended_from: Date, ends: Date) -> SupportDates {
+    SupportDates { minor, extended_from, ends }
 }
 
 /// Source: awsdocs/amazon-eks-user-guide, versioning/kubernetes-versions, release calendar of October 2026. Documented.
 /// Billing starts at the beginning of the day (UTC).
-static CALENDAR: [Days; 9] = [
+static CALENDAR: [SupportDates; 9] = [
     days(29, Date::new(2025, 3, 23), Date::new(2026, 3, 23)),
     days(30, Date::new(2025, 7, 23), Date::new(2026, 7, 23)),
     days(31, Date::new(2025, 11, 26), Date::new(2026, 11, 26)),

@@ -1,6 +1,6 @@
 //! Workloads, autoscalers, admission webhooks and API clients.
 
-use crate::plan::{ClientPlace, NodeRequirement, Placing, PodStart, TaintEffect};
+use crate::plan::{ClientLocation, NodeRequirement, PodStart, SchedulingConstraints, TaintEffect};
 use crate::quantity::Resources;
 use serde::{Deserialize, Serialize};
 use sim_kernel::{Digest, Law, SimDuration, SimTime};
@@ -115,7 +115,7 @@ pub struct Control {
     pub never_preempts: bool,
     /// The scheduling constraints.
     #[serde(default)]
-    pub placing: Placing,
+    pub placing: SchedulingConstraints,
     /// Labels of its pods.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub labels: BTreeMap<String, String>,
@@ -316,7 +316,7 @@ pub struct Client {
     /// The client's class. The class's parameters set the request rate.
     pub class: ExternalClient,
     /// The client's network location.
-    pub place: ClientPlace,
+    pub place: ClientLocation,
     /// The number of identical clients.
     pub count: u32,
     /// Whether the client authenticates with OIDC. API servers verify such tokens locally, by signature.

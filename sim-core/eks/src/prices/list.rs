@@ -10,7 +10,7 @@ use crate::plan::Offering;
 use crate::quantity::Price;
 
 /// The price ratio to us-east-1 for unlisted regions: the median over 16 regions and the services below.
-const ELSEWHERE: f64 = 1.145;
+const DEFAULT_REGION_RATIO: f64 = 1.145;
 
 /// The default Spot price, as a fraction of the On-Demand price.
 const SPOT_SHARE: f64 = 0.4;
@@ -94,7 +94,7 @@ impl CostParameters {
             (Some(ratio), ..) if ratio > 0.0 => Quote::assumed(reference, ratio),
             (_, Some((here, there)), Some(usd)) => Quote::Listed(usd * here / there),
             (Some(_), ..) => Quote::Unknown,
-            (None, ..) => Quote::assumed(reference, ELSEWHERE),
+            (None, ..) => Quote::assumed(reference, DEFAULT_REGION_RATIO),
         }
     }
 
@@ -109,7 +109,7 @@ impl CostParameters {
             (Some(ratio), _) if ratio > 0.0 && region != Price::REFERENCE => Quote::assumed(reference, ratio),
             (_, Some(usd)) => Quote::Listed(usd),
             (Some(_), None) => Quote::Unknown,
-            (None, None) => Quote::assumed(reference, ELSEWHERE),
+            (None, None) => Quote::assumed(reference, DEFAULT_REGION_RATIO),
         }
     }
 
@@ -145,7 +145,7 @@ mod tests {
             let found = nat(&cost, region).usd().expect("on the list");
             assert!((found - usd).abs() < 1e-12, "{region}: {found}");
         }
-        assert_eq!(nat(&cost, "us-gov-west-1"), Quote::Assumed(0.045 * ELSEWHERE, ELSEWHERE));
+        assert_eq!(nat(&cost, "us-gov-west-1"), Quote::Assumed(0.045 * DEFAULT_REGION_RATIO, DEFAULT_REGION_RATIO));
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! The circumstances in which requests failed or waited: those of applications, and those to the Kubernetes API.
 
 use crate::api_op::{ClientClass, Level, Outcome};
-use crate::record::trace::Closure;
+use crate::record::trace::BlockReason;
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimTime;
 
@@ -180,7 +180,7 @@ pub struct ApiFailures {
 #[non_exhaustive]
 pub enum Blockage {
     /// A rule, a route or the endpoint's access mode.
-    Setting(Closure),
+    Setting(BlockReason),
     /// The client has cached a stale DNS address that it cannot reach.
     CachedAddress,
     /// The NAT gateway in the zone of this name is down.

@@ -16,7 +16,7 @@ pub struct Trace {
     /// A description of the routes and rules that allow the connection.
     pub decided_by: String,
     /// The reason that the path is blocked, or `None` if it is open.
-    pub closed: Option<Closure>,
+    pub closed: Option<BlockReason>,
 }
 
 /// A hop on a path.
@@ -38,7 +38,7 @@ pub const NO_NAMES: &str = "the VPC resolves no names";
 /// The reason that a path is blocked.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "kind")]
-pub enum Closure {
+pub enum BlockReason {
     /// The name does not resolve for this client.
     NoAddress {
         /// The reason.
@@ -88,67 +88,71 @@ pub enum Closure {
     },
 }
 
-impl Closure {
+impl BlockReason {
     /// Returns advice on how to unblock the path.
     pub fn remedy(&self) -> String {
         match self {
-            Closure::NoAddress { why } if why != NO_NAMES => "wait until an API server is available again".to_owned(),
-            Closure::NoAddress { .. } => {
+            BlockReason::NoAddress { why } if why != NO_NAMES => {
+                "wait until an API server is available again".to_owned()
+            }
+            BlockReason::NoAddress { .. } => {
                 "set enableDnsHostnames and enableDnsSupport to true in the VPC, and use AmazonProvidedDNS".to_owned()
             }
-            Closure::PublicEndpointOff => {
+            BlockReason::PublicEndpointOff => {
                 "use a host in the VPC or a connected network, or enable public access (the console and the \
                  AWS CLI work without access to the cluster endpoint)"
                     .to_owned()
             }
-            Closure::NotListed { address } if address.is_empty() => {
+            BlockReason::NotListed { address } if address.is_empty() => {
                 "add 0.0.0.0/0 to publicAccessCidrs (these public IP addresses change), route the nodes \
                  through a NAT gateway and add its address, or enable private access"
                     .to_owned()
             }
-            Closure::NotListed { address } if address.contains('/') => format!("add {address} to publicAccessCidrs"),
-            Closure::NotListed { address } => {
+            BlockReason::NotListed { address } if address.contains('/') => {
+                format!("add {address} to publicAccessCidrs")
+            }
+            BlockReason::NotListed { address } => {
                 let bits = if address.contains(':') { 128 } else { 32 };
                 format!("add {address}/{bits} to publicAccessCidrs")
             }
-            Closure::NoRoute { subnet, to } if to.ends_with("/0") => {
+            BlockReason::NoRoute { subnet, to } if to.ends_with("/0") => {
                 format!("route {subnet} to a NAT gateway, or enable private access")
             }
-            Closure::NoRoute { subnet, to } => {
+            BlockReason::NoRoute { subnet, to } => {
                 format!("route {subnet} to a NAT gateway, or add a VPC endpoint for {to}")
             }
-            Closure::NotRoutable { .. } => {
+            BlockReason::NotRoutable { .. } => {
                 "use a host in the VPC, or connect this network to the VPC (VPN, Direct Connect or peering)".to_owned()
             }
-            Closure::NoRuleInbound { groups, source, port } => {
+            BlockReason::NoRuleInbound { groups, source, port } => {
                 format!("add an inbound rule to {groups}: TCP {port} from {source}")
             }
-            Closure::NoRuleOutbound { groups, to, port } => {
+            BlockReason::NoRuleOutbound { groups, to, port } => {
                 format!("add an outbound rule to {groups}: TCP {port} to {to}")
             }
-            Closure::Dead { what } => format!("wait for {what} to recover"),
+            BlockReason::Dead { what } => format!("wait for {what} to recover"),
         }
     }
 }
 
-impl fmt::Display for Closure {
+impl fmt::Display for BlockReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Closure::NoAddress { why } => write!(f, "the DNS name does not resolve: {why}"),
-            Closure::PublicEndpointOff => write!(f, "public endpoint access is disabled"),
-            Closure::NotListed { address } if address.is_empty() => {
+            BlockReason::NoAddress { why } => write!(f, "the DNS name does not resolve: {why}"),
+            BlockReason::PublicEndpointOff => write!(f, "public endpoint access is disabled"),
+            BlockReason::NotListed { address } if address.is_empty() => {
                 write!(f, "publicAccessCidrs does not include the public IP addresses of these hosts")
             }
-            Closure::NotListed { address } => write!(f, "publicAccessCidrs does not include {address}"),
-            Closure::NoRoute { subnet, to } => write!(f, "{subnet} has no route to {to}"),
-            Closure::NotRoutable { from } => write!(f, "private IP addresses are not routable from {from}"),
-            Closure::NoRuleInbound { groups, source, port } => {
+            BlockReason::NotListed { address } => write!(f, "publicAccessCidrs does not include {address}"),
+            BlockReason::NoRoute { subnet, to } => write!(f, "{subnet} has no route to {to}"),
+            BlockReason::NotRoutable { from } => write!(f, "private IP addresses are not routable from {from}"),
+            BlockReason::NoRuleInbound { groups, source, port } => {
                 write!(f, "no inbound rule of {groups} allows TCP {port} from {source}")
             }
-            Closure::NoRuleOutbound { groups, to, port } => {
+            BlockReason::NoRuleOutbound { groups, to, port } => {
                 write!(f, "no outbound rule of {groups} allows TCP {port} to {to}")
             }
-            Closure::Dead { what } => write!(f, "{what} is unreachable"),
+            BlockReason::Dead { what } => write!(f, "{what} is unreachable"),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::engine::api_server::fleet::Role;
 use crate::engine::api_server::server::Phase;
-use crate::engine::creation::tasks::Remote;
+use crate::engine::creation::tasks::ResourceStatus;
 use crate::engine::network::dns::Address;
 use crate::engine::network::vpc::DnsView;
 use crate::engine::world::World;
@@ -19,7 +19,7 @@ use crate::replay::{
 pub(super) fn exists(world: &World) -> bool {
     let (Some(planned), Some(progress)) = (&world.model.creation, &world.creation) else { return true };
     let stack = planned.tasks.iter().position(|task| matches!(task.work, Work::ClusterStack { .. }));
-    stack.is_none_or(|task| progress.remote(task) == Remote::Complete)
+    stack.is_none_or(|task| progress.remote(task) == ResourceStatus::Complete)
         || world.metrics.timeline.events().iter().any(|event| event.is(EventKind::CreationApi))
 }
 
@@ -75,8 +75,8 @@ fn server_state(world: &World, id: ApiServerId) -> ApiServerState {
 fn sample_etcd(world: &World, ms: u64, recorded: &mut ControlPlane) {
     let (raft, has_journal) = (&world.etcd.raft, world.etcd.has_journal());
     let leader = raft.leader().filter(|_| raft.vacant_since().is_none() && !has_journal);
-    recorded.etcd_members.resize_with(world.etcd.places.len(), EtcdMember::default);
-    for ((id, zone), member) in raft.ids().zip(&world.etcd.places).zip(&mut recorded.etcd_members) {
+    recorded.etcd_members.resize_with(world.etcd.member_zones.len(), EtcdMember::default);
+    for ((id, zone), member) in raft.ids().zip(&world.etcd.member_zones).zip(&mut recorded.etcd_members) {
         let role = match (raft.is_up(id), raft.is_voter(id)) {
             (false, _) => EtcdRole::Down,
             (true, false) => EtcdRole::Learner,

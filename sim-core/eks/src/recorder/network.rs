@@ -163,7 +163,7 @@ fn nat_state(world: &World, nat: u8) -> NatState {
 }
 
 fn load_balancers(world: &World) -> Vec<LoadBalancer> {
-    let (Some(serving), traffic) = (&world.serving, &world.model.traffic) else { return Vec::new() };
+    let (Some(serving), traffic) = (&world.traffic, &world.model.traffic) else { return Vec::new() };
     let describe = |planned: &crate::plan::traffic::LoadBalancer| LoadBalancer {
         name: planned.name.clone(),
         kind: planned.kind.name().to_owned(),
@@ -176,7 +176,7 @@ fn load_balancers(world: &World) -> Vec<LoadBalancer> {
 /// Samples the load balancers' targets. The traffic model already advances at least once a second, so it is current
 /// enough.
 fn sample_targets(world: &World, ms: u64, balancers: &mut [LoadBalancer]) {
-    let Some(serving) = &world.serving else { return };
+    let Some(serving) = &world.traffic else { return };
     let zones = world.model.cluster.zones.len();
     for (group, balancer) in (0..).map(sim_traffic::GroupId).zip(balancers) {
         let mut targets = Targets { healthy: vec![0; zones], registered: vec![0; zones] };
@@ -203,7 +203,7 @@ fn databases(world: &World) -> Vec<Database> {
 }
 
 fn database_status(state: &DependencyState) -> DatabaseStatus {
-    match (state.takes_writes(), state.client_wait()) {
+    match (state.accepts_writes(), state.client_wait()) {
         (true, None) => DatabaseStatus::Available,
         (true, Some(_)) => DatabaseStatus::Reconnecting,
         (false, _) if state.is_failing_over() => DatabaseStatus::FailingOver,

@@ -80,9 +80,9 @@ impl Branches {
             return Ok(());
         }
         self.stage = Stage::Copied;
-        let traffic = run.model.0.serving.take();
+        let traffic = run.model.0.traffic.take();
         let ran = (0..COPIES).try_for_each(|number| self.run_copy(run, number));
-        run.model.0.serving = traffic;
+        run.model.0.traffic = traffic;
         ran
     }
 

@@ -1,7 +1,7 @@
 //! API requests that are still hanging when the run ends. Ignoring them would report an unresponsive API as available.
 
 use crate::api_op::{Outcome, Verb, Work};
-use crate::engine::api_server::requests::Standing;
+use crate::engine::api_server::requests::ServerPhase;
 use crate::engine::world::World;
 use crate::plan::Plan;
 use sim_kernel::SimTime;
@@ -25,12 +25,12 @@ impl World {
         for request in hung {
             // The SLOs are measured at the API server, so they include requests that a running server is still
             // processing.
-            let is_inside = !matches!(request.standing, Standing::Outside | Standing::Arriving);
+            let is_inside = !matches!(request.standing, ServerPhase::Outside | ServerPhase::Arriving);
             if is_inside && self.api.servers[request.server.index()].is_up() {
                 self.metrics.slo.answered(end, request.arrived, request.aim);
             }
             self.metrics.requests.ends(end, request.begun, request.aim, Outcome::TimedOut);
-            self.note_outage(end, request.begun, request.caller, request.aim, Outcome::TimedOut);
+            self.record_client_outcome(end, request.begun, request.caller, request.aim, Outcome::TimedOut);
         }
     }
 }

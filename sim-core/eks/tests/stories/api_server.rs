@@ -1,12 +1,14 @@
 //! An API server under load: CPU, priority levels, timeouts and memory.
 
-use crate::story::{Story, fact, failed, measure, story, value, verb};
+use crate::story::{
+    TestScenario, base_scenario, failed, find_timeline_event, metric_value, optional_metric_value, verb,
+};
 use sim_eks::Record;
 use sim_eks::plan::{Change, Client, ExternalClient, ZoneId};
 use sim_kernel::SimDuration;
 
 /// Adds `count` administrators.
-fn with_admins(story: Story, count: u32) -> Story {
+fn with_admins(story: TestScenario, count: u32) -> TestScenario {
     let mut story = story;
     let client = Client {
         name: "admins".to_owned(),
@@ -20,20 +22,20 @@ fn with_admins(story: Story, count: u32) -> Story {
 }
 
 fn p99_ms(record: &Record, class: &str) -> f64 {
-    measure(record, &format!("api.latency.p99.{class}")) * 1e3
+    metric_value(record, &format!("api.latency.p99.{class}")) * 1e3
 }
 
 /// LISTs that each need a second of CPU use most of the cores, but small requests still get their time slices.
 #[test]
 fn slow_lists_do_not_block_small_requests() {
-    let lists = with_admins(story(30), 1)
+    let lists = with_admins(base_scenario(30), 1)
         .set("admin.list_share", "1")
         .set("admin.interval", "exponential(0.25s)")
         .set("object_bytes.pod", "700000") // 300 pods: 210 MB
         .minutes(10);
     let sliced = lists.record();
     let unsliced = lists.set("api_server.time_slice", "1s").record();
-    assert!(measure(&sliced, "api.latency.p50.admin") > 1.5, "a LIST takes its CPU time");
+    assert!(metric_value(&sliced, "api.latency.p50.admin") > 1.5, "a LIST takes its CPU time");
     let (fair, unfair) = (p99_ms(&sliced, "kubelet"), p99_ms(&unsliced, "kubelet"));
     assert!(fair < 300.0 && unfair > 1500.0, "{fair} ms in slices, {unfair} ms behind whole LISTs");
 }
@@ -42,25 +44,28 @@ fn slow_lists_do_not_block_small_requests() {
 /// unaffected.
 #[test]
 fn saturated_level_queues_for_fifteen_seconds_and_rejects_without_affecting_others() {
-    let flood = with_admins(story(60), 40)
+    let flood = with_admins(base_scenario(60), 40)
         .set("admin.list_share", "1")
         .set("admin.interval", "exponential(1s)")
         .set("api_server.list_cpu", "2s")
         .set("object_bytes.pod", "100") // 600 pods: one seat
         .minutes(10);
     let record = flood.record();
-    assert!(measure(&record, "api.rejected.global-default") > 1000.0);
-    let wait = measure(&record, "api.queue_wait.p99.global-default");
+    assert!(metric_value(&record, "api.rejected.global-default") > 1000.0);
+    let wait = metric_value(&record, "api.queue_wait.p99.global-default");
     assert!((10.0..=15.0).contains(&wait), "{wait}");
     for level in ["node-high", "system", "leader-election", "workload-high"] {
-        assert_eq!(measure(&record, &format!("api.rejected.{level}")), 0.0, "{level}");
-        assert!(value(&record, &format!("api.queue_wait.p99.{level}")).unwrap_or(0.0) == 0.0, "{level}");
+        assert_eq!(metric_value(&record, &format!("api.rejected.{level}")), 0.0, "{level}");
+        assert!(
+            optional_metric_value(&record, &format!("api.queue_wait.p99.{level}")).unwrap_or(0.0) == 0.0,
+            "{level}"
+        );
     }
     let leases = verb(&record, "kubelet", "renew node lease");
     assert_eq!(leases.succeeded + leases.inside, leases.sent);
     assert!(failed(verb(&record, "admin", "list"), "429") > 1000);
     let shorter = flood.set("flow_control.queue_wait_share", "0.05").record();
-    let wait = measure(&shorter, "api.queue_wait.p99.global-default");
+    let wait = metric_value(&shorter, "api.queue_wait.p99.global-default");
     assert!((2.0..=3.0).contains(&wait), "a twentieth of 60 s: {wait}");
     assert!(record.balances.iter().all(|balance| balance.holds()), "{:?}", record.balances);
 }
@@ -68,7 +73,7 @@ fn saturated_level_queues_for_fifteen_seconds_and_rejects_without_affecting_othe
 /// A client without its own timeout gets the server's 60 s, which includes the time in the queue.
 #[test]
 fn server_fails_a_request_after_its_request_timeout() {
-    let slow = with_admins(story(3), 1)
+    let slow = with_admins(base_scenario(3), 1)
         .set("admin.list_share", "1")
         .set("admin.interval", "2m")
         .set("object_bytes.pod", "1500000") // 30 pods: 45 MB, encoded and compressed in 90 s
@@ -79,7 +84,8 @@ fn server_fails_a_request_after_its_request_timeout() {
     let record = slow.record();
     let (sent, errors) = (lists(&record).sent, failed(&lists(&record), "5xx"));
     assert!(sent > 5 && errors + lists(&record).inside == sent, "{errors} of {sent}");
-    let error = fact(&record, "request/failed admin 5xx").expect("the deadline passes").first.as_secs_f64();
+    let error =
+        find_timeline_event(&record, "request/failed admin 5xx").expect("the deadline passes").first.as_secs_f64();
     assert!((180.0..180.2).contains(&error), "started after two minutes: {error}");
     let long_timeout = slow.set("api_server.request_timeout", "100s").record();
     assert_eq!(failed(&lists(&long_timeout), "5xx"), 0);
@@ -89,18 +95,21 @@ fn server_fails_a_request_after_its_request_timeout() {
 /// LISTs hold memory while they are served. Too many concurrent ones get the process OOM-killed, and it restarts.
 #[test]
 fn concurrent_large_lists_oom_kill_the_server() {
-    let storm = with_admins(story(30), 40)
+    let storm = with_admins(base_scenario(30), 40)
         .set("admin.list_share", "1")
         .set("admin.interval", "exponential(20s)")
         .set("object_bytes.pod", "1500000") // 300 pods: 450 MB, 3.8 s of CPU
         .minutes(20);
     let record = storm.record();
-    let killed = fact(&record, "server/out-of-memory").expect("sixteen gibibytes are not enough");
-    assert!(killed.count >= 1 && fact(&record, "server/crash").is_some_and(|crash| crash.cause == Some(killed.id)));
+    let killed = find_timeline_event(&record, "server/out-of-memory").expect("sixteen gibibytes are not enough");
+    assert!(
+        killed.count >= 1
+            && find_timeline_event(&record, "server/crash").is_some_and(|crash| crash.cause == Some(killed.id))
+    );
     assert!(failed(verb(&record, "admin", "list"), "connection lost") > 5, "its connections are reset");
     assert!(record.balances.iter().all(|balance| balance.holds()), "{:?}", record.balances);
     let more_memory = storm.set("api_server.memory_gib", "1000").record();
-    assert!(fact(&more_memory, "server/out-of-memory").is_none());
+    assert!(find_timeline_event(&more_memory, "server/out-of-memory").is_none());
 }
 
 /// Since Kubernetes 1.31, a server responds to informers with 429 until its watch cache is initialized. With no healthy
@@ -109,8 +118,8 @@ fn concurrent_large_lists_oom_kill_the_server() {
 fn new_server_rejects_informers_until_its_watch_cache_is_initialized() {
     let lasts = Some(SimDuration::from_secs(10));
     let lost = |zone| Change::ApiServerLoss { zone: Some(ZoneId(zone)), lasts };
-    let restart = story(30)
-        .placed("a,b", "c", "b")
+    let restart = base_scenario(30)
+        .pin_control_plane("a,b", "c", "b")
         .set("control_plane.first_lists_per_s", "10") // about 360 objects: 36 s to initialize
         .at(10, lost(0))
         .at(10, lost(1))
@@ -131,7 +140,7 @@ fn new_server_rejects_informers_until_its_watch_cache_is_initialized() {
 /// Every change costs API server CPU time for each watcher.
 #[test]
 fn watchers_cost_api_server_cpu_time() {
-    let baseline = story(300).minutes(10);
+    let baseline = base_scenario(300).minutes(10);
     let (light, heavy) = (baseline.record(), baseline.set("api_server.watch_event_cpu", "120ms").record());
     let (light, heavy) = (p99_ms(&light, "controllers"), p99_ms(&heavy, "controllers"));
     assert!(heavy > light + 5.0, "{light} ms and {heavy} ms: 30 leases a second, one watcher each, on four cores");
@@ -140,7 +149,7 @@ fn watchers_cost_api_server_cpu_time() {
 /// A DELETE starts with a consistent read of its object, so it takes 2 s with a journal latency of 1 s.
 #[test]
 fn a_deletion_reads_its_object_before_it_writes() {
-    let mut churned = story(3).minutes(10).set("etcd.backend", "journal").set("etcd.journal_latency", "1s");
+    let mut churned = base_scenario(3).minutes(10).set("etcd.backend", "journal").set("etcd.journal_latency", "1s");
     churned.plan.churn = 0.5;
     let record = churned.record();
     let median = |class, name| verb(&record, class, name).latency_s.expect("some succeed")[1];

@@ -1,13 +1,13 @@
 //! API clients and their dependencies: authentication, webhooks, informers and retries.
 
-use crate::story::{self, Story, at_minute, fact, failed, measure, story, verb};
+use crate::story::{self, TestScenario, at_minute, base_scenario, failed, find_timeline_event, metric_value, verb};
 use sim_eks::plan::{
     Change, Selection, StsTrouble, Webhook, WebhookRules, WebhookTrouble, WorkloadCall, WorkloadClient, ZoneId,
 };
 use sim_kernel::SimDuration;
 use std::collections::BTreeMap;
 
-fn sts_fails(story: Story, trouble: StsTrouble, minutes: u64) -> Story {
+fn with_sts_fault(story: TestScenario, trouble: StsTrouble, minutes: u64) -> TestScenario {
     story.at(10, Change::StsTrouble { trouble, lasts: Some(SimDuration::from_mins(minutes)) })
 }
 
@@ -15,14 +15,15 @@ fn sts_fails(story: Story, trouble: StsTrouble, minutes: u64) -> Story {
 /// in all zones are rejected within two minutes of an STS outage. Clients that are verified by signature are not.
 #[test]
 fn sts_outage_rejects_every_kubelet_once_its_cached_token_expires() {
-    let record = sts_fails(story(60).with_externals(), StsTrouble::Refuses, 20).minutes(45).record();
-    let refused = fact(&record, "request/failed kubelet 401").expect("kubelets are refused");
+    let record =
+        with_sts_fault(base_scenario(60).with_external_clients(), StsTrouble::Refuses, 20).minutes(45).record();
+    let refused = find_timeline_event(&record, "request/failed kubelet 401").expect("kubelets are refused");
     assert!(refused.first.saturating_since(at_minute(10)).as_secs_f64() < 20.0, "the first soon: {refused:?}");
-    assert_eq!(measure(&record, "nodes.not_ready"), 60.0);
-    let last = measure(&record, "nodes.last_not_ready");
+    assert_eq!(metric_value(&record, "nodes.not_ready"), 60.0);
+    let last = metric_value(&record, "nodes.last_not_ready");
     assert!((120.0..=190.0).contains(&last), "120 s of cache TTL, 50 s of grace: {last}");
-    assert_eq!(measure(&record, "pods.evicted"), 0.0, "all zones are affected, so no pod is evicted");
-    assert_eq!(measure(&record, "api.availability.controllers"), 1.0);
+    assert_eq!(metric_value(&record, "pods.evicted"), 0.0, "all zones are affected, so no pod is evicted");
+    assert_eq!(metric_value(&record, "api.availability.controllers"), 1.0);
     let gets = verb(&record, "admin", "get");
     let fraction = failed(gets, "401") as f64 / gets.sent as f64;
     assert!((fraction - 20.0 / 40.0).abs() < 0.06, "each command has an uncached token: {fraction}");
@@ -34,17 +35,18 @@ fn sts_outage_rejects_every_kubelet_once_its_cached_token_expires() {
 /// The cache is keyed by token, so a kubelet that renews its token during the outage is rejected whatever the TTL.
 #[test]
 fn longer_cache_ttl_helps_until_the_token_is_renewed() {
-    let long = sts_fails(story(300), StsTrouble::Refuses, 7).minutes(30).set("authentication.cache_ttl", "1d");
-    let fraction = measure(&long.record(), "nodes.not_ready") / 300.0;
+    let long =
+        with_sts_fault(base_scenario(300), StsTrouble::Refuses, 7).minutes(30).set("authentication.cache_ttl", "1d");
+    let fraction = metric_value(&long.record(), "nodes.not_ready") / 300.0;
     let expected = (7.0 * 60.0 - 50.0) / (14.0 * 60.0);
     assert!((fraction - expected).abs() < 0.08, "{fraction} against {expected}: renewed early enough to be NotReady");
     let uncached = long.set("authentication.token_renewal", "15m").set("authentication.cache_ttl", "1s");
-    assert_eq!(measure(&uncached.record(), "nodes.not_ready"), 300.0);
+    assert_eq!(metric_value(&uncached.record(), "nodes.not_ready"), 300.0);
 }
 
 #[test]
 fn hanging_sts_causes_timeouts_and_slow_sts_only_delays() {
-    let silent = sts_fails(story(60).with_externals(), StsTrouble::Silent, 10).minutes(30).record();
+    let silent = with_sts_fault(base_scenario(60).with_external_clients(), StsTrouble::Silent, 10).minutes(30).record();
     let renewals = verb(&silent, "kubelet", "renew node lease");
     assert!(
         failed(renewals, "timed out") > 0 && failed(renewals, "401") == 0,
@@ -52,17 +54,17 @@ fn hanging_sts_causes_timeouts_and_slow_sts_only_delays() {
     );
     assert!(failed(verb(&silent, "admin", "get"), "401") > 0, "kubectl waits for the webhook's 30 s");
     let slow = StsTrouble::Slow(SimDuration::from_secs(2));
-    let record = sts_fails(story(60).with_externals(), slow, 10).minutes(30).record();
-    assert_eq!(measure(&record, "api.availability"), 1.0);
-    assert_eq!(measure(&record, "nodes.not_ready"), 0.0);
-    assert!(measure(&record, "api.latency.p99.admin") > 2.0);
+    let record = with_sts_fault(base_scenario(60).with_external_clients(), slow, 10).minutes(30).record();
+    assert_eq!(metric_value(&record, "api.availability"), 1.0);
+    assert_eq!(metric_value(&record, "nodes.not_ready"), 0.0);
+    assert!(metric_value(&record, "api.latency.p99.admin") > 2.0);
 }
 
 /// client-go, tools/cache/reflector.go: an informer's watch ends after 300 to 600 s, and resumes from the last
 /// revision.
 #[test]
 fn kubelets_resume_watches_every_five_to_ten_minutes_without_relisting() {
-    let record = story(300).record();
+    let record = base_scenario(300).record();
     let watches = verb(&record, "kubelet", "watch");
     let expected = 300.0 * 55.0 * 60.0 / 450.0;
     assert!((watches.sent as f64 / expected - 1.0).abs() < 0.05, "{} against {expected}", watches.sent);
@@ -78,10 +80,11 @@ fn lists(record: &sim_eks::Record) -> u64 {
 /// timeout, or if its resource version is too old, it relists.
 #[test]
 fn kubelets_resume_after_a_reset_but_relist_after_a_timeout_or_an_expired_revision() {
-    let alone = story(300).placed("a,b", "c", "b").minutes(30).set("node_lifecycle.grace_period", "10m");
+    let alone =
+        base_scenario(300).pin_control_plane("a,b", "c", "b").minutes(30).set("node_lifecycle.grace_period", "10m");
     let alone = alone.at(10, Change::ApiServerLoss { zone: Some(ZoneId(0)), lasts: None });
     let reset = alone.clone().set("connection.read_idle", "10m").set("watch_cache.window_min", "10000");
-    assert!(fact(&reset.record(), "connection/reset kubelet").expect("by the health check").count > 100);
+    assert!(find_timeline_event(&reset.record(), "connection/reset kubelet").expect("by the health check").count > 100);
     assert_eq!(lists(&reset.record()), 0);
     let short_history = lists(&reset.set("watch_cache.window_min", "1").set("watch_cache.window_max", "1").record());
     let timed_out =
@@ -96,25 +99,33 @@ fn kubelets_resume_after_a_reset_but_relist_after_a_timeout_or_an_expired_revisi
 fn restarted_server_forces_its_watchers_to_relist() {
     let both = |seconds| {
         let lasts = Some(SimDuration::from_secs(seconds));
-        let story = story(90).placed("a,b", "c", "b").minutes(30).set("watch_cache.window_min", "10000");
+        let story =
+            base_scenario(90).pin_control_plane("a,b", "c", "b").minutes(30).set("watch_cache.window_min", "10000");
         let story = story.set("api_server.start_time", "1s").set("informer.bookmark_period", "0s");
         let story = story.at(10, Change::ApiServerLoss { zone: Some(ZoneId(0)), lasts });
         story.at(10, Change::ApiServerLoss { zone: Some(ZoneId(1)), lasts })
     };
     let restarted = both(10).record();
-    assert!(fact(&restarted, "connection/reset kubelet").is_some(), "both return and know of no connection");
+    assert!(
+        find_timeline_event(&restarted, "connection/reset kubelet").is_some(),
+        "both return and know of no connection"
+    );
     assert_eq!(lists(&restarted), 90);
 }
 
 /// A new leader's informers send real LISTs, so larger objects delay the failover.
 #[test]
 fn new_leader_becomes_active_after_its_initial_lists() {
-    let lost = story(30).placed("a,b", "c", "a").still().minutes(12).set("leader_election.informer_sync", "0s");
+    let lost = base_scenario(30)
+        .pin_control_plane("a,b", "c", "a")
+        .without_jitter()
+        .minutes(12)
+        .set("leader_election.informer_sync", "0s");
     let lost = lost.at(6, Change::ApiServerLoss { zone: Some(ZoneId(0)), lasts: None });
     let failover = |bytes: &str| {
         let record = lost.clone().set("object_bytes.pod", bytes).record();
         assert_eq!(verb(&record, "controllers", "list for informers").succeeded, 3, "three components");
-        measure(&record, "controllers.failover")
+        metric_value(&record, "controllers.failover")
     };
     // 363 objects of 1.5 MB: 545 MB at 600 MB/s, and compressed at 300 MB/s, by three components on four cores.
     let extra = failover("1500000") - failover("100");
@@ -126,27 +137,31 @@ fn new_leader_becomes_active_after_its_initial_lists() {
 #[test]
 fn streaming_lists_need_no_memory_from_version_1_35() {
     let lost = |minor, bytes: &str| {
-        let mut lost = story(30).placed("a,b", "c", "a").still().minutes(12).set("leader_election.informer_sync", "0s");
+        let mut lost = base_scenario(30)
+            .pin_control_plane("a,b", "c", "a")
+            .without_jitter()
+            .minutes(12)
+            .set("leader_election.informer_sync", "0s");
         lost.plan.cluster.version.minor = minor;
         lost.set("object_bytes.pod", bytes)
             .set("api_server.cache_memory_factor", "0")
             .at(6, Change::ApiServerLoss { zone: Some(ZoneId(0)), lasts: None })
             .record()
     };
-    let memory = [34, 35].map(|minor| measure(&lost(minor, "1500000"), "limit.api_server.memory"));
+    let memory = [34, 35].map(|minor| metric_value(&lost(minor, "1500000"), "limit.api_server.memory"));
     assert!(memory[0] > 0.05 && memory[1] < 0.001, "a LIST of 545 MB: {memory:?}");
-    let extra =
-        measure(&lost(35, "1500000"), "controllers.failover") - measure(&lost(35, "100"), "controllers.failover");
+    let extra = metric_value(&lost(35, "1500000"), "controllers.failover")
+        - metric_value(&lost(35, "100"), "controllers.failover");
     assert!((extra - 545.0 / 600.0).abs() < 0.1, "encoded, and not compressed: {extra}");
 }
 
 /// The load generator represents no real user: faults do not target it, and totals exclude its requests.
 #[test]
 fn load_generator_survives_a_zone_failure_and_is_excluded_from_totals() {
-    let mut churned = story(30).placed("b,c", "b", "b").minutes(30).zone_a_goes_dark();
+    let mut churned = base_scenario(30).pin_control_plane("b,c", "b", "b").minutes(30).with_zone_a_outage();
     churned.plan.churn = 4.0;
     let record = churned.record();
-    let served = measure(&record, "api.availability.submitter");
+    let served = metric_value(&record, "api.availability.submitter");
     assert!(served > 0.98, "zone a is down for half an hour: {served}");
     let of_users = record.clients.iter().filter(|client| client.class != "submitter").flat_map(|client| &client.verbs);
     let (succeeded, errors) = of_users.fold((0, 0), |(succeeded, errors), verb| {
@@ -162,7 +177,7 @@ fn load_generator_survives_a_zone_failure_and_is_excluded_from_totals() {
         )
     });
     assert!(errors > 0);
-    assert_eq!(measure(&record, "api.availability"), succeeded as f64 / (succeeded + errors) as f64);
+    assert_eq!(metric_value(&record, "api.availability"), succeeded as f64 / (succeeded + errors) as f64);
 }
 
 fn operator(does: WorkloadCall, workers: u32, qps: u64) -> WorkloadClient {
@@ -181,7 +196,7 @@ fn operator(does: WorkloadCall, workers: u32, qps: u64) -> WorkloadClient {
     }
 }
 
-fn with(mut story: Story, workload: WorkloadClient) -> Story {
+fn with(mut story: TestScenario, workload: WorkloadClient) -> TestScenario {
     story.plan.workloads.push(workload);
     story
 }
@@ -190,8 +205,8 @@ fn with(mut story: Story, workload: WorkloadClient) -> Story {
 #[test]
 fn workload_client_sends_at_its_rate_limit() {
     let sent = |qps| {
-        let record = with(story(3), operator(WorkloadCall::Get, 4, qps)).minutes(15).record();
-        assert_eq!(measure(&record, "api.availability.workload"), 1.0);
+        let record = with(base_scenario(3), operator(WorkloadCall::Get, 4, qps)).minutes(15).record();
+        assert_eq!(metric_value(&record, "api.availability.workload"), 1.0);
         verb(&record, "workload", "get").sent as f64
     };
     assert!((sent(5) / (5.0 * 600.0) - 1.0).abs() < 0.01, "{}", sent(5));
@@ -206,8 +221,8 @@ fn agents_list_at_their_interval_and_at_a_restart_and_die_with_their_nodes() {
         interval: SimDuration::from_mins(10),
         ..operator(WorkloadCall::List, 1, 5)
     };
-    let baseline = with(story(60), agents.clone()).minutes(35);
-    let sent = |story: &Story| verb(&story.record(), "workload", "list pods").sent;
+    let baseline = with(base_scenario(60), agents.clone()).minutes(35);
+    let sent = |story: &TestScenario| verb(&story.record(), "workload", "list pods").sent;
     assert_eq!(sent(&baseline), 60 * 3);
     let restarted = sent(&baseline.clone().at(20, Change::RestartWorkload { workload: 0 }));
     assert!((200..=220).contains(&restarted), "1.5 intervals before, then at minutes 20 and 30: {restarted}");
@@ -215,7 +230,7 @@ fn agents_list_at_their_interval_and_at_a_restart_and_die_with_their_nodes() {
     let lost = sent(&lost.set("node_group.replace_instances", "false"));
     assert!((125..=135).contains(&lost), "20 agents of 60 end at minute 10 with their nodes: {lost}");
     let watching = WorkloadClient { does: WorkloadCall::Watch, ..agents };
-    let record = with(story(60), watching).minutes(35).at(20, Change::RestartWorkload { workload: 0 }).record();
+    let record = with(base_scenario(60), watching).minutes(35).at(20, Change::RestartWorkload { workload: 0 }).record();
     assert_eq!(verb(&record, "workload", "list pods for an informer").sent, 60, "once, at the restart");
 }
 
@@ -223,10 +238,10 @@ fn agents_list_at_their_interval_and_at_a_restart_and_die_with_their_nodes() {
 fn workload_client_does_not_run_before_the_step_that_deploys_it() {
     let client = operator(WorkloadCall::Get, 1, 5);
     let client = WorkloadClient { interval: SimDuration::from_secs(10), ..client };
-    let sent = |story: Story| verb(&story.minutes(20).record(), "workload", "get").sent;
+    let sent = |story: TestScenario| verb(&story.minutes(20).record(), "workload", "get").sent;
     let (always, deployed) = (
-        sent(with(story(6), client.clone())),
-        sent(with(story(6), client).at(15, Change::StartWorkload { workload: 0 })),
+        sent(with(base_scenario(6), client.clone())),
+        sent(with(base_scenario(6), client).at(15, Change::StartWorkload { workload: 0 })),
     );
     assert!(deployed * 3 <= always && deployed * 5 >= always, "5 of 20 minutes: {deployed} of {always}");
 }
@@ -238,7 +253,8 @@ fn list_cpu_follows_examined_pods_and_seats_follow_all_pods() {
     let median = |selection: Selection, parameter: &str, value: &str| {
         let lister =
             WorkloadClient { selection, interval: SimDuration::from_secs(10), ..operator(WorkloadCall::List, 1, 5) };
-        let mut listed = with(story(30), lister).still().minutes(10).set("object_bytes.pod", "1000000");
+        let mut listed =
+            with(base_scenario(30), lister).without_jitter().minutes(10).set("object_bytes.pod", "1000000");
         listed.plan.deployments[0].replicas = 180;
         let mut other = story::deployment("other", 20);
         (other.namespace, other.control.labels) = ("shop".to_owned(), BTreeMap::from([label()]));
@@ -263,9 +279,12 @@ fn list_cpu_follows_examined_pods_and_seats_follow_all_pods() {
     assert!((skipping(shop.clone()) - one_namespace).abs() < 0.01, "none of them");
     let seats = |selection: Selection, bytes: &str| {
         let lister = WorkloadClient { selection, interval: SimDuration::ZERO, ..operator(WorkloadCall::List, 1, 1000) };
-        let record =
-            with(story(30), lister).still().minutes(10).set("flow_control.list_bytes_per_seat", bytes).record();
-        measure(&record, "limit.api_server.seats")
+        let record = with(base_scenario(30), lister)
+            .without_jitter()
+            .minutes(10)
+            .set("flow_control.list_bytes_per_seat", bytes)
+            .record();
+        metric_value(&record, "limit.api_server.seats")
     };
     let none = Selection { namespace: Some("shop".to_owned()), ..Selection::default() };
     assert!(seats(none.clone(), "100000") > 5.0 * seats(none, "1000000000"), "ten seats for an empty answer");
@@ -276,8 +295,8 @@ fn label() -> (String, String) {
 }
 
 /// Returns a scenario with a webhook that is served by its own Deployment of two pods.
-fn guarded(rules: WebhookRules, ignores_failure: bool) -> Story {
-    let mut guarded = story(6).minutes(60).set("node_group.replace_instances", "false");
+fn with_webhook(rules: WebhookRules, ignores_failure: bool) -> TestScenario {
+    let mut guarded = base_scenario(6).minutes(60).set("node_group.replace_instances", "false");
     guarded.plan.deployments[0].replicas = 20;
     guarded.plan.deployments.push(story::deployment("guard", 2));
     let timeout = SimDuration::from_secs(10);
@@ -294,7 +313,7 @@ fn hanging_webhook_blocks_or_delays_only_matching_writes() {
     let scaled = |ignores_failure| {
         let silent = WebhookTrouble::Silent;
         let lasts = Some(SimDuration::from_mins(20));
-        guarded(WebhookRules::Pods, ignores_failure)
+        with_webhook(WebhookRules::Pods, ignores_failure)
             .at(10, Change::WebhookTrouble { webhook: 0, trouble: silent, lasts })
             .at(15, Change::ScaleDeployment { deployment: 0, replicas: 30 })
             .record()
@@ -310,14 +329,14 @@ fn hanging_webhook_blocks_or_delays_only_matching_writes() {
     let record = scaled(true);
     let (created, refused, latency) = bound_after(&record);
     assert!(created == 10 && refused == 0 && (10.0..10.2).contains(&latency[1]), "{latency:?}");
-    assert_eq!(measure(&record, "api.availability.kubelet"), 1.0);
+    assert_eq!(metric_value(&record, "api.availability.kubelet"), 1.0);
 }
 
 /// A webhook with `failurePolicy: Fail` that intercepts its own pods cannot recover once all of them are gone.
 #[test]
 fn webhook_that_intercepts_its_own_pods_cannot_recover_from_zero_replicas() {
     let pending = |exempts_itself, ignores_failure| {
-        let mut lost = guarded(WebhookRules::Pods, ignores_failure).minutes(40);
+        let mut lost = with_webhook(WebhookRules::Pods, ignores_failure).minutes(40);
         lost.plan.webhooks[0].exempts_itself = exempts_itself;
         lost = lost.at(10, Change::ScaleDeployment { deployment: 1, replicas: 0 });
         lost = lost.at(20, Change::ScaleDeployment { deployment: 1, replicas: 2 });
@@ -332,12 +351,12 @@ fn webhook_that_intercepts_its_own_pods_cannot_recover_from_zero_replicas() {
 /// Pods on a failed node remain endpoints until the node is NotReady, and calls to them hang until then.
 #[test]
 fn calls_to_dead_pods_of_a_webhook_hang_until_their_node_is_not_ready() {
-    let lost = guarded(WebhookRules::Pods, true).minutes(20);
+    let lost = with_webhook(WebhookRules::Pods, true).minutes(20);
     let lost = lost.at(10, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: None });
     let lost = lost.at(10, Change::ScaleDeployment { deployment: 0, replicas: 30 });
     let lost = lost.at(12, Change::ScaleDeployment { deployment: 0, replicas: 50 });
     let records = lost.records(0..6);
-    let unanswered = records.iter().filter_map(|record| fact(record, "webhook/unanswered guard"));
+    let unanswered = records.iter().filter_map(|record| find_timeline_event(record, "webhook/unanswered guard"));
     let spans: Vec<f64> = unanswered.map(|fact| fact.last.saturating_since(at_minute(10)).as_secs_f64()).collect();
     assert!(spans.len() >= 2, "one of the two pods is in the zone in most runs");
     assert!(
@@ -352,13 +371,16 @@ fn calls_to_dead_pods_of_a_webhook_hang_until_their_node_is_not_ready() {
 fn hanging_webhook_on_all_writes_breaks_leader_election_despite_ignore_policy() {
     let (trouble, lasts) = (WebhookTrouble::Silent, Some(SimDuration::from_mins(10)));
     let hung = |rules| {
-        let story = guarded(rules, true).minutes(30);
+        let story = with_webhook(rules, true).minutes(30);
         story.at(10, Change::WebhookTrouble { webhook: 0, trouble, lasts }).record()
     };
     let all = hung(WebhookRules::All);
-    assert!(fact(&all, "leadership/gives-up").is_some() && measure(&all, "controllers.failover") > 500.0);
+    assert!(
+        find_timeline_event(&all, "leadership/gives-up").is_some()
+            && metric_value(&all, "controllers.failover") > 500.0
+    );
     assert!(failed(verb(&all, "kubelet", "renew node lease"), "timed out") > 0);
-    assert_eq!(measure(&hung(WebhookRules::Pods), "api.availability"), 1.0);
+    assert_eq!(metric_value(&hung(WebhookRules::Pods), "api.availability"), 1.0);
 }
 
 /// During thirty minutes without any API server, pods keep running and none is evicted. Changes that are requested in
@@ -366,30 +388,31 @@ fn hanging_webhook_on_all_writes_breaks_leader_election_despite_ignore_policy() 
 #[test]
 fn thirty_minute_api_outage_does_not_affect_a_healthy_service() {
     let lasts = Some(SimDuration::from_mins(30));
-    let mut api_down = story(60).placed("a,b", "c", "b").minutes(60).set("control_plane.repair", "false");
+    let mut api_down =
+        base_scenario(60).pin_control_plane("a,b", "c", "b").minutes(60).set("control_plane.repair", "false");
     for zone in [0, 1] {
         api_down = api_down.at(10, Change::ApiServerLoss { zone: Some(ZoneId(zone)), lasts });
     }
     let record = api_down.record();
-    assert_eq!((measure(&record, "workload.availability"), measure(&record, "pods.evicted")), (1.0, 0.0));
-    assert_eq!(measure(&record, "nodes.not_ready_falsely"), 0.0, "the node lifecycle controller is down too");
-    assert!((1795.0..1900.0).contains(&measure(&record, "api.outage.kubelet")), "and the start of a server");
+    assert_eq!((metric_value(&record, "workload.availability"), metric_value(&record, "pods.evicted")), (1.0, 0.0));
+    assert_eq!(metric_value(&record, "nodes.not_ready_falsely"), 0.0, "the node lifecycle controller is down too");
+    assert!((1795.0..1900.0).contains(&metric_value(&record, "api.outage.kubelet")), "and the start of a server");
     let relisted = lists(&record);
     assert!((60..=75).contains(&relisted), "every kubelet lists again when it is back: {relisted}");
     let scaled = api_down.at(20, Change::ScaleDeployment { deployment: 0, replicas: 610 }).record();
-    assert!(fact(&scaled, "change/refused").is_some_and(|fact| fact.count > 1), "the change is retried");
+    assert!(find_timeline_event(&scaled, "change/refused").is_some_and(|fact| fact.count > 1), "the change is retried");
     let created = verb(&scaled, "controllers", "create pod").succeeded;
-    assert!(created == 10 && measure(&scaled, "pods.pending.end") == 0.0, "later, but all: {created}");
+    assert!(created == 10 && metric_value(&scaled, "pods.pending.end") == 0.0, "later, but all: {created}");
 }
 
 /// OIDC tokens are verified by signature, so they work while STS hangs.
 #[test]
 fn oidc_client_authenticates_during_an_sts_outage() {
-    let mut story = story(6).with_externals().minutes(30);
+    let mut story = base_scenario(6).with_external_clients().minutes(30);
     story.plan.clients[1].oidc = true;
-    let record = sts_fails(story, StsTrouble::Silent, 10).record();
-    assert_eq!(measure(&record, "client.ci.availability"), 1.0);
-    assert!(measure(&record, "client.admin.availability") < 0.95);
+    let record = with_sts_fault(story, StsTrouble::Silent, 10).record();
+    assert_eq!(metric_value(&record, "client.ci.availability"), 1.0);
+    assert!(metric_value(&record, "client.admin.availability") < 0.95);
 }
 
 /// A taint that was planned for five minutes is not added if the API recovers only after that time.
@@ -397,16 +420,19 @@ fn oidc_client_authenticates_during_an_sts_outage() {
 fn temporary_change_is_not_retried_after_its_duration() {
     let lasts = |minutes| Some(SimDuration::from_mins(minutes));
     let tainted = |outage_minutes: u64| {
-        let dead = story(9).placed("a,b", "c", "b").minutes(40).set("node_group.replace_instances", "false");
+        let dead = base_scenario(9)
+            .pin_control_plane("a,b", "c", "b")
+            .minutes(40)
+            .set("node_group.replace_instances", "false");
         let mut story = dead.set("control_plane.repair", "false");
         story = story.at(5, Change::NodeLoss { zone: ZoneId(2), share: 1.0, lasts: None });
         for zone in [0, 1] {
             story = story.at(10, Change::ApiServerLoss { zone: Some(ZoneId(zone)), lasts: lasts(outage_minutes) });
         }
         let record = story.at(12, Change::OutOfService { zone: ZoneId(2), lasts: lasts(5) }).record();
-        let refused = fact(&record, "change/refused").expect("the API is down");
+        let refused = find_timeline_event(&record, "change/refused").expect("the API is down");
         assert!(refused.cause.is_some(), "{refused:?}");
-        fact(&record, "node/out-of-service adds").is_some()
+        find_timeline_event(&record, "node/out-of-service adds").is_some()
     };
     assert_eq!([tainted(4), tainted(10)], [true, false]);
 }

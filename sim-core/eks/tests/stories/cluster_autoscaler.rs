@@ -1,6 +1,6 @@
 //! Scenario tests for the Cluster Autoscaler's scale-up, which needs its own pod, the AWS APIs and EC2 capacity.
 
-use crate::story::{Story, at_minute, fact, measure, story};
+use crate::story::{TestScenario, at_minute, base_scenario, find_timeline_event, metric_value};
 use sim_eks::Record;
 use sim_eks::plan::{AutoscalerKind, Change, Expander, NodeGroup, ZoneId};
 use sim_eks::quantity::Resources;
@@ -8,13 +8,13 @@ use sim_eks::record::Weight;
 use sim_kernel::SimDuration;
 
 /// Returns six nodes that fit 108 pods, with a scale-up to 300 pods at minute 7.
-fn growing() -> Story {
-    before_growth(|story| story)
+fn growing() -> TestScenario {
+    scaling_up_after(|story| story)
 }
 
 /// Returns the scenario of `growing`, with `prepare` applied before the scale-up.
-fn before_growth(prepare: impl FnOnce(Story) -> Story) -> Story {
-    let mut story = story(6).with_autoscaler().minutes(30);
+fn scaling_up_after(prepare: impl FnOnce(TestScenario) -> TestScenario) -> TestScenario {
+    let mut story = base_scenario(6).with_autoscaler().minutes(30);
     story.plan.cluster.node_groups[0].max = 40;
     prepare(story).at(7, Change::ScaleDeployment { deployment: 0, replicas: 300 })
 }
@@ -22,7 +22,7 @@ fn before_growth(prepare: impl FnOnce(Story) -> Story) -> Story {
 #[test]
 fn unschedulable_pods_get_nodes_and_the_timeline_records_each_step() {
     let record = growing().record();
-    assert_eq!(measure(&record, "pods.pending.end"), 0.0);
+    assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
     let steps = [
         "pod/no-room",
         "autoscaler/scan",
@@ -34,10 +34,11 @@ fn unschedulable_pods_get_nodes_and_the_timeline_records_each_step() {
         "node/ready",
         "pods/placed",
     ];
-    let times: Vec<_> = steps.map(|step| fact(&record, step).unwrap_or_else(|| panic!("{step}")).first).to_vec();
+    let times: Vec<_> =
+        steps.map(|step| find_timeline_event(&record, step).unwrap_or_else(|| panic!("{step}")).first).to_vec();
     assert!(times.is_sorted(), "{times:?}");
     // Six nodes fit 107 pods besides the autoscaler's. The other 193 need eleven nodes at 18 pods each.
-    assert_eq!(measure(&record, "nodes.launched"), 11.0);
+    assert_eq!(metric_value(&record, "nodes.launched"), 11.0);
 }
 
 #[test]
@@ -45,15 +46,15 @@ fn pods_stay_pending_without_an_autoscaler() {
     let mut plain = growing();
     plain.plan.autoscaler = None;
     let record = plain.record();
-    assert!(measure(&record, "pods.pending.end") > 150.0);
-    assert_eq!(measure(&record, "nodes.launched"), 0.0);
+    assert!(metric_value(&record, "pods.pending.end") > 150.0);
+    assert_eq!(metric_value(&record, "nodes.launched"), 0.0);
 }
 
 #[test]
 fn autoscaler_does_nothing_while_its_own_pod_is_unschedulable() {
     let mut unschedulable = growing();
     unschedulable.plan.deployments[1].requests = Resources { milli_cpu: 64_000, memory_mib: 128 };
-    assert_eq!(measure(&unschedulable.record(), "nodes.launched"), 0.0);
+    assert_eq!(metric_value(&unschedulable.record(), "nodes.launched"), 0.0);
 }
 
 /// Returns the times in seconds of the timeline events that contain `text`.
@@ -65,11 +66,11 @@ fn times(record: &Record, text: &str) -> Vec<f64> {
 #[test]
 fn failed_scale_up_backs_off_for_five_then_ten_minutes() {
     let lasts = Some(SimDuration::from_mins(12));
-    let record = before_growth(|story| {
+    let record = scaling_up_after(|story| {
         story.at(6, Change::CapacityShortage { zone: None, node_group: None, instance_type: None, spot: false, lasts })
     });
     let record = record.minutes(60).record();
-    assert!(fact(&record, "autoscaler/cannot").is_some());
+    assert!(find_timeline_event(&record, "autoscaler/cannot").is_some());
     let (refused, scale_ups) = (times(&record, "backs off node group general"), times(&record, "general from 6 to"));
     let ([first, second], [_, again, last]) = (&refused[..], &scale_ups[..]) else {
         panic!("{refused:?}, {scale_ups:?}")
@@ -77,7 +78,7 @@ fn failed_scale_up_backs_off_for_five_then_ten_minutes() {
     assert!((300.0..312.0).contains(&(again - first)), "5 minutes and a scan: {refused:?}, {scale_ups:?}");
     assert!((0.0..75.0).contains(&(second - again)), "a refresh: {refused:?}, {scale_ups:?}");
     assert!((600.0..612.0).contains(&(last - second)), "10 minutes and a scan: {refused:?}, {scale_ups:?}");
-    assert_eq!(measure(&record, "pods.pending.end"), 0.0);
+    assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
 }
 
 #[test]
@@ -92,13 +93,13 @@ fn another_group_scales_up_within_a_minute_of_failed_launches() {
     let record = story.at(6, shortage).record();
     let waits = times(&record, "scales up second")[0] - times(&record, "scales up general")[0];
     assert!((0.0..75.0).contains(&waits), "{waits}");
-    assert!(measure(&record, "pods.ready.p99_without_room") < 300.0);
-    assert!(measure(&record, "nodes.limited.capacity") > 0.0);
+    assert!(metric_value(&record, "pods.ready.p99_without_room") < 300.0);
+    assert!(metric_value(&record, "nodes.limited.capacity") > 0.0);
 }
 
 /// Runs three single-zone groups at their minimum size. Zone a loses power at minute 10.
-fn one_group_a_zone(minor: u32) -> Record {
-    let mut story = story(12).with_autoscaler().zone_a_goes_dark().minutes(39);
+fn run_one_group_per_zone(minor: u32) -> Record {
+    let mut story = base_scenario(12).with_autoscaler().with_zone_a_outage().minutes(39);
     story.plan.cluster.version.minor = minor;
     story.plan.deployments[0].replicas = 200;
     let all = story.plan.cluster.node_groups[0].clone();
@@ -118,19 +119,19 @@ fn one_group_a_zone(minor: u32) -> Record {
 /// kubernetes/autoscaler issues 5038 and 9043, pull request 9360.
 #[test]
 fn failed_launches_at_minimum_size_block_other_groups_before_1_36() {
-    let (before, since) = (one_group_a_zone(35), one_group_a_zone(36));
-    let pending = measure(&before, "pods.pending.end");
+    let (before, since) = (run_one_group_per_zone(35), run_one_group_per_zone(36));
+    let pending = metric_value(&before, "pods.pending.end");
     assert!((30.0..57.0).contains(&pending), "a node for the three pods too many takes some others: {pending}");
-    let reason = fact(&before, "autoscaler/phantoms 1.36 EC2");
+    let reason = find_timeline_event(&before, "autoscaler/phantoms 1.36 EC2");
     assert!(reason.is_some_and(|reason| reason.weight == Weight::Outcome), "it is told before anything else");
-    assert_eq!(measure(&since, "pods.pending.end"), 0.0);
-    assert!(measure(&since, "workload.recovery") < 900.0);
+    assert_eq!(metric_value(&since, "pods.pending.end"), 0.0);
+    assert!(metric_value(&since, "workload.recovery") < 900.0);
 }
 
 #[test]
 fn unregistered_instances_are_terminated_after_fifteen_minutes() {
     let record = growing().set("node_group.boot_time", "1h").minutes(30).record();
-    let removed = fact(&record, "autoscaler/unregistered").expect("they do not come");
+    let removed = find_timeline_event(&record, "autoscaler/unregistered").expect("they do not come");
     let scale_ups = times(&record, "Cluster Autoscaler scales up");
     assert_eq!(removed.count, 11);
     assert!((900.0..915.0).contains(&(removed.first.as_secs_f64() - scale_ups[0])), "{scale_ups:?}, {removed:?}");
@@ -156,13 +157,13 @@ fn scan_does_not_wait_for_its_interval_since_1_35() {
 fn node_startup_metrics_are_consistent() {
     let record = growing().record();
     let [registered, initialised, ready, slowest] =
-        ["registered", "initialised", "p50", "p99"].map(|step| measure(&record, &format!("nodes.start.{step}")));
+        ["registered", "initialised", "p50", "p99"].map(|step| metric_value(&record, &format!("nodes.start.{step}")));
     assert!(19.0 < registered && registered < initialised && initialised <= ready && ready <= slowest);
     assert!((3.0..7.0).contains(&(initialised - registered)), "the VPC CNI starts in 3 to 5 s");
-    assert_eq!((measure(&record, "nodes.peak"), measure(&record, "nodes.end")), (17.0, 17.0));
+    assert_eq!((metric_value(&record, "nodes.peak"), metric_value(&record, "nodes.end")), (17.0, 17.0));
     let mut full = growing();
     full.plan.cluster.node_groups[0].max = 10;
-    assert!(measure(&full.record(), "nodes.limited.size") > 1000.0, "from minute 7 to 30");
+    assert!(metric_value(&full.record(), "nodes.limited.size") > 1000.0, "from minute 7 to 30");
 }
 
 #[test]
@@ -174,10 +175,10 @@ fn scale_up_falls_back_to_zones_with_capacity() {
         spot: false,
         lasts: None,
     };
-    let record = before_growth(|story| story.at(6, shortage)).record();
-    assert_eq!(measure(&record, "pods.pending.end"), 0.0);
-    assert!(fact(&record, "instance/launched eu-west-1a").is_none());
-    assert!(fact(&record, "instance/launched eu-west-1b").is_some());
+    let record = scaling_up_after(|story| story.at(6, shortage)).record();
+    assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
+    assert!(find_timeline_event(&record, "instance/launched eu-west-1a").is_none());
+    assert!(find_timeline_event(&record, "instance/launched eu-west-1b").is_some());
 }
 
 #[test]
@@ -198,6 +199,6 @@ fn raising_the_maximum_size_allows_a_scale_up() {
         (group.min, group.max) = (6, 6);
         story.at(10, Change::ScaleNodeGroup { node_group: 0, desired: None, min: None, max }).record()
     };
-    assert!(measure(&raised(None), "pods.pending.end") > 0.0);
-    assert_eq!(measure(&raised(Some(40)), "pods.pending.end"), 0.0);
+    assert!(metric_value(&raised(None), "pods.pending.end") > 0.0);
+    assert_eq!(metric_value(&raised(Some(40)), "pods.pending.end"), 0.0);
 }

@@ -1,7 +1,10 @@
 //! Node failures: when nodes become NotReady, are tainted and lose their pods, and the settings that decide it. The
 //! published validation cases (C5) are in `validation/c5_node_failure.rs`.
 
-use crate::story::{Story, at_minute, deployment, fact, loss_in_zone_a, measure, story, value};
+use crate::story::{
+    TestScenario, at_minute, base_scenario, deployment, find_timeline_event, loss_in_zone_a, metric_value,
+    optional_metric_value,
+};
 use sim_eks::plan::{Change, ZoneId};
 use sim_eks::record::Weight;
 use sim_kernel::SimDuration;
@@ -10,10 +13,13 @@ use sim_kernel::SimDuration;
 #[test]
 fn a_small_zone_that_is_partly_disrupted_is_not_tainted() {
     for record in loss_in_zone_a(40, 0.6).minutes(60).records(1..5) {
-        assert_eq!(measure(&record, "nodes.not_ready"), 24.0);
-        assert!(measure(&record, "nodes.tainted") <= 2.0);
-        assert!(value(&record, "nodes.last_tainted").is_none_or(|last| last < 70.0));
-        assert!(measure(&record, "workload.recovery") >= 2400.0, "its pods stay where they are, and dead, to the end");
+        assert_eq!(metric_value(&record, "nodes.not_ready"), 24.0);
+        assert!(metric_value(&record, "nodes.tainted") <= 2.0);
+        assert!(optional_metric_value(&record, "nodes.last_tainted").is_none_or(|last| last < 70.0));
+        assert!(
+            metric_value(&record, "workload.recovery") >= 2400.0,
+            "its pods stay where they are, and dead, to the end"
+        );
     }
 }
 
@@ -24,16 +30,19 @@ fn evictions_stop_when_all_zones_are_down() {
         all = all.at(10, Change::NodeLoss { zone: ZoneId(zone), share: 1.0, lasts: None });
     }
     for record in all.records(1..5) {
-        assert_eq!(measure(&record, "nodes.not_ready"), 90.0);
-        let stop = fact(&record, "evictions/stop").expect("the last monitor pass stops evictions").first;
+        assert_eq!(metric_value(&record, "nodes.not_ready"), 90.0);
+        let stop = find_timeline_event(&record, "evictions/stop").expect("the last monitor pass stops evictions").first;
         let stop = stop.saturating_since(at_minute(10)).as_secs_f64();
-        let first =
-            fact(&record, "node/not-ready").expect("ninety").first.saturating_since(at_minute(10)).as_secs_f64();
-        let last = measure(&record, "nodes.last_tainted");
+        let first = find_timeline_event(&record, "node/not-ready")
+            .expect("ninety")
+            .first
+            .saturating_since(at_minute(10))
+            .as_secs_f64();
+        let last = metric_value(&record, "nodes.last_tainted");
         assert!(last < stop + 1.0, "only taints requested before the stop: {last} s, {stop} s");
         // Each zone taints one node immediately, and then one every ten seconds.
         let allowed = 3.0 * (1.0 + ((stop - first) / 10.0).floor());
-        let tainted = measure(&record, "nodes.tainted");
+        let tainted = metric_value(&record, "nodes.tainted");
         assert!(tainted <= allowed && stop < 90.0, "{tainted} of {allowed} until {stop} s");
     }
 }
@@ -42,9 +51,9 @@ fn evictions_stop_when_all_zones_are_down() {
 #[test]
 fn failed_zone_of_two_nodes_is_tainted_within_seventy_seconds() {
     for record in loss_in_zone_a(2, 1.0).minutes(20).records(1..20) {
-        let tainted = measure(&record, "nodes.last_tainted");
+        let tainted = metric_value(&record, "nodes.last_tainted");
         assert!((50.0..70.0).contains(&tainted), "{tainted}");
-        let later = measure(&record, "pods.last_evicted") - tainted;
+        let later = metric_value(&record, "pods.last_evicted") - tainted;
         assert!((300.0..300.1).contains(&later), "{later}");
     }
 }
@@ -58,13 +67,13 @@ fn a_single_dead_node_is_not_ready_after_its_grace_and_evicted_five_minutes_late
         let mut story = loss_in_zone_a(5, 0.2).set("node_lifecycle.grace_period", grace).minutes(20);
         story.plan.cluster.version.minor = minor;
         let records = story.records(1..40);
-        let times: Vec<f64> = records.iter().map(|record| measure(record, "nodes.last_not_ready")).collect();
+        let times: Vec<f64> = records.iter().map(|record| metric_value(record, "nodes.last_not_ready")).collect();
         assert!(times.iter().all(|time| (from..from + 15.1).contains(time)), "{times:?}");
         let mean = times.iter().sum::<f64>() / times.len() as f64;
         // Standard error of 39 sums of U(0,10) and U(0,5): 3.2 s / 6.2.
         assert!((mean - (from + 7.5)).abs() < 3.0 * 0.52, "{mean}");
         for (record, not_ready) in records.iter().zip(times) {
-            let evicted = measure(record, "pods.last_evicted") - not_ready - queued;
+            let evicted = metric_value(record, "pods.last_evicted") - not_ready - queued;
             assert!((299.9..300.3).contains(&evicted), "{evicted} with Kubernetes 1.{minor}");
         }
     }
@@ -73,7 +82,7 @@ fn a_single_dead_node_is_not_ready_after_its_grace_and_evicted_five_minutes_late
 #[test]
 fn eviction_rate_shifts_taints_and_toleration_shifts_evictions() {
     let base = loss_in_zone_a(10, 1.0).minutes(40);
-    let at = |story: Story, name: &str| measure(&story.record(), name);
+    let at = |story: TestScenario, name: &str| metric_value(&story.record(), name);
     let tainted = at(base.clone(), "nodes.last_tainted");
     let fast = base.clone().set("node_lifecycle.eviction_rate", "1");
     assert!(at(fast, "nodes.last_tainted") < tainted - 80.0);
@@ -81,16 +90,16 @@ fn eviction_rate_shifts_taints_and_toleration_shifts_evictions() {
     assert!((at(long_toleration.clone(), "nodes.last_tainted") - tainted).abs() < 0.1);
     assert!((at(long_toleration, "pods.last_evicted") - tainted - 600.0).abs() < 0.1);
     let strict = loss_in_zone_a(40, 0.6).set("node_lifecycle.large_zone_nodes", "30").minutes(60).record();
-    assert!(measure(&strict, "nodes.tainted") > 20.0, "a zone of 40 nodes is a large one now");
+    assert!(metric_value(&strict, "nodes.tainted") > 20.0, "a zone of 40 nodes is a large one now");
 }
 
 /// A new leader restarts every node's grace period at its first monitor pass.
 #[test]
 fn a_leader_lost_with_the_zone_delays_not_ready_by_its_failover() {
-    for record in story(60).placed("a,b", "c", "a").zone_a_goes_dark().minutes(20).records(1..6) {
-        let not_ready = fact(&record, "node/not-ready eu-west-1a").expect("the nodes become NotReady");
+    for record in base_scenario(60).pin_control_plane("a,b", "c", "a").with_zone_a_outage().minutes(20).records(1..6) {
+        let not_ready = find_timeline_event(&record, "node/not-ready eu-west-1a").expect("the nodes become NotReady");
         let after = not_ready.first.saturating_since(at_minute(10)).as_secs_f64();
-        let failover = measure(&record, "controllers.failover");
+        let failover = metric_value(&record, "controllers.failover");
         assert!((failover + 50.0..failover + 55.2).contains(&after), "{after} against {failover}");
     }
 }
@@ -99,7 +108,7 @@ fn a_leader_lost_with_the_zone_delays_not_ready_by_its_failover() {
 /// each of its ten pods and kube-proxy. Eight workers handle one node each.
 #[test]
 fn not_ready_reaches_the_api_at_the_controllers_rate() {
-    let spread = |story: Story| {
+    let spread = |story: TestScenario| {
         let record = story.record();
         let events = record.timeline.iter().filter(|event| event.text == "node in eu-west-1a is NotReady");
         let (first, last) = (events.clone().map(|event| event.first).min(), events.map(|event| event.last).max());
@@ -107,7 +116,7 @@ fn not_ready_reaches_the_api_at_the_controllers_rate() {
             .map(|(last, first)| last.saturating_since(first).as_secs_f64())
             .expect("the nodes become NotReady")
     };
-    let lost = story(900).placed("a,b", "c", "a").zone_a_goes_dark().minutes(15);
+    let lost = base_scenario(900).pin_control_plane("a,b", "c", "a").with_zone_a_outage().minutes(15);
     let seconds = spread(lost.clone());
     assert!((173.7..178.6).contains(&seconds), "300 nodes found in one pass, 3,600 requests: {seconds}");
     assert!(spread(lost.clone().set("controllers.qps", "200")) < 17.9);
@@ -120,15 +129,15 @@ fn not_ready_reaches_the_api_at_the_controllers_rate() {
 /// The running pods of a node that is wrongly NotReady leave the endpoints until the kubelet reports them Ready again.
 #[test]
 fn false_not_ready_removes_endpoints_temporarily() {
-    let outage = story(300).placed("a,b", "c", "b").zone_a_goes_dark().minutes(20);
+    let outage = base_scenario(300).pin_control_plane("a,b", "c", "b").with_zone_a_outage().minutes(20);
     // Find a seed in which the controller manager keeps its lease, so that the grace periods do not restart.
     let outage = outage.set("controllers.qps", "10000").set("controllers.burst", "10000");
     let records = outage.set("node_lifecycle.grace_period", "40s").records(0..9);
-    let kept = |record: &&sim_eks::Record| value(record, "controllers.failover").is_none();
+    let kept = |record: &&sim_eks::Record| optional_metric_value(record, "controllers.failover").is_none();
     let record = records.iter().find(kept).expect("most keep it");
-    let falsely = fact(record, "node/not-ready-falsely").expect("some");
+    let falsely = find_timeline_event(record, "node/not-ready-falsely").expect("some");
     assert!(falsely.cause.is_some(), "the zone outage is the cause");
-    let back = fact(record, "node/ready-again eu-west-1b").expect("they report");
+    let back = find_timeline_event(record, "node/ready-again eu-west-1b").expect("they report");
     assert!(back.last.saturating_since(falsely.last) < SimDuration::from_secs(60));
     let serving = record.series.iter().find(|series| series.name == "pods.serving").expect("a series");
     let window = |seconds: usize| serving.values[seconds / 10].expect("a window");
@@ -146,10 +155,13 @@ fn a_node_that_returns_in_time_keeps_its_pods() {
         story.at(10, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: duration }).record()
     };
     let back_in_time = quick(150);
-    assert!(measure(&back_in_time, "nodes.tainted") > 3.0);
-    assert_eq!([measure(&back_in_time, "pods.evicted"), measure(&back_in_time, "pods.recreated")], [0.0, 0.0]);
-    assert!(measure(&back_in_time, "workload.recovery") < 150.0 + 20.0 + 40.0);
-    assert_eq!(measure(&quick(5), "nodes.not_ready"), 0.0, "the outage is shorter than the grace period");
+    assert!(metric_value(&back_in_time, "nodes.tainted") > 3.0);
+    assert_eq!(
+        [metric_value(&back_in_time, "pods.evicted"), metric_value(&back_in_time, "pods.recreated")],
+        [0.0, 0.0]
+    );
+    assert!(metric_value(&back_in_time, "workload.recovery") < 150.0 + 20.0 + 40.0);
+    assert_eq!(metric_value(&quick(5), "nodes.not_ready"), 0.0, "the outage is shorter than the grace period");
 }
 
 #[test]
@@ -158,7 +170,7 @@ fn pods_that_tolerate_an_unreachable_node_stay_on_it() {
     let key = Some("node.kubernetes.io/unreachable".to_owned());
     lost.plan.deployments[0].tolerations = vec![sim_eks::plan::Toleration { key, value: None, effect: None }];
     let record = lost.record();
-    assert_eq!([measure(&record, "nodes.tainted"), measure(&record, "pods.evicted")], [10.0, 0.0]);
+    assert_eq!([metric_value(&record, "nodes.tainted"), metric_value(&record, "pods.evicted")], [10.0, 0.0]);
 }
 
 #[test]
@@ -166,13 +178,15 @@ fn pods_are_evicted_after_their_own_toleration_seconds() {
     let mut lost = loss_in_zone_a(2, 1.0).minutes(20);
     lost.plan.deployments[0].control.evicted_after = Some(SimDuration::from_secs(30));
     let record = lost.record();
-    let later = measure(&record, "pods.last_evicted") - measure(&record, "nodes.last_tainted");
+    let later = metric_value(&record, "pods.last_evicted") - metric_value(&record, "nodes.last_tainted");
     assert!((30.0..30.1).contains(&later), "{later}");
-    assert!(fact(&record, "evicted after 30s").is_some() && fact(&record, "30s to").is_none());
+    assert!(
+        find_timeline_event(&record, "evicted after 30s").is_some() && find_timeline_event(&record, "30s to").is_none()
+    );
     lost.plan.deployments.push(deployment("patient", 6));
     let record = lost.record();
-    assert!(fact(&record, "evicted after 30s to 5m").is_some());
-    let later = measure(&record, "pods.last_evicted") - measure(&record, "nodes.last_tainted");
+    assert!(find_timeline_event(&record, "evicted after 30s to 5m").is_some());
+    let later = metric_value(&record, "pods.last_evicted") - metric_value(&record, "nodes.last_tainted");
     assert!((300.0..300.1).contains(&later), "{later}");
 }
 
@@ -189,7 +203,7 @@ fn zone_partition_fails_only_cross_zone_connections() {
     for api_servers in ["b,c", "a,b"] {
         let duration = Some(SimDuration::from_mins(20));
         let cut = Change::ZoneCut { zone: ZoneId(0), internet: true, lasts: duration };
-        let record = story(30).placed(api_servers, "b", "b").minutes(40).at(10, cut).record();
+        let record = base_scenario(30).pin_control_plane(api_servers, "b", "b").minutes(40).at(10, cut).record();
         let failing = |seconds| level(&record, "workload.connections.failed", seconds);
         assert_eq!(failing(590), 0.0);
         // The partitioned zone has 30 of the 90 pods, and up to both CoreDNS replicas.
@@ -198,7 +212,7 @@ fn zone_partition_fails_only_cross_zone_connections() {
         assert!(failing(720) < 0.01, "{} with API servers in {api_servers}", failing(720));
         assert_eq!(failing(1_780), 0.0);
         assert!(failing(2_100) < 0.01, "{}", failing(2_100));
-        let recovery = measure(&record, "workload.recovery");
+        let recovery = metric_value(&record, "workload.recovery");
         assert!((350.0..600.0).contains(&recovery), "other nodes take the pods over: {recovery}");
     }
 }
@@ -206,42 +220,42 @@ fn zone_partition_fails_only_cross_zone_connections() {
 /// Nine in ten replicas serve, although one of the two Deployments has none.
 #[test]
 fn availability_counts_replicas_overall_and_per_workload() {
-    let mut lacking = story(9).zone_a_goes_dark().set("node_group.replace_instances", "false").minutes(15);
+    let mut lacking = base_scenario(9).with_zone_a_outage().set("node_group.replace_instances", "false").minutes(15);
     lacking.plan.deployments[0].replicas = 90;
     lacking.plan.deployments.push(deployment("huge", 10));
     lacking.plan.deployments[1].requests.milli_cpu = 5_000;
     lacking.plan.steps.clear();
     let baseline = lacking.record();
-    assert!((measure(&baseline, "workload.availability") - 0.9).abs() < 1e-9);
-    let per_workload = ["web", "huge"].map(|name| measure(&baseline, &format!("workload.{name}.availability")));
+    assert!((metric_value(&baseline, "workload.availability") - 0.9).abs() < 1e-9);
+    let per_workload = ["web", "huge"].map(|name| metric_value(&baseline, &format!("workload.{name}.availability")));
     assert_eq!(per_workload, [1.0, 0.0]);
     let pending = baseline.series.iter().find(|series| series.name == "pods.pending").expect("a series");
-    assert_eq!(pending.values.last(), Some(&Some(measure(&baseline, "pods.pending.end"))));
-    assert_eq!(measure(&baseline, "pods.pending.end"), 10.0);
+    assert_eq!(pending.values.last(), Some(&Some(metric_value(&baseline, "pods.pending.end"))));
+    assert_eq!(metric_value(&baseline, "pods.pending.end"), 10.0);
 
-    let with_outage = lacking.zone_a_goes_dark().record();
+    let with_outage = lacking.with_zone_a_outage().record();
     let is_unfinished = |name: &str| with_outage.unfinished.iter().any(|unfinished| unfinished == name);
     assert!(is_unfinished("workload.recovery") && is_unfinished("workload.huge.recovery"));
-    assert!(measure(&with_outage, "workload.web.availability") < 1.0);
+    assert!(metric_value(&with_outage, "workload.web.availability") < 1.0);
 }
 
 /// If pods that are added during a fault stay unschedulable, the recovery is unfinished and not instantaneous.
 #[test]
 fn recovery_is_unfinished_while_added_pods_are_unschedulable() {
-    let shortage = story(9).minutes(40).at(10, Change::ZonePowerLoss { zone: ZoneId(0), lasts: None });
+    let shortage = base_scenario(9).minutes(40).at(10, Change::ZonePowerLoss { zone: ZoneId(0), lasts: None });
     let mut full = shortage.set("node_group.replace_instances", "false");
     full.plan.deployments[0].replicas = 0;
     let record = full.clone().at(12, Change::ScaleDeployment { deployment: 0, replicas: 400 }).record();
     assert!(record.unfinished.contains(&"workload.recovery".to_owned()), "{:?}", record.unfinished);
     let record = full.at(12, Change::ScaleDeployment { deployment: 0, replicas: 20 }).record();
-    assert_eq!((value(&record, "workload.recovery"), record.unfinished.len()), (Some(0.0), 0));
+    assert_eq!((optional_metric_value(&record, "workload.recovery"), record.unfinished.len()), (Some(0.0), 0));
 }
 
 /// Every new node is tainted not-ready until its network is up, which is only a detail in the timeline.
 #[test]
 fn startup_taint_of_a_new_node_is_a_timeline_detail() {
-    let grown = story(9).minutes(25).at(10, Change::scaled_to(0, 12)).record();
-    let new = fact(&grown, "node/new-not-ready").expect("three");
+    let grown = base_scenario(9).minutes(25).at(10, Change::scaled_to(0, 12)).record();
+    let new = find_timeline_event(&grown, "node/new-not-ready").expect("three");
     assert_eq!(new.weight, Weight::Detail);
-    assert!(fact(&grown, "evicted after").is_none());
+    assert!(find_timeline_event(&grown, "evicted after").is_none());
 }

@@ -1,17 +1,19 @@
 //! Recovery from node loss through replacement, rescheduling and the return of power, and manual scaling.
 
-use crate::story::{Story, at_minute, deployment, fact, measure, story, value};
+use crate::story::{
+    TestScenario, at_minute, base_scenario, deployment, find_timeline_event, metric_value, optional_metric_value,
+};
 use sim_eks::Record;
 use sim_eks::plan::{Change, ZoneId};
 use sim_eks::record::{TimelineEvent, Weight};
 use sim_kernel::SimDuration;
 
-fn dark(nodes: u32) -> Story {
-    story(nodes).placed("b,c", "b", "b").zone_a_goes_dark()
+fn zone_outage(nodes: u32) -> TestScenario {
+    base_scenario(nodes).pin_control_plane("b,c", "b", "b").with_zone_a_outage()
 }
 
 /// Returns whether the causal chain of an event includes one whose text contains `root`.
-fn goes_back_to(record: &Record, event: &TimelineEvent, root: &str) -> bool {
+fn is_caused_by(record: &Record, event: &TimelineEvent, root: &str) -> bool {
     let mut event = Some(event);
     while let Some(found) = event {
         if found.text.contains(root) {
@@ -24,18 +26,18 @@ fn goes_back_to(record: &Record, event: &TimelineEvent, root: &str) -> bool {
 
 #[test]
 fn without_a_fault_nothing_happens_and_every_pod_serves() {
-    let record = story(60).minutes(30).record();
-    assert_eq!(measure(&record, "workload.availability"), 1.0);
-    assert_eq!(measure(&record, "workload.connections.failed"), 0.0);
-    assert_eq!(measure(&record, "nodes.not_ready") + measure(&record, "pods.recreated"), 0.0);
-    assert_eq!(value(&record, "workload.recovery"), None);
+    let record = base_scenario(60).minutes(30).record();
+    assert_eq!(metric_value(&record, "workload.availability"), 1.0);
+    assert_eq!(metric_value(&record, "workload.connections.failed"), 0.0);
+    assert_eq!(metric_value(&record, "nodes.not_ready") + metric_value(&record, "pods.recreated"), 0.0);
+    assert_eq!(optional_metric_value(&record, "workload.recovery"), None);
     assert!(record.timeline.is_empty(), "{:?}", record.timeline);
 }
 
 /// Covers a zone outage, a leader failover with requests in flight, scaling in both directions, and unschedulable pods.
 #[test]
 fn conservation_checks_hold() {
-    let lost = story(60).placed("a,b", "c", "a").set("controllers.qps", "2").zone_a_goes_dark();
+    let lost = base_scenario(60).pin_control_plane("a,b", "c", "a").set("controllers.qps", "2").with_zone_a_outage();
     let lost = lost.at(14, Change::ScaleDeployment { deployment: 0, replicas: 1200 });
     let lost = lost.at(22, Change::ApiServerLoss { zone: Some(ZoneId(1)), lasts: Some(SimDuration::from_mins(5)) });
     let lost = lost.at(30, Change::scaled_to(0, 30));
@@ -55,45 +57,45 @@ fn conservation_checks_hold() {
 /// Scaling after a fault that affects no pod does not count as a disruption, nor does it change a recovery time.
 #[test]
 fn scaling_does_not_count_as_disruption() {
-    let mut baseline = story(9).minutes(55);
+    let mut baseline = base_scenario(9).minutes(55);
     baseline.plan.deployments[0].replicas = 60;
     let lasts = Some(SimDuration::from_mins(1));
     let baseline = baseline.at(10, Change::EtcdMemberLoss { zone: Some(ZoneId(0)), lasts });
     let lost = baseline.clone().at(15, Change::NodeLoss { zone: ZoneId(1), share: 0.4, lasts });
-    let run_with_scaling = |story: Story| {
+    let run_with_scaling = |story: TestScenario| {
         let scaled = story.at(20, Change::ScaleDeployment { deployment: 0, replicas: 90 });
         let scaled = scaled.at(30, Change::scaled_to(0, 12));
         scaled.at(40, Change::scaled_to(0, 6)).record()
     };
     let record = run_with_scaling(baseline);
-    assert_eq!(value(&record, "workload.recovery"), Some(0.0));
+    assert_eq!(optional_metric_value(&record, "workload.recovery"), Some(0.0));
     let serving = record.series.iter().find(|series| series.name == "pods.serving").expect("a series");
     assert!(
         serving.values[240..].iter().flatten().any(|value| *value < 90.0),
         "drained pods did not serve for a while"
     );
-    let recovery = measure(&run_with_scaling(lost), "workload.recovery");
+    let recovery = metric_value(&run_with_scaling(lost), "workload.recovery");
     assert!((60.0..300.0).contains(&recovery), "from the loss of the nodes, not from the first fault: {recovery}");
 }
 
 #[test]
 fn planned_scale_in_makes_no_node_not_ready() {
-    let baseline = story(9).minutes(50).at(15, Change::scaled_to(0, 3));
+    let baseline = base_scenario(9).minutes(50).at(15, Change::scaled_to(0, 3));
     let record = baseline.record();
-    assert_eq!(measure(&record, "nodes.deleted"), 6.0);
-    assert_eq!([measure(&record, "nodes.not_ready"), measure(&record, "nodes.tainted")], [0.0, 0.0]);
-    assert_eq!(value(&record, "nodes.last_not_ready"), None);
+    assert_eq!(metric_value(&record, "nodes.deleted"), 6.0);
+    assert_eq!([metric_value(&record, "nodes.not_ready"), metric_value(&record, "nodes.tainted")], [0.0, 0.0]);
+    assert_eq!(optional_metric_value(&record, "nodes.last_not_ready"), None);
     let is_disruption =
         |event: &&TimelineEvent| ["NotReady", "tainted", "disrupted"].iter().any(|word| event.text.contains(word));
     let events: Vec<&TimelineEvent> = record.timeline.iter().filter(is_disruption).collect();
     assert!(!events.is_empty() && events.iter().all(|event| event.weight == Weight::Detail), "{events:#?}");
-    let drained = fact(&record, "node/drained").expect("six");
-    assert!(goes_back_to(&record, drained, "is scaled from 9 to 3 instances"));
+    let drained = find_timeline_event(&record, "node/drained").expect("six");
+    assert!(is_caused_by(&record, drained, "is scaled from 9 to 3 instances"));
     // Only nodes that run throughout count in the denominator of the fraction.
-    let dark = baseline.placed("a,b", "c", "b").set("node_lifecycle.grace_period", "20s");
+    let dark = baseline.pin_control_plane("a,b", "c", "b").set("node_lifecycle.grace_period", "20s");
     let dark = dark.at(25, Change::ZonePowerLoss { zone: ZoneId(0), lasts: None });
     for record in dark.records(1..4) {
-        let share = measure(&record, "nodes.not_ready_falsely.share") * 2.0;
+        let share = metric_value(&record, "nodes.not_ready_falsely.share") * 2.0;
         assert_eq!(share, share.round(), "two nodes run throughout");
     }
 }
@@ -101,10 +103,11 @@ fn planned_scale_in_makes_no_node_not_ready() {
 /// If a node's own fault ends during an outage of its zone, the node comes back with the zone.
 #[test]
 fn a_stopped_node_returns_with_its_zone() {
-    let stopped = story(9).placed("a,b", "a", "b").set("node_group.replace_instances", "false").minutes(50);
+    let stopped =
+        base_scenario(9).pin_control_plane("a,b", "a", "b").set("node_group.replace_instances", "false").minutes(50);
     let stopped =
         stopped.at(5, Change::NodeLoss { zone: ZoneId(0), share: 0.4, lasts: Some(SimDuration::from_mins(15)) });
-    let record = stopped.zone_a_goes_dark().record();
+    let record = stopped.with_zone_a_outage().record();
     let ready = record.series.iter().find(|series| series.name == "nodes.ready").expect("a series");
     assert_eq!((ready.values[150], ready.values.last()), (Some(6.0), Some(&Some(9.0))));
 }
@@ -112,10 +115,14 @@ fn a_stopped_node_returns_with_its_zone() {
 /// Every timeline event has a cause, except faults, scheduled changes and their ends.
 #[test]
 fn zone_disruption_events_have_a_cause() {
-    let mut all = story(30).placed("b,c", "b", "b").set("node_group.impaired_detection", "60s").minutes(45);
+    let mut all =
+        base_scenario(30).pin_control_plane("b,c", "b", "b").set("node_group.impaired_detection", "60s").minutes(45);
     all.plan.cluster.node_groups[0].zones.truncate(1);
-    let all = all.zone_a_goes_dark().record();
-    let falsely = story(60).placed("a,b", "c", "b").set("node_lifecycle.grace_period", "20s").zone_a_goes_dark();
+    let all = all.with_zone_a_outage().record();
+    let falsely = base_scenario(60)
+        .pin_control_plane("a,b", "c", "b")
+        .set("node_lifecycle.grace_period", "20s")
+        .with_zone_a_outage();
     for (record, texts) in [
         (
             &all,
@@ -127,7 +134,7 @@ fn zone_disruption_events_have_a_cause() {
             let events: Vec<_> = record.timeline.iter().filter(|event| event.text.contains(text)).collect();
             assert!(!events.is_empty(), "{text}");
             for event in events {
-                assert!(goes_back_to(record, event, "zone eu-west-1a"), "{event:?}");
+                assert!(is_caused_by(record, event, "zone eu-west-1a"), "{event:?}");
             }
         }
     }
@@ -137,10 +144,10 @@ fn zone_disruption_events_have_a_cause() {
 /// that.
 #[test]
 fn instance_replacement_deletes_nodes_before_they_are_tainted() {
-    let replaced = dark(180).record();
-    let left_alone = dark(180).set("node_group.replace_instances", "false").record();
-    assert_eq!([measure(&replaced, "nodes.replaced"), measure(&left_alone, "nodes.replaced")], [60.0, 0.0]);
-    let tainted = [&replaced, &left_alone].map(|record| measure(record, "nodes.tainted"));
+    let replaced = zone_outage(180).record();
+    let left_alone = zone_outage(180).set("node_group.replace_instances", "false").record();
+    assert_eq!([metric_value(&replaced, "nodes.replaced"), metric_value(&left_alone, "nodes.replaced")], [60.0, 0.0]);
+    let tainted = [&replaced, &left_alone].map(|record| metric_value(record, "nodes.tainted"));
     assert!(
         tainted[0] < 30.0 && tainted[1] == 60.0,
         "one in ten seconds, while EC2 finds the instances dead: {tainted:?}"
@@ -148,21 +155,22 @@ fn instance_replacement_deletes_nodes_before_they_are_tainted() {
     let is_early = |event: &&TimelineEvent| event.text.contains("before the node was tainted");
     let early: Vec<&TimelineEvent> = replaced.timeline.iter().filter(is_early).collect();
     assert!(early.iter().map(|event| event.count).sum::<u64>() > 30, "most Nodes");
-    assert!(early.iter().all(|event| goes_back_to(&replaced, event, "zone eu-west-1a loses power")));
-    let recoveries = [measure(&replaced, "workload.recovery"), measure(&left_alone, "workload.recovery")];
+    assert!(early.iter().all(|event| is_caused_by(&replaced, event, "zone eu-west-1a loses power")));
+    let recoveries = [metric_value(&replaced, "workload.recovery"), metric_value(&left_alone, "workload.recovery")];
     assert!(recoveries[0] < recoveries[1], "Node deletion is faster than taint eviction: {recoveries:?}");
 }
 
 /// If the leader fails while the pod garbage collector is deleting pods, the next leader deletes the rest.
 #[test]
 fn pod_gc_finishes_after_a_leader_failover() {
-    let lost = story(60).placed("a,b", "c", "b").set("controllers.qps", "1").set("controllers.burst", "1");
+    let lost =
+        base_scenario(60).pin_control_plane("a,b", "c", "b").set("controllers.qps", "1").set("controllers.burst", "1");
     let lost = lost.set("node_group.impaired_detection", "60s").set("node_lifecycle.toleration", "1h");
     let lost = lost.at(10, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: None }).minutes(50);
     let leader_loss = Change::ApiServerLoss { zone: Some(ZoneId(1)), lasts: Some(SimDuration::from_mins(5)) };
     for minute in [14, 15] {
         let record = lost.clone().at(minute, leader_loss.clone()).record();
-        assert!(value(&record, "controllers.failover").is_some());
+        assert!(optional_metric_value(&record, "controllers.failover").is_some());
         let serving = record.series.iter().find(|series| series.name == "pods.serving").expect("a series");
         assert_eq!(serving.values.last(), Some(&Some(600.0)));
     }
@@ -172,46 +180,46 @@ fn pod_gc_finishes_after_a_leader_failover() {
 /// zones.
 #[test]
 fn replacements_boot_in_the_surviving_zones() {
-    let record = dark(90).record();
+    let record = zone_outage(90).record();
     let count =
         |text: &str| record.timeline.iter().filter(|event| event.text == text).map(|event| event.count).sum::<u64>();
     assert_eq!(count("replacement instance launched in eu-west-1a"), 0);
     let launched =
         [count("replacement instance launched in eu-west-1b"), count("replacement instance launched in eu-west-1c")];
     assert_eq!(launched, [15, 15]);
-    let launch = fact(&record, "instance/replaced").expect("thirty").first;
-    let ready = fact(&record, "node/replacement-ready").expect("thirty").first;
+    let launch = find_timeline_event(&record, "instance/replaced").expect("thirty").first;
+    let ready = find_timeline_event(&record, "node/replacement-ready").expect("thirty").first;
     let seconds = ready.saturating_since(launch).as_secs_f64();
     assert!((23.0..80.0).contains(&seconds), "{seconds}");
 }
 
 #[test]
 fn single_zone_group_waits_for_its_zone_to_recover() {
-    let mut lost = dark(3).set("node_group.impaired_detection", "60s").minutes(55);
+    let mut lost = zone_outage(3).set("node_group.impaired_detection", "60s").minutes(55);
     lost.plan.cluster.node_groups[0].zones = vec![ZoneId(0)];
     let record = lost.record();
-    assert!(fact(&record, "group/no-capacity").is_some());
-    let launched = fact(&record, "instance/replaced eu-west-1a").expect("after the return of power");
+    assert!(find_timeline_event(&record, "group/no-capacity").is_some());
+    let launched = find_timeline_event(&record, "instance/replaced eu-west-1a").expect("after the return of power");
     let after = launched.first.saturating_since(at_minute(40)).as_secs_f64();
     assert!((0.0..31.0).contains(&after), "{after}");
-    assert_eq!(measure(&record, "pods.pending.end"), 0.0);
+    assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
 }
 
 /// The pods of three nodes request more than the free capacity of the other six.
 #[test]
 fn unschedulable_pods_are_pending_until_power_returns() {
-    let mut full = dark(9).set("node_group.replace_instances", "false");
+    let mut full = zone_outage(9).set("node_group.replace_instances", "false");
     full.plan.deployments[0].replicas = 9 * 17;
     let record = full.record();
-    let waiting = fact(&record, "pod/no-room web 6 Insufficient cpu").expect("45 of 51");
+    let waiting = find_timeline_event(&record, "pod/no-room web 6 Insufficient cpu").expect("45 of 51");
     assert_eq!(waiting.count, 45, "six nodes fit one more pod each: 18 pods of 100m in 1,830m");
-    assert!(goes_back_to(&record, waiting, "zone eu-west-1a loses power"));
+    assert!(is_caused_by(&record, waiting, "zone eu-west-1a loses power"));
     let pending = record.series.iter().find(|series| series.name == "pods.pending").expect("a series");
     assert_eq!(pending.values[30 * 6], Some(45.0));
-    assert_eq!(measure(&record, "pods.pending.end"), 0.0, "power has returned");
-    let recovery = measure(&record, "workload.recovery");
+    assert_eq!(metric_value(&record, "pods.pending.end"), 0.0, "power has returned");
+    let recovery = metric_value(&record, "workload.recovery");
     assert!((1800.0..2300.0).contains(&recovery), "{recovery}");
-    assert!(fact(&record, "workload/whole").is_some());
+    assert!(find_timeline_event(&record, "workload/whole").is_some());
 }
 
 /// With `DoNotSchedule` over zones, a failed zone counts until its Nodes are deleted, so its pods cannot move
@@ -219,24 +227,24 @@ fn unschedulable_pods_are_pending_until_power_returns() {
 #[test]
 fn a_strict_zone_spread_holds_pods_back_until_the_nodes_are_deleted() {
     let strict = |replace: &str| {
-        let mut story = dark(30).set("node_group.replace_instances", replace).minutes(38);
+        let mut story = zone_outage(30).set("node_group.replace_instances", replace).minutes(38);
         story.plan.deployments[0].spread_zones = true;
         story.record()
     };
     let held = strict("false");
-    assert!(measure(&held, "pods.pending.end") >= 90.0, "{}", measure(&held, "pods.pending.end"));
-    assert_eq!(measure(&strict("true"), "pods.pending.end"), 0.0);
+    assert!(metric_value(&held, "pods.pending.end") >= 90.0, "{}", metric_value(&held, "pods.pending.end"));
+    assert_eq!(metric_value(&strict("true"), "pods.pending.end"), 0.0);
 }
 
 /// A pod on a dead node stays an endpoint until its node is NotReady and the kube-proxies have updated their rules.
 #[test]
 fn dead_endpoints_are_listed_until_their_nodes_are_not_ready() {
-    let dead_for = |story: &Story| {
+    let dead_for = |story: &TestScenario| {
         let record = story.record();
         let share = record.series.iter().find(|series| series.name == "workload.connections.failed").expect("a series");
         share.values.iter().flatten().map(|share| share * 10.0).sum::<f64>() * 3.0
     };
-    let still = dark(30).set("pod.endpoint_propagation", "2s").minutes(20);
+    let still = zone_outage(30).set("pod.endpoint_propagation", "2s").minutes(20);
     let seconds = dead_for(&still);
     assert!((42.0..57.1).contains(&seconds), "a third of the endpoints, for 40 to 55 s and 2 s: {seconds}");
     let slow = dead_for(&still.clone().set("pod.endpoint_propagation", "10s"));
@@ -245,7 +253,7 @@ fn dead_endpoints_are_listed_until_their_nodes_are_not_ready() {
 
 #[test]
 fn a_deployment_is_scaled_up_and_down() {
-    let mut baseline = story(9).minutes(30);
+    let mut baseline = base_scenario(9).minutes(30);
     baseline.plan.deployments = vec![deployment("web", 50), deployment("api", 20)];
     let baseline = baseline.at(10, Change::ScaleDeployment { deployment: 0, replicas: 120 });
     let record = baseline.at(20, Change::ScaleDeployment { deployment: 0, replicas: 30 }).record();
@@ -254,25 +262,25 @@ fn a_deployment_is_scaled_up_and_down() {
     // 70 creations: 30 at once and 20 a second, then up to 14.5 s for image, start and probe.
     let full = serving.values.iter().position(|value| *value == Some(140.0)).expect("it gets there");
     assert!((61..64).contains(&full), "{full}");
-    assert_eq!(measure(&record, "pods.recreated"), 70.0);
+    assert_eq!(metric_value(&record, "pods.recreated"), 70.0);
 }
 
 #[test]
 fn a_node_group_is_scaled_within_its_bounds_and_evenly() {
-    let mut baseline = story(9).minutes(50);
+    let mut baseline = base_scenario(9).minutes(50);
     baseline.plan.deployments[0].replicas = 50;
     let baseline = baseline.at(10, Change::scaled_to(0, 12));
     let record = baseline.at(25, Change::scaled_to(0, 6)).record();
     let ready = record.series.iter().find(|series| series.name == "nodes.ready").expect("a series");
     assert_eq!([ready.values[59], ready.values[90], ready.values[200]], [Some(9.0), Some(12.0), Some(6.0)]);
     for zone in ["a", "b", "c"] {
-        let drained =
-            fact(&record, &format!("scale-in cordons and drains a node in eu-west-1{zone}")).expect("two of each zone");
+        let drained = find_timeline_event(&record, &format!("scale-in cordons and drains a node in eu-west-1{zone}"))
+            .expect("two of each zone");
         assert_eq!(drained.count, 2);
     }
-    assert_eq!(measure(&record, "pods.pending.end"), 0.0);
+    assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
     assert_eq!(
-        measure(&record, "workload.connections.failed"),
+        metric_value(&record, "workload.connections.failed"),
         0.0,
         "drained pods leave the services before they stop"
     );
@@ -281,7 +289,7 @@ fn a_node_group_is_scaled_within_its_bounds_and_evenly() {
 /// Simultaneous drains, backoff expiries and launches give the same results in any order.
 #[test]
 fn results_do_not_depend_on_tie_order() {
-    let mut story = story(6).minutes(45).at(11, Change::scaled_to(0, 0));
+    let mut story = base_scenario(6).minutes(45).at(11, Change::scaled_to(0, 0));
     story.plan.deployments = ["web", "api", "jobs", "cache"].map(|name| deployment(name, 15)).to_vec();
     let story = story.at(20, Change::scaled_to(0, 12));
     for seed in 1..5 {
@@ -301,17 +309,21 @@ fn node_group_bounds_can_change_during_a_run() {
         let series = record.series.iter().find(|series| series.name == "nodes.ready").expect("a series");
         series.values.last().copied().flatten()
     };
-    assert_eq!(ready(&story(6).minutes(20).at(6, Change::scaled_to(0, 20)).record()), Some(12.0), "as far as its max");
-    assert_eq!(ready(&story(6).minutes(20).at(6, bound).record()), Some(20.0));
+    assert_eq!(
+        ready(&base_scenario(6).minutes(20).at(6, Change::scaled_to(0, 20)).record()),
+        Some(12.0),
+        "as far as its max"
+    );
+    assert_eq!(ready(&base_scenario(6).minutes(20).at(6, bound).record()), Some(20.0));
 }
 
 #[test]
 fn windows_node_takes_minutes_to_boot() {
-    let grown = |mut story: Story, os: &str| {
+    let grown = |mut story: TestScenario, os: &str| {
         story.plan.cluster.node_groups[0].labels.insert("kubernetes.io/os".to_owned(), os.to_owned());
-        let record = story.still().with_autoscaler().minutes(30).at(6, Change::scaled_to(0, 8)).record();
-        fact(&record, "node/ready").expect("two more").first.saturating_since(at_minute(6)).as_secs_f64()
+        let record = story.without_jitter().with_autoscaler().minutes(30).at(6, Change::scaled_to(0, 8)).record();
+        find_timeline_event(&record, "node/ready").expect("two more").first.saturating_since(at_minute(6)).as_secs_f64()
     };
-    let (linux, windows) = (grown(story(6), "linux"), grown(story(6), "windows"));
+    let (linux, windows) = (grown(base_scenario(6), "linux"), grown(base_scenario(6), "windows"));
     assert!(linux < 60.0 && (280.0..320.0).contains(&windows), "{linux} and {windows}");
 }

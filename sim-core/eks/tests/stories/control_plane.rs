@@ -1,15 +1,20 @@
 //! The effect of control plane failures on its clients, and the timers that determine it.
 
-use crate::story::{self, at_minute, fact, failed, measure, story, value, verb};
+use crate::story::{
+    self, at_minute, base_scenario, failed, find_timeline_event, metric_value, optional_metric_value, verb,
+};
 use sim_eks::plan::{Change, ZoneId};
 use sim_kernel::{Law, SimDuration};
 
 /// The latency of a write without load is the sum of its parts: network delay, API server CPU time and etcd.
 #[test]
 fn the_latency_of_an_unloaded_write_is_the_sum_of_its_parts() {
-    let baseline =
-        story(3).set("network.rtt_in_zone", "0.2ms").set("network.rtt_between_zones", "1ms").still().minutes(20);
-    let record = baseline.placed("a,b", "a", "a").record();
+    let baseline = base_scenario(3)
+        .set("network.rtt_in_zone", "0.2ms")
+        .set("network.rtt_between_zones", "1ms")
+        .without_jitter()
+        .minutes(20);
+    let record = baseline.pin_control_plane("a,b", "a", "a").record();
     let latency = verb(&record, "controllers", "renew leadership").latency_s.expect("renewals");
     // CPU times in ms: the API server's update, etcd's request and proposal, one iteration of its Raft loop, applying
     // one entry, and receiving one message from another process.
@@ -30,8 +35,8 @@ fn the_latency_of_an_unloaded_write_is_the_sum_of_its_parts() {
 
 #[test]
 fn requests_succeed_and_leases_renew_every_ten_seconds_without_faults() {
-    let record = story(60).with_externals().record();
-    assert_eq!(measure(&record, "api.availability"), 1.0);
+    let record = base_scenario(60).with_external_clients().record();
+    assert_eq!(metric_value(&record, "api.availability"), 1.0);
     let renewals = verb(&record, "kubelet", "renew node lease");
     let expected = 60.0 * 55.0 * 60.0 / 10.0;
     assert!((renewals.sent as f64 / expected - 1.0).abs() < 0.01, "{} against {expected}", renewals.sent);
@@ -40,7 +45,7 @@ fn requests_succeed_and_leases_renew_every_ten_seconds_without_faults() {
 
 #[test]
 fn latency_in_the_first_minute_matches_the_tenth() {
-    let mut baseline = story(300).minutes(12);
+    let mut baseline = base_scenario(300).minutes(12);
     baseline.plan.warm_up = SimDuration::ZERO;
     let record = baseline.record();
     let p50 = record.series.iter().find(|series| series.name == "api.latency.p50.kubelet").expect("a series");
@@ -52,32 +57,38 @@ fn latency_in_the_first_minute_matches_the_tenth() {
 /// server/config/config.go, ReqTimeout). A write that arrives while there is no leader only waits for the election.
 #[test]
 fn write_in_flight_when_the_etcd_leader_fails_times_out_after_seven_seconds() {
-    let lost = story(300).placed("b,c", "a", "b").zone_a_goes_dark().minutes(20);
+    let lost = base_scenario(300).pin_control_plane("b,c", "a", "b").with_zone_a_outage().minutes(20);
     let record = lost.record();
-    let election = measure(&record, "etcd.election");
+    let election = metric_value(&record, "etcd.election");
     assert!((0.9..2.2).contains(&election), "{election}");
-    assert!(measure(&record, "etcd.writes_lost") > 5.0);
-    let errors = fact(&record, "request/failed kubelet 5xx").expect("lost writes fail");
+    assert!(metric_value(&record, "etcd.writes_lost") > 5.0);
+    let errors = find_timeline_event(&record, "request/failed kubelet 5xx").expect("lost writes fail");
     let after = errors.first.saturating_since(at_minute(10)).as_secs_f64();
     assert!((7.0..7.3).contains(&after), "{after}");
     let fast = lost.set("etcd.request_timeout", "1s").set("etcd.election_timeout", "500ms").record();
-    let errors = fact(&fast, "request/failed kubelet 5xx").expect("lost writes fail");
+    let errors = find_timeline_event(&fast, "request/failed kubelet 5xx").expect("lost writes fail");
     let after = errors.first.saturating_since(at_minute(10)).as_secs_f64();
     assert!((2.0..2.3).contains(&after), "1 s and two election timeouts of 0.5 s: {after}");
-    assert!(measure(&fast, "etcd.election") < 1.1);
+    assert!(metric_value(&fast, "etcd.election") < 1.1);
 }
 
 /// Calls to a failed member stall until its connection times out, ten seconds after the first such call.
 #[test]
 fn calls_to_a_dead_follower_stall_until_the_connection_times_out() {
-    let lost =
-        story(300).placed("b,c", "b", "b").zone_a_goes_dark().minutes(20).set("kubelet.heartbeat_timeout", "60s");
+    let lost = base_scenario(300)
+        .pin_control_plane("b,c", "b", "b")
+        .with_zone_a_outage()
+        .minutes(20)
+        .set("kubelet.heartbeat_timeout", "60s");
     let first_error = |record: &sim_eks::Record| {
-        let errors = fact(record, "request/failed kubelet 5xx").expect("stalled calls fail");
+        let errors = find_timeline_event(record, "request/failed kubelet 5xx").expect("stalled calls fail");
         errors.first.saturating_since(at_minute(10)).as_secs_f64()
     };
     let record = lost.record();
-    assert_eq!((value(&record, "etcd.election"), measure(&record, "etcd.writes_lost")), (None, 0.0));
+    assert_eq!(
+        (optional_metric_value(&record, "etcd.election"), metric_value(&record, "etcd.writes_lost")),
+        (None, 0.0)
+    );
     assert!((10.0..10.5).contains(&first_error(&record)), "{}", first_error(&record));
     let long_timeout = lost.clone().set("etcd.member_give_up", "20s").record();
     assert!((20.0..20.5).contains(&first_error(&long_timeout)), "{}", first_error(&long_timeout));
@@ -89,8 +100,8 @@ fn calls_to_a_dead_follower_stall_until_the_connection_times_out() {
 /// (kubernetes/kubernetes issue 121793). Dialing a dead address costs half of the dial timeout of 30 s.
 #[test]
 fn a_kubelet_notices_a_dead_server_by_its_read_idle_timer_and_loses_fifteen_seconds_at_a_dead_address() {
-    let lost = story(300).placed("a,b", "c", "b").zone_a_goes_dark().minutes(20);
-    let outage = |story: &story::Story| measure(&story.record(), "api.outage.kubelet");
+    let lost = base_scenario(300).pin_control_plane("a,b", "c", "b").with_zone_a_outage().minutes(20);
+    let outage = |story: &story::TestScenario| metric_value(&story.record(), "api.outage.kubelet");
     let default = outage(&lost);
     assert!((45.0..62.0).contains(&default), "last read up to 10 s before, 45 s, 15 s of dial: {default}");
     let quick = outage(&lost.clone().set("connection.read_idle", "10s"));
@@ -105,15 +116,16 @@ fn a_kubelet_notices_a_dead_server_by_its_read_idle_timer_and_loses_fifteen_seco
 /// balancing, or if only the server fails. Otherwise the target's only NLB node has failed with it.
 #[test]
 fn target_health_checks_matter_with_cross_zone_balancing_or_a_single_server_failure() {
-    let base = story(300).placed("a,b", "c", "b").set("connection.read_idle", "10m").minutes(30);
-    let with_zone = base.clone().zone_a_goes_dark();
-    assert!(fact(&with_zone.record(), "nlb/unhealthy").is_none());
+    let base = base_scenario(300).pin_control_plane("a,b", "c", "b").set("connection.read_idle", "10m").minutes(30);
+    let with_zone = base.clone().with_zone_a_outage();
+    assert!(find_timeline_event(&with_zone.record(), "nlb/unhealthy").is_none());
     let alone = base.at(10, Change::ApiServerLoss { zone: Some(ZoneId(0)), lasts: None });
     for lost in [with_zone.set("nlb.cross_zone", "true"), alone] {
-        let reset_after = |story: &story::Story| {
+        let reset_after = |story: &story::TestScenario| {
             let record = story.record();
-            let marked_unhealthy = fact(&record, "nlb/unhealthy eu-west-1a").expect("a running NLB node checks");
-            let reset = fact(&record, "connection/reset kubelet").expect("open flows are reset");
+            let marked_unhealthy =
+                find_timeline_event(&record, "nlb/unhealthy eu-west-1a").expect("a running NLB node checks");
+            let reset = find_timeline_event(&record, "connection/reset kubelet").expect("open flows are reset");
             assert!(reset.first.saturating_since(marked_unhealthy.first).as_secs_f64() < 0.1, "one way later");
             marked_unhealthy.first.saturating_since(at_minute(10)).as_secs_f64()
         };
@@ -126,11 +138,12 @@ fn target_health_checks_matter_with_cross_zone_balancing_or_a_single_server_fail
 /// TTL.
 #[test]
 fn dead_address_leaves_dns_and_resolver_caches_within_the_ttl() {
-    let lost = story(3).placed("a,b", "c", "b").with_externals().zone_a_goes_dark().minutes(20);
-    let last_silent = |story: &story::Story| {
+    let lost =
+        base_scenario(3).pin_control_plane("a,b", "c", "b").with_external_clients().with_zone_a_outage().minutes(20);
+    let last_silent = |story: &story::TestScenario| {
         let record = story.record();
-        let withdrawn = fact(&record, "dns/withdrawn eu-west-1a").expect("withdrawn").first;
-        let silent = fact(&record, "the address is unreachable").expect("dials to it").last;
+        let withdrawn = find_timeline_event(&record, "dns/withdrawn eu-west-1a").expect("withdrawn").first;
+        let silent = find_timeline_event(&record, "the address is unreachable").expect("dials to it").last;
         silent.saturating_since(withdrawn).as_secs_f64()
     };
     let default = last_silent(&lost);
@@ -142,9 +155,10 @@ fn dead_address_leaves_dns_and_resolver_caches_within_the_ttl() {
 /// A single standby takes over after 13 to 23 s, 17.4 s on average, and then makes its initial LISTs.
 #[test]
 fn the_controllers_leases_fail_over_in_about_seventeen_seconds() {
-    let lost = story(3).placed("a,b", "c", "a").set("leader_election.informer_sync", "0s");
+    let lost = base_scenario(3).pin_control_plane("a,b", "c", "a").set("leader_election.informer_sync", "0s");
     let lost = lost.at(6, Change::ApiServerLoss { zone: Some(ZoneId(0)), lasts: None }).minutes(8);
-    let times: Vec<f64> = lost.records(0..200).iter().map(|record| measure(record, "controllers.failover")).collect();
+    let times: Vec<f64> =
+        lost.records(0..200).iter().map(|record| metric_value(record, "controllers.failover")).collect();
     let mean = times.iter().sum::<f64>() / times.len() as f64;
     let variance = times.iter().map(|time| (time - mean).powi(2)).sum::<f64>() / (times.len() - 1) as f64;
     let standard_error = (variance / times.len() as f64).sqrt();
@@ -154,21 +168,22 @@ fn the_controllers_leases_fail_over_in_about_seventeen_seconds() {
 
 #[test]
 fn leader_steps_down_without_quorum_and_none_is_elected_until_etcd_recovers() {
-    let lost = story(3).placed("b,c", "c", "b").set("control_plane.repair", "false").minutes(40);
+    let lost = base_scenario(3).pin_control_plane("b,c", "c", "b").set("control_plane.repair", "false").minutes(40);
     let lasts = Some(SimDuration::from_mins(10));
     let lost = lost
         .at(10, Change::ZonePowerLoss { zone: ZoneId(0), lasts })
         .at(11, Change::EtcdMemberLoss { zone: Some(ZoneId(1)), lasts });
     let record = lost.record();
-    assert!(fact(&record, "leadership/gives-up kube-controller-manager eu-west-1b").is_some());
-    assert!(measure(&record, "api.availability") < 0.9);
-    assert!(measure(&record, "controllers.failover") > 400.0, "etcd has no quorum for nine minutes");
+    assert!(find_timeline_event(&record, "leadership/gives-up kube-controller-manager eu-west-1b").is_some());
+    assert!(metric_value(&record, "api.availability") < 0.9);
+    assert!(metric_value(&record, "controllers.failover") > 400.0, "etcd has no quorum for nine minutes");
 }
 
 /// The error that a client sees depends on where its request was when the failure happened.
 #[test]
 fn errors_are_classified_by_what_the_client_saw() {
-    let record = story(300).placed("a,b", "a", "a").with_externals().zone_a_goes_dark().record();
+    let record =
+        base_scenario(300).pin_control_plane("a,b", "a", "a").with_external_clients().with_zone_a_outage().record();
     let renewals = verb(&record, "kubelet", "renew node lease");
     for error in ["timed out", "connection lost", "5xx"] {
         assert!(failed(renewals, error) > 0, "{error}: {:?}", renewals.failed);
@@ -190,14 +205,14 @@ fn errors_are_classified_by_what_the_client_saw() {
 /// and their pods delay the check of the running nodes until these have renewed their leases.
 #[test]
 fn running_nodes_become_not_ready_as_the_timers_predict() {
-    let lost = story(300).placed("a,b", "c", "b").zone_a_goes_dark().minutes(20);
+    let lost = base_scenario(300).pin_control_plane("a,b", "c", "b").with_zone_a_outage().minutes(20);
     let mut lost = lost.set("controllers.qps", "10000").set("controllers.burst", "10000");
     lost.plan.deployments[0].replicas = 0;
-    let fraction = |story: &story::Story| {
-        let undisturbed = |record: &sim_eks::Record| value(record, "controllers.failover").is_none();
+    let fraction = |story: &story::TestScenario| {
+        let undisturbed = |record: &sim_eks::Record| optional_metric_value(record, "controllers.failover").is_none();
         let records: Vec<_> = story.records(0..16).into_iter().filter(undisturbed).collect();
         assert!(records.len() >= 8, "{} of 16", records.len());
-        records.iter().map(|record| measure(record, "nodes.not_ready_falsely.share")).sum::<f64>()
+        records.iter().map(|record| metric_value(record, "nodes.not_ready_falsely.share")).sum::<f64>()
             / records.len() as f64
     };
     let fraction_with = |path: &str, setting: &str| fraction(&lost.clone().set(path, setting));
@@ -212,11 +227,11 @@ fn running_nodes_become_not_ready_as_the_timers_predict() {
 /// time, and dead nodes become NotReady after the failover, the initial LISTs and a full grace period.
 #[test]
 fn new_controller_manager_leader_restarts_every_grace_period() {
-    let lost = story(300).placed("a,b", "c", "a").zone_a_goes_dark().minutes(20);
+    let lost = base_scenario(300).pin_control_plane("a,b", "c", "a").with_zone_a_outage().minutes(20);
     let record = lost.record();
-    assert_eq!(measure(&record, "nodes.not_ready_falsely"), 0.0);
-    let failover = measure(&record, "controllers.failover");
-    let last = measure(&record, "nodes.last_not_ready");
+    assert_eq!(metric_value(&record, "nodes.not_ready_falsely"), 0.0);
+    let failover = metric_value(&record, "controllers.failover");
+    let last = metric_value(&record, "nodes.last_not_ready");
     assert!(
         (failover + 100.0..failover + 110.0).contains(&last),
         "{failover} + 50 s + up to 5 s, and 100 nodes and their 1,000 pods at 20 requests a second: {last}"
@@ -226,7 +241,7 @@ fn new_controller_manager_leader_restarts_every_grace_period() {
 /// Metrics collection, the order of simultaneous events and the elision of events do not affect the results.
 #[test]
 fn timeline_is_independent_of_metrics_tie_order_and_elided_events() {
-    let lost = story(90).placed("a,b", "a", "a").with_externals().zone_a_goes_dark();
+    let lost = base_scenario(90).pin_control_plane("a,b", "a", "a").with_external_clients().with_zone_a_outage();
     let plain = lost.record();
     let silent = lost.clone().mode(|modes| modes.probes_off = true).record();
     assert_eq!(silent.digest, plain.digest);
@@ -246,7 +261,7 @@ fn timeline_is_independent_of_metrics_tie_order_and_elided_events() {
 /// Guards against shortcuts that skip work: lease renewals = running nodes x seconds / 10, within 1 %.
 #[test]
 fn every_running_node_renews_its_lease_every_ten_seconds() {
-    let mut story = story(300).placed("b,c", "b", "b").set("node_group.replace_instances", "false");
+    let mut story = base_scenario(300).pin_control_plane("b,c", "b", "b").set("node_group.replace_instances", "false");
     story.plan.warm_up = SimDuration::ZERO;
     story.plan.steps.push(sim_eks::plan::Step {
         at: at_minute(10),
@@ -261,7 +276,11 @@ fn every_running_node_renews_its_lease_every_ten_seconds() {
 #[test]
 fn every_component_conserves_requests() {
     for (api_servers, etcd, controllers) in [("a,b", "a", "a"), ("b,c", "a", "b"), ("a,c", "b", "c")] {
-        let record = story(60).placed(api_servers, etcd, controllers).with_externals().zone_a_goes_dark().record();
+        let record = base_scenario(60)
+            .pin_control_plane(api_servers, etcd, controllers)
+            .with_external_clients()
+            .with_zone_a_outage()
+            .record();
         for balance in &record.balances {
             assert!(balance.holds(), "{balance:?}");
         }
@@ -274,7 +293,7 @@ fn every_component_conserves_requests() {
 #[test]
 fn cloned_run_continues_identically_and_a_branch_diverges() {
     use sim_study::Subject;
-    let story = story(60).placed("a,b", "a", "a").zone_a_goes_dark();
+    let story = base_scenario(60).pin_control_plane("a,b", "a", "a").with_zone_a_outage();
     let mut original = story.start();
     original.run_until(at_minute(9)).expect("time goes on");
     let mut clone = original.clone();
@@ -292,7 +311,7 @@ fn cloned_run_continues_identically_and_a_branch_diverges() {
 #[test]
 fn a_change_applied_to_a_fork_is_the_only_difference() {
     use sim_study::Subject;
-    let story = story(60).placed("a,b", "a", "a").minutes(20);
+    let story = base_scenario(60).pin_control_plane("a,b", "a", "a").minutes(20);
     let mut baseline = story.start();
     baseline.run_until(at_minute(10)).expect("time goes on");
     let mut zone_failure = baseline.clone();
@@ -302,16 +321,23 @@ fn a_change_applied_to_a_fork_is_the_only_difference() {
     }
     assert!(zone_failure.level() > baseline.level());
     let (baseline, zone_failure) = (baseline.finish(), zone_failure.finish());
-    assert!(fact(&baseline, "zone/dark").is_none() && fact(&zone_failure, "zone/dark").is_some());
-    let planned = story.zone_a_goes_dark().record();
-    assert_eq!(measure(&zone_failure, "etcd.election"), measure(&planned, "etcd.election"), "from one identical past");
+    assert!(
+        find_timeline_event(&baseline, "zone/dark").is_none()
+            && find_timeline_event(&zone_failure, "zone/dark").is_some()
+    );
+    let planned = story.with_zone_a_outage().record();
+    assert_eq!(
+        metric_value(&zone_failure, "etcd.election"),
+        metric_value(&planned, "etcd.election"),
+        "from one identical past"
+    );
 }
 
 /// etcd may respond after a request has timed out or moved to another member. Its seats must not be released twice.
 /// Repeated leader failures with a high round-trip time produce such responses.
 #[test]
 fn late_etcd_responses_do_not_release_seats_twice() {
-    let mut story = story(12).with_externals().minutes(12).set("network.rtt_between_zones", "100ms");
+    let mut story = base_scenario(12).with_external_clients().minutes(12).set("network.rtt_between_zones", "100ms");
     for second in (300..500).step_by(10) {
         let change = Change::EtcdMemberLoss { zone: None, lasts: Some(SimDuration::from_secs(3)) };
         story
@@ -328,7 +354,11 @@ fn late_etcd_responses_do_not_release_seats_twice() {
 /// pkg/storage/cacher/watch_cache.go, blockTimeout).
 #[test]
 fn without_a_quorum_lists_fail_too_and_the_outages_last_to_the_end() {
-    let mut lost = story(6).placed("a,b", "a", "a").with_externals().set("control_plane.repair", "false").minutes(30);
+    let mut lost = base_scenario(6)
+        .pin_control_plane("a,b", "a", "a")
+        .with_external_clients()
+        .set("control_plane.repair", "false")
+        .minutes(30);
     for zone in [1, 2] {
         lost = lost.at(10, Change::EtcdMemberLoss { zone: Some(ZoneId(zone)), lasts: None });
     }
@@ -338,28 +368,33 @@ fn without_a_quorum_lists_fail_too_and_the_outages_last_to_the_end() {
         assert!(failed(verb, "5xx") as f64 > 0.7 * verb.sent as f64, "{verb:?}");
     }
     for class in ["kubelet", "admin", "ci", "controllers"] {
-        let outage = measure(&record, &format!("api.outage.{class}"));
+        let outage = metric_value(&record, &format!("api.outage.{class}"));
         assert!((1180.0..=1201.0).contains(&outage), "{class}: {outage}");
     }
-    assert_eq!(measure(&record, "etcd.writes_lost"), 0.0, "the leader never died");
-    assert!(measure(&record, "controllers.failover") > 1180.0, "no leader until the end");
+    assert_eq!(metric_value(&record, "etcd.writes_lost"), 0.0, "the leader never died");
+    assert!(metric_value(&record, "controllers.failover") > 1180.0, "no leader until the end");
 }
 
 #[test]
 fn restoring_power_does_not_restart_a_server_with_another_active_fault() {
-    let held = story(6).placed("a,b", "c", "b").minutes(60);
-    let held = held.at(6, Change::ApiServerLoss { zone: Some(ZoneId(0)), lasts: None }).zone_a_goes_dark();
+    let held = base_scenario(6).pin_control_plane("a,b", "c", "b").minutes(60);
+    let held = held.at(6, Change::ApiServerLoss { zone: Some(ZoneId(0)), lasts: None }).with_zone_a_outage();
     let record = held.record();
-    assert!(fact(&record, "zone/lit eu-west-1a").is_some());
-    assert!(fact(&record, "API server in eu-west-1a is responding again").is_none());
+    assert!(find_timeline_event(&record, "zone/lit eu-west-1a").is_some());
+    assert!(find_timeline_event(&record, "API server in eu-west-1a is responding again").is_none());
 }
 
 /// A SYN is retransmitted after 1, 3, 7 and 15 s, so a dial succeeds if its address recovers in that time.
 #[test]
 fn hanging_dial_succeeds_when_its_address_recovers() {
-    let mut lost = story(0).placed("a,b", "c", "b").with_externals().minutes(12).set("api_server.start_time", "0s");
+    let mut lost = base_scenario(0)
+        .pin_control_plane("a,b", "c", "b")
+        .with_external_clients()
+        .minutes(12)
+        .set("api_server.start_time", "0s");
     lost = lost.at(6, Change::ApiServerLoss { zone: Some(ZoneId(0)), lasts: Some(SimDuration::from_secs(5)) });
-    let longest = |story: &story::Story| verb(&story.record(), "admin", "get").latency_s.expect("some succeed")[3];
+    let longest =
+        |story: &story::TestScenario| verb(&story.record(), "admin", "get").latency_s.expect("some succeed")[3];
     let with_retransmission = longest(&lost.clone().set("admin.interval", "100ms"));
     assert!(
         (3.0..8.0).contains(&with_retransmission),
@@ -374,8 +409,8 @@ fn hanging_dial_succeeds_when_its_address_recovers() {
 fn case_label_lists_the_components_of_all_affected_zones() {
     let zone_failure = |zone| Change::ZonePowerLoss { zone: ZoneId(zone), lasts: Some(SimDuration::from_mins(1)) };
     let placed = |servers: &str, leader: &str, controllers: &str| {
-        story(3)
-            .placed(servers, leader, controllers)
+        base_scenario(3)
+            .pin_control_plane(servers, leader, controllers)
             .minutes(7)
             .at(6, zone_failure(0))
             .at(6, zone_failure(1))
@@ -385,6 +420,6 @@ fn case_label_lists_the_components_of_all_affected_zones() {
     assert_eq!(placed("a,b", "c", "a").label, "the zones held all API servers and the controllers' leader");
     assert_eq!(placed("a,c", "b", "c").label, "the zones held an API server and the etcd leader");
     let impairment = Change::ZoneImpairment { zone: ZoneId(0), latency: Law::constant(0.04), loss: 0.0, lasts: None };
-    let case = story(3).minutes(7).at(6, impairment).record().case;
+    let case = base_scenario(3).minutes(7).at(6, impairment).record().case;
     assert!(case.probability < 0.5 && case.label.starts_with("the zone held"), "{case:?}");
 }

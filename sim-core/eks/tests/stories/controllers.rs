@@ -1,11 +1,13 @@
 //! The controller manager: its clients and workers, and the effect of each controller on its objects.
 
-use crate::story::{Story, at_minute, fact, failed, measure, story, value, verb};
+use crate::story::{
+    TestScenario, at_minute, base_scenario, failed, find_timeline_event, metric_value, optional_metric_value, verb,
+};
 use sim_eks::plan::{Amount, AutoscalerBounds, Change, DisruptionBudget, WorkloadKind, ZoneId};
 use sim_kernel::SimDuration;
 
 /// Scales the first Deployment at a given minute.
-fn scaled(story: Story, minute: u64, replicas: u32) -> Story {
+fn scaled(story: TestScenario, minute: u64, replicas: u32) -> TestScenario {
     story.at(minute, Change::ScaleDeployment { deployment: 0, replicas })
 }
 
@@ -13,7 +15,7 @@ fn scaled(story: Story, minute: u64, replicas: u32) -> Story {
 /// 300 more pods sends only a request or two until its controller loses its lease.
 #[test]
 fn slow_start_limits_failed_pod_creations() {
-    let mut cut_off = story(60).minutes(20);
+    let mut cut_off = base_scenario(60).minutes(20);
     for zone in [0, 1] {
         let lasts = Some(SimDuration::from_mins(3));
         cut_off = cut_off.at(10, Change::EtcdMemberLoss { zone: Some(ZoneId(zone)), lasts });
@@ -24,27 +26,27 @@ fn slow_start_limits_failed_pod_creations() {
     let all_failed: u64 = created.failed.iter().map(|(_, count)| count).sum();
     assert!(all_failed <= 4, "{all_failed} creations failed");
     assert_eq!(failed(created, "429"), 0);
-    assert_eq!(measure(&record, "pods.recreated"), 300.0, "they are created once etcd is back");
+    assert_eq!(metric_value(&record, "pods.recreated"), 300.0, "they are created once etcd is back");
 }
 
 /// Each controller has its own client, so a ReplicaSet that creates thousands of pods at 20 per second does not delay
 /// node condition updates.
 #[test]
 fn controllers_have_independent_rate_limits() {
-    let mut lost = story(900).placed("a,b", "c", "a").zone_a_goes_dark().minutes(15);
+    let mut lost = base_scenario(900).pin_control_plane("a,b", "c", "a").with_zone_a_outage().minutes(15);
     lost.plan.deployments[0].replicas = 3000;
     let record = scaled(lost, 10, 12_000).record();
-    let marked = fact(&record, "node/not-ready eu-west-1a").expect("the nodes become NotReady");
+    let marked = find_timeline_event(&record, "node/not-ready eu-west-1a").expect("the nodes become NotReady");
     let spread = marked.last.saturating_since(marked.first).as_secs_f64();
     assert!(spread < 79.0, "300 nodes and their 1,300 pods, 30 at once and 20 a second: {spread}");
-    let created = measure(&record, "pods.recreated");
+    let created = metric_value(&record, "pods.recreated");
     assert!((5000.0..5660.0).contains(&created), "20 a second, for less than five minutes: {created}");
 }
 
 /// Status updates of ReplicaSets and Deployments are API requests too, and count against the client rate limits.
 #[test]
 fn new_pod_updates_replica_set_and_deployment_status() {
-    let mut small = story(9).minutes(15);
+    let mut small = base_scenario(9).minutes(15);
     small.plan.deployments[0].replicas = 10;
     let record = scaled(small, 10, 11).record();
     for (name, min) in [("report ReplicaSet status", 2), ("report Deployment status", 2), ("scale ReplicaSet", 1)] {
@@ -56,7 +58,7 @@ fn new_pod_updates_replica_set_and_deployment_status() {
 /// With ten replicas and the default bounds of 25 %, at least eight pods stay available.
 #[test]
 fn rolling_update_honors_max_unavailable() {
-    let mut updated = story(9).minutes(20);
+    let mut updated = base_scenario(9).minutes(20);
     updated.plan.deployments[0].replicas = 10;
     let updated = updated.at(10, Change::UpdateDeployment { deployment: 0 });
     for seed in 1..4 {
@@ -65,11 +67,11 @@ fn rolling_update_honors_max_unavailable() {
         let serving = record.series.iter().find(|series| series.name == "pods.serving").expect("a series");
         let min = serving.values.iter().flatten().fold(f64::MAX, |min, value| min.min(*value));
         assert!(min >= 7.0, "25 % of ten, rounded down, and kube-proxies lag: {min}");
-        assert_eq!(measure(&record, "pods.recreated"), 10.0);
-        let duration = measure(&record, "deployments.rollout");
+        assert_eq!(metric_value(&record, "pods.recreated"), 10.0);
+        let duration = metric_value(&record, "deployments.rollout");
         assert!((10.0..120.0).contains(&duration), "{duration}");
-        assert!(fact(&record, "deployment/rolled-out web").is_some_and(|event| event.cause.is_some()));
-        assert_eq!(value(&record, "workload.recovery"), None, "there was no disruption");
+        assert!(find_timeline_event(&record, "deployment/rolled-out web").is_some_and(|event| event.cause.is_some()));
+        assert_eq!(optional_metric_value(&record, "workload.recovery"), None, "there was no disruption");
     }
 }
 
@@ -77,16 +79,16 @@ fn rolling_update_honors_max_unavailable() {
 #[test]
 fn a_rolling_update_without_surge_is_slower() {
     let duration = |surge: &str, unavailable: &str| {
-        let mut updated = story(9).minutes(40).set("controllers.max_surge", surge);
+        let mut updated = base_scenario(9).minutes(40).set("controllers.max_surge", surge);
         updated = updated.set("controllers.max_unavailable", unavailable);
         updated.plan.deployments[0].replicas = 10;
-        measure(&updated.at(10, Change::UpdateDeployment { deployment: 0 }).record(), "deployments.rollout")
+        metric_value(&updated.at(10, Change::UpdateDeployment { deployment: 0 }).record(), "deployments.rollout")
     };
     assert!(duration("0", "0.1") > 4.0 * duration("1", "0"), "one pod after another, or all at once");
 }
 
 fn drained(nodes: u32, budget: Option<DisruptionBudget>) -> sim_eks::Record {
-    let mut drained = story(9).minutes(30);
+    let mut drained = base_scenario(9).minutes(30);
     drained.plan.deployments[0].replicas = 18;
     drained.plan.deployments[0].control.budget = budget;
     drained.at(10, Change::DrainNodes { node_group: 0, nodes }).record()
@@ -95,10 +97,10 @@ fn drained(nodes: u32, budget: Option<DisruptionBudget>) -> sim_eks::Record {
 #[test]
 fn a_drained_node_is_empty_and_takes_no_new_pods() {
     let record = drained(3, None);
-    assert_eq!(measure(&record, "nodes.drained"), 3.0);
-    assert_eq!(measure(&record, "pods.recreated"), 6.0, "two on each of three nodes, and none of them twice");
+    assert_eq!(metric_value(&record, "nodes.drained"), 3.0);
+    assert_eq!(metric_value(&record, "pods.recreated"), 6.0, "two on each of three nodes, and none of them twice");
     assert_eq!(verb(&record, "controllers", "evict pod").sent, 6);
-    assert!(fact(&record, "node/emptied eu-west-1a").is_some_and(|event| event.cause.is_some()));
+    assert!(find_timeline_event(&record, "node/emptied eu-west-1a").is_some_and(|event| event.cause.is_some()));
 }
 
 /// `maxUnavailable: 1` allows one eviction at a time, each after the previous replacement is Ready.
@@ -106,17 +108,17 @@ fn a_drained_node_is_empty_and_takes_no_new_pods() {
 fn a_disruption_budget_slows_a_drain_and_refuses_with_429() {
     let one = DisruptionBudget::MaxUnavailable(Amount::Pods(1));
     let record = drained(3, Some(one));
-    assert_eq!(measure(&record, "nodes.drained"), 3.0);
-    assert!(measure(&record, "evictions.refused") >= 3.0, "the second pod of each node is refused at first");
+    assert_eq!(metric_value(&record, "nodes.drained"), 3.0);
+    assert!(metric_value(&record, "evictions.refused") >= 3.0, "the second pod of each node is refused at first");
     let serving = record.series.iter().find(|series| series.name == "pods.serving").expect("a series");
     assert!(
         serving.values.iter().flatten().all(|pods| *pods > 15.9),
         "one evicted pod, and one replacement that is not listed yet"
     );
-    assert_eq!(measure(&record, "api.availability.controllers"), 1.0, "a refusal is no failure");
+    assert_eq!(metric_value(&record, "api.availability.controllers"), 1.0, "a refusal is no failure");
     let none = drained(1, Some(DisruptionBudget::MinAvailable(Amount::Share(1.0))));
-    assert_eq!(measure(&none, "nodes.drained"), 0.0, "no pod can ever be evicted");
-    let refused = measure(&none, "evictions.refused");
+    assert_eq!(metric_value(&none, "nodes.drained"), 0.0, "no pod can ever be evicted");
+    let refused = metric_value(&none, "evictions.refused");
     assert!((460.0..=482.0).contains(&refused), "two pods, every five seconds for twenty minutes: {refused}");
 }
 
@@ -124,12 +126,13 @@ fn a_disruption_budget_slows_a_drain_and_refuses_with_429() {
 /// takes pods one monitor pass later. Only nodes without heartbeats count as tainted unreachable.
 #[test]
 fn a_booting_node_is_tainted_not_ready_until_its_network_is_up() {
-    let grown = story(3).minutes(20).set("node_group.cni_time", "30s");
+    let grown = base_scenario(3).minutes(20).set("node_group.cni_time", "30s");
     let record = grown.at(10, Change::scaled_to(0, 6)).record();
-    let tainted = fact(&record, "node/new-not-ready eu-west-1a").expect("the node is NotReady for thirty seconds");
-    let ready = fact(&record, "node/ready eu-west-1a").expect("it boots");
+    let tainted =
+        find_timeline_event(&record, "node/new-not-ready eu-west-1a").expect("the node is NotReady for thirty seconds");
+    let ready = find_timeline_event(&record, "node/ready eu-west-1a").expect("it boots");
     assert!(tainted.first < ready.first);
-    assert_eq!(measure(&record, "nodes.tainted"), 0.0);
+    assert_eq!(metric_value(&record, "nodes.tainted"), 0.0);
     assert_eq!(verb(&record, "controllers", "untaint node").succeeded, 3, "one in each zone");
 }
 
@@ -137,12 +140,12 @@ fn a_booting_node_is_tainted_not_ready_until_its_network_is_up() {
 /// one.
 #[test]
 fn endpoint_changes_are_batched_per_slice() {
-    let mut one = story(9).minutes(20);
+    let mut one = base_scenario(9).minutes(20);
     one.plan.deployments[0].replicas = 10;
     let one = scaled(one, 10, 60).record();
     let writes = verb(&one, "controllers", "update EndpointSlice").succeeded;
     assert!((10..=50).contains(&writes), "50 pods became ready over ten seconds: {writes}");
-    let mut wide = story(60).minutes(20);
+    let mut wide = base_scenario(60).minutes(20);
     wide.plan.deployments[0].replicas = 500;
     let restarted = wide.at(10, Change::ScaleDeployment { deployment: 0, replicas: 450 }).record();
     let writes = verb(&restarted, "controllers", "update EndpointSlice").succeeded;
@@ -152,7 +155,8 @@ fn endpoint_changes_are_batched_per_slice() {
 /// Without a controller manager leader, readiness is not published, so running pods receive no traffic.
 #[test]
 fn endpoints_do_not_change_without_a_leader() {
-    let mut slow = story(9).minutes(20).placed("a,b", "c", "a").set("leader_election.lease_duration", "200s");
+    let mut slow =
+        base_scenario(9).minutes(20).pin_control_plane("a,b", "c", "a").set("leader_election.lease_duration", "200s");
     slow.plan.deployments[0].replicas = 10;
     // The pods are created before the leader dies, and become ready after it.
     let slow = slow.set("pod.readiness_delay", "30s").at(10, Change::ScaleDeployment { deployment: 0, replicas: 20 });
@@ -168,8 +172,8 @@ fn endpoints_do_not_change_without_a_leader() {
     assert_eq!(at(1000), 20.0, "the new leader has written the slices");
 }
 
-fn autoscaled(minutes: u64) -> Story {
-    let mut story = story(30).minutes(minutes);
+fn autoscaled(minutes: u64) -> TestScenario {
+    let mut story = base_scenario(30).minutes(minutes);
     let web = &mut story.plan.deployments[0];
     web.replicas = 10;
     web.control.load_milli_cpu = Some(500);
@@ -196,12 +200,12 @@ fn an_autoscaler_follows_the_load_up_in_seconds_and_down_after_five_minutes() {
     assert!((14.9..120.0).contains(&(forty - twenty)), "{forty}");
     let ten = time_of_scale_to(10).expect("the load is gone");
     assert!((1800.0 + 285.0..1800.0 + 300.0 + 60.0 + 16.0).contains(&ten), "the stabilization window: {ten}");
-    assert_eq!(measure(&record, "pods.recreated"), 30.0);
+    assert_eq!(metric_value(&record, "pods.recreated"), 30.0);
     let steady = autoscaled(20).at(10, load(540)).record();
-    assert_eq!(measure(&steady, "pods.recreated"), 0.0, "within the tolerance");
+    assert_eq!(metric_value(&steady, "pods.recreated"), 0.0, "within the tolerance");
 }
 
-fn stateful(mut story: Story, kind: WorkloadKind) -> Story {
+fn stateful(mut story: TestScenario, kind: WorkloadKind) -> TestScenario {
     story.plan.deployments[0].replicas = 9;
     story.plan.deployments[0].control.kind = kind;
     story
@@ -211,8 +215,8 @@ fn stateful(mut story: Story, kind: WorkloadKind) -> Story {
 /// StatefulSet waits until the pod is removed, with its Node or by its kubelet.
 #[test]
 fn stateful_set_waits_until_terminating_pods_are_removed() {
-    let lost = || story(9).placed("b,c", "b", "b").zone_a_goes_dark();
-    let recovery = |story: Story| measure(&story.record(), "workload.recovery");
+    let lost = || base_scenario(9).pin_control_plane("b,c", "b", "b").with_zone_a_outage();
+    let recovery = |story: TestScenario| metric_value(&story.record(), "workload.recovery");
     let left_alone = || lost().set("node_group.replace_instances", "false");
     let deployment = recovery(stateful(left_alone(), WorkloadKind::Deployment));
     let stateful_set = recovery(stateful(left_alone(), WorkloadKind::StatefulSet));
@@ -226,7 +230,7 @@ fn stateful_set_waits_until_terminating_pods_are_removed() {
 #[test]
 fn a_stateful_set_starts_one_pod_after_another() {
     let growth = |kind| {
-        let record = scaled(stateful(story(9).minutes(20), kind), 10, 15).record();
+        let record = scaled(stateful(base_scenario(9).minutes(20), kind), 10, 15).record();
         let serving = record.series.iter().find(|series| series.name == "pods.serving").expect("a series");
         (60..120).find(|window| serving.values[*window] == Some(15.0)).expect("all pods eventually serve") - 60
     };
@@ -239,7 +243,7 @@ fn a_stateful_set_starts_one_pod_after_another() {
 #[test]
 fn autoscaler_ignores_a_workload_scaled_to_zero() {
     let off = scaled(autoscaled(30), 10, 0);
-    assert_eq!(value(&off.record(), "workload.growth"), None, "the workload is not scaled up");
-    let growth = measure(&scaled(off, 20, 10).record(), "workload.growth");
+    assert_eq!(optional_metric_value(&off.record(), "workload.growth"), None, "the workload is not scaled up");
+    let growth = metric_value(&scaled(off, 20, 10).record(), "workload.growth");
     assert!((1.0..60.0).contains(&growth), "from none to ten: {growth}");
 }

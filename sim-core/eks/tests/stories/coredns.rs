@@ -1,11 +1,11 @@
 //! CoreDNS under load and after the loss of replicas.
 
-use crate::story::{Story, deployment, fact, measure, story};
+use crate::story::{TestScenario, base_scenario, deployment, find_timeline_event, metric_value};
 use sim_eks::plan::{Change, ZoneId};
 
 /// Returns a cluster of six nodes with 60 pods and two CoreDNS replicas on different nodes.
-fn with_coredns() -> Story {
-    let mut story = story(6).minutes(30).placed("b,c", "b", "b");
+fn with_coredns() -> TestScenario {
+    let mut story = base_scenario(6).minutes(30).pin_control_plane("b,c", "b", "b");
     let mut coredns = deployment("coredns", 2);
     coredns.namespace = "kube-system".to_owned();
     story.plan.deployments.push(coredns);
@@ -15,11 +15,11 @@ fn with_coredns() -> Story {
 #[test]
 fn healthy_cluster_loses_no_queries() {
     let record = with_coredns().record();
-    assert_eq!((measure(&record, "dns.names.failed"), measure(&record, "dns.delay.worst")), (0.0, 0.0));
+    assert_eq!((metric_value(&record, "dns.names.failed"), metric_value(&record, "dns.delay.worst")), (0.0, 0.0));
     // 60 pods with one lookup per second, of which 20 % are external and need four more queries; A and AAAA; two
     // replicas.
     let expected = 60.0 * (1.0 + 0.2 * 4.0) * 2.0 / 2.0 / 34_000.0;
-    assert!((measure(&record, "dns.utilization.peak") / expected - 1.0).abs() < 1e-9);
+    assert!((metric_value(&record, "dns.utilization.peak") / expected - 1.0).abs() < 1e-9);
 }
 
 #[test]
@@ -28,7 +28,7 @@ fn more_replicas_help_where_cpu_is_the_limit() {
         let mut story = with_coredns().set("coredns.names_per_second", "600");
         story.plan.deployments[1].replicas = replicas;
         let record = story.record();
-        (measure(&record, "dns.delay.worst"), fact(&record, "CoreDNS is overloaded").is_some())
+        (metric_value(&record, "dns.delay.worst"), find_timeline_event(&record, "CoreDNS is overloaded").is_some())
     };
     assert!(busy(2).0 > 0.5 && busy(2).1);
     assert_eq!(busy(6), (0.0, false));
@@ -41,9 +41,9 @@ fn vpc_resolver_drops_packets_above_its_limit() {
     // fraction s once, so 2,400 (1 + s) (1 - s) = 2,048 pass.
     let lost = f64::sqrt(1.0 - 2_048.0 / 2_400.0);
     let expected = (2_400.0 * (1.0 + lost) - 2_048.0) * 25.0 * 60.0;
-    let dropped = measure(&record, "dns.resolver.dropped");
+    let dropped = metric_value(&record, "dns.resolver.dropped");
     assert!((dropped / expected - 1.0).abs() < 0.02, "{dropped} against {expected}");
-    assert!(fact(&record, "exceeds the VPC resolver's packet limit").is_some());
+    assert!(find_timeline_event(&record, "exceeds the VPC resolver's packet limit").is_some());
 }
 
 /// A dead replica stays an endpoint until its node is NotReady, and queries to it wait for the client's timeout.
@@ -51,7 +51,7 @@ fn vpc_resolver_drops_packets_above_its_limit() {
 fn replicas_in_a_failed_zone_still_receive_queries() {
     let lost = |zone| {
         let record = with_coredns().at(10, Change::ZonePowerLoss { zone: ZoneId(zone), lasts: None }).record();
-        (measure(&record, "dns.delay.worst"), measure(&record, "dns.names.failed"))
+        (metric_value(&record, "dns.delay.worst"), metric_value(&record, "dns.names.failed"))
     };
     let all = [lost(0), lost(1), lost(2)];
     assert!(all.iter().any(|(delay, failed)| *delay >= 5.0 * 0.5 && *failed > 0.0), "{all:?}");

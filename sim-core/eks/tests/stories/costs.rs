@@ -1,13 +1,13 @@
 //! The cost of a cluster, and the added cost of an incident.
 
-use crate::story::{Story, measure, story, value};
+use crate::story::{TestScenario, base_scenario, metric_value, optional_metric_value};
 use sim_eks::plan::{Change, NatMode, ZoneId};
 use sim_eks::quantity::Price;
 use sim_eks::record::Record;
 
 /// Returns twelve nodes at 0.1 USD per hour in us-east-1, for one hour of which 55 minutes are counted.
-fn priced() -> Story {
-    let mut story = story(12);
+fn priced() -> TestScenario {
+    let mut story = base_scenario(12);
     story.plan.cluster.region = "us-east-1".to_owned();
     story.plan.cluster.network.set_nat(NatMode::Disable);
     story.plan.cluster.node_groups[0].offerings[0].usd_per_hour = Price::of_regions(&[("us-east-1", Some(0.1))]);
@@ -15,7 +15,7 @@ fn priced() -> Story {
 }
 
 fn usd(record: &Record, name: &str) -> f64 {
-    measure(record, &format!("cost.{name}"))
+    metric_value(record, &format!("cost.{name}"))
 }
 
 /// A third of the nodes is lost for most of the hour and is not replaced. The monthly cost is unchanged, and the
@@ -83,8 +83,9 @@ fn discounts_and_savings_plans_apply_only_to_on_demand_instances() {
     let mut spot = priced().set("cost.discount", "10%");
     spot.plan.cluster.node_groups[0].offerings[0].spot = true;
     spot.plan.cluster.node_groups[0].offerings[0].spot_share = Some(0.3);
-    let paid = |story: Story| {
-        value(&story.record(), "cost.instances.spot").expect("a price") / usd(&list, "instances.on_demand")
+    let paid = |story: TestScenario| {
+        optional_metric_value(&story.record(), "cost.instances.spot").expect("a price")
+            / usd(&list, "instances.on_demand")
     };
     assert!((paid(spot.clone()) - 0.3).abs() < 1e-9);
     assert!((paid(spot.set("cost.spot_share", "0.5")) - 0.5).abs() < 1e-9, "what a user sets wins");

@@ -1,9 +1,10 @@
 //! Scenario tests for cluster creation: the order of eksctl's tasks, its polling, and its failures.
 
-use crate::story::{Story, deployment, fact, story};
+use crate::story::{TestScenario, base_scenario, deployment, find_timeline_event};
 use sim_eks::Record;
 use sim_eks::plan::{
-    Cluster, Creation, DaemonSet, FargateProfile, FargateSelector, SYSTEM_CLUSTER_CRITICAL, Wishes, Work, ZoneId,
+    Cluster, Creation, CreationOptions, DaemonSet, FargateProfile, FargateSelector, SYSTEM_CLUSTER_CRITICAL, Work,
+    ZoneId,
 };
 use sim_eks::record::{CreationRecord, TaskRecord, Weight};
 use sim_kernel::SimDuration;
@@ -19,8 +20,8 @@ fn profile(cluster: &mut Cluster, name: &str, namespace: &str) {
 }
 
 /// Returns a scenario that creates a two-node cluster with CoreDNS and the VPC CNI.
-fn created(options: &Wishes) -> Story {
-    let mut story = story(2).minutes(90);
+fn created(options: &CreationOptions) -> TestScenario {
+    let mut story = base_scenario(2).minutes(90);
     story.plan.warm_up = SimDuration::from_secs(0);
     let cni =
         DaemonSet { name: "aws-node".to_owned(), brings_network: true, ..story.plan.cluster.daemon_sets[0].clone() };
@@ -34,8 +35,8 @@ fn created(options: &Wishes) -> Story {
     story
 }
 
-fn given() -> Wishes {
-    Wishes { vpc_is_given: true, ..Wishes::default() }
+fn existing_vpc() -> CreationOptions {
+    CreationOptions { vpc_is_given: true, ..CreationOptions::default() }
 }
 
 fn creation(record: &Record) -> &CreationRecord {
@@ -52,7 +53,7 @@ fn seconds(task: &TaskRecord) -> (f64, f64) {
 }
 
 /// Removes all routes from the subnets, so that the nodes have no egress.
-fn without_a_way_out(mut story: Story) -> Story {
+fn without_egress(mut story: TestScenario) -> TestScenario {
     for subnet in &mut story.plan.cluster.network.subnets {
         subnet.routes.clear();
     }
@@ -61,7 +62,7 @@ fn without_a_way_out(mut story: Story) -> Story {
 
 #[test]
 fn creation_runs_its_tasks_in_order_and_lists_the_running_cluster() {
-    let record = created(&given()).record();
+    let record = created(&existing_vpc()).record();
     let creation = creation(&record);
     assert_eq!(creation.failure, "");
     let descriptions: Vec<&str> = creation.tasks.iter().map(|task| task.what.as_str()).collect();
@@ -93,13 +94,13 @@ fn creation_runs_its_tasks_in_order_and_lists_the_running_cluster() {
     assert_eq!([running("coredns-"), running("aws-node-"), running("kube-proxy-")], [2, 2, 2]);
     let services: Vec<&str> = listing.services.iter().map(|service| service.address.as_str()).collect();
     assert_eq!(services, ["10.100.0.1", "10.100.0.10"]);
-    assert!(fact(&record, "deployment/scaled web 0 3").is_some(), "the user's pods come last");
+    assert!(find_timeline_event(&record, "deployment/scaled web 0 3").is_some(), "the user's pods come last");
 }
 
 /// The stack is complete when its nodes are Ready, and eksctl learns of that at its next poll.
 #[test]
 fn eksctl_learns_of_a_complete_stack_by_polling() {
-    for record in created(&given()).records(1..20) {
+    for record in created(&existing_vpc()).records(1..20) {
         let creation = creation(&record);
         let stack = task(creation, "nodegroup");
         let complete = stack.phases.last().expect("parts");
@@ -114,7 +115,7 @@ fn eksctl_learns_of_a_complete_stack_by_polling() {
 
 #[test]
 fn managed_group_rolls_back_if_its_nodes_cannot_join() {
-    let record = without_a_way_out(created(&given())).record();
+    let record = without_egress(created(&existing_vpc())).record();
     let creation = creation(&record);
     let stack = task(creation, "nodegroup");
     assert!(creation.failure.contains("NodeCreationFailure: instances failed to join"), "{}", creation.failure);
@@ -127,7 +128,7 @@ fn managed_group_rolls_back_if_its_nodes_cannot_join() {
 
 #[test]
 fn eksctl_times_out_waiting_for_self_managed_nodes() {
-    let mut story = without_a_way_out(created(&given()));
+    let mut story = without_egress(created(&existing_vpc()));
     story.plan.cluster.node_groups[0].managed = false;
     story.plan.cluster.node_groups[0].min = 2;
     let record = story.record();
@@ -141,7 +142,7 @@ fn eksctl_times_out_waiting_for_self_managed_nodes() {
 
 #[test]
 fn full_subnets_fail_the_node_group_or_the_control_plane() {
-    let mut story = created(&given());
+    let mut story = created(&existing_vpc());
     for subnet in &mut story.plan.cluster.network.subnets {
         subnet.free = Some(6);
     }
@@ -158,7 +159,7 @@ fn full_subnets_fail_the_node_group_or_the_control_plane() {
 /// Without the public endpoint, eksctl can create a cluster but cannot wait for its nodes.
 #[test]
 fn a_private_endpoint_keeps_eksctl_from_waiting_for_nodes() {
-    let mut story = created(&given());
+    let mut story = created(&existing_vpc());
     story.plan.cluster.network.access.public = false;
     story.plan.cluster.network.access.private = true;
     let record = story.record();
@@ -168,7 +169,11 @@ fn a_private_endpoint_keeps_eksctl_from_waiting_for_nodes() {
 
 #[test]
 fn fargate_profiles_are_created_sequentially_before_the_node_groups() {
-    let options = Wishes { with_oidc: true, service_accounts: vec!["a/x".to_owned(), "a/y".to_owned()], ..given() };
+    let options = CreationOptions {
+        with_oidc: true,
+        service_accounts: vec!["a/x".to_owned(), "a/y".to_owned()],
+        ..existing_vpc()
+    };
     let mut story = created(&options);
     profile(&mut story.plan.cluster, "one", "batch");
     profile(&mut story.plan.cluster, "two", "ml");
@@ -188,7 +193,7 @@ fn fargate_profiles_are_created_sequentially_before_the_node_groups() {
 fn starting_nodes_are_not_reported_as_problems() {
     let is_problem =
         |text: &str| ["not-ready", "NotReady", "tainted", "disruption"].iter().any(|word| text.contains(word));
-    for record in created(&given()).records(1..9) {
+    for record in created(&existing_vpc()).records(1..9) {
         let problems: Vec<_> = record.timeline.iter().filter(|fact| is_problem(&fact.text)).collect();
         assert!(problems.iter().all(|fact| fact.weight == Weight::Detail), "{problems:#?}");
     }
@@ -198,10 +203,10 @@ fn starting_nodes_are_not_reported_as_problems() {
 /// does not run (awsdocs/amazon-eks-user-guide latest/ug/nodes/fargate.adoc).
 #[test]
 fn coredns_moves_onto_fargate() {
-    let mut story = created(&given());
+    let mut story = created(&existing_vpc());
     story.plan.cluster.node_groups.clear();
     profile(&mut story.plan.cluster, "fp-default", "kube-system");
-    story.plan.creation = Some(Creation::of(&story.plan.cluster, &given()));
+    story.plan.creation = Some(Creation::of(&story.plan.cluster, &existing_vpc()));
     let record = story.record();
     assert_eq!(creation(&record).failure, "");
     let listing = creation(&record).listing.as_ref().expect("eksctl has ended");
@@ -219,11 +224,11 @@ fn coredns_moves_onto_fargate() {
 
 #[test]
 fn creation_is_unaffected_by_metrics_collection_and_tie_order() {
-    let outcome = |story: &Story| {
+    let outcome = |story: &TestScenario| {
         let record = story.record();
         (record.timeline.clone(), creation(&record).tasks.clone())
     };
-    let plain = created(&given());
+    let plain = created(&existing_vpc());
     let shuffled = plain.clone().mode(|modes| modes.shuffle_ties = true);
     assert_eq!(outcome(&plain), outcome(&shuffled));
     let without_metrics = plain.clone().mode(|modes| modes.probes_off = true);
@@ -232,14 +237,14 @@ fn creation_is_unaffected_by_metrics_collection_and_tie_order() {
 
 #[test]
 fn every_task_waits_only_for_tasks_before_it() {
-    let options = Wishes {
+    let options = CreationOptions {
         with_oidc: true,
         ends_private: true,
         service_accounts: vec!["a/x".to_owned(), "a/y".to_owned()],
         addons: vec![("aws-ebs-csi-driver".to_owned(), true), ("vpc-cni".to_owned(), true)],
-        ..Wishes::default()
+        ..CreationOptions::default()
     };
-    let creation = Creation::of(&story(2).plan.cluster, &options);
+    let creation = Creation::of(&base_scenario(2).plan.cluster, &options);
     for (index, task) in creation.tasks.iter().enumerate() {
         assert!(task.after.iter().all(|before| *before < index), "{task:?}");
         assert_eq!(task.after.is_empty(), index == 0, "one task begins: {task:?}");

@@ -1,14 +1,16 @@
 //! DaemonSets: one pod per node, created when the node joins. A node becomes Ready once its VPC CNI pod runs.
 
-use crate::story::{Story, at_minute, fact, measure, story, value, verb};
+use crate::story::{
+    TestScenario, at_minute, base_scenario, find_timeline_event, metric_value, optional_metric_value, verb,
+};
 use sim_eks::plan::{Change, DaemonSet, NodeRequirement, Operator, Webhook, WebhookRules, WebhookTrouble, ZoneId};
 use sim_eks::quantity::Resources;
 use sim_eks::record::Balance;
 use sim_kernel::SimDuration;
 
 /// A cluster whose VPC CNI is a DaemonSet.
-fn with_cni(nodes: u32) -> Story {
-    let mut story = story(nodes);
+fn with_cni(nodes: u32) -> TestScenario {
+    let mut story = base_scenario(nodes);
     let kube_proxy = story.plan.cluster.daemon_sets[0].clone();
     let aws_node = DaemonSet { name: "aws-node".to_owned(), brings_network: true, ..kube_proxy };
     story.plan.cluster.daemon_sets.insert(0, aws_node);
@@ -16,14 +18,14 @@ fn with_cni(nodes: u32) -> Story {
     story
 }
 
-fn grown(nodes: u32, added: u32) -> Story {
+fn grown(nodes: u32, added: u32) -> TestScenario {
     with_cni(nodes).at(10, Change::scaled_to(0, nodes + added)).minutes(20)
 }
 
 #[test]
 fn new_node_gets_daemon_pods_through_api_requests() {
     let record = grown(6, 3).record();
-    assert_eq!(measure(&record, "pods.daemons"), 6.0, "two for each of three nodes");
+    assert_eq!(metric_value(&record, "pods.daemons"), 6.0, "two for each of three nodes");
     assert_eq!(verb(&record, "controllers", "create pod").succeeded, 6);
     assert_eq!(verb(&record, "controllers", "bind pod").succeeded, 6);
     assert!(verb(&record, "controllers", "report DaemonSet status").succeeded > 0);
@@ -47,20 +49,20 @@ fn no_node_joins_while_pods_cannot_be_created() {
         .minutes(60)
         .at(5, Change::WebhookTrouble { webhook: 0, trouble, lasts: Some(SimDuration::from_mins(9)) });
     let record = blocked.record();
-    let ready = fact(&record, "node/ready").expect("after the webhook is back");
+    let ready = find_timeline_event(&record, "node/ready").expect("after the webhook is back");
     assert!(ready.first > at_minute(14), "{:?}", ready.first);
     let unblocked = grown(6, 3).record();
-    assert!(fact(&unblocked, "node/ready").is_some_and(|ready| ready.first < at_minute(12)));
+    assert!(find_timeline_event(&unblocked, "node/ready").is_some_and(|ready| ready.first < at_minute(12)));
 }
 
 #[test]
 fn daemon_pods_are_not_evicted_from_dead_nodes() {
     let outage = with_cni(9).at(10, Change::ZonePowerLoss { zone: ZoneId(0), lasts: None });
     let kept = outage.clone().set("node_group.replace_instances", "false").minutes(40).record();
-    assert_eq!(measure(&kept, "pods.evicted"), 15.0, "five of each of three nodes, none of a DaemonSet");
-    assert_eq!(measure(&kept, "pods.daemons"), 0.0);
+    assert_eq!(metric_value(&kept, "pods.evicted"), 15.0, "five of each of three nodes, none of a DaemonSet");
+    assert_eq!(metric_value(&kept, "pods.daemons"), 0.0);
     let replaced = outage.set("node_group.impaired_detection", "2m").minutes(40).record();
-    assert_eq!(measure(&replaced, "pods.daemons"), 6.0, "two for each of three new nodes");
+    assert_eq!(metric_value(&replaced, "pods.daemons"), 6.0, "two for each of three new nodes");
     assert!(replaced.balances.iter().all(Balance::holds), "{:#?}", replaced.balances);
 }
 
@@ -74,8 +76,8 @@ fn new_daemon_set_runs_on_every_eligible_node() {
         ..DaemonSet::default()
     });
     let record = rolled_out.record();
-    assert_eq!(measure(&record, "pods.daemons"), 60.0);
-    assert!(fact(&record, "daemonset/created agent").is_some());
+    assert_eq!(metric_value(&record, "pods.daemons"), 60.0);
+    assert!(find_timeline_event(&record, "daemonset/created agent").is_some());
     let shuffled = rolled_out.clone().mode(|modes| modes.shuffle_ties = true).record();
     assert_eq!(record.measures, shuffled.measures);
     let mut elsewhere = rolled_out.clone();
@@ -84,14 +86,14 @@ fn new_daemon_set_runs_on_every_eligible_node() {
         operator: Operator::NotIn,
         values: vec![elsewhere.plan.cluster.zones[0].name.clone()],
     }];
-    assert_eq!(measure(&elsewhere.record(), "pods.daemons"), 40.0, "one on each node of two zones of three");
+    assert_eq!(metric_value(&elsewhere.record(), "pods.daemons"), 40.0, "one on each node of two zones of three");
     let tainted = sim_eks::plan::Taint {
         key: "gpu".to_owned(),
         value: String::new(),
         effect: sim_eks::plan::TaintEffect::NoSchedule,
     };
     rolled_out.plan.cluster.node_groups[0].taints.push(tainted);
-    assert_eq!(measure(&rolled_out.record(), "pods.daemons"), 0.0, "it does not tolerate the nodes' taint");
+    assert_eq!(metric_value(&rolled_out.record(), "pods.daemons"), 0.0, "it does not tolerate the nodes' taint");
 }
 
 #[test]
@@ -102,9 +104,9 @@ fn rebooted_node_restarts_its_existing_daemon_pods() {
         .at(10, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts })
         .minutes(30)
         .record();
-    assert_eq!(measure(&record, "pods.daemons"), 0.0, "the old ones start again");
-    assert!(value(&record, "workload.recovery").is_some_and(|recovery| recovery < 600.0));
-    assert!(fact(&record, "node/ready-again").is_some());
+    assert_eq!(metric_value(&record, "pods.daemons"), 0.0, "the old ones start again");
+    assert!(optional_metric_value(&record, "workload.recovery").is_some_and(|recovery| recovery < 600.0));
+    assert!(find_timeline_event(&record, "node/ready-again").is_some());
 }
 
 /// A rolling update replaces `maxUnavailable` pods at a time, and each new pod pulls its image.
@@ -115,12 +117,12 @@ fn rolling_update_honors_max_unavailable() {
         updated.set("controllers.daemon_set_max_unavailable", max_unavailable).record()
     };
     let duration = |record: &sim_eks::Record| {
-        let end = fact(record, "daemonset/rolled-out kube-proxy").expect("the rollout completes");
+        let end = find_timeline_event(record, "daemonset/rolled-out kube-proxy").expect("the rollout completes");
         (end.first - at_minute(10)).as_secs_f64()
     };
     let (one, three) = (updated("1"), updated("3"));
     for record in [&one, &three] {
-        assert_eq!(measure(record, "pods.daemons"), 9.0);
+        assert_eq!(metric_value(record, "pods.daemons"), 9.0);
         assert_eq!(verb(record, "controllers", "delete pod").succeeded, 9);
         assert!(record.balances.iter().all(Balance::holds), "{:#?}", record.balances);
     }
@@ -134,7 +136,7 @@ fn rolling_update_waits_for_not_ready_nodes() {
     let outage = with_cni(9).set("node_group.replace_instances", "false").minutes(30);
     let outage = outage.at(10, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: None });
     let record = outage.at(15, Change::UpdateDaemonSet { daemon_set: 1 }).record();
-    assert!(fact(&record, "daemonset/rolled-out").is_none());
+    assert!(find_timeline_event(&record, "daemonset/rolled-out").is_none());
     let deleted = verb(&record, "controllers", "delete pod").succeeded;
-    assert_eq!(deleted - measure(&record, "pods.evicted") as u64, 3, "only those that are not Ready");
+    assert_eq!(deleted - metric_value(&record, "pods.evicted") as u64, 3, "only those that are not Ready");
 }

@@ -1,6 +1,8 @@
 //! API requests during etcd partitions, quorum loss and recovery.
 
-use crate::story::{Story, at_minute, fact, failed, measure, story, value, verb};
+use crate::story::{
+    TestScenario, at_minute, base_scenario, failed, find_timeline_event, metric_value, optional_metric_value, verb,
+};
 use sim_eks::Record;
 use sim_eks::plan::{Change, PartitionTarget, Step, ZoneId};
 use sim_kernel::SimDuration;
@@ -15,14 +17,17 @@ fn loss(zone: u8, seconds: u64) -> Change {
 
 /// Returns a cluster with API servers in b and c and the etcd leader in a. `change` happens at minute 10, and failed
 /// members are not replaced.
-fn with(change: Change) -> Story {
-    let story = story(120).placed("b,c", "a", "b").with_externals().set("control_plane.repair", "false");
+fn scenario_with(change: Change) -> TestScenario {
+    let story = base_scenario(120)
+        .pin_control_plane("b,c", "a", "b")
+        .with_external_clients()
+        .set("control_plane.repair", "false");
     story.minutes(20).at(10, change)
 }
 
 /// Returns the seconds from minute 10 to the first and last occurrence of a timeline event.
 fn after(record: &Record, text: &str) -> (f64, f64) {
-    let found = fact(record, text).unwrap_or_else(|| panic!("no timeline event matches {text}"));
+    let found = find_timeline_event(record, text).unwrap_or_else(|| panic!("no timeline event matches {text}"));
     let since = |at: sim_kernel::SimTime| at.saturating_since(at_minute(10)).as_secs_f64();
     (since(found.first), since(found.last))
 }
@@ -31,7 +36,7 @@ fn after(record: &Record, text: &str) -> (f64, f64) {
 /// election timeouts, while the others elect a new leader. Calls to the isolated member fail after 7 s.
 #[test]
 fn isolated_leader_steps_down_and_is_replaced() {
-    let record = with(partition(PartitionTarget::Leader, 60)).record();
+    let record = scenario_with(partition(PartitionTarget::Leader, 60)).record();
     assert!((1.0..2.0).contains(&after(&record, "etcd/steps-down eu-west-1a").0));
     assert!((0.9..2.5).contains(&after(&record, "etcd/elected 2").0));
     let renewals = verb(&record, "kubelet", "renew node lease");
@@ -39,16 +44,19 @@ fn isolated_leader_steps_down_and_is_replaced() {
     let (first, last) = after(&record, "request/failed kubelet 5xx");
     assert!((7.0..7.3).contains(&first), "{first}");
     assert!((59.0..67.3).contains(&last), "{last}: until the partition heals and its queued requests time out");
-    assert!(fact(&record, "etcd/healed").is_some());
+    assert!(find_timeline_event(&record, "etcd/healed").is_some());
 }
 
 /// An isolated follower does not affect the others, and pre-vote keeps it from deposing the leader when it rejoins.
 #[test]
 fn isolated_follower_causes_no_election() {
-    let cut = with(partition(PartitionTarget::Zone(ZoneId(2)), 60));
+    let cut = scenario_with(partition(PartitionTarget::Zone(ZoneId(2)), 60));
     let record = cut.record();
-    assert_eq!(value(&record, "etcd.election"), None);
-    assert!(fact(&record, "etcd/elected").is_none() && fact(&record, "etcd/steps-down").is_none());
+    assert_eq!(optional_metric_value(&record, "etcd.election"), None);
+    assert!(
+        find_timeline_event(&record, "etcd/elected").is_none()
+            && find_timeline_event(&record, "etcd/steps-down").is_none()
+    );
     assert!((7.0..7.3).contains(&after(&record, "request/failed kubelet 5xx").0));
     let disturbed = cut.set("etcd.pre_vote", "false").record();
     assert!(after(&disturbed, "etcd/steps-down").0 > 60.0, "the returning member's term is newer");
@@ -57,11 +65,11 @@ fn isolated_follower_causes_no_election() {
 
 #[test]
 fn fully_partitioned_members_elect_a_leader_once_reconnected() {
-    let record = with(partition(PartitionTarget::All, 60)).record();
+    let record = scenario_with(partition(PartitionTarget::All, 60)).record();
     assert!((1.0..2.0).contains(&after(&record, "etcd/steps-down").0));
     let elected = after(&record, "etcd/elected 2");
     assert!((60.0..64.0).contains(&elected.0), "{elected:?}");
-    assert!((measure(&record, "etcd.election") - elected.0).abs() < 1e-6);
+    assert!((metric_value(&record, "etcd.election") - elected.0).abs() < 1e-6);
     assert!((7.0..70.0).contains(&after(&record, "request/failed kubelet 5xx").1));
 }
 
@@ -69,12 +77,12 @@ fn fully_partitioned_members_elect_a_leader_once_reconnected() {
 /// a leader.
 #[test]
 fn one_restarted_member_restores_the_quorum() {
-    let lost = with(loss(1, 60)).at(10, loss(2, 500));
+    let lost = scenario_with(loss(1, 60)).at(10, loss(2, 500));
     let record = lost.set("etcd.member_start_time", "10s").record();
     assert!((1.0..2.0).contains(&after(&record, "etcd/steps-down eu-west-1a").0));
     let elected = after(&record, "elected leader for term").0;
     assert!((70.0..74.0).contains(&elected), "{elected}");
-    assert_eq!(measure(&record, "etcd.election"), elected);
+    assert_eq!(metric_value(&record, "etcd.election"), elected);
     assert!(record.balances.iter().all(|balance| balance.holds()), "{:?}", record.balances);
 }
 
@@ -85,13 +93,21 @@ fn one_restarted_member_restores_the_quorum() {
 fn leader_failure_loses_forwarded_writes_but_not_queued_ones() {
     let leader_fails = |seed| {
         let loss = Change::EtcdMemberLoss { zone: None, lasts: Some(SimDuration::from_secs(60)) };
-        story(600).placed("b,c", "a", "b").with_externals().minutes(12).seed(seed).at(10, loss).record()
+        base_scenario(600)
+            .pin_control_plane("b,c", "a", "b")
+            .with_external_clients()
+            .minutes(12)
+            .seed(seed)
+            .at(10, loss)
+            .record()
     };
     let records: Vec<Record> = (0..12).map(leader_fails).collect();
-    let count = |text: &str| -> u64 { records.iter().filter_map(|record| fact(record, text)).map(|f| f.count).sum() };
+    let count = |text: &str| -> u64 {
+        records.iter().filter_map(|record| find_timeline_event(record, text)).map(|f| f.count).sum()
+    };
     let forwarded = count("a follower had forwarded it to the failed leader");
     let waited = count("etcd/waited");
-    let lost: f64 = records.iter().map(|record| measure(record, "etcd.writes_lost")).sum();
+    let lost: f64 = records.iter().map(|record| metric_value(record, "etcd.writes_lost")).sum();
     assert!(
         forwarded > 100 && waited > 10,
         "followers forward to the failed leader until they time out: {forwarded}, {waited}"
@@ -106,20 +122,23 @@ fn leader_failure_loses_forwarded_writes_but_not_queued_ones() {
 #[test]
 fn losing_two_zones_stops_writes_but_not_the_third_zones_pods() {
     let lasts = Some(SimDuration::from_mins(20));
-    let mut lost =
-        story(60).placed("a,c", "a", "a").with_externals().minutes(60).set("node_group.replace_instances", "false");
+    let mut lost = base_scenario(60)
+        .pin_control_plane("a,c", "a", "a")
+        .with_external_clients()
+        .minutes(60)
+        .set("node_group.replace_instances", "false");
     for zone in [0, 1] {
         lost = lost.at(10, Change::ZonePowerLoss { zone: ZoneId(zone), lasts });
     }
     let record = lost.record();
-    assert!(fact(&record, "etcd/not-replaced").is_some());
-    assert_eq!(measure(&record, "pods.evicted"), 0.0, "no controller can evict");
+    assert!(find_timeline_event(&record, "etcd/not-replaced").is_some());
+    assert_eq!(metric_value(&record, "pods.evicted"), 0.0, "no controller can evict");
     let elected = after(&record, "elected leader for term").0 / 60.0;
     assert!((20.0..22.0).contains(&elected), "when the second member is back: {elected} min");
-    let outage = measure(&record, "api.outage.kubelet") / 60.0;
+    let outage = metric_value(&record, "api.outage.kubelet") / 60.0;
     assert!((20.0..24.0).contains(&outage), "kubelets in the healthy zone cannot write: {outage} min");
-    assert_eq!(measure(&record, "pods.pending.end"), 0.0);
-    let serving = measure(&record, "workload.availability");
+    assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
+    let serving = metric_value(&record, "workload.availability");
     assert!((0.55..0.9).contains(&serving), "a third keeps serving for 20 of 50 minutes, two thirds do not: {serving}");
     assert!(record.balances.iter().all(|balance| balance.holds()), "{:?}", record.balances);
 }
@@ -128,15 +147,19 @@ fn losing_two_zones_stops_writes_but_not_the_third_zones_pods() {
 /// s, and the leader's entries and the forwarded writes then arrive.
 #[test]
 fn short_partition_delays_writes_without_losing_any() {
-    let mut cut = with(partition(PartitionTarget::Leader, 60));
+    let mut cut = scenario_with(partition(PartitionTarget::Leader, 60));
     cut.plan.steps[0].change =
         Change::EtcdPartition { target: PartitionTarget::Leader, lasts: Some(SimDuration::from_millis(400)) };
     let record = cut.record();
-    assert_eq!(measure(&record, "etcd.writes_lost"), 0.0);
-    assert_eq!(measure(&record, "api.availability"), 1.0);
-    assert!(fact(&record, "etcd/steps-down").is_none());
-    assert!(fact(&record, "etcd/elected regains").is_some(), "{:?}", value(&record, "etcd.election"));
-    let longest = measure(&record, "etcd.election");
+    assert_eq!(metric_value(&record, "etcd.writes_lost"), 0.0);
+    assert_eq!(metric_value(&record, "api.availability"), 1.0);
+    assert!(find_timeline_event(&record, "etcd/steps-down").is_none());
+    assert!(
+        find_timeline_event(&record, "etcd/elected regains").is_some(),
+        "{:?}",
+        optional_metric_value(&record, "etcd.election")
+    );
+    let longest = metric_value(&record, "etcd.election");
     assert!((0.6..0.72).contains(&longest), "until TCP's second retransmission: {longest}");
 }
 
@@ -146,22 +169,22 @@ fn short_partition_delays_writes_without_losing_any() {
 #[test]
 fn forwarded_writes_survive_a_partition_until_the_peer_timeout() {
     let cut = |millis| {
-        let mut cut = with(partition(PartitionTarget::Zone(ZoneId(2)), 60));
+        let mut cut = scenario_with(partition(PartitionTarget::Zone(ZoneId(2)), 60));
         let lasts = Some(SimDuration::from_millis(millis));
         cut.plan.steps[0].change = Change::EtcdPartition { target: PartitionTarget::Zone(ZoneId(2)), lasts };
         cut.record()
     };
     let short = cut(2_500);
-    assert_eq!((measure(&short, "etcd.writes_lost"), measure(&short, "api.availability")), (0.0, 1.0));
+    assert_eq!((metric_value(&short, "etcd.writes_lost"), metric_value(&short, "api.availability")), (0.0, 1.0));
     let long = cut(5_500);
-    assert!(measure(&long, "etcd.writes_lost") >= 5.0, "writes forwarded before the election timeout");
+    assert!(metric_value(&long, "etcd.writes_lost") >= 5.0, "writes forwarded before the election timeout");
     let lost = after(&long, "the follower cannot reach the leader").0;
     assert!((5.0..5.1).contains(&lost), "{lost}");
 }
 
 /// Returns a scenario with every kind of member fault, 30 s apart.
-fn turmoil(seed: u64) -> Story {
-    let mut story = story(30).placed("b,c", "a", "b").with_externals().minutes(12).seed(seed);
+fn mixed_faults(seed: u64) -> TestScenario {
+    let mut story = base_scenario(30).pin_control_plane("b,c", "a", "b").with_external_clients().minutes(12).seed(seed);
     let changes = [
         partition(PartitionTarget::Leader, 15),
         Change::EtcdMemberLoss { zone: None, lasts: Some(SimDuration::from_secs(5)) },
@@ -179,7 +202,7 @@ fn turmoil(seed: u64) -> Story {
 }
 
 /// Returns the timeline in sorted order, because simultaneous events appear in the order in which they were recorded.
-fn told(record: &Record) -> Vec<(sim_kernel::SimTime, sim_kernel::SimTime, u64, String)> {
+fn sorted_timeline(record: &Record) -> Vec<(sim_kernel::SimTime, sim_kernel::SimTime, u64, String)> {
     let mut facts: Vec<_> =
         record.timeline.iter().map(|fact| (fact.first, fact.last, fact.count, fact.text.clone())).collect();
     facts.sort();
@@ -192,14 +215,14 @@ fn told(record: &Record) -> Vec<(sim_kernel::SimTime, sim_kernel::SimTime, u64, 
 fn explicit_heartbeats_and_shuffled_ties_give_the_same_timeline() {
     let mut elections = 0;
     for seed in 0..25 {
-        let plain = turmoil(seed).record();
+        let plain = mixed_faults(seed).record();
         let elected = plain.timeline.iter().filter(|fact| fact.kind == "etcd/elected");
         elections += elected.map(|fact| fact.count).sum::<u64>();
-        let explicit = turmoil(seed).mode(|modes| modes.explicit_heartbeats = true).record();
+        let explicit = mixed_faults(seed).mode(|modes| modes.explicit_heartbeats = true).record();
         assert_ne!(plain.digest, explicit.digest, "the events must differ");
         assert_eq!(explicit.timeline, plain.timeline, "seed {seed}");
-        let shuffled = turmoil(seed).mode(|modes| modes.shuffle_ties = true).record();
-        assert_eq!(told(&shuffled), told(&plain), "seed {seed}");
+        let shuffled = mixed_faults(seed).mode(|modes| modes.shuffle_ties = true).record();
+        assert_eq!(sorted_timeline(&shuffled), sorted_timeline(&plain), "seed {seed}");
         for other in [explicit, shuffled] {
             assert_eq!((other.measures, other.series), (plain.measures.clone(), plain.series.clone()), "seed {seed}");
         }

@@ -1,17 +1,17 @@
 //! Replacement of a failed etcd member. In a healthy zone its volume moves to a new instance. If its zone is down, an
 //! empty member joins in another zone as a learner and is promoted.
 
-use crate::story::{Story, at_minute, fact, measure, story};
+use crate::story::{TestScenario, at_minute, base_scenario, find_timeline_event, metric_value};
 use sim_eks::Record;
 use sim_eks::plan::{Change, ZoneId};
 use sim_kernel::SimDuration;
 
 /// Returns a healthy cluster with API servers in b and c and the etcd leader in b.
-fn calm(minutes: u64) -> Story {
-    story(60).placed("b,c", "b", "b").with_externals().minutes(minutes)
+fn baseline(minutes: u64) -> TestScenario {
+    base_scenario(60).pin_control_plane("b,c", "b", "b").with_external_clients().minutes(minutes)
 }
 
-fn dark(zone: u8, minutes: u64) -> Change {
+fn zone_failure(zone: u8, minutes: u64) -> Change {
     Change::ZonePowerLoss { zone: ZoneId(zone), lasts: Some(SimDuration::from_mins(minutes)) }
 }
 
@@ -21,8 +21,8 @@ fn loss(zone: u8, minutes: u64) -> Change {
 
 /// Returns the seconds from minute 10 to a timeline event.
 fn after(record: &Record, text: &str) -> f64 {
-    let found =
-        fact(record, text).unwrap_or_else(|| panic!("no timeline event matches {text}: {:#?}", record.timeline));
+    let found = find_timeline_event(record, text)
+        .unwrap_or_else(|| panic!("no timeline event matches {text}: {:#?}", record.timeline));
     found.first.saturating_since(at_minute(10)).as_secs_f64()
 }
 
@@ -30,12 +30,12 @@ fn after(record: &Record, text: &str) -> f64 {
 /// fault ends.
 #[test]
 fn member_in_a_healthy_zone_returns_with_its_volume() {
-    let record = calm(30).still().at(10, loss(0, 60)).record();
+    let record = baseline(30).without_jitter().at(10, loss(0, 60)).record();
     assert!((60.0..61.0).contains(&after(&record, "reattaches its volume")));
     let back = after(&record, "etcd/member-back eu-west-1a");
     assert!((394.0..396.0).contains(&back), "{back}");
-    assert!(fact(&record, "etcd/left").is_none());
-    let unrepaired = calm(30).set("control_plane.repair", "false").still().at(10, loss(0, 15)).record();
+    assert!(find_timeline_event(&record, "etcd/left").is_none());
+    let unrepaired = baseline(30).set("control_plane.repair", "false").without_jitter().at(10, loss(0, 15)).record();
     assert!(after(&unrepaired, "etcd/member-back eu-west-1a") > 900.0);
 }
 
@@ -43,50 +43,56 @@ fn member_in_a_healthy_zone_returns_with_its_volume() {
 /// does not rejoin when its zone recovers.
 #[test]
 fn member_in_a_failed_zone_is_replaced_in_another_zone() {
-    let record = calm(50).still().at(10, dark(0, 30)).record();
+    let record = baseline(50).without_jitter().at(10, zone_failure(0, 30)).record();
     let launched = after(&record, "EKS replaces the etcd member in eu-west-1a with a new, empty member");
     assert!((60.0..61.0).contains(&launched), "{launched}");
     let left = after(&record, "etcd/left eu-west-1a 2 2");
     assert!((360.0..361.0).contains(&left), "{left}");
     let votes = after(&record, "etcd/promoted 2 3");
     assert!((2.0..15.0).contains(&(votes - left)), "20 MB and the polling interval: {}", votes - left);
-    assert!(fact(&record, "etcd/member-back eu-west-1a").is_none());
+    assert!(find_timeline_event(&record, "etcd/member-back eu-west-1a").is_none());
     assert!(record.balances.iter().all(|balance| balance.holds()), "{:?}", record.balances);
 }
 
 /// Once the first failed member is replaced, etcd tolerates a second failure. Until then it does not.
 #[test]
 fn etcd_tolerates_another_failure_after_the_replacement() {
-    let losses = |story: Story| story.at(10, dark(0, 60)).at(30, loss(2, 60)).set("etcd.detection", "20m").record();
-    let soon = |story: Story| story.at(10, dark(0, 60)).at(30, loss(2, 60)).record();
-    let replaced = soon(calm(40).still());
-    assert!(fact(&replaced, "etcd/no-quorum").is_none());
-    assert!(measure(&replaced, "api.availability.kubelet") > 0.99);
-    let lost = losses(calm(40).still());
-    assert!(fact(&lost, "etcd/steps-down").is_some());
-    assert!(measure(&lost, "api.availability.kubelet") < measure(&replaced, "api.availability.kubelet"));
+    let losses = |story: TestScenario| {
+        story.at(10, zone_failure(0, 60)).at(30, loss(2, 60)).set("etcd.detection", "20m").record()
+    };
+    let soon = |story: TestScenario| story.at(10, zone_failure(0, 60)).at(30, loss(2, 60)).record();
+    let replaced = soon(baseline(40).without_jitter());
+    assert!(find_timeline_event(&replaced, "etcd/no-quorum").is_none());
+    assert!(metric_value(&replaced, "api.availability.kubelet") > 0.99);
+    let lost = losses(baseline(40).without_jitter());
+    assert!(find_timeline_event(&lost, "etcd/steps-down").is_some());
+    assert!(metric_value(&lost, "api.availability.kubelet") < metric_value(&replaced, "api.availability.kubelet"));
 }
 
 /// A membership change needs a quorum, so EKS must wait for a zone to recover.
 #[test]
 fn member_is_not_relocated_without_a_quorum() {
-    let record = calm(60).still().at(10, dark(0, 25)).at(10, dark(1, 25)).record();
-    assert!(fact(&record, "etcd/not-replaced").is_some());
-    assert!(fact(&record, "etcd/left").is_none() && fact(&record, "new, empty member").is_none());
+    let record = baseline(60).without_jitter().at(10, zone_failure(0, 25)).at(10, zone_failure(1, 25)).record();
+    assert!(find_timeline_event(&record, "etcd/not-replaced").is_some());
+    assert!(
+        find_timeline_event(&record, "etcd/left").is_none()
+            && find_timeline_event(&record, "new, empty member").is_none()
+    );
     assert!(after(&record, "etcd/member-back eu-west-1a") > 25.0 * 60.0);
-    assert!(fact(&record, "etcd/elected").is_some());
+    assert!(find_timeline_event(&record, "etcd/elected").is_some());
 }
 
 /// Moving the member back restores one member per zone. Otherwise a single zone failure could take two members.
 #[test]
 fn relocated_member_moves_back_when_its_zone_recovers() {
-    let first = || calm(130).still().at(10, dark(0, 20));
+    let first = || baseline(130).without_jitter().at(10, zone_failure(0, 20));
     let record = first().record();
     let home = after(&record, "etcd/goes-home eu-west-1a");
     assert!((20.0 * 60.0..40.0 * 60.0).contains(&home), "{home}");
-    assert!(fact(&record, "its replacement in eu-west-1a joins as a learner").is_some());
-    let interim_zone = if fact(&record, "new, empty member in eu-west-1b").is_some() { 1 } else { 2 };
-    let leaderless = |story: Story| measure(&story.at(100, dark(interim_zone, 20)).record(), "etcd.election");
+    assert!(find_timeline_event(&record, "its replacement in eu-west-1a joins as a learner").is_some());
+    let interim_zone = if find_timeline_event(&record, "new, empty member in eu-west-1b").is_some() { 1 } else { 2 };
+    let leaderless =
+        |story: TestScenario| metric_value(&story.at(100, zone_failure(interim_zone, 20)).record(), "etcd.election");
     let (at_home, away) = (leaderless(first()), leaderless(first().set("etcd.home_after", "1d")));
     assert!(at_home < 5.0 && away > 600.0, "{at_home} and {away}");
 }

@@ -1,18 +1,20 @@
 //! The effects of etcd's disks and database on API clients.
 
-use crate::story::{Story, at_minute, fact, failed, measure, story, value, verb};
+use crate::story::{
+    TestScenario, at_minute, base_scenario, failed, find_timeline_event, metric_value, optional_metric_value, verb,
+};
 use sim_eks::plan::{Change, MemberChoice, StorageChange, ZoneId};
 use sim_kernel::SimDuration;
 
 /// Returns the mean and median latency of lease renewals in milliseconds.
-fn renewal_ms(story: &Story) -> [f64; 2] {
+fn renewal_ms(story: &TestScenario) -> [f64; 2] {
     let record = story.record();
-    assert_eq!(measure(&record, "api.availability"), 1.0, "slow is not down");
+    assert_eq!(metric_value(&record, "api.availability"), 1.0, "slow is not down");
     let [mean, median, ..] = verb(&record, "kubelet", "renew node lease").latency_s.expect("renewals");
     [mean * 1e3, median * 1e3]
 }
 
-fn slow(story: &Story, member: MemberChoice) -> Story {
+fn slow(story: &TestScenario, member: MemberChoice) -> TestScenario {
     let what = StorageChange::SlowDisk { member, fsync: None, times: 1 };
     story.clone().at(5, Change::EtcdStorage { what, lasts: None })
 }
@@ -21,7 +23,7 @@ fn slow(story: &Story, member: MemberChoice) -> Story {
 /// slow follower wait until it has persisted the entry.
 #[test]
 fn slow_leader_disk_delays_commits_but_slow_follower_disk_does_not() {
-    let baseline = story(100).minutes(15);
+    let baseline = base_scenario(100).minutes(15);
     let normal = renewal_ms(&baseline);
     let follower = renewal_ms(&slow(&baseline, MemberChoice::Follower));
     assert!(follower[1] - normal[1] < 2.0, "{follower:?} and {normal:?}: for the others the other follower is in time");
@@ -36,7 +38,7 @@ fn slow_leader_disk_delays_commits_but_slow_follower_disk_does_not() {
 
 #[test]
 fn slow_disk_uses_the_given_distribution_until_the_fault_ends() {
-    let baseline = story(100).minutes(30).still();
+    let baseline = base_scenario(100).minutes(30).without_jitter();
     let [normal, _] = renewal_ms(&baseline);
     let distribution = "30ms".parse().expect("a distribution");
     let what = StorageChange::SlowDisk { member: MemberChoice::Leader, fsync: Some(distribution), times: 1 };
@@ -53,30 +55,30 @@ fn stalled_disk_causes_an_election_only_on_the_leader() {
     let stalled = |member| {
         let what = StorageChange::StalledDisk { member };
         let lasts = Some(SimDuration::from_secs(30));
-        story(100).minutes(15).at(10, Change::EtcdStorage { what, lasts }).record()
+        base_scenario(100).minutes(15).at(10, Change::EtcdStorage { what, lasts }).record()
     };
     let leader = stalled(MemberChoice::Leader);
-    let election = measure(&leader, "etcd.election");
+    let election = metric_value(&leader, "etcd.election");
     assert!((0.8..2.2).contains(&election), "{election}");
     let follower = stalled(MemberChoice::Follower);
-    assert_eq!(value(&follower, "etcd.election"), None);
-    let failed = 1.0 - measure(&follower, "api.availability");
+    assert_eq!(optional_metric_value(&follower, "etcd.election"), None);
+    let failed = 1.0 - metric_value(&follower, "api.availability");
     let stalled_fraction = 30.0 / 600.0 / 3.0;
     assert!(failed < 1.2 * stalled_fraction, "{failed}: only the third of the calls that asked it in 30 s of 10 min");
 }
 
 /// Returns a cluster with an etcd quota of 0.2 GB and a client that writes 10 MB per second from minute 10.
-fn filling(repair_delay: &str) -> Story {
+fn filling(repair_delay: &str) -> TestScenario {
     let what = StorageChange::Fill { per_second: 20, object_bytes: 500_000 };
     let fill = Change::EtcdStorage { what, lasts: Some(SimDuration::from_mins(5)) };
-    let story = story(30).placed("a,b", "c", "a").with_externals().minutes(40).at(10, fill);
+    let story = base_scenario(30).pin_control_plane("a,b", "c", "a").with_external_clients().minutes(40).at(10, fill);
     story.set("etcd.quota_gb", "0.2").set("etcd.repair_delay", repair_delay)
 }
 
 #[test]
 fn full_etcd_rejects_puts_but_serves_reads_and_deletes() {
     let record = filling("1d").record();
-    let alarm = fact(&record, "etcd/alarm").expect("0.17 GB are full after 17 s");
+    let alarm = find_timeline_event(&record, "etcd/alarm").expect("0.17 GB are full after 17 s");
     let after = alarm.first.saturating_since(at_minute(10)).as_secs_f64();
     assert!((12.0..25.0).contains(&after), "{after}");
     let renewals = verb(&record, "kubelet", "renew node lease");
@@ -84,11 +86,11 @@ fn full_etcd_rejects_puts_but_serves_reads_and_deletes() {
     assert!(refused as f64 > 0.5 * renewals.sent as f64, "{refused} of {}", renewals.sent);
     let reads = verb(&record, "admin", "get");
     assert_eq!(reads.succeeded + reads.inside, reads.sent, "reads still work");
-    assert!((measure(&record, "etcd.alarm") / (30.0 * 60.0) - 1.0).abs() < 0.02, "to the end");
-    assert!(measure(&record, "controllers.failover") > 29.0 * 60.0, "nobody can renew a leader's lease");
-    assert_eq!(measure(&record, "pods.evicted"), 0.0, "an eviction needs a write");
-    assert_eq!(measure(&record, "workload.availability"), 1.0, "pods keep serving");
-    let size = measure(&record, "etcd.database_gb");
+    assert!((metric_value(&record, "etcd.alarm") / (30.0 * 60.0) - 1.0).abs() < 0.02, "to the end");
+    assert!(metric_value(&record, "controllers.failover") > 29.0 * 60.0, "nobody can renew a leader's lease");
+    assert_eq!(metric_value(&record, "pods.evicted"), 0.0, "an eviction needs a write");
+    assert_eq!(metric_value(&record, "workload.availability"), 1.0, "pods keep serving");
+    let size = metric_value(&record, "etcd.database_gb");
     assert!((0.19..=0.2).contains(&size), "{size}");
 }
 
@@ -97,14 +99,16 @@ fn repair_deletes_compacts_defragments_and_disarms_the_alarm() {
     let record = filling("10m").record();
     let times: Vec<f64> = ["etcd/repair", "etcd/compacted", "etcd/defragmentation", "etcd/disarmed"]
         .iter()
-        .map(|text| fact(&record, text).unwrap_or_else(|| panic!("{text}")).first.as_nanos() as f64 * 1e-9)
+        .map(|text| {
+            find_timeline_event(&record, text).unwrap_or_else(|| panic!("{text}")).first.as_nanos() as f64 * 1e-9
+        })
         .collect();
     assert!(times.is_sorted(), "{times:?}");
     let members = record.timeline.iter().filter(|fact| fact.kind == "etcd/defragmentation").count();
     assert_eq!(members, 3, "every member");
-    let alarm = measure(&record, "etcd.alarm");
+    let alarm = metric_value(&record, "etcd.alarm");
     assert!((600.0..640.0).contains(&alarm), "{alarm}");
-    assert!(measure(&record, "controllers.failover") < 700.0, "then leaders are elected again");
+    assert!(metric_value(&record, "controllers.failover") < 700.0, "then leaders are elected again");
     let series = record.series.iter().find(|series| series.name == "etcd.database_gb").expect("a series");
     let last = series.values.iter().flatten().next_back().expect("a value");
     assert!(*last < 0.08, "{last}: the files are small again");
@@ -113,9 +117,9 @@ fn repair_deletes_compacts_defragments_and_disarms_the_alarm() {
 /// Compaction frees pages for reuse, so the file size reaches a plateau.
 #[test]
 fn revisions_stay_for_five_to_ten_minutes() {
-    let record = story(300).minutes(40).record();
+    let record = base_scenario(300).minutes(40).record();
     let series = record.series.iter().find(|series| series.name == "etcd.database_gb").expect("a series");
-    let largest = measure(&record, "etcd.database_gb");
+    let largest = metric_value(&record, "etcd.database_gb");
     // 30 lease renewals of 0.8 kB per second and one node status every 5 min: about 7 MB in 5 min.
     let first = series.values[0].expect("a value");
     assert!((0.008..0.025).contains(&(largest - first)), "grew from {first} to {largest}");
@@ -131,21 +135,27 @@ fn revisions_stay_for_five_to_ten_minutes() {
 #[test]
 fn journal_needs_only_one_member_and_no_election() {
     let lose = |letter| Change::EtcdMemberLoss { zone: Some(ZoneId(letter)), lasts: None };
-    let losing = story(100).placed("a,b", "a", "b").set("control_plane.repair", "false").minutes(20);
+    let losing = base_scenario(100).pin_control_plane("a,b", "a", "b").set("control_plane.repair", "false").minutes(20);
     let losing = losing.at(10, lose(0)).at(10, lose(1));
     let journal = losing.clone().set("etcd.backend", "journal").record();
-    assert_eq!((value(&journal, "etcd.election"), measure(&journal, "etcd.writes_lost")), (None, 0.0));
+    assert_eq!(
+        (optional_metric_value(&journal, "etcd.election"), metric_value(&journal, "etcd.writes_lost")),
+        (None, 0.0)
+    );
     let raft = losing.record();
-    let failing = |record: &sim_eks::Record| 1.0 - measure(record, "api.availability");
+    let failing = |record: &sim_eks::Record| 1.0 - metric_value(record, "api.availability");
     // Calls to the failed members stall for 10 s, and then all go to the third.
     assert!(failing(&journal) < 0.03, "{}", failing(&journal));
     assert!(failing(&raft) > 0.3, "one of three is no quorum: {}", failing(&raft));
-    assert!(measure(&journal, "controllers.failover") < 30.0 || value(&journal, "controllers.failover").is_none());
+    assert!(
+        metric_value(&journal, "controllers.failover") < 30.0
+            || optional_metric_value(&journal, "controllers.failover").is_none()
+    );
 }
 
 #[test]
 fn journal_write_latency_does_not_depend_on_member_fsyncs() {
-    let baseline = story(30).minutes(15).still().set("etcd.backend", "journal");
+    let baseline = base_scenario(30).minutes(15).without_jitter().set("etcd.backend", "journal");
     let [fast, _] = renewal_ms(&baseline);
     let [slow, _] = renewal_ms(&baseline.clone().set("etcd.journal_latency", "22ms"));
     assert!((slow - fast - 20.0).abs() < 0.1, "{slow} and {fast}");
@@ -158,9 +168,10 @@ fn journal_write_latency_does_not_depend_on_member_fsyncs() {
 #[test]
 fn member_failure_behind_a_load_balancer_affects_whole_api_servers() {
     let lost = |access: &str, seed| {
-        let story = story(100).placed("a,b", "c", "b").minutes(20).seed(seed).set("etcd.access", access);
+        let story =
+            base_scenario(100).pin_control_plane("a,b", "c", "b").minutes(20).seed(seed).set("etcd.access", access);
         let follower = Change::EtcdMemberLoss { zone: Some(ZoneId(1)), lasts: None };
-        1.0 - measure(&story.at(10, follower).record(), "api.availability")
+        1.0 - metric_value(&story.at(10, follower).record(), "api.availability")
     };
     let direct: Vec<f64> = (0..12).map(|seed| lost("direct", seed)).collect();
     assert!(direct.iter().all(|failing| *failing > 0.0), "a third of the calls of every server: {direct:?}");
@@ -174,8 +185,8 @@ fn member_failure_behind_a_load_balancer_affects_whole_api_servers() {
 /// The fill fault adds its own client, which is in no zone and so is unaffected by a zone failure.
 #[test]
 fn zone_failure_does_not_stop_the_fill_fault() {
-    let record = filling("1h").zone_a_goes_dark().record();
-    assert!(fact(&record, "etcd raises the NOSPACE alarm").is_some());
+    let record = filling("1h").with_zone_a_outage().record();
+    assert!(find_timeline_event(&record, "etcd raises the NOSPACE alarm").is_some());
 }
 
 /// A request is limited to 1.5 MiB regardless of the quota (etcd-io/website, op-guide/configuration.md). The client
@@ -185,19 +196,19 @@ fn oversized_object_is_rejected_and_uses_no_space() {
     let filled = |object_bytes| {
         let what = StorageChange::Fill { per_second: 1, object_bytes };
         let lasts = Some(SimDuration::from_mins(5));
-        story(6).minutes(20).at(10, Change::EtcdStorage { what, lasts }).record()
+        base_scenario(6).minutes(20).at(10, Change::EtcdStorage { what, lasts }).record()
     };
     let (fits, exceeds) = (filled(1_572_864), filled(1_572_865));
-    assert!(fact(&fits, "etcd/too-large").is_none());
-    let refused = fact(&exceeds, "etcd/too-large 1.6").expect("it is refused");
+    assert!(find_timeline_event(&fits, "etcd/too-large").is_none());
+    let refused = find_timeline_event(&exceeds, "etcd/too-large 1.6").expect("it is refused");
     assert!((250..350).contains(&refused.count), "each of some 300: {refused:?}");
     assert!(refused.cause.is_some(), "the client that fills it");
-    let [with_objects, none] = [&fits, &exceeds].map(|record| measure(record, "etcd.database_gb"));
+    let [with_objects, none] = [&fits, &exceeds].map(|record| metric_value(record, "etcd.database_gb"));
     assert!(
         (0.4..0.6).contains(&(with_objects - none)),
         "300 objects of 1.5 MB are 0.47 GB: {with_objects} and {none} GB"
     );
-    assert_eq!(measure(&exceeds, "api.availability.kubelet"), 1.0);
+    assert_eq!(metric_value(&exceeds, "api.availability.kubelet"), 1.0);
 }
 
 /// The Raft loop blocks on each fsync and sends no heartbeats, so an fsync longer than the election timeout causes an
@@ -208,14 +219,14 @@ fn a_leader_whose_fsyncs_outlast_the_election_timeout_is_replaced() {
         let distribution = fsync.parse().expect("a distribution");
         let what = StorageChange::SlowDisk { member: MemberChoice::Leader, fsync: Some(distribution), times: 1 };
         let lasts = Some(SimDuration::from_mins(5));
-        story(30).minutes(20).still().at(10, Change::EtcdStorage { what, lasts }).record()
+        base_scenario(30).minutes(20).without_jitter().at(10, Change::EtcdStorage { what, lasts }).record()
     };
-    assert_eq!(value(&slow("500ms"), "etcd.election"), None);
+    assert_eq!(optional_metric_value(&slow("500ms"), "etcd.election"), None);
     let replaced = slow("2s");
-    let election = measure(&replaced, "etcd.election");
+    let election = metric_value(&replaced, "etcd.election");
     assert!((0.8..2.2).contains(&election), "{election}");
     // The old leader continues as a follower, and commits do not need it. Calls to it wait up to 6 s for its Raft loop.
-    let available = measure(&replaced, "api.availability.kubelet");
+    let available = metric_value(&replaced, "api.availability.kubelet");
     assert!(available > 0.99, "{available}");
 }
 
@@ -226,7 +237,7 @@ fn disk_recovers_when_its_last_fault_ends() {
         let what = StorageChange::SlowDisk { member: MemberChoice::Leader, fsync: None, times: 1 };
         Change::EtcdStorage { what, lasts: Some(SimDuration::from_mins(minutes)) }
     };
-    let baseline = story(60).minutes(30).still();
+    let baseline = base_scenario(60).minutes(30).without_jitter();
     let long = baseline.clone().at(5, slow(25));
     let both = long.clone().at(8, slow(2));
     let [normal, alone, with_another] = [&baseline, &long, &both].map(|story| renewal_ms(story)[0]);
@@ -239,7 +250,10 @@ fn large_objects_cost_the_api_servers_their_bytes() {
     let cpu = |object_bytes| {
         let what = StorageChange::Fill { per_second: 40, object_bytes };
         let lasts = Some(SimDuration::from_mins(1));
-        measure(&story(9).minutes(12).at(8, Change::EtcdStorage { what, lasts }).record(), "limit.api_server.cpu")
+        metric_value(
+            &base_scenario(9).minutes(12).at(8, Change::EtcdStorage { what, lasts }).record(),
+            "limit.api_server.cpu",
+        )
     };
     let (small, large) = (cpu(1_000), cpu(1_000_000));
     assert!(large > small + 0.15, "40 MB a second in five passes of 10 ms: {small} and {large}");
@@ -251,8 +265,11 @@ fn large_objects_cost_the_api_servers_their_bytes() {
 #[test]
 fn only_frequent_lists_wait_for_the_watch_cache() {
     let lists = |interval: &str, progress_interval: &str| {
-        let baseline =
-            story(100).with_externals().minutes(12).set("admin.list_share", "1").set("admin.interval", interval);
+        let baseline = base_scenario(100)
+            .with_external_clients()
+            .minutes(12)
+            .set("admin.list_share", "1")
+            .set("admin.interval", interval);
         let record = baseline.set("api_server.list_progress", progress_interval).record();
         verb(&record, "admin", "list").latency_s.expect("lists")[0]
     };
@@ -265,11 +282,11 @@ fn only_frequent_lists_wait_for_the_watch_cache() {
 /// Ticks, messages and fsyncs share one goroutine, so members that are all blocked hold no election.
 #[test]
 fn members_that_are_blocked_in_fsync_do_not_campaign() {
-    let stall = |plan: Story, zone| {
+    let stall = |plan: TestScenario, zone| {
         let what = StorageChange::StalledDisk { member: MemberChoice::Zone(sim_eks::plan::ZoneId(zone)) };
         plan.at(6, Change::EtcdStorage { what, lasts: Some(SimDuration::from_secs(55)) })
     };
-    let record = (0..3).fold(story(30).minutes(9), stall).record();
+    let record = (0..3).fold(base_scenario(30).minutes(9), stall).record();
     let elected: Vec<_> =
         record.timeline.iter().filter(|event| event.text.contains("elected leader for term")).collect();
     assert!(elected.iter().all(|event| event.text.contains("term 2 after")), "{elected:?}");

@@ -1,6 +1,6 @@
 //! Scenario tests for Fargate, where each pod has its own node: launches, quotas, faults, patching and billing.
 
-use crate::story::{self, Story, at_minute, deployment, fact, measure, story};
+use crate::story::{self, TestScenario, at_minute, base_scenario, deployment, find_timeline_event, metric_value};
 use sim_eks::Record;
 use sim_eks::plan::{
     Amount, Change, DisruptionBudget, FargateProfile, FargateSelector, NatMode, Network, VpcLayout, ZoneId,
@@ -11,8 +11,8 @@ use sim_study::Subject;
 
 /// Returns a cluster with `nodes` EC2 nodes and a Fargate profile for the namespace `serverless`, which runs `replicas`
 /// pods. The profile uses private subnets in three zones, each with its own NAT gateway.
-fn on_fargate(nodes: u32, replicas: u32) -> Story {
-    let mut story = story(nodes).placed("b,c", "b", "b").minutes(30);
+fn on_fargate(nodes: u32, replicas: u32) -> TestScenario {
+    let mut story = base_scenario(nodes).pin_control_plane("b,c", "b", "b").minutes(30);
     let layout = VpcLayout { nat: NatMode::HighlyAvailable, ..VpcLayout::default() };
     story.plan.cluster.network = Network::new(&story.plan.cluster.zones, &layout);
     let zones = vec![ZoneId(0), ZoneId(1), ZoneId(2)];
@@ -25,7 +25,7 @@ fn on_fargate(nodes: u32, replicas: u32) -> Story {
     story
 }
 
-fn scaled(story: Story, minute: u64, replicas: u32) -> Story {
+fn scaled(story: TestScenario, minute: u64, replicas: u32) -> TestScenario {
     story.at(minute, Change::ScaleDeployment { deployment: 1, replicas })
 }
 
@@ -38,12 +38,12 @@ fn last(record: &Record, name: &str) -> f64 {
 #[test]
 fn each_pod_has_its_own_node_without_daemon_set_pods() {
     let record = scaled(scaled(on_fargate(3, 6), 5, 15), 15, 4).record();
-    assert_eq!(measure(&record, "fargate.micro_vms"), 15.0);
-    assert_eq!(measure(&record, "fargate.vcpus.max"), 15.0 * 0.25);
+    assert_eq!(metric_value(&record, "fargate.micro_vms"), 15.0);
+    assert_eq!(metric_value(&record, "fargate.vcpus.max"), 15.0 * 0.25);
     assert_eq!((last(&record, "nodes.ready"), last(&record, "pods.serving")), (3.0 + 4.0, 30.0 + 4.0));
-    assert_eq!(measure(&record, "pods.daemons"), 0.0);
-    assert_eq!(measure(&record, "nodes.not_ready"), 0.0);
-    let seconds = measure(&record, "fargate.placed.max");
+    assert_eq!(metric_value(&record, "pods.daemons"), 0.0);
+    assert_eq!(metric_value(&record, "nodes.not_ready"), 0.0);
+    let seconds = metric_value(&record, "fargate.placed.max");
     assert!((30.0..120.0).contains(&seconds), "a pod is placed after {seconds} s");
 }
 
@@ -64,10 +64,10 @@ fn pods_without_a_profile_stay_pending_without_ec2_nodes() {
     let mut story = on_fargate(0, 5);
     story.plan.deployments[0].replicas = 3;
     let record = story.record();
-    assert_eq!((last(&record, "pods.serving"), measure(&record, "pods.pending.end")), (5.0, 3.0));
-    assert!(fact(&record, "web pod is unschedulable (no Fargate profile selects it)").is_some());
-    let empty = story::story(0).record();
-    assert!(fact(&empty, "evictions/stop").is_none(), "there is none that could be");
+    assert_eq!((last(&record, "pods.serving"), metric_value(&record, "pods.pending.end")), (5.0, 3.0));
+    assert!(find_timeline_event(&record, "web pod is unschedulable (no Fargate profile selects it)").is_some());
+    let empty = story::base_scenario(0).record();
+    assert!(find_timeline_event(&empty, "evictions/stop").is_none(), "there is none that could be");
 }
 
 #[test]
@@ -75,11 +75,11 @@ fn oversized_and_gpu_pods_stay_pending() {
     let mut story = on_fargate(0, 2);
     story.plan.deployments[1].requests = Resources { milli_cpu: 17_000, memory_mib: 1 };
     let record = story.record();
-    assert!(fact(&record, "fargate/no-size").is_some());
-    assert_eq!(measure(&record, "pods.pending.end"), 2.0);
+    assert!(find_timeline_event(&record, "fargate/no-size").is_some());
+    assert_eq!(metric_value(&record, "pods.pending.end"), 2.0);
     let mut story = on_fargate(0, 2);
     story.plan.deployments[1].control.placing.gpus = 1;
-    assert_eq!(measure(&story.record(), "pods.pending.end"), 2.0);
+    assert_eq!(metric_value(&story.record(), "pods.pending.end"), 2.0);
 }
 
 #[test]
@@ -87,24 +87,24 @@ fn profile_selects_by_labels_and_namespace() {
     let mut story = on_fargate(3, 4);
     let selector = &mut story.plan.cluster.fargate_profiles[0].selectors[0];
     selector.labels.insert("on".to_owned(), "fargate".to_owned());
-    assert_eq!(measure(&story.record(), "fargate.micro_vms"), 0.0, "they run on the nodes");
+    assert_eq!(metric_value(&story.record(), "fargate.micro_vms"), 0.0, "they run on the nodes");
     story.plan.deployments[1].control.labels.insert("on".to_owned(), "fargate".to_owned());
-    assert_eq!(measure(&story.record(), "fargate.micro_vms"), 4.0);
+    assert_eq!(metric_value(&story.record(), "fargate.micro_vms"), 4.0);
 }
 
 #[test]
 fn vcpu_quota_blocks_launches_until_other_pods_end() {
     let story = scaled(on_fargate(0, 0), 5, 10).set("fargate.vcpus", "1").set("fargate.launch_retry", "20s");
     let record = story.record();
-    assert_eq!((last(&record, "pods.serving"), measure(&record, "pods.pending.end")), (4.0, 6.0));
-    assert!(fact(&record, "fargate/quota 1").is_some());
+    assert_eq!((last(&record, "pods.serving"), metric_value(&record, "pods.pending.end")), (4.0, 6.0));
+    assert!(find_timeline_event(&record, "fargate/quota 1").is_some());
     let mut other = deployment("other", 3);
     other.namespace = "serverless".to_owned();
     let mut story = scaled(on_fargate(0, 0), 5, 4).set("fargate.vcpus", "1");
     story.plan.deployments.push(other);
     let record = story.at(15, Change::ScaleDeployment { deployment: 2, replicas: 0 }).record();
-    assert_eq!((last(&record, "pods.serving"), measure(&record, "pods.pending.end")), (4.0, 0.0));
-    assert_eq!(measure(&record, "fargate.vcpus.max"), 1.0);
+    assert_eq!((last(&record, "pods.serving"), metric_value(&record, "pods.pending.end")), (4.0, 0.0));
+    assert_eq!(metric_value(&record, "fargate.vcpus.max"), 1.0);
 }
 
 /// A zone with three of nine pods loses power for ten minutes. Its micro-VMs do not restart.
@@ -112,10 +112,10 @@ fn vcpu_quota_blocks_launches_until_other_pods_end() {
 fn pods_in_a_failed_zone_are_replaced_in_other_zones() {
     let lasts = Some(SimDuration::from_mins(10));
     let record = on_fargate(0, 9).at(5, Change::ZonePowerLoss { zone: ZoneId(0), lasts }).record();
-    assert_eq!(measure(&record, "fargate.micro_vms"), 9.0 + 3.0);
+    assert_eq!(metric_value(&record, "fargate.micro_vms"), 9.0 + 3.0);
     assert_eq!((last(&record, "pods.serving"), last(&record, "nodes.ready")), (9.0, 9.0));
-    assert_eq!(measure(&record, "nodes.deleted"), 3.0);
-    let recovery = measure(&record, "workload.recovery");
+    assert_eq!(metric_value(&record, "nodes.deleted"), 3.0);
+    let recovery = metric_value(&record, "workload.recovery");
     assert!((60.0..900.0).contains(&recovery), "{recovery}");
 }
 
@@ -126,7 +126,7 @@ fn micro_vm_does_not_restart_when_power_is_restored() {
     let story = on_fargate(0, 9).at(5, Change::ZonePowerLoss { zone: ZoneId(0), lasts });
     let story = story.set("node_group.power_return_spread", "10s").set("node_group.impaired_detection", "200s");
     let record = story.record();
-    assert_eq!(measure(&record, "fargate.micro_vms"), 9.0 + 3.0);
+    assert_eq!(metric_value(&record, "fargate.micro_vms"), 9.0 + 3.0);
     assert_eq!((last(&record, "pods.serving"), last(&record, "nodes.ready")), (9.0, 9.0));
 }
 
@@ -138,19 +138,19 @@ fn micro_vm_that_fails_before_binding_is_relaunched() {
     let change = Change::ZonePowerLoss { zone: ZoneId(0), lasts: None };
     story.plan.steps.push(sim_eks::plan::Step { at, change });
     let record = story.record();
-    assert_eq!(measure(&record, "fargate.micro_vms"), 30.0 + 10.0);
-    assert_eq!((last(&record, "pods.serving"), measure(&record, "pods.pending.end")), (30.0, 0.0));
+    assert_eq!(metric_value(&record, "fargate.micro_vms"), 30.0 + 10.0);
+    assert_eq!((last(&record, "pods.serving"), metric_value(&record, "pods.pending.end")), (30.0, 0.0));
 }
 
 /// The leader of the controllers and of the Fargate scheduler fails while the first micro-VMs boot.
 #[test]
 fn new_fargate_scheduler_resumes_pending_launches() {
-    let mut story = scaled(on_fargate(0, 0), 5, 100).placed("a,b", "c", "a");
+    let mut story = scaled(on_fargate(0, 0), 5, 100).pin_control_plane("a,b", "c", "a");
     let at = story::at_minute(5) + SimDuration::from_secs(30);
     let change = Change::ApiServerLoss { zone: Some(ZoneId(0)), lasts: None };
     story.plan.steps.push(sim_eks::plan::Step { at, change });
     let record = story.record();
-    assert_eq!((last(&record, "pods.serving"), measure(&record, "pods.pending.end")), (100.0, 0.0));
+    assert_eq!((last(&record, "pods.serving"), metric_value(&record, "pods.pending.end")), (100.0, 0.0));
 }
 
 /// The Cluster Autoscaler adds nodes only for pods outside Fargate, and never removes a Fargate node.
@@ -159,9 +159,9 @@ fn cluster_autoscaler_ignores_fargate_pods_and_nodes() {
     let story =
         scaled(on_fargate(3, 0), 5, 40).with_autoscaler().set("cluster_autoscaler.scale_down_unneeded_time", "60s");
     let record = story.at(5, Change::ScaleDeployment { deployment: 0, replicas: 70 }).record();
-    assert_eq!((last(&record, "pods.serving"), measure(&record, "pods.pending.end")), (40.0 + 70.0 + 1.0, 0.0));
-    assert_eq!(measure(&record, "fargate.micro_vms"), 40.0);
-    assert!(measure(&record, "nodes.launched") > 0.0);
+    assert_eq!((last(&record, "pods.serving"), metric_value(&record, "pods.pending.end")), (40.0 + 70.0 + 1.0, 0.0));
+    assert_eq!(metric_value(&record, "fargate.micro_vms"), 40.0);
+    assert!(metric_value(&record, "nodes.launched") > 0.0);
 }
 
 /// Returns the lowest number of serving pods in any window after the warm-up.
@@ -173,9 +173,9 @@ fn fewest_serving(record: &Record) -> f64 {
 #[test]
 fn patching_moves_all_pods_one_zone_at_a_time() {
     let record = on_fargate(0, 9).set("fargate.patch_pause", "2m").at(6, Change::PatchFargate).record();
-    assert!(fact(&record, "fargate/patch 9").is_some());
-    assert!(fact(&record, "fargate/patched").is_some());
-    assert_eq!((measure(&record, "fargate.micro_vms"), last(&record, "pods.serving")), (18.0, 9.0));
+    assert!(find_timeline_event(&record, "fargate/patch 9").is_some());
+    assert!(find_timeline_event(&record, "fargate/patched").is_some());
+    assert_eq!((metric_value(&record, "fargate.micro_vms"), last(&record, "pods.serving")), (18.0, 9.0));
     assert!(fewest_serving(&record) >= 6.0, "one zone at a time");
 }
 
@@ -191,13 +191,13 @@ fn patching_respects_pdbs_until_the_deletion_date() {
     let record = patched(1).record();
     // A pod is Ready a moment before it serves.
     assert!(fewest_serving(&record) > 7.9, "one after another");
-    assert_eq!((measure(&record, "fargate.micro_vms"), last(&record, "pods.serving")), (18.0, 9.0));
-    assert!(fact(&record, "fargate/to-be-deleted").is_none());
+    assert_eq!((metric_value(&record, "fargate.micro_vms"), last(&record, "pods.serving")), (18.0, 9.0));
+    assert!(find_timeline_event(&record, "fargate/to-be-deleted").is_none());
     let record = patched(0).record();
-    let announced = fact(&record, "fargate/to-be-deleted 3 15m").expect("an event");
-    let deleted = fact(&record, "fargate/deleted").expect("the day comes");
+    let announced = find_timeline_event(&record, "fargate/to-be-deleted 3 15m").expect("an event");
+    let deleted = find_timeline_event(&record, "fargate/deleted").expect("the day comes");
     assert_eq!((announced.first, deleted.first), (story::at_minute(16), story::at_minute(31)));
-    assert_eq!((measure(&record, "fargate.micro_vms"), last(&record, "pods.serving")), (18.0, 9.0));
+    assert_eq!((metric_value(&record, "fargate.micro_vms"), last(&record, "pods.serving")), (18.0, 9.0));
 }
 
 #[test]
@@ -206,7 +206,7 @@ fn fargate_is_billed_by_size_and_time() {
     story.plan.deployments[1].requests = Resources { milli_cpu: 1000, memory_mib: 8 * 1024 };
     let hour = 0.120965; // The documented price for us-east-1.
     story.plan.cluster.region = "us-east-1".to_owned();
-    let cost = measure(&story.record(), "cost.fargate");
+    let cost = metric_value(&story.record(), "cost.fargate");
     assert!((cost - 8.0 * hour * 25.0 / 60.0).abs() < 1e-6, "{cost}");
 }
 
@@ -228,13 +228,13 @@ fn ip_addresses_are_neither_shared_nor_leaked() {
         let serving = record.series.iter().find(|series| series.name == "pods.serving").expect("a series");
         assert!(serving.values.iter().flatten().all(|pods| *pods <= 33.0), "eleven addresses in each of three subnets");
         assert_eq!(last(&record, "pods.serving"), 33.0, "seed {seed}");
-        assert!(fact(&record, "fargate/no-capacity").is_some());
+        assert!(find_timeline_event(&record, "fargate/no-capacity").is_some());
     }
 }
 
 #[test]
 fn fargate_is_unaffected_by_metrics_collection_and_tie_order() {
-    let lost = scaled(on_fargate(3, 9), 8, 30).zone_a_goes_dark();
+    let lost = scaled(on_fargate(3, 9), 8, 30).with_zone_a_outage();
     let plain = lost.record();
     assert_eq!(lost.clone().mode(|modes| modes.probes_off = true).record().digest, plain.digest);
     let shuffled = lost.mode(|modes| modes.shuffle_ties = true).record();

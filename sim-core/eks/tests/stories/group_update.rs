@@ -1,24 +1,24 @@
 //! Scenario tests for managed node group updates: their phases, `maxUnavailable`, and PodDisruptionBudgets.
 
-use crate::story::{Story, fact, measure, story};
+use crate::story::{TestScenario, base_scenario, find_timeline_event, metric_value};
 use sim_eks::Record;
 use sim_eks::plan::{Amount, Change, DisruptionBudget};
 
 /// Six nodes in three zones with thirty pods; the group is updated at minute 10.
-fn updated(max_unavailable: u32, force: bool) -> Story {
-    let mut story = story(6).minutes(60);
+fn updated(max_unavailable: u32, force: bool) -> TestScenario {
+    let mut story = base_scenario(6).minutes(60);
     story.plan.deployments[0].replicas = 30;
     story.at(10, Change::UpdateNodeGroup { node_group: 0, max_unavailable, force })
 }
 
-fn with_budget(mut story: Story, budget: DisruptionBudget) -> Story {
+fn with_budget(mut story: TestScenario, budget: DisruptionBudget) -> TestScenario {
     story.plan.deployments[0].control.budget = Some(budget);
     story
 }
 
 /// Returns the time in seconds of the timeline event that matches `text`.
 fn at(record: &Record, text: &str) -> f64 {
-    fact(record, text).unwrap_or_else(|| panic!("{text}: {:#?}", record.timeline)).first.as_secs_f64()
+    find_timeline_event(record, text).unwrap_or_else(|| panic!("{text}: {:#?}", record.timeline)).first.as_secs_f64()
 }
 
 #[test]
@@ -27,11 +27,15 @@ fn update_surges_replaces_the_old_nodes_and_scales_back_down() {
         let phases = ["update/begins 6", "update/scale-up 6", "update/upgrade", "update/scale-down", "update/ends"];
         let times = phases.map(|phase| at(&record, phase));
         assert!(times.windows(2).all(|pair| pair[0] < pair[1]), "{times:?}");
-        assert_eq!(measure(&record, "nodes.drained"), 6.0, "each old node is drained");
-        assert_eq!(measure(&record, "pods.pending.end"), 0.0);
+        assert_eq!(metric_value(&record, "nodes.drained"), 6.0, "each old node is drained");
+        assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
         // Without a budget, all pods of a node are evicted at once. That is a sixth of the pods, for a few seconds each
         // time.
-        assert!(measure(&record, "workload.availability") > 0.99, "{}", measure(&record, "workload.availability"));
+        assert!(
+            metric_value(&record, "workload.availability") > 0.99,
+            "{}",
+            metric_value(&record, "workload.availability")
+        );
         let launched: u32 = record
             .timeline
             .iter()
@@ -58,8 +62,8 @@ fn blocking_pdb_fails_the_update_after_fifteen_minutes() {
     let record = stuck.record();
     let waited = at(&record, "update/fails") - at(&record, "cordons the old nodes");
     assert!((15.0 * 60.0..15.0 * 60.0 + 16.0).contains(&waited), "{waited}");
-    assert!(measure(&record, "evictions.refused") > 100.0, "it tries again and again");
-    assert_eq!(measure(&record, "nodes.drained"), 0.0);
+    assert!(metric_value(&record, "evictions.refused") > 100.0, "it tries again and again");
+    assert_eq!(metric_value(&record, "nodes.drained"), 0.0);
 }
 
 #[test]
@@ -68,15 +72,15 @@ fn forced_update_deletes_pods_that_a_pdb_protects() {
     let forced = with_budget(updated(6, true), DisruptionBudget::MinAvailable(Amount::Share(1.0))).minutes(150);
     let record = forced.record();
     assert!(at(&record, "update/force") > at(&record, "cordons the old nodes") + 15.0 * 60.0 - 1.0);
-    assert!(fact(&record, "update/ends").is_some(), "{:#?}", record.timeline);
+    assert!(find_timeline_event(&record, "update/ends").is_some(), "{:#?}", record.timeline);
 }
 
 #[test]
 fn second_update_is_rejected_while_one_is_in_progress() {
     let twice = updated(1, false).at(12, Change::UpdateNodeGroup { node_group: 0, max_unavailable: 1, force: false });
     let record = twice.record();
-    assert!(fact(&record, "another update is in progress").is_some());
-    assert_eq!(measure(&record, "nodes.drained"), 6.0);
+    assert!(find_timeline_event(&record, "another update is in progress").is_some());
+    assert_eq!(metric_value(&record, "nodes.drained"), 6.0);
 }
 
 #[test]
@@ -92,6 +96,6 @@ fn update_keeps_nodes_that_the_autoscaler_adds() {
     let mut growing = updated(1, false).with_autoscaler();
     growing.plan.cluster.node_groups[0].max = 40;
     let record = growing.at(15, Change::ScaleDeployment { deployment: 0, replicas: 250 }).record();
-    assert!(fact(&record, "update/ends").is_some(), "{:#?}", record.timeline);
-    assert_eq!((measure(&record, "pods.pending.end"), measure(&record, "pods.killed")), (0.0, 0.0));
+    assert!(find_timeline_event(&record, "update/ends").is_some(), "{:#?}", record.timeline);
+    assert_eq!((metric_value(&record, "pods.pending.end"), metric_value(&record, "pods.killed")), (0.0, 0.0));
 }

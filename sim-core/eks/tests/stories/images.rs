@@ -1,6 +1,6 @@
 //! Image pulls and pod starts: their duration, queueing and rate limits.
 
-use crate::story::{Story, deployment, fact, measure, story, value};
+use crate::story::{TestScenario, base_scenario, deployment, find_timeline_event, metric_value, optional_metric_value};
 use sim_eks::Record;
 use sim_eks::plan::{
     AwsService, Change, Image, InitContainer, NatMode, Network, PodStart, PodStop, Readiness, Registry, VpcLayout,
@@ -12,7 +12,7 @@ const fn seconds(count: u64) -> SimDuration {
 }
 
 /// Sets the image size of the scenario's Deployment, and applies `change` to its start settings.
-fn with_image(mut story: Story, size_mib: u64, change: impl FnOnce(&mut PodStart)) -> Story {
+fn with_image(mut story: TestScenario, size_mib: u64, change: impl FnOnce(&mut PodStart)) -> TestScenario {
     let start = &mut story.plan.deployments[0].control.start;
     start.image.size_mib = Some(size_mib);
     change(start);
@@ -20,27 +20,27 @@ fn with_image(mut story: Story, size_mib: u64, change: impl FnOnce(&mut PodStart
 }
 
 /// Returns a 30-minute scenario that rolls out a new image to `nodes` nodes.
-fn rollout(nodes: u32) -> Story {
-    story(nodes).minutes(30).at(6, Change::UpdateDeployment { deployment: 0 })
+fn rollout(nodes: u32) -> TestScenario {
+    base_scenario(nodes).minutes(30).at(6, Change::UpdateDeployment { deployment: 0 })
 }
 
-fn close(found: f64, expected: f64, by: f64) {
+fn assert_close(found: f64, expected: f64, by: f64) {
     assert!((found / expected - 1.0).abs() <= by, "{found}, not {expected}");
 }
 
 /// The 3 GiB image unpacks to 9 GiB, at the 125 MiB/s of a gp3 volume.
 #[test]
 fn large_image_pull_is_limited_by_unpacking() {
-    let record = with_image(rollout(1).still(), 3072, |_| {}).record();
-    close(measure(&record, "pods.image.p99"), 9216.0 / 125.0, 0.03);
-    assert!(fact(&record, "image/pull web 3072").is_some_and(|event| event.count == 1));
+    let record = with_image(rollout(1).without_jitter(), 3072, |_| {}).record();
+    assert_close(metric_value(&record, "pods.image.p99"), 9216.0 / 125.0, 0.03);
+    assert!(find_timeline_event(&record, "image/pull web 3072").is_some_and(|event| event.count == 1));
 }
 
 #[test]
 fn cached_image_needs_no_pull() {
-    let record = story(2).at(6, Change::ScaleDeployment { deployment: 0, replicas: 30 }).record();
-    assert_eq!(value(&record, "pods.image.p50"), None);
-    assert_eq!(measure(&record, "pods.without_image.peak"), 0.0);
+    let record = base_scenario(2).at(6, Change::ScaleDeployment { deployment: 0, replicas: 30 }).record();
+    assert_eq!(optional_metric_value(&record, "pods.image.p50"), None);
+    assert_eq!(metric_value(&record, "pods.without_image.peak"), 0.0);
 }
 
 /// Six Deployments pull new images on one node. The disk limits the total time in both modes, but serial pulls finish
@@ -48,7 +48,7 @@ fn cached_image_needs_no_pull() {
 #[test]
 fn parallel_pulls_share_and_serial_ones_queue() {
     let six = |serial: &str| {
-        let mut story = with_image(rollout(1).still(), 400, |_| {}).set("image.serialize_pulls", serial);
+        let mut story = with_image(rollout(1).without_jitter(), 400, |_| {}).set("image.serialize_pulls", serial);
         story.plan.deployments[0].replicas = 1;
         for number in 1..6 {
             let mut other = story.plan.deployments[0].clone();
@@ -57,17 +57,17 @@ fn parallel_pulls_share_and_serial_ones_queue() {
             story = story.at(6, Change::UpdateDeployment { deployment: number });
         }
         let record = story.record();
-        (measure(&record, "pods.image.p50"), measure(&record, "pods.image.p99"))
+        (metric_value(&record, "pods.image.p50"), metric_value(&record, "pods.image.p99"))
     };
     let ((parallel, last), (serial, last_serial)) = (six("false"), six("true"));
-    close(last, 6.0 * 1200.0 / 125.0, 0.1);
-    close(last_serial, last, 0.1);
+    assert_close(last, 6.0 * 1200.0 / 125.0, 0.1);
+    assert_close(last_serial, last, 0.1);
     assert!(serial < 0.7 * parallel, "{serial} {parallel}");
 }
 
 /// Returns a rollout in which nodes in private subnets pull from a public registry through one NAT gateway, with a
 /// limit of five pulls.
-fn behind_a_nat(nodes: u32) -> Story {
+fn behind_a_nat(nodes: u32) -> TestScenario {
     let mut story = with_image(rollout(nodes), 50, |start| start.image.registry = Registry::Public);
     let zones = story.plan.cluster.zones.clone();
     let layout = VpcLayout { nat: NatMode::Single, ..VpcLayout::default() };
@@ -79,38 +79,39 @@ fn behind_a_nat(nodes: u32) -> Story {
 #[test]
 fn nodes_behind_one_nat_gateway_share_the_limit_of_a_public_registry() {
     let record = behind_a_nat(20).record();
-    assert!(measure(&record, "registry.throttled") > 10.0);
-    assert!(measure(&record, "pods.image_backoff") > 10.0);
-    let event = fact(&record, "rate-limits the IP address of the shared NAT gateway (429)").expect("a timeline event");
+    assert!(metric_value(&record, "registry.throttled") > 10.0);
+    assert!(metric_value(&record, "pods.image_backoff") > 10.0);
+    let event = find_timeline_event(&record, "rate-limits the IP address of the shared NAT gateway (429)")
+        .expect("a timeline event");
     assert!(event.count > 10 && event.text.contains("ImagePullBackOff"), "{event:?}");
     // Five of the twenty nodes pull immediately. After that, one pull succeeds every two minutes.
-    assert!(measure(&record, "pods.image.p99") > 600.0);
+    assert!(metric_value(&record, "pods.image.p99") > 600.0);
     let unlimited = behind_a_nat(20).set("image.public_pulls", "0").record();
-    assert_eq!(measure(&unlimited, "registry.throttled"), 0.0);
-    assert!(measure(&unlimited, "pods.image.p99") < 10.0);
+    assert_eq!(metric_value(&unlimited, "registry.throttled"), 0.0);
+    assert!(metric_value(&unlimited, "pods.image.p99") < 10.0);
     let mut elsewhere = behind_a_nat(20);
     elsewhere.plan.deployments[0].control.start.image.registry = Registry::Internet;
-    assert_eq!(measure(&elsewhere.record(), "registry.throttled"), 0.0, "not every registry counts");
+    assert_eq!(metric_value(&elsewhere.record(), "registry.throttled"), 0.0, "not every registry counts");
 }
 
 #[test]
 fn ecr_throttles_an_account_that_rolls_out_to_all_nodes_at_once() {
     let throttled = |rate| {
         let record = with_image(rollout(12), 50, |_| {}).set("image.ecr_layer_rate", rate).record();
-        measure(&record, "registry.throttled")
+        metric_value(&record, "registry.throttled")
     };
     assert_eq!(throttled("3000"), 0.0);
     let many =
         with_image(rollout(60), 50, |_| {}).set("image.layers", "60").set("image.ecr_layer_rate", "128").record();
-    assert!(measure(&many, "registry.throttled") > 0.0);
-    assert!(fact(&many, "ECR throttles the account's image pulls").is_some());
+    assert!(metric_value(&many, "registry.throttled") > 0.0);
+    assert!(find_timeline_event(&many, "ECR throttles the account's image pulls").is_some());
 }
 
 /// Twenty images are needed within seconds. Three pulls start immediately, the kubelet rejects most others, and their
 /// pods back off.
 #[test]
 fn kubelet_rejects_pulls_above_registry_qps() {
-    let mut story = story(1).still().minutes(20);
+    let mut story = base_scenario(1).without_jitter().minutes(20);
     story.plan.cluster.node_groups[0].offerings[0].max_pods = 110;
     story.plan.deployments[0].replicas = 0;
     story.plan.deployments[0].requests.milli_cpu = 10;
@@ -121,23 +122,23 @@ fn kubelet_rejects_pulls_above_registry_qps() {
         story = story.at(6, Change::ScaleDeployment { deployment: number + 1, replicas: 1 });
     }
     let record = story.clone().set("image.registry_qps", "0.5").set("image.registry_burst", "3").record();
-    let refused = measure(&record, "kubelet.pulls.refused");
+    let refused = metric_value(&record, "kubelet.pulls.refused");
     assert!((5.0..=60.0).contains(&refused), "{refused}");
-    assert!(measure(&record, "pods.image.p99") > 10.0, "they wait for their back-off");
+    assert!(metric_value(&record, "pods.image.p99") > 10.0, "they wait for their back-off");
     let unlimited = story.record();
-    assert_eq!(measure(&unlimited, "kubelet.pulls.refused"), 0.0);
+    assert_eq!(metric_value(&unlimited, "kubelet.pulls.refused"), 0.0);
 }
 
 /// With `Always`, the kubelet contacts the registry even for a cached image, so no pod starts while it is unreachable.
 #[test]
 fn pull_policy_always_needs_the_registry_for_cached_images() {
     let grown = |always| {
-        let mut story = story(3).minutes(20);
+        let mut story = base_scenario(3).minutes(20);
         story.plan.cluster.network.vpc_endpoints = vec![AwsService::EcrApi];
         story.plan.deployments[0].control.start.image = Image { always, ..Image::default() };
         let story = story.at(6, Change::ServiceEndpointLoss { service: AwsService::EcrApi, lasts: None });
         let record = story.at(7, Change::ScaleDeployment { deployment: 0, replicas: 36 }).record();
-        measure(&record, "pods.without_image.peak")
+        metric_value(&record, "pods.without_image.peak")
     };
     assert_eq!((grown(false), grown(true)), (0.0, 6.0));
 }
@@ -146,10 +147,10 @@ fn pull_policy_always_needs_the_registry_for_cached_images() {
 #[test]
 fn init_containers_run_in_sequence_before_the_readiness_probe() {
     let ready_after = |start: PodStart| {
-        let mut story = story(1).still().minutes(20);
+        let mut story = base_scenario(1).without_jitter().minutes(20);
         story.plan.deployments[0].control.start = start;
         let story = story.at(6, Change::ScaleDeployment { deployment: 0, replicas: 11 });
-        fell(&story.record())
+        unavailable_seconds(&story.record())
     };
     let baseline = ready_after(PodStart::default());
     let image = Image { size_mib: Some(500), ..Image::default() };
@@ -158,12 +159,12 @@ fn init_containers_run_in_sequence_before_the_readiness_probe() {
     let readiness = Some(Readiness { answers_after: seconds(25), initial_delay: seconds(0), period: seconds(10) });
     let slow = ready_after(PodStart { init_containers, readiness, ..PodStart::default() });
     // 60 s of work, two starts of 0.6 s (the second image is already cached), and 30 s instead of the default 5 s.
-    close(slow - baseline, 60.0 + 2.0 * 0.6 + 25.0, 0.01);
+    assert_close(slow - baseline, 60.0 + 2.0 * 0.6 + 25.0, 0.01);
 }
 
 /// Returns the Deployment's unavailable pod-seconds.
-fn fell(record: &Record) -> f64 {
-    let missing: f64 = measure(record, "workload.availability");
+fn unavailable_seconds(record: &Record) -> f64 {
+    let missing: f64 = metric_value(record, "workload.availability");
     (1.0 - missing) * 15.0 * 60.0 * 11.0
 }
 
@@ -171,9 +172,9 @@ fn fell(record: &Record) -> f64 {
 #[test]
 fn pod_terminates_when_its_process_exits() {
     let rolled = |stop: PodStop| {
-        let mut story = rollout(1).still();
+        let mut story = rollout(1).without_jitter();
         story.plan.deployments[0].control.start.stop = stop;
-        measure(&story.record(), "deployments.rollout")
+        metric_value(&story.record(), "deployments.rollout")
     };
     let fast = rolled(PodStop { pre_stop: seconds(1), ends_after: Some(seconds(2)), grace: None });
     let slow = rolled(PodStop { grace: Some(seconds(90)), ..PodStop::default() });
@@ -184,10 +185,10 @@ fn pod_terminates_when_its_process_exits() {
 #[test]
 fn pods_that_start_together_share_the_cpu_of_their_node() {
     let grows = |cpu: &str| {
-        let mut story = story(1).set("pod.start_cpu", cpu).minutes(20);
+        let mut story = base_scenario(1).set("pod.start_cpu", cpu).minutes(20);
         story.plan.deployments[0].replicas = 1;
         let record = story.at(10, Change::ScaleDeployment { deployment: 0, replicas: 21 }).record();
-        measure(&record, "pods.start.p99")
+        metric_value(&record, "pods.start.p99")
     };
     let (alone, together) = (grows("0s"), grows("0.5s"));
     assert!(alone < 3.5 && (4.0..7.0).contains(&together), "{alone} and {together}");

@@ -1,13 +1,13 @@
 //! Jobs: their pods run to completion, release their resources, and are garbage collected.
 
-use crate::story::{Story, at_minute, deployment, fact, measure, story, verb};
+use crate::story::{TestScenario, at_minute, base_scenario, deployment, find_timeline_event, metric_value, verb};
 use sim_eks::Record;
 use sim_eks::plan::{Change, Job, ZoneId};
 use sim_kernel::{Law, SimDuration};
 
 /// Nine nodes and a Job whose pods run for a minute, created at minute 6.
-fn with_job(completions: u32, parallelism: u32) -> Story {
-    let mut story = story(9).placed("b,c", "b", "b").minutes(30);
+fn with_job(completions: u32, parallelism: u32) -> TestScenario {
+    let mut story = base_scenario(9).pin_control_plane("b,c", "b", "b").minutes(30);
     story.plan.deployments[0].replicas = 9;
     let mut batch = deployment("batch", 0);
     batch.control.job = Some(Job {
@@ -23,7 +23,7 @@ fn with_job(completions: u32, parallelism: u32) -> Story {
     story
 }
 
-fn change(mut story: Story, change: impl FnOnce(&mut Job)) -> Story {
+fn with_job_spec(mut story: TestScenario, change: impl FnOnce(&mut Job)) -> TestScenario {
     change(story.plan.deployments[1].control.job.as_mut().expect("it is a Job"));
     story
 }
@@ -36,8 +36,8 @@ fn deleted(record: &Record) -> u64 {
 }
 
 /// Returns the seconds until the Job completed.
-fn took(record: &Record) -> f64 {
-    let event = fact(record, "job/complete").unwrap_or_else(|| panic!("{:#?}", record.timeline));
+fn completion_seconds(record: &Record) -> f64 {
+    let event = find_timeline_event(record, "job/complete").unwrap_or_else(|| panic!("{:#?}", record.timeline));
     (event.first - at_minute(6)).as_secs_f64()
 }
 
@@ -46,10 +46,10 @@ fn took(record: &Record) -> f64 {
 fn parallelism_determines_job_duration() {
     let in_rounds = with_job(12, 4).record();
     let at_once = with_job(12, 12).record();
-    assert!((180.0..240.0).contains(&took(&in_rounds)), "{}", took(&in_rounds));
-    assert!((60.0..85.0).contains(&took(&at_once)), "{}", took(&at_once));
+    assert!((180.0..240.0).contains(&completion_seconds(&in_rounds)), "{}", completion_seconds(&in_rounds));
+    assert!((60.0..85.0).contains(&completion_seconds(&at_once)), "{}", completion_seconds(&at_once));
     for record in [&in_rounds, &at_once] {
-        assert_eq!(measure(record, "pods.recreated"), 12.0);
+        assert_eq!(metric_value(record, "pods.recreated"), 12.0);
         for (name, count) in [("create pod", 12), ("bind pod", 12), ("untrack pod", 12)] {
             assert_eq!(verb(record, "controllers", name).succeeded, count, "{name}");
         }
@@ -65,47 +65,51 @@ fn finished_pods_use_no_resources() {
     let mut large = with_job(100, 100).minutes(60);
     large.plan.deployments[1].requests.milli_cpu = 1_500;
     let record = large.record();
-    let rounds = took(&record) / 60.0;
+    let rounds = completion_seconds(&record) / 60.0;
     assert!((12.0..18.0).contains(&rounds), "nine at a time: {rounds} minutes");
 }
 
 #[test]
 fn pod_failures_cause_backoff_and_eventually_fail_the_job() {
     let failing = |failures, limit| {
-        change(with_job(6, 1).minutes(120), |job| {
+        with_job_spec(with_job(6, 1).minutes(120), |job| {
             (job.failures, job.backoff_limit) = (failures, limit);
             job.run_time = Law::constant(10.0);
         })
         .record()
     };
     let (baseline, some) = (failing(0.0, 6), failing(0.4, 100));
-    let failures = measure(&some, "pods.recreated") - 6.0;
+    let failures = metric_value(&some, "pods.recreated") - 6.0;
     assert!(failures >= 1.0, "at least one pod fails");
     assert!(
-        took(&some) > took(&baseline) + 20.0 * failures,
+        completion_seconds(&some) > completion_seconds(&baseline) + 20.0 * failures,
         "each failure costs a run and a backoff of at least ten seconds"
     );
     let all = failing(1.0, 3);
-    let failed = fact(&all, "job/failed").expect("four pods have failed");
+    let failed = find_timeline_event(&all, "job/failed").expect("four pods have failed");
     let seconds = (failed.first - at_minute(6)).as_secs_f64();
     assert!((110.0..150.0).contains(&seconds), "four runs of 10 s, backoffs of 10, 20 and 40 s: {seconds}");
-    assert_eq!(measure(&all, "pods.recreated"), 4.0);
+    assert_eq!(metric_value(&all, "pods.recreated"), 4.0);
 }
 
 /// A pod that is lost with its node is replaced, and counts as a failure.
 #[test]
 fn a_pod_of_a_dead_node_is_replaced_after_its_eviction() {
-    let lost = change(with_job(9, 9).minutes(60), |job| job.run_time = Law::constant(300.0));
+    let lost = with_job_spec(with_job(9, 9).minutes(60), |job| job.run_time = Law::constant(300.0));
     let lost = lost.at(8, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: None });
     let record = lost.set("node_group.replace_instances", "false").record();
-    assert!((770.0..900.0).contains(&took(&record)), "evicted 340 s after 120 s, 10 s, then 300 s: {}", took(&record));
-    let job_pods = measure(&record, "pods.recreated") - 3.0;
+    assert!(
+        (770.0..900.0).contains(&completion_seconds(&record)),
+        "evicted 340 s after 120 s, 10 s, then 300 s: {}",
+        completion_seconds(&record)
+    );
+    let job_pods = metric_value(&record, "pods.recreated") - 3.0;
     assert!((3.0..=5.0).contains(&(job_pods - 9.0)), "three web pods are replaced as well: {job_pods}");
 }
 
 #[test]
 fn job_is_deleted_after_its_ttl() {
-    let cleared = change(with_job(12, 12), |job| job.ttl = Some(SimDuration::from_mins(2))).record();
+    let cleared = with_job_spec(with_job(12, 12), |job| job.ttl = Some(SimDuration::from_mins(2))).record();
     assert_eq!(verb(&cleared, "controllers", "delete Job").succeeded, 1);
     assert_eq!(deleted(&cleared), 12);
     assert_eq!(deleted(&with_job(12, 12).record()), 0);
@@ -120,7 +124,7 @@ fn finished_pods_beyond_the_threshold_are_deleted() {
 
 #[test]
 fn results_do_not_depend_on_tie_order() {
-    let failing = change(with_job(30, 10).minutes(60), |job| (job.failures, job.backoff_limit) = (0.2, 100));
+    let failing = with_job_spec(with_job(30, 10).minutes(60), |job| (job.failures, job.backoff_limit) = (0.2, 100));
     let failing = failing.at(7, Change::NodeLoss { zone: ZoneId(0), share: 0.5, lasts: None });
     let baseline = failing.record();
     let shuffled = failing.mode(|modes| modes.shuffle_ties = true).record();

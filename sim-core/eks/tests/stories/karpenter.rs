@@ -1,6 +1,6 @@
 //! Scenario tests for Karpenter: provisioning, consolidation, expiration, drift, status checks and capacity buffers.
 
-use crate::story::{Story, at_minute, deployment, fact, measure, story};
+use crate::story::{TestScenario, at_minute, base_scenario, deployment, find_timeline_event, metric_value};
 use sim_eks::Record;
 use sim_eks::plan::{
     Amount, AutoscalerKind, CapacityBuffer, Change, Consolidation, DisruptionBudget, NodeAutoscaler, NodeGroup,
@@ -29,8 +29,8 @@ fn offering(name: &str, vcpu: u64, max_pods: u32) -> Offering {
 
 /// Returns a cluster with a three-node group, which runs 30 pods and Karpenter, and a NodePool with three instance
 /// types.
-fn with_pool() -> Story {
-    let mut story = story(3).minutes(30);
+fn with_pool() -> TestScenario {
+    let mut story = base_scenario(3).minutes(30);
     let pool = NodePool {
         weight: 0,
         cpu_limit: None,
@@ -60,7 +60,7 @@ fn with_pool() -> Story {
 }
 
 /// Scales the workload to `replicas` at minute 7.
-fn growing_to(replicas: u32) -> Story {
+fn scaling_up_to(replicas: u32) -> TestScenario {
     with_pool().at(7, Change::ScaleDeployment { deployment: 0, replicas })
 }
 
@@ -71,12 +71,12 @@ fn launched(record: &Record, name: &str) -> u32 {
 
 #[test]
 fn batch_gets_the_cheapest_type_that_fits_all_pods() {
-    let record = growing_to(130).record();
-    assert_eq!(measure(&record, "pods.pending.end"), 0.0);
-    assert_eq!((launched(&record, "m5.8xlarge"), measure(&record, "nodes.launched")), (1, 1.0));
-    let few = growing_to(60).record();
+    let record = scaling_up_to(130).record();
+    assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
+    assert_eq!((launched(&record, "m5.8xlarge"), metric_value(&record, "nodes.launched")), (1, 1.0));
+    let few = scaling_up_to(60).record();
     assert_eq!((launched(&few, "m5.large"), launched(&few, "m5.2xlarge")), (1, 0), "{:#?}", few.timeline);
-    let ready = measure(&record, "pods.ready.p99_without_room");
+    let ready = metric_value(&record, "pods.ready.p99_without_room");
     assert!((30.0..110.0).contains(&ready), "a batch, a call and a boot: {ready}");
 }
 
@@ -85,8 +85,8 @@ fn initial_pods_already_have_their_nodes() {
     let mut story = with_pool();
     story.plan.deployments[0].replicas = 200;
     let record = story.record();
-    assert_eq!(measure(&record, "pods.pending.end"), 0.0);
-    assert_eq!(measure(&record, "nodes.launched"), 0.0);
+    assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
+    assert_eq!(metric_value(&record, "nodes.launched"), 0.0);
 }
 
 #[test]
@@ -101,8 +101,8 @@ fn launch_falls_back_to_a_zone_with_capacity() {
     for seed in 0..4 {
         let record = with_pool().seed(seed).at(6, shortage.clone());
         let record = record.at(7, Change::ScaleDeployment { deployment: 0, replicas: 130 }).record();
-        assert_eq!(measure(&record, "pods.pending.end"), 0.0);
-        assert!(fact(&record, "karpenter/launched m5.8xlarge eu-west-1a").is_none());
+        assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
+        assert!(find_timeline_event(&record, "karpenter/launched m5.8xlarge eu-west-1a").is_none());
     }
 }
 
@@ -112,49 +112,50 @@ fn unavailable_offerings_are_retried_after_three_minutes() {
     let record = with_pool()
         .at(6, Change::CapacityShortage { zone: None, node_group: None, instance_type: None, spot: false, lasts });
     let record = record.at(7, Change::ScaleDeployment { deployment: 0, replicas: 130 }).record();
-    assert!(fact(&record, "karpenter/no-capacity").is_some());
-    assert_eq!(measure(&record, "pods.pending.end"), 0.0);
-    let first = fact(&record, "karpenter/launched").expect("capacity is back").first;
+    assert!(find_timeline_event(&record, "karpenter/no-capacity").is_some());
+    assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
+    let first = find_timeline_event(&record, "karpenter/launched").expect("capacity is back").first;
     assert!(first >= at_minute(13) && first <= at_minute(14), "three minutes after the second refusal: {first:?}");
 }
 
 #[test]
 fn node_pool_respects_its_cpu_limit() {
-    let mut limited = growing_to(400);
+    let mut limited = scaling_up_to(400);
     limited.plan.cluster.node_groups[1].pool.as_mut().expect("it is a pool").cpu_limit = Some(10);
     let record = limited.record();
-    assert!(measure(&record, "pods.pending.end") > 200.0);
+    assert!(metric_value(&record, "pods.pending.end") > 200.0);
     assert_eq!(launched(&record, "m5.2xlarge") + launched(&record, "m5.large"), 2, "eight cores and two");
 }
 
 #[test]
 fn karpenter_launches_nothing_while_its_own_pod_is_unschedulable() {
-    let mut unschedulable = growing_to(130);
+    let mut unschedulable = scaling_up_to(130);
     unschedulable.plan.deployments[1].requests = Resources { milli_cpu: 64_000, memory_mib: 128 };
-    assert_eq!(measure(&unschedulable.record(), "nodes.launched"), 0.0);
+    assert_eq!(metric_value(&unschedulable.record(), "nodes.launched"), 0.0);
 }
 
 #[test]
 fn auto_mode_needs_no_karpenter_pod() {
-    assert_eq!(measure(&without_its_pod(growing_to(130)).record(), "pods.pending.end"), 0.0);
+    assert_eq!(metric_value(&in_auto_mode(scaling_up_to(130)).record(), "pods.pending.end"), 0.0);
 }
 
 #[test]
 fn consolidation_removes_empty_nodes_and_replaces_underutilized_ones() {
-    let shrinking = |replicas| growing_to(130).at(15, Change::ScaleDeployment { deployment: 0, replicas }).record();
-    let gone = fact(&shrinking(1), "it is empty").map(|fact| fact.first).expect("nothing is left for it");
+    let shrinking = |replicas| scaling_up_to(130).at(15, Change::ScaleDeployment { deployment: 0, replicas }).record();
+    let gone =
+        find_timeline_event(&shrinking(1), "it is empty").map(|fact| fact.first).expect("nothing is left for it");
     assert!(gone > at_minute(15) && gone < at_minute(17), "{gone:?}");
     let cheaper = shrinking(70);
-    assert!(fact(&cheaper, "a cheaper node replaces it").is_some(), "{:#?}", cheaper.timeline);
-    assert_eq!(measure(&cheaper, "pods.pending.end"), 0.0);
-    let mut when_empty = growing_to(130).at(15, Change::ScaleDeployment { deployment: 0, replicas: 70 });
+    assert!(find_timeline_event(&cheaper, "a cheaper node replaces it").is_some(), "{:#?}", cheaper.timeline);
+    assert_eq!(metric_value(&cheaper, "pods.pending.end"), 0.0);
+    let mut when_empty = scaling_up_to(130).at(15, Change::ScaleDeployment { deployment: 0, replicas: 70 });
     when_empty.plan.cluster.node_groups[1].pool.as_mut().expect("it is a pool").consolidation =
         Consolidation::WhenEmpty;
-    assert_eq!(measure(&when_empty.record(), "nodes.removed"), 0.0);
+    assert_eq!(metric_value(&when_empty.record(), "nodes.removed"), 0.0);
 }
 
 /// Gives the NodePool these offerings and a disruption budget of 100 %.
-fn free_to_go(mut story: Story, offerings: Vec<Offering>) -> Story {
+fn with_unlimited_budget(mut story: TestScenario, offerings: Vec<Offering>) -> TestScenario {
     let group = &mut story.plan.cluster.node_groups[1];
     group.offerings = offerings;
     group.pool.as_mut().expect("it is a pool").budget = 1.0;
@@ -162,7 +163,7 @@ fn free_to_go(mut story: Story, offerings: Vec<Offering>) -> Story {
 }
 
 /// Returns the time and the count of the node removals with this reason.
-fn ends(record: &Record, reason: &str) -> Vec<(SimTime, u64)> {
+fn removals(record: &Record, reason: &str) -> Vec<(SimTime, u64)> {
     let events =
         record.timeline.iter().filter(|fact| fact.text.contains("removes a node") && fact.text.contains(reason));
     events.map(|fact| (fact.first, fact.count)).collect()
@@ -171,41 +172,39 @@ fn ends(record: &Record, reason: &str) -> Vec<(SimTime, u64)> {
 /// Two Deployments scale up onto the same nodes, and one of them scales down again.
 #[test]
 fn multi_node_consolidation_removes_nodes_together() {
-    let mut story = free_to_go(growing_to(80), vec![offering("m5.large", 2, 29)]);
+    let mut story = with_unlimited_budget(scaling_up_to(80), vec![offering("m5.large", 2, 29)]);
     story.plan.deployments.push(deployment("other", 0));
     let story = story.at(7, Change::ScaleDeployment { deployment: 2, replicas: 50 });
     let record = story.at(15, Change::ScaleDeployment { deployment: 0, replicas: 30 }).record();
-    let ends = ends(&record, "its pods fit on other nodes");
+    let ends = removals(&record, "its pods fit on other nodes");
     let together: u64 = ends.iter().filter(|(at, _)| *at == ends[0].0).map(|(_, count)| count).sum();
     assert!(together >= 3, "{ends:?}, {:#?}", record.timeline);
-    assert_eq!(measure(&record, "pods.pending.end"), 0.0);
+    assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
 }
 
 #[test]
 fn multi_node_consolidation_replaces_three_nodes_with_a_cheaper_one() {
     let cheap = Offering { usd_per_hour: offering("", 5, 0).usd_per_hour, ..offering("m5.2xlarge", 8, 58) };
-    let mut story = free_to_go(with_pool(), vec![offering("m5.large", 2, 29), cheap]);
+    let mut story = with_unlimited_budget(with_pool(), vec![offering("m5.large", 2, 29), cheap]);
     for (minute, replicas) in [(5, 70), (7, 87), (9, 104), (11, 121)] {
         story = story.at(minute, Change::ScaleDeployment { deployment: 0, replicas });
     }
     let record = story.record();
     assert_eq!((launched(&record, "m5.large"), launched(&record, "m5.2xlarge")), (4, 1), "{:#?}", record.timeline);
-    assert_eq!((measure(&record, "nodes.removed"), measure(&record, "pods.pending.end")), (3.0, 0.0));
+    assert_eq!((metric_value(&record, "nodes.removed"), metric_value(&record, "pods.pending.end")), (3.0, 0.0));
 }
 
 /// Runs Karpenter outside the cluster, as EKS Auto Mode does.
-fn without_its_pod(mut story: Story) -> Story {
+fn in_auto_mode(mut story: TestScenario) -> TestScenario {
     story.plan.deployments.pop();
     story.plan.autoscaler = Some(NodeAutoscaler { deployment: None, kind: AutoscalerKind::Karpenter });
     story
 }
 
 /// Returns a NodePool with twelve nodes that expire in ten minutes, whose pods have a PodDisruptionBudget.
-fn old_fleet(grace_period: Option<SimDuration>, max_unavailable: u32) -> Story {
-    let mut story = without_its_pod(with_pool())
-        .minutes(60)
-        .set("karpenter.fleet_age", "719h50m")
-        .set("karpenter.fleet_spread", "1m");
+fn expiring_fleet(grace_period: Option<SimDuration>, max_unavailable: u32) -> TestScenario {
+    let mut story =
+        in_auto_mode(with_pool()).minutes(60).set("karpenter.fleet_age", "719h50m").set("karpenter.fleet_spread", "1m");
     story.plan.deployments[0].replicas = 260;
     story.plan.deployments[0].control.budget = Some(DisruptionBudget::MaxUnavailable(Amount::Pods(max_unavailable)));
     let group = &mut story.plan.cluster.node_groups[1];
@@ -216,43 +215,44 @@ fn old_fleet(grace_period: Option<SimDuration>, max_unavailable: u32) -> Story {
 
 #[test]
 fn expiration_ignores_the_node_pool_budget() {
-    let record = old_fleet(None, 40).record();
-    let ends = ends(&record, "it has expired");
+    let record = expiring_fleet(None, 40).record();
+    let ends = removals(&record, "it has expired");
     assert_eq!(ends.iter().map(|(_, count)| count).sum::<u64>(), 12, "{:#?}", record.timeline);
     let last = record.timeline.iter().filter(|fact| fact.text.contains("has expired")).map(|fact| fact.last).max();
     assert!(ends.iter().all(|(at, _)| *at >= at_minute(10)) && last < Some(at_minute(12)), "{ends:?}");
-    assert!(measure(&record, "nodes.removed") >= 12.0);
-    assert_eq!(measure(&record, "pods.pending.end"), 0.0);
+    assert!(metric_value(&record, "nodes.removed") >= 12.0);
+    assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
 }
 
 #[test]
 fn expired_node_gets_one_replacement_although_its_pods_are_evicted_gradually() {
-    let mut story = old_fleet(None, 5);
+    let mut story = expiring_fleet(None, 5);
     story.plan.cluster.node_groups[1].offerings = with_pool().plan.cluster.node_groups[1].offerings.clone();
     let record = story.record();
     assert_eq!(
-        (launched(&record, "m5.8xlarge"), measure(&record, "nodes.launched")),
+        (launched(&record, "m5.8xlarge"), metric_value(&record, "nodes.launched")),
         (1, 1.0),
         "{:#?}",
         record.timeline
     );
-    assert_eq!((measure(&record, "nodes.removed"), measure(&record, "pods.pending.end")), (1.0, 0.0));
+    assert_eq!((metric_value(&record, "nodes.removed"), metric_value(&record, "pods.pending.end")), (1.0, 0.0));
 }
 
 #[test]
 fn pdb_keeps_an_expired_node_until_the_termination_grace_period_ends() {
-    let kept = old_fleet(None, 0).record();
-    assert_eq!((measure(&kept, "nodes.removed"), measure(&kept, "nodes.launched")), (0.0, 0.0));
+    let kept = expiring_fleet(None, 0).record();
+    assert_eq!((metric_value(&kept, "nodes.removed"), metric_value(&kept, "nodes.launched")), (0.0, 0.0));
     let grace_period = Some(SimDuration::from_mins(20));
-    let forced = old_fleet(grace_period, 0).record();
-    assert_eq!(measure(&forced, "pods.pending.end"), 0.0);
-    assert!(measure(&forced, "nodes.launched") >= 12.0, "{:#?}", forced.timeline);
+    let forced = expiring_fleet(grace_period, 0).record();
+    assert_eq!(metric_value(&forced, "pods.pending.end"), 0.0);
+    assert!(metric_value(&forced, "nodes.launched") >= 12.0, "{:#?}", forced.timeline);
 }
 
 /// Returns twelve nodes that drift at minute 6. `budget` is the NodePool's disruption budget.
-fn drifted_fleet(budget: f64, max_unavailable: u32) -> Story {
-    let mut story =
-        old_fleet(None, max_unavailable).set("karpenter.fleet_age", "0s").at(6, Change::NewAmi { node_pool: None });
+fn drifted_fleet(budget: f64, max_unavailable: u32) -> TestScenario {
+    let mut story = expiring_fleet(None, max_unavailable)
+        .set("karpenter.fleet_age", "0s")
+        .at(6, Change::NewAmi { node_pool: None });
     story.plan.cluster.node_groups[1].pool.as_mut().expect("it is a pool").budget = budget;
     story
 }
@@ -261,10 +261,10 @@ fn drifted_fleet(budget: f64, max_unavailable: u32) -> Story {
 fn drifted_nodes_are_replaced_within_the_budget_before_they_are_drained() {
     let took = |budget| {
         let record = drifted_fleet(budget, 40).record();
-        assert_eq!(ends(&record, "it has drifted").iter().map(|(_, count)| count).sum::<u64>(), 12);
-        assert_eq!((measure(&record, "nodes.launched"), measure(&record, "pods.pending.end")), (12.0, 0.0));
-        assert!(fact(&record, "pod/no-room").is_none(), "{:#?}", record.timeline);
-        fact(&record, "karpenter/no-drift").expect("none is left").first.saturating_since(at_minute(6))
+        assert_eq!(removals(&record, "it has drifted").iter().map(|(_, count)| count).sum::<u64>(), 12);
+        assert_eq!((metric_value(&record, "nodes.launched"), metric_value(&record, "pods.pending.end")), (12.0, 0.0));
+        assert!(find_timeline_event(&record, "pod/no-room").is_none(), "{:#?}", record.timeline);
+        find_timeline_event(&record, "karpenter/no-drift").expect("none is left").first.saturating_since(at_minute(6))
     };
     let (slow, quick) = (took(0.1), took(1.0));
     assert!(slow > quick * 3, "two at a time, and all together: {slow:?}, {quick:?}");
@@ -272,17 +272,17 @@ fn drifted_nodes_are_replaced_within_the_budget_before_they_are_drained() {
 
 #[test]
 fn pdb_blocks_drift_unless_the_pool_has_a_termination_grace_period() {
-    assert_eq!(measure(&drifted_fleet(1.0, 0).record(), "nodes.launched"), 0.0);
+    assert_eq!(metric_value(&drifted_fleet(1.0, 0).record(), "nodes.launched"), 0.0);
     let mut limited = drifted_fleet(1.0, 0);
     let pool = limited.plan.cluster.node_groups[1].pool.as_mut().expect("it is a pool");
     pool.termination_grace_period = Some(SimDuration::from_mins(10));
     let record = limited.record();
-    let ended = fact(&record, "karpenter/no-drift").expect("none is left").first;
+    let ended = find_timeline_event(&record, "karpenter/no-drift").expect("none is left").first;
     assert!(ended > at_minute(16) && ended < at_minute(20), "{ended:?}");
 }
 
 /// Returns an EKS Auto Mode cluster whose nodes all belong to a NodePool.
-fn only_a_pool() -> Story {
+fn only_a_pool() -> TestScenario {
     let mut story = drifted_fleet(0.5, 40);
     story.plan.steps.clear();
     let group = &mut story.plan.cluster.node_groups[0];
@@ -293,8 +293,8 @@ fn only_a_pool() -> Story {
 #[test]
 fn control_plane_upgrade_drifts_node_pool_nodes() {
     let record = only_a_pool().minutes(90).at(6, Change::UpgradeControlPlane).record();
-    assert!(fact(&record, "karpenter/drifted 15").is_some(), "{:#?}", record.timeline);
-    assert_eq!(measure(&record, "nodes.versions_behind"), 0.0);
+    assert!(find_timeline_event(&record, "karpenter/drifted 15").is_some(), "{:#?}", record.timeline);
+    assert_eq!(metric_value(&record, "nodes.versions_behind"), 0.0);
 }
 
 #[test]
@@ -305,11 +305,11 @@ fn auto_mode_fee_is_a_fraction_of_the_on_demand_price() {
         [(only_a_pool(), "cost.instances.on_demand", 0.12), (spot, "cost.instances.spot", 0.12 / 0.4)]
     {
         let record = story.record();
-        let fee = measure(&record, "cost.auto_mode");
+        let fee = metric_value(&record, "cost.auto_mode");
         assert!(
-            fee > 0.0 && (fee / measure(&record, paid) - share).abs() < 1e-9,
+            fee > 0.0 && (fee / metric_value(&record, paid) - share).abs() < 1e-9,
             "{fee} of {}",
-            measure(&record, paid)
+            metric_value(&record, paid)
         );
     }
     assert!(with_pool().record().measures.iter().all(|metric| metric.name != "cost.auto_mode"));
@@ -317,7 +317,7 @@ fn auto_mode_fee_is_a_fraction_of_the_on_demand_price() {
 
 #[test]
 fn karpenter_is_unaffected_by_metrics_collection_and_tie_order() {
-    let story = || growing_to(130).at(15, Change::ScaleDeployment { deployment: 0, replicas: 40 });
+    let story = || scaling_up_to(130).at(15, Change::ScaleDeployment { deployment: 0, replicas: 40 });
     let plain = story().record();
     assert_eq!(story().mode(|modes| modes.probes_off = true).record().digest, plain.digest);
     let shuffled = story().mode(|modes| modes.shuffle_ties = true).record();
@@ -328,7 +328,7 @@ fn karpenter_is_unaffected_by_metrics_collection_and_tie_order() {
 const PLAN: Purpose = Purpose::new("test/karpenter");
 
 /// Returns a scenario with a random NodePool, random budgets, and up to seven faults or scaling steps.
-fn random_plan(draw: &mut Draw) -> Story {
+fn random_plan(draw: &mut Draw) -> TestScenario {
     let mut story = with_pool().minutes(40);
     let group = &mut story.plan.cluster.node_groups[1];
     for offering in &mut group.offerings {
@@ -383,16 +383,16 @@ fn random_scenarios_respect_node_capacity_conserve_pods_and_sum_their_costs() {
         let parts: Vec<f64> = parts.filter_map(|metric| metric.value).collect();
         assert!(
             parts.iter().all(|usd| *usd >= 0.0)
-                && (parts.iter().sum::<f64>() - measure(&record, "cost.total")).abs() < 1e-9
+                && (parts.iter().sum::<f64>() - metric_value(&record, "cost.total")).abs() < 1e-9
         );
-        launched += measure(&record, "nodes.launched");
-        removed += measure(&record, "nodes.removed");
+        launched += metric_value(&record, "nodes.launched");
+        removed += metric_value(&record, "nodes.removed");
     }
     assert!(launched > 20.0 && removed > 10.0, "the plans are lively: {launched} launched, {removed} removed");
 }
 
 /// Returns a permanent shortage of all instance types in a zone.
-fn short_in(zone: u8) -> Change {
+fn shortage_in(zone: u8) -> Change {
     let zone = Some(ZoneId(zone));
     Change::CapacityShortage { zone, node_group: None, instance_type: None, spot: false, lasts: None }
 }
@@ -403,14 +403,14 @@ fn short_in(zone: u8) -> Change {
 fn pods_blocked_by_topology_spread_get_no_nodes() {
     let mut story = with_pool().minutes(60).set("karpenter.unavailable_time", "1h");
     story.plan.deployments[0].spread_zones = true;
-    let story = story.at(6, short_in(1)).at(7, Change::ScaleDeployment { deployment: 0, replicas: 130 });
+    let story = story.at(6, shortage_in(1)).at(7, Change::ScaleDeployment { deployment: 0, replicas: 130 });
     let grown = story.clone().record();
-    let pending = measure(&grown, "pods.pending.end");
+    let pending = metric_value(&grown, "pods.pending.end");
     assert!((60.0..90.0).contains(&pending), "{pending}");
-    assert!(measure(&grown, "nodes.launched") <= 8.0, "{}", measure(&grown, "nodes.launched"));
+    assert!(metric_value(&grown, "nodes.launched") <= 8.0, "{}", metric_value(&grown, "nodes.launched"));
     // Each time the unavailable offerings expire, Karpenter tries all three zones, and the nodes in two of them stay
     // unused.
-    let with_retries = measure(&story.set("karpenter.unavailable_time", "3m").record(), "nodes.launched");
+    let with_retries = metric_value(&story.set("karpenter.unavailable_time", "3m").record(), "nodes.launched");
     assert!((20.0..=36.0).contains(&with_retries), "{with_retries}");
 }
 
@@ -422,8 +422,8 @@ fn nodes_are_launched_in_the_zone_of_the_node_selector() {
     story.plan.deployments.push(bound);
     for seed in 0..3 {
         let grown = story.clone().seed(seed).at(7, Change::ScaleDeployment { deployment: 2, replicas: 40 }).record();
-        assert_eq!([measure(&grown, "pods.pending.end"), measure(&grown, "nodes.launched")], [0.0, 1.0]);
-        assert!(fact(&grown, "karpenter/launched eu-west-1c").is_some());
+        assert_eq!([metric_value(&grown, "pods.pending.end"), metric_value(&grown, "nodes.launched")], [0.0, 1.0]);
+        assert!(find_timeline_event(&grown, "karpenter/launched eu-west-1c").is_some());
     }
 }
 
@@ -435,17 +435,17 @@ fn zonal_anti_affinity_gets_one_node_per_zone() {
     apart.requests.milli_cpu = 1_500;
     story.plan.deployments.push(apart);
     let grown = story.at(7, Change::ScaleDeployment { deployment: 2, replicas: 5 }).record();
-    assert_eq!([measure(&grown, "pods.pending.end"), measure(&grown, "nodes.launched")], [2.0, 3.0]);
+    assert_eq!([metric_value(&grown, "pods.pending.end"), metric_value(&grown, "nodes.launched")], [2.0, 3.0]);
 }
 
 #[test]
 fn pod_that_fits_no_node_pool_does_not_block_consolidation() {
-    let mut story = growing_to(130).at(15, Change::ScaleDeployment { deployment: 0, replicas: 10 });
+    let mut story = scaling_up_to(130).at(15, Change::ScaleDeployment { deployment: 0, replicas: 10 });
     let mut hopeless = deployment("hopeless", 1);
     hopeless.requests.milli_cpu = 64_000;
     story.plan.deployments.push(hopeless);
     let record = story.record();
-    assert_eq!([measure(&record, "pods.pending.end"), measure(&record, "nodes.removed")], [1.0, 1.0]);
+    assert_eq!([metric_value(&record, "pods.pending.end"), metric_value(&record, "nodes.removed")], [1.0, 1.0]);
 }
 
 #[test]
@@ -453,8 +453,12 @@ fn karpenter_avoids_a_shifted_zone_only_if_zonal_shift_is_enabled() {
     let mut story = with_pool().at(5, Change::ShiftCluster { zone: ZoneId(0), lasts: None });
     story = story.at(7, Change::ScaleDeployment { deployment: 0, replicas: 130 });
     story.plan.cluster.zonal_shift = true;
-    let launches = |story: &Story| {
-        story.records(0..8).iter().filter(|it| fact(it, "karpenter/launched eu-west-1a").is_some()).count()
+    let launches = |story: &TestScenario| {
+        story
+            .records(0..8)
+            .iter()
+            .filter(|it| find_timeline_event(it, "karpenter/launched eu-west-1a").is_some())
+            .count()
     };
     assert!(launches(&story) > 0, "ENABLE_ZONAL_SHIFT is off by default");
     assert_eq!(launches(&story.set("karpenter.zonal_shift", "true")), 0);
@@ -468,15 +472,15 @@ fn auto_mode_kubelet_has_a_higher_image_pull_limit() {
         story.plan.deployments.push(deployment(&format!("other-{number}"), 0));
         story = story.at(7, Change::ScaleDeployment { deployment: number, replicas: 1 });
     }
-    assert!(measure(&story.record(), "kubelet.pulls.refused") > 0.0);
+    assert!(metric_value(&story.record(), "kubelet.pulls.refused") > 0.0);
     let auto_mode = Some(NodeAutoscaler { deployment: None, kind: AutoscalerKind::Karpenter });
     story.plan.autoscaler = auto_mode;
-    assert_eq!(measure(&story.record(), "kubelet.pulls.refused"), 0.0);
+    assert_eq!(metric_value(&story.record(), "kubelet.pulls.refused"), 0.0);
 }
 
 /// Returns a cluster with Karpenter on a two-node group in zones b and c, and four StatefulSet pods with one node each
 /// in zone a.
-fn databases_in_zone_a() -> Story {
+fn databases_in_zone_a() -> TestScenario {
     let mut story = with_pool().minutes(70).at(10, Change::NodeLoss { zone: ZoneId(0), share: 0.25, lasts: None });
     let groups = &mut story.plan.cluster.node_groups;
     (groups[0].desired, groups[0].max) = (2, 2);
@@ -495,24 +499,24 @@ fn databases_in_zone_a() -> Story {
 #[test]
 fn status_checks_replace_a_failed_instance_within_minutes() {
     for record in databases_in_zone_a().records(0..4) {
-        let back = measure(&record, "workload.recovery") / 60.0;
+        let back = metric_value(&record, "workload.recovery") / 60.0;
         assert!((5.0..9.5).contains(&back), "{back} min, {:#?}", record.timeline);
-        assert!(fact(&record, "karpenter/status-check EC2").is_some());
+        assert!(find_timeline_event(&record, "karpenter/status-check EC2").is_some());
     }
     let older = databases_in_zone_a().set("karpenter.status_checks", "false");
-    assert_eq!(measure(&older.record(), "nodes.launched"), 0.0);
-    let repaired = measure(&older.set("karpenter.node_repair", "true").record(), "workload.recovery");
+    assert_eq!(metric_value(&older.record(), "nodes.launched"), 0.0);
+    let repaired = metric_value(&older.set("karpenter.node_repair", "true").record(), "workload.recovery");
     assert!(repaired > 30.0 * 60.0, "half an hour later by node repair: {repaired}");
 }
 
 /// A third of the NodePool fails, which is more than node repair would replace.
 #[test]
 fn status_checks_replace_any_number_of_failed_instances() {
-    let mut story = old_fleet(None, 40).set("karpenter.fleet_age", "0s");
+    let mut story = expiring_fleet(None, 40).set("karpenter.fleet_age", "0s");
     story = story.at(10, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: None });
     let record = story.record();
-    assert!(measure(&record, "nodes.launched") >= 4.0, "{:#?}", record.timeline);
-    assert_eq!(measure(&record, "pods.pending.end"), 0.0);
+    assert!(metric_value(&record, "nodes.launched") >= 4.0, "{:#?}", record.timeline);
+    assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
 }
 
 /// Two of five nodes are unneeded once the pods of `c` are deleted. The budget allows one disruption at a time, and the
@@ -534,14 +538,14 @@ fn single_node_consolidation_tries_every_candidate_with_a_budget_of_one() {
         story = story.at(minute, Change::ScaleDeployment { deployment, replicas });
     }
     let record = story.record();
-    assert_eq!(measure(&record, "nodes.removed"), 2.0, "{:#?}", record.timeline);
-    assert_eq!(measure(&record, "pods.pending.end"), 0.0);
+    assert_eq!(metric_value(&record, "nodes.removed"), 2.0, "{:#?}", record.timeline);
+    assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
 }
 
 /// All nodes expire, and a PodDisruptionBudget blocks their drains forever. They count against the NodePool's budget.
 #[test]
 fn empty_nodes_are_removed_while_other_drains_are_blocked() {
-    let mut story = old_fleet(None, 0);
+    let mut story = expiring_fleet(None, 0);
     story.plan.cluster.node_groups[1].pool.as_mut().expect("it is a pool").budget = 1.0;
     story.plan.deployments.push(deployment("more", 0));
     // A node that fits the pods of the draining nodes would be nominated for them.
@@ -551,7 +555,7 @@ fn empty_nodes_are_removed_while_other_drains_are_blocked() {
     }
     let story = story.at(15, Change::ScaleDeployment { deployment: 1, replicas: 40 });
     let record = story.at(30, Change::ScaleDeployment { deployment: 1, replicas: 0 }).record();
-    let gone = ends(&record, "it is empty");
+    let gone = removals(&record, "it is empty");
     assert!(gone.first().is_some_and(|(at, _)| *at < at_minute(32)), "{:#?}", record.timeline);
 }
 
@@ -564,12 +568,12 @@ fn emptiness_takes_precedence_over_drift() {
     story.plan.deployments.push(more);
     story.plan.cluster.node_groups[1].pool.as_mut().expect("it is a pool").consolidate_after = SimDuration::ZERO;
     let record = story.at(8, Change::ScaleDeployment { deployment: 1, replicas: 0 }).record();
-    assert_eq!(ends(&record, "it is empty").len(), 1, "{:#?}", record.timeline);
-    assert!(ends(&record, "it has drifted").is_empty());
+    assert_eq!(removals(&record, "it is empty").len(), 1, "{:#?}", record.timeline);
+    assert!(removals(&record, "it has drifted").is_empty());
 }
 
 /// Runs a scenario with one 16-vCPU node whose pods would fit on a 12-vCPU node.
-fn three_quarters(consolidation: Consolidation) -> Record {
+fn run_oversized_node(consolidation: Consolidation) -> Record {
     let mut story = with_pool().set("cost.other_regions", "1");
     story = story.at(7, Change::ScaleDeployment { deployment: 0, replicas: 190 });
     let group = &mut story.plan.cluster.node_groups[1];
@@ -580,20 +584,24 @@ fn three_quarters(consolidation: Consolidation) -> Record {
 
 #[test]
 fn balanced_policy_rejects_a_replacement_that_saves_a_quarter() {
-    let underutilized = three_quarters(Consolidation::WhenEmptyOrUnderutilized);
-    assert!(fact(&underutilized, "a cheaper node replaces it").is_some(), "{:#?}", underutilized.timeline);
+    let underutilized = run_oversized_node(Consolidation::WhenEmptyOrUnderutilized);
+    assert!(
+        find_timeline_event(&underutilized, "a cheaper node replaces it").is_some(),
+        "{:#?}",
+        underutilized.timeline
+    );
     assert!(underutilized.measures.iter().all(|metric| metric.name != "consolidation.refused"));
-    let balanced = three_quarters(Consolidation::Balanced);
-    assert_eq!(measure(&balanced, "nodes.removed"), 0.0);
-    assert!(fact(&balanced, "karpenter/refuses 0.2000").is_some(), "{:#?}", balanced.timeline);
-    assert_eq!(measure(&balanced, "consolidation.refused"), 1.0);
-    let unsaved = measure(&balanced, "consolidation.unsaved");
+    let balanced = run_oversized_node(Consolidation::Balanced);
+    assert_eq!(metric_value(&balanced, "nodes.removed"), 0.0);
+    assert!(find_timeline_event(&balanced, "karpenter/refuses 0.2000").is_some(), "{:#?}", balanced.timeline);
+    assert_eq!(metric_value(&balanced, "consolidation.refused"), 1.0);
+    let unsaved = metric_value(&balanced, "consolidation.unsaved");
     assert!((unsaved - 0.2 * 0.25).abs() < 0.005, "a quarter of an hour: {unsaved}");
 }
 
 /// Returns a scenario with a capacity buffer of `replicas` pods and a scale-up by forty pods.
-fn buffered(replicas: u32) -> Story {
-    let mut story = growing_to(70).minutes(20);
+fn buffered(replicas: u32) -> TestScenario {
+    let mut story = scaling_up_to(70).minutes(20);
     story.plan.capacity_buffers.push(CapacityBuffer {
         name: "web".to_owned(),
         deployment: 0,
@@ -608,12 +616,12 @@ fn buffered(replicas: u32) -> Story {
 #[test]
 fn capacity_buffer_starts_pods_immediately_and_is_refilled_and_billed() {
     let (with, without) = (buffered(40).record(), buffered(0).record());
-    let serve = |record: &Record| measure(record, "workload.growth");
+    let serve = |record: &Record| metric_value(record, "workload.growth");
     assert!(serve(&with) < 20.0 && serve(&without) > 40.0, "{} {}", serve(&with), serve(&without));
-    assert!(ends(&with, "it is empty").is_empty(), "the room is not taken for empty: {:#?}", with.timeline);
-    let refill = fact(&with, "in capacity buffers").expect("the room is launched anew");
+    assert!(removals(&with, "it is empty").is_empty(), "the room is not taken for empty: {:#?}", with.timeline);
+    let refill = find_timeline_event(&with, "in capacity buffers").expect("the room is launched anew");
     assert!(refill.first < at_minute(8), "{refill:?}");
-    let paid = |record: &Record| measure(record, "cost.instances.on_demand");
+    let paid = |record: &Record| metric_value(record, "cost.instances.on_demand");
     assert!(paid(&with) > paid(&without), "{} {}", paid(&with), paid(&without));
 }
 
@@ -624,6 +632,6 @@ fn capacity_buffer_follows_its_workload_and_keeps_its_node() {
     story.plan.capacity_buffers[0].percentage = Some(50);
     let story = story.at(12, Change::ScaleDeployment { deployment: 0, replicas: 0 });
     let record = story.record();
-    let gone = ends(&record, "it is empty");
+    let gone = removals(&record, "it is empty");
     assert!(gone.iter().all(|(at, _)| *at > at_minute(12)) && !gone.is_empty(), "{:#?}", record.timeline);
 }

@@ -1,6 +1,6 @@
 //! OOM kills and evictions of pods that use more memory than they request, and the effect on other pods.
 
-use crate::story::{Story, at_minute, deployment, fact, measure, story};
+use crate::story::{TestScenario, at_minute, base_scenario, deployment, find_timeline_event, metric_value};
 use sim_eks::Record;
 use sim_eks::plan::{Change, PodMemory};
 use sim_eks::quantity::Resources;
@@ -9,8 +9,8 @@ use sim_kernel::{SimDuration, SimTime};
 
 /// Returns a scenario with ten 128 MiB pods per 7,000 MiB node, plus one pod of another workload that leaks from minute
 /// 10 on.
-fn leak(nodes: u32, mib_per_minute: u64) -> Story {
-    let mut story = story(nodes);
+fn leak(nodes: u32, mib_per_minute: u64) -> TestScenario {
+    let mut story = base_scenario(nodes);
     story.plan.deployments.push(deployment("leaky", 1));
     story.at(10, Change::LeakMemory { deployment: 1, mib_per_minute, up_to_mib: None })
 }
@@ -22,27 +22,27 @@ fn seconds_after(event: &TimelineEvent, from: SimTime) -> f64 {
 /// The allocatable memory runs out after (7000 - 11 * 128) / 300 = 18.64 minutes. The kubelet checks every 10 s.
 #[test]
 fn pod_is_evicted_at_the_first_check_after_memory_runs_low() {
-    let record = leak(1, 300).still().record();
+    let record = leak(1, 300).without_jitter().record();
     let crossing = at_minute(10) + SimDuration::from_secs(5592 / 5);
-    let pressure = fact(&record, "memory/pressure").expect("a timeline event");
-    let evicted = fact(&record, "memory/evicted leaky kubelet").expect("a timeline event");
+    let pressure = find_timeline_event(&record, "memory/pressure").expect("a timeline event");
+    let evicted = find_timeline_event(&record, "memory/evicted leaky kubelet").expect("a timeline event");
     assert!((0.0..=10.0).contains(&seconds_after(pressure, crossing)), "{pressure:?}");
     assert_eq!((evicted.first, evicted.cause), (pressure.first, Some(pressure.id)));
-    assert!(fact(&record, "memory/leak").is_some_and(|leak| pressure.cause == Some(leak.id)));
+    assert!(find_timeline_event(&record, "memory/leak").is_some_and(|leak| pressure.cause == Some(leak.id)));
     // The replacement pod also leaks from its start, so a second eviction follows after the same time.
-    assert_eq!((measure(&record, "memory.evicted"), measure(&record, "memory.killed")), (2.0, 0.0));
-    assert_eq!(measure(&record, "pods.recreated"), 2.0);
+    assert_eq!((metric_value(&record, "memory.evicted"), metric_value(&record, "memory.killed")), (2.0, 0.0));
+    assert_eq!(metric_value(&record, "pods.recreated"), 2.0);
 }
 
 /// MemoryPressure clears with the first status report five minutes after the last check that found memory low.
 #[test]
 fn memory_pressure_taint_repels_best_effort_pods_for_five_minutes() {
-    let mut story = leak(1, 300).still().at(29, Change::ScaleDeployment { deployment: 2, replicas: 2 });
+    let mut story = leak(1, 300).without_jitter().at(29, Change::ScaleDeployment { deployment: 2, replicas: 2 });
     let mut tiny = deployment("tiny", 1);
     tiny.requests = Resources { milli_cpu: 0, memory_mib: 0 };
     story.plan.deployments.push(tiny);
-    let waits = |story: &Story| measure(&story.record(), "workload.growth");
-    let evicted = fact(&story.record(), "memory/evicted kubelet").expect("a timeline event").last;
+    let waits = |story: &TestScenario| metric_value(&story.record(), "workload.growth");
+    let evicted = find_timeline_event(&story.record(), "memory/evicted kubelet").expect("a timeline event").last;
     let from = at_minute(29).as_secs_f64() - evicted.as_secs_f64();
     let waited = waits(&story) + from;
     assert!((300.0..=345.0).contains(&waited), "{waited}");
@@ -54,14 +54,18 @@ fn memory_pressure_taint_repels_best_effort_pods_for_five_minutes() {
 /// MiB fill.
 #[test]
 fn fast_leak_is_oom_killed_before_it_is_evicted() {
-    let record = leak(1, 6_000).still().record();
-    let killed = fact(&record, "memory/none-left leaky").expect("a timeline event");
+    let record = leak(1, 6_000).without_jitter().record();
+    let killed = find_timeline_event(&record, "memory/none-left leaky").expect("a timeline event");
     assert!((56.0..=58.0).contains(&seconds_after(killed, at_minute(10))), "{killed:?}");
-    assert!(measure(&record, "memory.killed") > 2.0 * measure(&record, "memory.evicted"), "{:#?}", record.timeline);
-    assert_eq!(fact(&record, "web"), None, "pods within their request are spared");
+    assert!(
+        metric_value(&record, "memory.killed") > 2.0 * metric_value(&record, "memory.evicted"),
+        "{:#?}",
+        record.timeline
+    );
+    assert_eq!(find_timeline_event(&record, "web"), None, "pods within their request are spared");
 }
 
-fn limited(story: Story, limit_mib: u64) -> Story {
+fn limited(story: TestScenario, limit_mib: u64) -> TestScenario {
     let mut story = story;
     story.plan.deployments[1].control.memory.limit_mib = Some(limit_mib);
     story
@@ -70,14 +74,14 @@ fn limited(story: Story, limit_mib: u64) -> Story {
 /// A limit confines the leak to its pod, whose container restarts with growing backoff.
 #[test]
 fn memory_limit_protects_the_node_and_its_pods() {
-    let record = limited(leak(1, 384), 512).still().record();
-    let killed = fact(&record, "memory/limit 512").expect("a timeline event");
+    let record = limited(leak(1, 384), 512).without_jitter().record();
+    let killed = find_timeline_event(&record, "memory/limit 512").expect("a timeline event");
     assert!((0.0..=1.0).contains(&(seconds_after(killed, at_minute(11)))), "{killed:?}");
-    assert_eq!(measure(&record, "memory.evicted"), 0.0);
-    assert_eq!(fact(&record, "memory/pressure"), None);
+    assert_eq!(metric_value(&record, "memory.evicted"), 0.0);
+    assert_eq!(find_timeline_event(&record, "memory/pressure"), None);
     // Each kill takes a minute, and the backoffs are 0, 10, 20, 40, 80, 160, 300, 300 s and so on: 13 kills in 49
     // minutes.
-    assert_eq!(measure(&record, "memory.killed"), 13.0);
+    assert_eq!(metric_value(&record, "memory.killed"), 13.0);
 }
 
 /// The replacement pod also leaks, on the node with the most unrequested memory.
@@ -91,8 +95,8 @@ fn evicted_leaky_pod_causes_memory_pressure_on_its_next_node() {
         record.timeline.iter().filter(|event| event.text.contains("reports MemoryPressure")).collect();
     let second = pressures.iter().find(|event| is_because_of(event, "kubelet evicts"));
     assert!(second.is_some(), "{pressures:#?}");
-    assert!(measure(&record, "memory.evicted") >= 3.0);
-    let leaky = measure(&record, "workload.availability");
+    assert!(metric_value(&record, "memory.evicted") >= 3.0);
+    let leaky = metric_value(&record, "workload.availability");
     assert!((0.97..1.0).contains(&leaky), "each time a pod is missing for seconds: {leaky}");
 }
 
@@ -103,13 +107,15 @@ fn lower_priority_pod_above_its_request_is_evicted_first() {
         let mut story = leak(1, 300);
         story.plan.deployments[1].control.priority = priority;
         story.plan.deployments[0].control.memory = PodMemory { used_mib: used, limit_mib: None };
-        let record = story.still().minutes(31).record();
-        let leak = fact(&record, "memory/leak").map(|leak| leak.id);
+        let record = story.without_jitter().minutes(31).record();
+        let leak = find_timeline_event(&record, "memory/leak").map(|leak| leak.id);
         assert!(
-            fact(&record, "memory/pressure").is_some_and(|short| short.cause == leak),
+            find_timeline_event(&record, "memory/pressure").is_some_and(|short| short.cause == leak),
             "the leak is the cause, whichever pod is evicted"
         );
-        ["web", "leaky"].map(|name| fact(&record, &format!("kubelet evicts {name} pod")).map_or(0, |event| event.count))
+        ["web", "leaky"].map(|name| {
+            find_timeline_event(&record, &format!("kubelet evicts {name} pod")).map_or(0, |event| event.count)
+        })
     };
     assert_eq!(evicted(5, None), [0, 1], "the neighbours keep to their requests");
     assert_eq!(evicted(0, Some(140)), [0, 1], "the leak is further above its request");
@@ -118,7 +124,7 @@ fn lower_priority_pod_above_its_request_is_evicted_first() {
 
 #[test]
 fn rollout_ends_a_leak() {
-    let killed = |story: Story| measure(&limited(story, 512).record(), "memory.killed");
+    let killed = |story: TestScenario| metric_value(&limited(story, 512).record(), "memory.killed");
     assert_eq!(killed(leak(1, 60).at(15, Change::UpdateDeployment { deployment: 1 })), 0.0);
     assert!(killed(leak(1, 60)) > 3.0);
 }
@@ -129,8 +135,8 @@ fn evicted_stateful_set_pod_is_recreated_with_its_name() {
     let mut story = leak(1, 300);
     story.plan.deployments[1].control.kind = sim_eks::plan::WorkloadKind::StatefulSet;
     let record = story.record();
-    assert_eq!((measure(&record, "memory.evicted"), measure(&record, "pods.recreated")), (2.0, 2.0));
-    assert!(fact(&record, "stateful/back leaky-0").is_some());
+    assert_eq!((metric_value(&record, "memory.evicted"), metric_value(&record, "pods.recreated")), (2.0, 2.0));
+    assert!(find_timeline_event(&record, "stateful/back leaky-0").is_some());
 }
 
 #[test]
@@ -143,10 +149,10 @@ fn results_are_independent_of_metrics_collection_tie_order_and_unreached_limits(
         story
     };
     let plain = story().record();
-    assert!(measure(&plain, "memory.evicted") + measure(&plain, "memory.killed") > 10.0);
+    assert!(metric_value(&plain, "memory.evicted") + metric_value(&plain, "memory.killed") > 10.0);
     assert_eq!(story().mode(|modes| modes.probes_off = true).record().digest, plain.digest);
     assert_eq!(values(&story().mode(|modes| modes.shuffle_ties = true).record()), values(&plain));
-    let mut limited = crate::story::story(3);
+    let mut limited = crate::story::base_scenario(3);
     let baseline = limited.record().digest;
     limited.plan.deployments[0].control.memory.limit_mib = Some(128);
     assert_eq!(limited.record().digest, baseline);

@@ -4,7 +4,7 @@
 //! list at once, that is 1,000 s of CPU, or 125 s on all cores. But a request times out after 60 s and is retried,
 //! while the work that was started for it continues and is wasted.
 
-use crate::story::{Story, measure, story, verb};
+use crate::story::{TestScenario, base_scenario, metric_value, verb};
 use sim_eks::Record;
 use sim_eks::plan::{Change, WorkloadCall, WorkloadClient};
 use sim_kernel::SimDuration;
@@ -12,8 +12,8 @@ use sim_kernel::SimDuration;
 const MINUTES: usize = 45;
 
 /// Agents that retry immediately, on API servers with unlimited seats and no automatic scaling.
-fn agents() -> Story {
-    let mut story = story(250).placed("a,b", "a", "a").minutes(MINUTES as u64);
+fn agents() -> TestScenario {
+    let mut story = base_scenario(250).pin_control_plane("a,b", "a", "a").minutes(MINUTES as u64);
     story.plan.deployments[0].replicas = 500;
     story.plan.workloads.push(WorkloadClient {
         name: "agent".to_owned(),
@@ -31,17 +31,17 @@ fn agents() -> Story {
 }
 
 /// Adds the trigger: all agents restart within ten seconds at minute 10.
-fn tipped(story: Story) -> Story {
+fn with_trigger(story: TestScenario) -> TestScenario {
     story.at(10, Change::RestartWorkload { workload: 0 })
 }
 
-fn with_back_off(mut story: Story, max_backoff: &str) -> Story {
+fn with_backoff(mut story: TestScenario, max_backoff: &str) -> TestScenario {
     story.plan.workloads[0].back_off = true;
     story.set("informer.backoff_max", max_backoff)
 }
 
 /// Returns a client class's mean availability in the last 15 minutes, 20 to 35 minutes after the trigger.
-fn in_the_end(record: &Record, class: &str) -> f64 {
+fn final_availability(record: &Record, class: &str) -> f64 {
     let name = format!("api.availability.{class}");
     let series = record.series.iter().find(|series| series.name == name).expect("a series");
     let windows: Vec<f64> = series.values.iter().flatten().copied().collect();
@@ -56,26 +56,34 @@ fn in_the_end(record: &Record, class: &str) -> f64 {
 fn sustainable_load_keeps_the_control_plane_down_after_a_ten_second_trigger() {
     let baseline = agents().record();
     let lists = verb(&baseline, "workload", "list pods");
-    assert_eq!((lists.succeeded + lists.inside, measure(&baseline, "api.availability")), (lists.sent, 1.0));
+    assert_eq!((lists.succeeded + lists.inside, metric_value(&baseline, "api.availability")), (lists.sent, 1.0));
     assert!(lists.latency_s.expect("they succeed")[3] < 6.0, "nothing waits: {lists:?}");
-    let down = tipped(agents()).record();
-    assert_eq!(in_the_end(&down, "workload"), 0.0, "not one list, half an hour after the trigger");
-    assert!(in_the_end(&down, "kubelet") < 0.99, "and the kubelets suffer: {}", in_the_end(&down, "kubelet"));
-    assert!(measure(&down, "api.outage.workload") > 34.0 * 60.0, "it never recovered");
+    let down = with_trigger(agents()).record();
+    assert_eq!(final_availability(&down, "workload"), 0.0, "not one list, half an hour after the trigger");
+    assert!(
+        final_availability(&down, "kubelet") < 0.99,
+        "and the kubelets suffer: {}",
+        final_availability(&down, "kubelet")
+    );
+    assert!(metric_value(&down, "api.outage.workload") > 34.0 * 60.0, "it never recovered");
 }
 
 /// Flow control admits only as many wide LISTs as the cores can finish and rejects the rest, so the control plane
 /// recovers.
 #[test]
 fn flow_control_lets_the_control_plane_recover() {
-    let recovered = tipped(agents().set("flow_control.seats", "600")).record();
-    let throttled = 1.0 - in_the_end(&recovered, "workload");
+    let recovered = with_trigger(agents().set("flow_control.seats", "600")).record();
+    let throttled = 1.0 - final_availability(&recovered, "workload");
     assert!(throttled < 0.25, "the agents are still synchronized, and some get a 429: {throttled}");
     let (lists, baseline) = (verb(&recovered, "workload", "list pods"), agents().record());
     let usual = verb(&baseline, "workload", "list pods").succeeded as f64;
     assert!(lists.succeeded as f64 > 0.9 * usual, "{lists:?} and {usual}");
-    assert!(measure(&recovered, "api.outage.workload") < 10.0 * 60.0, "{}", measure(&recovered, "api.outage.workload"));
-    assert_eq!(measure(&recovered, "api.availability.kubelet"), 1.0, "other clients are unaffected");
+    assert!(
+        metric_value(&recovered, "api.outage.workload") < 10.0 * 60.0,
+        "{}",
+        metric_value(&recovered, "api.outage.workload")
+    );
+    assert_eq!(metric_value(&recovered, "api.availability.kubelet"), 1.0, "other clients are unaffected");
 }
 
 /// Backoff helps only if it lowers the load below the capacity. 250 agents that wait 60 s for a response and then back
@@ -83,11 +91,11 @@ fn flow_control_lets_the_control_plane_recover() {
 /// demand fewer than four.
 #[test]
 fn backoff_lets_the_control_plane_recover_only_if_it_is_long_enough() {
-    let short = tipped(with_back_off(agents(), "30s")).record();
-    assert!(in_the_end(&short, "workload") < 0.5, "{}", in_the_end(&short, "workload"));
-    let long = tipped(with_back_off(agents(), "10m").set("informer.backoff_base", "1m")).record();
-    assert!(in_the_end(&long, "workload") > 0.95, "{}", in_the_end(&long, "workload"));
-    assert_eq!(in_the_end(&long, "kubelet"), 1.0);
+    let short = with_trigger(with_backoff(agents(), "30s")).record();
+    assert!(final_availability(&short, "workload") < 0.5, "{}", final_availability(&short, "workload"));
+    let long = with_trigger(with_backoff(agents(), "10m").set("informer.backoff_base", "1m")).record();
+    assert!(final_availability(&long, "workload") > 0.95, "{}", final_availability(&long, "workload"));
+    assert_eq!(final_availability(&long, "kubelet"), 1.0);
 }
 
 /// With a long enough timeout, the same storm ends once it has been served. So wasted work is what sustains the
@@ -95,6 +103,6 @@ fn backoff_lets_the_control_plane_recover_only_if_it_is_long_enough() {
 #[test]
 fn failure_is_not_metastable_without_wasted_work() {
     let long_timeout = agents().set("api_server.request_timeout", "10m").set("api_server.memory_gib", "4096");
-    let recovered = tipped(long_timeout).record();
-    assert_eq!(in_the_end(&recovered, "workload"), 1.0);
+    let recovered = with_trigger(long_timeout).record();
+    assert_eq!(final_availability(&recovered, "workload"), 1.0);
 }

@@ -1,9 +1,9 @@
 //! Access to the API through security groups, routes, NAT gateways, EKS network interfaces and the three endpoint
 //! access modes. Only routes and security rules decide which paths are open.
 
-use crate::story::{Story, at_minute, fact, failed, measure, story, verb};
+use crate::story::{TestScenario, at_minute, base_scenario, failed, find_timeline_event, metric_value, verb};
 use sim_eks::plan::{
-    AwsService, Change, Client, ClientPlace, ConnectedNetwork, Connection, EndpointAccess, ExternalClient, Family,
+    AwsService, Change, Client, ClientLocation, ConnectedNetwork, Connection, EndpointAccess, ExternalClient, Family,
     NatMode, Network, Peer, Rule, VpcLayout, Webhook, WebhookRules, ZoneId,
 };
 use sim_eks::record::Record;
@@ -27,7 +27,7 @@ fn ip(text: &str) -> IpAddr {
 }
 
 /// Moves the cluster's nodes to private subnets with the given NAT gateways.
-fn with_private_nodes(mut scenario: Story, nat: NatMode) -> Story {
+fn with_private_nodes(mut scenario: TestScenario, nat: NatMode) -> TestScenario {
     let network = &mut scenario.plan.cluster.network;
     network.set_nat(nat);
     let zones = scenario.plan.cluster.node_groups[0].zones.clone();
@@ -35,12 +35,12 @@ fn with_private_nodes(mut scenario: Story, nat: NatMode) -> Story {
     scenario
 }
 
-fn in_mode(mut scenario: Story, mode: (bool, bool)) -> Story {
+fn in_mode(mut scenario: TestScenario, mode: (bool, bool)) -> TestScenario {
     scenario.plan.cluster.network.access = access(mode, &["0.0.0.0/0"]);
     scenario
 }
 
-fn with_client(mut scenario: Story, name: &str, place: ClientPlace) -> Story {
+fn with_client(mut scenario: TestScenario, name: &str, place: ClientLocation) -> TestScenario {
     scenario.plan.clients.push(Client {
         name: name.to_owned(),
         class: ExternalClient::Admin,
@@ -52,9 +52,9 @@ fn with_client(mut scenario: Story, name: &str, place: ClientPlace) -> Story {
 }
 
 /// Adds an admin host in a public subnet of the VPC, with its own security group.
-fn with_admin_host(mut scenario: Story) -> Story {
+fn with_admin_host(mut scenario: TestScenario) -> TestScenario {
     let group = scenario.plan.cluster.network.add_group("admin-host".to_owned(), Vec::new());
-    let place = ClientPlace::Subnet { subnet: 0, address: ip("192.168.1.100"), groups: vec![group] };
+    let place = ClientLocation::Subnet { subnet: 0, address: ip("192.168.1.100"), groups: vec![group] };
     with_client(scenario, "admin host", place)
 }
 
@@ -62,19 +62,19 @@ fn with_admin_host(mut scenario: Story) -> Story {
 /// API.
 #[test]
 fn failed_host_is_an_outage_for_its_user_but_not_for_the_api() {
-    let story = with_admin_host(story(9)).zone_a_goes_dark().minutes(60);
+    let story = with_admin_host(base_scenario(9)).with_zone_a_outage().minutes(60);
     let record = story.record();
-    let outage = measure(&record, "client.admin host.outage");
+    let outage = metric_value(&record, "client.admin host.outage");
     assert!((1800.0..2100.0).contains(&outage), "30 minutes, and up to the next command: {outage}");
-    let availability = measure(&record, "client.admin host.availability");
+    let availability = metric_value(&record, "client.admin host.availability");
     assert!((0.25..0.6).contains(&availability), "{availability}");
-    assert!(measure(&record, "api.availability.admin") > 0.99);
-    assert!(measure(&record, "api.outage.admin") < 60.0, "only running clients count");
+    assert!(metric_value(&record, "api.availability.admin") > 0.99);
+    assert!(metric_value(&record, "api.outage.admin") < 60.0, "only running clients count");
     let route = record.closed_ways.iter().find(|route| route.from == "admin host").expect("a blocked path");
     assert!(route.why.contains("the host is down"), "{route:?}");
 }
 
-fn run_to(story: &Story, minute: u64) -> Run {
+fn run_to(story: &TestScenario, minute: u64) -> Run {
     let mut run = story.start();
     run.run_until(at_minute(minute)).expect("the run advances");
     run
@@ -97,7 +97,7 @@ fn ready_at_the_end(record: &Record) -> f64 {
 }
 
 fn not_ready(record: &Record) -> bool {
-    fact(record, "NotReady").is_some()
+    find_timeline_event(record, "NotReady").is_some()
 }
 
 /// Reproduces two reported cases (system.md, endpoint access). In [1], switching to private access locked out the admin
@@ -106,7 +106,7 @@ fn not_ready(record: &Record) -> bool {
 #[test]
 fn the_switch_to_private_locks_the_admin_host_out_and_one_rule_lets_it_in_again() {
     let rule = Rule::port(443, Peer::Cidr("192.168.1.100/32".parse().expect("a range")));
-    let lockout = with_admin_host(story(6))
+    let lockout = with_admin_host(base_scenario(6))
         .at(10, Change::EndpointAccess { access: access(PRIVATE, &[]) })
         .at(30, Change::DeleteCluster { client: 0 })
         .at(40, Change::SecurityRule { group: Network::CONTROL_PLANE_GROUP, rule, allow: true })
@@ -119,8 +119,8 @@ fn the_switch_to_private_locks_the_admin_host_out_and_one_rule_lets_it_in_again(
     assert_eq!(locked.decided_by, "no inbound rule of ControlPlaneSecurityGroup allows TCP 443 from 192.168.1.100/32");
     assert_eq!(locked.opened_by, "add an inbound rule to ControlPlaneSecurityGroup: TCP 443 from 192.168.1.100/32");
     let record = lockout.record();
-    assert!(fact(&record, "cluster/not-deleted admin").is_some());
-    assert!(fact(&record, "cluster/deleted admin").is_some());
+    assert!(find_timeline_event(&record, "cluster/not-deleted admin").is_some());
+    assert!(find_timeline_event(&record, "cluster/deleted admin").is_some());
     assert!(!not_ready(&record), "the nodes are let in by the cluster's own group");
     let repaired = path(&run_to(&lockout, 50), "admin host", "API endpoint");
     assert!(repaired.open && hops(&repaired).contains(&"EKS network interface"), "{repaired:?}");
@@ -130,7 +130,7 @@ fn the_switch_to_private_locks_the_admin_host_out_and_one_rule_lets_it_in_again(
 /// comes from an EKS interface. Enabling private access moves the kubelets' connections to the interfaces.
 #[test]
 fn enabling_private_access_moves_kubelets_to_the_interfaces() {
-    let switched = story(6).at(10, Change::EndpointAccess { access: access(BOTH, &["0.0.0.0/0"]) }).minutes(40);
+    let switched = base_scenario(6).at(10, Change::EndpointAccess { access: access(BOTH, &["0.0.0.0/0"]) }).minutes(40);
     let before = run_to(&switched, 9);
     let kubelet = path(&before, "nodes of general in eu-west-1a", "kubelet, kube-proxy");
     assert_eq!(hops(&kubelet)[1..], ["internet gateway", "NLB, public address", "API server"]);
@@ -149,31 +149,32 @@ fn enabling_private_access_moves_kubelets_to_the_interfaces() {
 
 #[test]
 fn concurrent_access_update_is_rejected() {
-    let twice = story(3)
+    let twice = base_scenario(3)
         .at(10, Change::EndpointAccess { access: access(BOTH, &["0.0.0.0/0"]) })
         .at(11, Change::EndpointAccess { access: access(PRIVATE, &[]) })
         .minutes(40);
     let record = twice.record();
-    assert!(fact(&record, "rejected: an endpoint access update is in progress").is_some());
-    assert!(fact(&record, "endpoint access update to public and private completes").is_some());
+    assert!(find_timeline_event(&record, "rejected: an endpoint access update is in progress").is_some());
+    assert!(find_timeline_event(&record, "endpoint access update to public and private completes").is_some());
 }
 
 #[test]
 fn an_update_needs_free_addresses_for_the_new_interfaces() {
-    let mut narrow = story(3).at(10, Change::EndpointAccess { access: access(BOTH, &["0.0.0.0/0"]) }).minutes(20);
+    let mut narrow =
+        base_scenario(3).at(10, Change::EndpointAccess { access: access(BOTH, &["0.0.0.0/0"]) }).minutes(20);
     for subnet in &mut narrow.plan.cluster.network.subnets {
         subnet.free = Some(1);
     }
     let record = narrow.record();
-    assert!(fact(&record, "free IP addresses, but 5 are required").is_some());
-    assert!(fact(&record, "endpoint access update from").is_none());
+    assert!(find_timeline_event(&record, "free IP addresses, but 5 are required").is_some());
+    assert!(find_timeline_event(&record, "endpoint access update from").is_none());
 }
 
 #[test]
 fn private_nodes_without_nat_and_without_private_access_never_join_and_the_report_says_why() {
-    let record = with_private_nodes(story(6), NatMode::Disable).minutes(20).record();
+    let record = with_private_nodes(base_scenario(6), NatMode::Disable).minutes(20).record();
     assert_eq!(ready_at_the_end(&record), 0.0);
-    let why = fact(&record, "endpoint/closed").expect("the report says why");
+    let why = find_timeline_event(&record, "endpoint/closed").expect("the report says why");
     assert!(why.text.contains("private-eu-west-1a has no route to 0.0.0.0/0"), "{}", why.text);
 }
 
@@ -182,30 +183,31 @@ fn private_nodes_without_nat_and_without_private_access_never_join_and_the_repor
 #[test]
 fn losing_the_single_nat_gateway_disconnects_all_nodes_only_in_public_mode() {
     let lost = |mode| {
-        let base = in_mode(with_private_nodes(story(9), NatMode::Single), mode).placed("b,c", "b", "b");
-        base.set("node_group.replace_instances", "false").zone_a_goes_dark().minutes(30)
+        let base =
+            in_mode(with_private_nodes(base_scenario(9), NatMode::Single), mode).pin_control_plane("b,c", "b", "b");
+        base.set("node_group.replace_instances", "false").with_zone_a_outage().minutes(30)
     };
     let out = run_to(&lost(PUBLIC), 20);
     let path_b = path(&out, "nodes of general in eu-west-1b", "kubelet");
     assert_eq!(path_b.decided_by, "the NAT gateway in eu-west-1a is unreachable");
     let public = lost(PUBLIC).record();
-    let dial = fact(&public, "dial/silent eu-west-1a").expect("nodes elsewhere");
-    assert_eq!(dial.cause, fact(&public, "zone/dark eu-west-1a").map(|fact| fact.id));
+    let dial = find_timeline_event(&public, "dial/silent eu-west-1a").expect("nodes elsewhere");
+    assert_eq!(dial.cause, find_timeline_event(&public, "zone/dark eu-west-1a").map(|fact| fact.id));
     let both = lost(BOTH).record();
     assert_eq!(ready_at_the_end(&public), 0.0);
     assert_eq!(ready_at_the_end(&both), 6.0);
-    assert_eq!(measure(&both, "pods.without_address"), 0.0, "each node has addresses for those of the lost zone");
+    assert_eq!(metric_value(&both, "pods.without_address"), 0.0, "each node has addresses for those of the lost zone");
     let updated = lost(BOTH).at(20, Change::UpdateDeployment { deployment: 0 }).record();
-    assert!(fact(&updated, "pod/no-service eu-west-1a").is_some());
+    assert!(find_timeline_event(&updated, "pod/no-service eu-west-1a").is_some());
     let few = lost(BOTH).set("vpc_cni.warm_ip_target", "1").record();
-    assert!(fact(&few, "ec2/unreached ec2 eu-west-1a").is_some());
-    assert!(measure(&few, "pods.without_address") > 0.0);
+    assert!(find_timeline_event(&few, "ec2/unreached ec2 eu-west-1a").is_some());
+    assert!(metric_value(&few, "pods.without_address") > 0.0);
 }
 
 /// Adds a client that opens an exec stream of duration `lasts` every 10 s.
-fn with_exec(scenario: Story, lasts: &str) -> Story {
+fn with_exec(scenario: TestScenario, lasts: &str) -> TestScenario {
     let mut story = scenario.set("exec.interval", "10s").set("exec.lasts", lasts);
-    let (class, place) = (ExternalClient::Exec, ClientPlace::default());
+    let (class, place) = (ExternalClient::Exec, ClientLocation::default());
     story.plan.clients.push(Client { name: "shell".to_owned(), class, place, count: 1, oidc: false });
     story
 }
@@ -216,12 +218,12 @@ fn with_exec(scenario: Story, lasts: &str) -> Story {
 #[test]
 fn exec_needs_a_path_from_the_interfaces_to_the_kubelets() {
     let self_rule = Rule::all(Peer::Group(Network::CLUSTER_GROUP));
-    let closed = with_exec(story(6), "10s").with_externals();
+    let closed = with_exec(base_scenario(6), "10s").with_external_clients();
     let closed = closed.at(10, Change::SecurityRule { group: Network::CLUSTER_GROUP, rule: self_rule, allow: false });
     let record = closed.minutes(20).record();
     let exec = verb(&record, "admin", "exec");
     assert!(failed(exec, "5xx") > 40 && exec.sent > 80, "{exec:?}");
-    assert!(fact(&record, "exec/unreached 10250").is_some());
+    assert!(find_timeline_event(&record, "exec/unreached 10250").is_some());
     let admin = verb(&record, "admin", "get");
     assert_eq!(admin.sent, admin.succeeded, "the API answers");
 }
@@ -229,36 +231,41 @@ fn exec_needs_a_path_from_the_interfaces_to_the_kubelets() {
 #[test]
 fn interface_failure_in_public_mode_breaks_only_its_servers_execs() {
     let loss = Change::InterfaceLoss { zone: ZoneId(1), lasts: Some(SimDuration::from_mins(20)) };
-    let record = with_exec(story(6), "10s").placed("b,c", "a", "c").at(10, loss).minutes(30).record();
-    let fraction = measure(&record, "exec.failed") / (20.0 * 6.0);
+    let record =
+        with_exec(base_scenario(6), "10s").pin_control_plane("b,c", "a", "c").at(10, loss).minutes(30).record();
+    let fraction = metric_value(&record, "exec.failed") / (20.0 * 6.0);
     assert!((0.3..0.7).contains(&fraction), "{fraction}: one of two servers");
-    assert_eq!(measure(&record, "nodes.not_ready"), 0.0);
+    assert_eq!(metric_value(&record, "nodes.not_ready"), 0.0);
 }
 
 /// A Network Load Balancer drops an idle flow after 350 s (awsdocs/elb-network-load-balancers-user-guide,
 /// doc_source/network-load-balancers.md). A stream with pings stays open for hours.
 #[test]
 fn load_balancer_drops_a_stream_without_pings_after_350_seconds() {
-    let long = with_exec(story(6), "constant(10m)").minutes(40);
+    let long = with_exec(base_scenario(6), "constant(10m)").minutes(40);
     let pings = long.record();
-    assert_eq!(measure(&pings, "exec.broken"), 0.0);
+    assert_eq!(metric_value(&pings, "exec.broken"), 0.0);
     let silent = long.set("exec.ping_period", "0s").record();
-    assert!(measure(&silent, "exec.broken") > 100.0);
-    assert!(fact(&silent, "the NLB idle timeout expired").is_some());
+    assert!(metric_value(&silent, "exec.broken") > 100.0);
+    assert!(find_timeline_event(&silent, "the NLB idle timeout expired").is_some());
 }
 
 #[test]
 fn streams_end_with_their_api_server_and_hang_where_it_dies_silently() {
-    let rolled = with_exec(story(6), "constant(2h)").at(10, Change::UpgradeControlPlane).minutes(60).record();
-    assert!(fact(&rolled, "its API server stopped").is_some());
+    let rolled = with_exec(base_scenario(6), "constant(2h)").at(10, Change::UpgradeControlPlane).minutes(60).record();
+    assert!(find_timeline_event(&rolled, "its API server stopped").is_some());
     let lost = Change::ApiServerLoss { zone: Some(ZoneId(1)), lasts: None };
-    let hung = with_exec(story(6), "constant(2h)").placed("b,c", "a", "c").at(10, lost).minutes(40).record();
-    let hang = measure(&hung, "exec.hang.longest");
+    let hung = with_exec(base_scenario(6), "constant(2h)")
+        .pin_control_plane("b,c", "a", "c")
+        .at(10, lost)
+        .minutes(40)
+        .record();
+    let hang = metric_value(&hung, "exec.hang.longest");
     assert!((924.0..930.0).contains(&hang), "{hang}: TCP's timeout and a ping");
 }
 
 /// The client locations that the user guide distinguishes.
-const PLACES: [&str; 8] = [
+const LOCATIONS: [&str; 8] = [
     "admin whose address is listed",
     "ci whose address is not listed",
     "office over vpn",
@@ -270,8 +277,8 @@ const PLACES: [&str; 8] = [
 ];
 
 /// Returns a cluster with a client at every location, either with the rules that they need or with eksctl's defaults.
-fn with_every_place(mode: (bool, bool), with_rules: bool) -> Story {
-    let mut scenario = with_private_nodes(story(6), NatMode::Single);
+fn with_all_locations(mode: (bool, bool), with_rules: bool) -> TestScenario {
+    let mut scenario = with_private_nodes(base_scenario(6), NatMode::Single);
     let zones = scenario.plan.cluster.node_groups[0].zones.clone();
     scenario.plan.cluster.node_groups[0].name = "private".to_owned();
     let mut public = scenario.plan.cluster.node_groups[0].clone();
@@ -286,12 +293,12 @@ fn with_every_place(mode: (bool, bool), with_rules: bool) -> Story {
     let office = connect(network, "office", Connection::Vpn, "10.1.0.0/16");
     let peer = connect(network, "peer", Connection::Peering, "10.2.0.0/16");
     let group = network.add_group("bastions".to_owned(), Vec::new());
-    let bastion = |subnet, address| ClientPlace::Subnet { subnet, address: ip(address), groups: vec![group] };
+    let bastion = |subnet, address| ClientLocation::Subnet { subnet, address: ip(address), groups: vec![group] };
     let places = [
-        ClientPlace::Internet(ip("198.51.100.1")),
-        ClientPlace::Internet(ip("198.51.100.2")),
-        ClientPlace::Connected { network: office, address: ip("10.1.0.7") },
-        ClientPlace::Connected { network: peer, address: ip("10.2.0.7") },
+        ClientLocation::Internet(ip("198.51.100.1")),
+        ClientLocation::Internet(ip("198.51.100.2")),
+        ClientLocation::Connected { network: office, address: ip("10.1.0.7") },
+        ClientLocation::Connected { network: peer, address: ip("10.2.0.7") },
         bastion(0, "192.168.1.100"),
         bastion(3, "192.168.97.100"),
     ];
@@ -305,7 +312,7 @@ fn with_every_place(mode: (bool, bool), with_rules: bool) -> Story {
     }
     let cidrs: Vec<&str> = cidrs.iter().map(String::as_str).collect();
     network.access = access(mode, &cidrs);
-    PLACES.iter().zip(places).fold(scenario, |scenario, (name, place)| with_client(scenario, name, place))
+    LOCATIONS.iter().zip(places).fold(scenario, |scenario, (name, place)| with_client(scenario, name, place))
 }
 
 /// Covers 3 access modes and 8 locations, with and without the needed rules
@@ -324,8 +331,8 @@ fn access_by_location_and_mode_matches_the_user_guide() {
         (PRIVATE, yes, [no, no, yes, yes, yes, yes, yes, yes]),
     ];
     for (mode, with_rules, reached) in expected {
-        let run = run_to(&with_every_place(mode, with_rules), 1);
-        for (place, expected_open) in PLACES.iter().zip(reached) {
+        let run = run_to(&with_all_locations(mode, with_rules), 1);
+        for (place, expected_open) in LOCATIONS.iter().zip(reached) {
             let path = path(&run, place, "API endpoint");
             assert_eq!(path.open, expected_open, "{place}, {mode:?}, rules {with_rules}: {path:#?}");
             assert_eq!(path.open, path.opened_by.is_empty(), "a blocked path has a remedy: {path:#?}");
@@ -337,7 +344,7 @@ fn access_by_location_and_mode_matches_the_user_guide() {
 #[test]
 fn request_latency_is_three_round_trips_of_its_path() {
     for mode in [PUBLIC, PRIVATE] {
-        let baseline = with_every_place(mode, true).still().minutes(20);
+        let baseline = with_all_locations(mode, true).without_jitter().minutes(20);
         let baseline = baseline.set("dns.stuck_share", "0").set("admin.interval", "1s").set("admin.list_share", "0");
         let baseline =
             baseline.set("network.rtt_between_zones", "constant(0s)").set("network.rtt_in_zone", "constant(0s)");
@@ -346,10 +353,11 @@ fn request_latency_is_three_round_trips_of_its_path() {
             let paths = run_to(&scenario, 1).paths();
             let found = paths.into_iter().find(|path| path.from == name && path.to == "API endpoint").expect("a path");
             scenario.plan.clients.retain(|client| client.name == name);
-            let latency = |scenario: &Story| verb(&scenario.record(), "admin", "get").latency_s.expect("answers")[0];
+            let latency =
+                |scenario: &TestScenario| verb(&scenario.record(), "admin", "get").latency_s.expect("answers")[0];
             found.open.then(|| (latency(&scenario), found.round_trip_s.expect("an open path has a round trip")))
         };
-        let open: Vec<(f64, f64)> = PLACES[..6].iter().filter_map(|name| alone(name)).collect();
+        let open: Vec<(f64, f64)> = LOCATIONS[..6].iter().filter_map(|name| alone(name)).collect();
         assert!(open.len() >= 2, "{open:?}");
         for pair in open.windows(2) {
             let (latency, round_trips) = (pair[0].0 - pair[1].0, pair[0].1 - pair[1].1);
@@ -363,12 +371,12 @@ fn request_latency_is_three_round_trips_of_its_path() {
 }
 
 /// Returns a random network with one client and one change at minute 5.
-fn random_network(case: u32) -> Story {
+fn random_network(case: u32) -> TestScenario {
     let key = RunKey::new(2026, case);
     let mut draw = key.draw(Purpose::new("test/network"), 0, 0);
     let mut below = |most: u64| draw.below(most);
     let mode = [PUBLIC, BOTH, PRIVATE][below(3) as usize];
-    let mut scenario = with_every_place(mode, below(2) == 0);
+    let mut scenario = with_all_locations(mode, below(2) == 0);
     let nat = [NatMode::Single, NatMode::HighlyAvailable, NatMode::Disable][below(3) as usize];
     scenario.plan.cluster.network.set_nat(nat);
     if below(3) == 0 {
@@ -390,7 +398,7 @@ fn random_network(case: u32) -> Story {
         6 => Change::ZoneCut { zone, internet: below(2) == 0, lasts: None },
         _ => Change::ServiceEndpointLoss { service: AwsService::Ec2, lasts: None },
     };
-    let kept = PLACES[below(6) as usize];
+    let kept = LOCATIONS[below(6) as usize];
     scenario.plan.clients.retain(|client| client.name == kept);
     if below(4) == 0 {
         scenario = scenario.set("endpoint.behind_balancer", "true");
@@ -401,7 +409,7 @@ fn random_network(case: u32) -> Story {
 }
 
 /// Returns a random network with additional exec and CI clients, and a webhook whose failures are ignored.
-fn random_network_in_use(case: u32) -> Story {
+fn random_network_in_use(case: u32) -> TestScenario {
     let mut story = random_network(case).set("exec.interval", "5s").set("exec.lasts", "1s");
     let place = story.plan.clients[0].place.clone();
     for (name, class) in [("shell", ExternalClient::Exec), ("ci", ExternalClient::Ci)] {
@@ -421,7 +429,7 @@ fn random_network_in_use(case: u32) -> Story {
 }
 
 /// Returns whether the paths are open through every interface or all blocked, or `None` if they differ.
-fn all_alike<'p>(mut paths: impl Iterator<Item = &'p Path>) -> Option<bool> {
+fn common_state<'p>(mut paths: impl Iterator<Item = &'p Path>) -> Option<bool> {
     let state = |path: &Path| match path.addresses {
         Some((there, answer)) if path.open => (there == answer).then_some(true),
         _ => Some(path.open),
@@ -460,14 +468,14 @@ fn paths_and_requests_always_agree() {
         };
         let execs = used("admin", "exec");
         let flows = |text: &'static str| after.iter().filter(move |path| path.to.contains(text));
-        let alike = all_alike(flows("kubelet (exec, logs)"));
+        let alike = common_state(flows("kubelet (exec, logs)"));
         if let Some(open) = alike.filter(|_| path.open && ready_at_the_end(&record) == 12.0) {
             let fails = failed(&execs, "5xx") > 0;
             assert!(if open { execs.succeeded > 0 && !fails } else { execs.succeeded == 0 }, "{} {execs:?}", what());
             saw("exec", open);
         }
         let applies = used("ci", "apply");
-        if let (Some(open), Some([_, median, ..])) = (all_alike(flows("webhook guard")), applies.latency_s) {
+        if let (Some(open), Some([_, median, ..])) = (common_state(flows("webhook guard")), applies.latency_s) {
             assert_eq!(open, median < 1.0, "{} {applies:?}", what());
             saw("webhook", open);
         }
@@ -491,7 +499,7 @@ fn paths_and_requests_always_agree() {
 /// (<https://kubernetes.io/docs/reference/access-authn-authz/extensible-admission-controllers/>).
 #[test]
 fn webhooks_are_called_over_the_interface_of_their_server() {
-    let mut story = story(6).with_externals().placed("b,c", "a", "c").minutes(30);
+    let mut story = base_scenario(6).with_external_clients().pin_control_plane("b,c", "a", "c").minutes(30);
     story.plan.webhooks.push(Webhook {
         name: "guard".to_owned(),
         rules: WebhookRules::All,
@@ -513,7 +521,7 @@ fn webhooks_are_called_over_the_interface_of_their_server() {
 #[test]
 fn webhook_access_depends_on_the_node_of_its_pod() {
     for (open, closed) in [(true, true), (false, false), (true, false)] {
-        let mut story = with_every_place(BOTH, true).minutes(20);
+        let mut story = with_all_locations(BOTH, true).minutes(20);
         let network = &mut story.plan.cluster.network;
         let guarded = |network: &mut Network, name: &str, opens: bool| {
             let all = Rule::port(Network::KUBELET_PORT, Peer::Group(Network::CLUSTER_GROUP));
@@ -538,7 +546,7 @@ fn webhook_access_depends_on_the_node_of_its_pod() {
         story.plan.clients.push(Client {
             name: "ci".to_owned(),
             class: ExternalClient::Ci,
-            place: ClientPlace::Internet(ip("198.51.100.1")),
+            place: ClientLocation::Internet(ip("198.51.100.1")),
             count: 1,
             oidc: false,
         });
@@ -555,7 +563,7 @@ fn webhook_access_depends_on_the_node_of_its_pod() {
 }
 
 /// Converts the cluster to eksctl's IPv6 layout, whose private subnets route to an egress-only gateway.
-fn in_ipv6(mut scenario: Story, mode: (bool, bool), cidrs: &[&str]) -> Story {
+fn in_ipv6(mut scenario: TestScenario, mode: (bool, bool), cidrs: &[&str]) -> TestScenario {
     let layout = VpcLayout { family: Family::IPv6, access: access(mode, cidrs), ..VpcLayout::default() };
     let zones = scenario.plan.cluster.zones.clone();
     scenario.plan.cluster.network = Network::new(&zones, &layout);
@@ -570,7 +578,7 @@ fn in_ipv6(mut scenario: Story, mode: (bool, bool), cidrs: &[&str]) -> Story {
 fn nodes_of_an_ipv6_cluster_reach_the_public_endpoint_without_a_nat_gateway() {
     let loss = Change::NatLoss { zone: None, lasts: None };
     let after_loss = |cidrs: &[&str]| {
-        let scenario = in_ipv6(story(6), PUBLIC, cidrs).at(5, loss.clone()).minutes(20);
+        let scenario = in_ipv6(base_scenario(6), PUBLIC, cidrs).at(5, loss.clone()).minutes(20);
         let path = path(&run_to(&scenario, 4), "nodes of", "API endpoint (kubelet, kube-proxy)");
         (path, ready_at_the_end(&scenario.record()))
     };
@@ -587,7 +595,7 @@ fn nodes_of_an_ipv6_cluster_reach_the_public_endpoint_without_a_nat_gateway() {
 /// Pods and nodes use IPv6 addresses, but a rule for an IPv4 address still admits its host.
 #[test]
 fn ipv6_cluster_paths_use_ipv6_addresses() {
-    let mut scenario = with_admin_host(in_ipv6(story(6), PRIVATE, &[]));
+    let mut scenario = with_admin_host(in_ipv6(base_scenario(6), PRIVATE, &[]));
     scenario.plan.cluster.network.allow_extra_cidr("192.168.1.100/32".parse().expect("a range"));
     let run = run_to(&scenario, 1);
     for (from, to) in [("control plane", "kubelet"), ("pods of", "kubernetes Service"), ("pods of", "DNS")] {
@@ -606,7 +614,8 @@ fn ipv6_cluster_paths_use_ipv6_addresses() {
 fn path_of_a_host_with_stale_dns_uses_the_stale_record() {
     let switch = Change::EndpointAccess { access: access(PRIVATE, &[]) };
     for fraction in ["0", "1"] {
-        let mut scenario = with_admin_host(story(6)).set("dns.stuck_share", fraction).at(5, switch.clone()).minutes(60);
+        let mut scenario =
+            with_admin_host(base_scenario(6)).set("dns.stuck_share", fraction).at(5, switch.clone()).minutes(60);
         scenario.plan.cluster.network.allow_extra_cidr("192.168.1.100/32".parse().expect("a range"));
         scenario.plan.warm_up = SimDuration::from_mins(50);
         let path = path(&run_to(&scenario, 55), "admin host", "API endpoint");
@@ -623,12 +632,13 @@ fn path_of_a_host_with_stale_dns_uses_the_stale_record() {
 fn locking_out_all_nodes_evicts_no_pods() {
     let misconfiguration = Change::EndpointAccess { access: access(PUBLIC, &["198.51.100.1/32"]) };
     let repair = Change::EndpointAccess { access: access(PUBLIC, &["198.51.100.1/32", "203.0.113.1/32"]) };
-    let locked_out = with_private_nodes(story(9), NatMode::Single).with_externals().at(10, misconfiguration);
+    let locked_out =
+        with_private_nodes(base_scenario(9), NatMode::Single).with_external_clients().at(10, misconfiguration);
     let record = locked_out.clone().minutes(40).record();
     assert_eq!(ready_at_the_end(&record), 0.0);
-    assert_eq!(measure(&record, "pods.evicted"), 0.0);
-    assert_eq!(measure(&record, "workload.availability"), 1.0, "kube-proxies keep their last rules");
-    assert!(fact(&record, "publicAccessCidrs does not include 203.0.113.1").is_some());
+    assert_eq!(metric_value(&record, "pods.evicted"), 0.0);
+    assert_eq!(metric_value(&record, "workload.availability"), 1.0, "kube-proxies keep their last rules");
+    assert!(find_timeline_event(&record, "publicAccessCidrs does not include 203.0.113.1").is_some());
     let repaired = locked_out.at(40, repair).minutes(75).record();
     assert_eq!(ready_at_the_end(&repaired), 9.0);
 }
@@ -637,7 +647,7 @@ fn locking_out_all_nodes_evicts_no_pods() {
 /// replacements.
 #[test]
 fn locking_out_some_nodes_evicts_their_pods() {
-    let mut half = with_private_nodes(story(4), NatMode::Single);
+    let mut half = with_private_nodes(base_scenario(4), NatMode::Single);
     let zones = half.plan.cluster.node_groups[0].zones.clone();
     let mut public = half.plan.cluster.node_groups[0].clone();
     public.name = "public".to_owned();
@@ -650,15 +660,15 @@ fn locking_out_some_nodes_evicts_their_pods() {
     let misconfiguration = Change::EndpointAccess { access: access(PUBLIC, &["203.0.113.1/32"]) };
     let record = half.at(10, misconfiguration).minutes(60).record();
     assert_eq!(ready_at_the_end(&record), 4.0);
-    assert!(measure(&record, "pods.evicted") > 0.0);
-    assert!(measure(&record, "nodes.not_ready_falsely") >= 12.0, "the nodes are still running");
+    assert!(metric_value(&record, "pods.evicted") > 0.0);
+    assert!(metric_value(&record, "nodes.not_ready_falsely") >= 12.0, "the nodes are still running");
 }
 
 /// Private name resolution needs both of the VPC's DNS settings
 /// (awsdocs/amazon-eks-user-guide latest/ug/clusters/cluster-endpoint.adoc).
 #[test]
 fn nodes_resolve_the_public_addresses_without_dns_hostnames() {
-    let mut base = in_mode(story(3), BOTH);
+    let mut base = in_mode(base_scenario(3), BOTH);
     assert_eq!(run_to(&base, 1).open_connections("kubelet"), (0, 3));
     base.plan.cluster.network.dns.hostnames = false;
     assert_eq!(run_to(&base, 1).open_connections("kubelet"), (3, 0));
@@ -672,11 +682,11 @@ fn nodes_resolve_the_public_addresses_without_dns_hostnames() {
 #[test]
 fn failed_interface_stays_in_private_dns_until_eks_reacts() {
     let loss = Change::InterfaceLoss { zone: ZoneId(1), lasts: Some(SimDuration::from_mins(30)) };
-    let lost = in_mode(with_admin_host(story(6)), BOTH).placed("b,c", "a", "c").at(10, loss);
+    let lost = in_mode(with_admin_host(base_scenario(6)), BOTH).pin_control_plane("b,c", "a", "c").at(10, loss);
     let mut lost = lost.set("dns.stuck_share", "0").set("endpoint.interface_reaction", "200s").minutes(40);
     lost.plan.cluster.network.allow_extra_cidr("192.168.1.100/32".parse().expect("a range"));
     let record = lost.record();
-    let gone = fact(&record, "dns/private-withdrawn private").expect("EKS reacts");
+    let gone = find_timeline_event(&record, "dns/private-withdrawn private").expect("EKS reacts");
     assert_eq!(gone.first, at_minute(10) + SimDuration::from_secs(200));
     let gets = verb(&record, "admin", "get");
     assert_eq!(gets.sent, gets.succeeded, "the other address answers");
@@ -689,7 +699,7 @@ fn failed_interface_stays_in_private_dns_until_eks_reacts() {
 #[test]
 fn failed_api_server_leaves_the_service_when_its_lease_expires() {
     let lost = Change::ApiServerLoss { zone: Some(ZoneId(1)), lasts: None };
-    let story = story(6).placed("b,c", "a", "c").at(10, lost).minutes(20);
+    let story = base_scenario(6).pin_control_plane("b,c", "a", "c").at(10, lost).minutes(20);
     let mut run = run_to(&story, 10);
     let endpoints = |run: &Run| path(run, "pods of general in eu-west-1a", "kubernetes Service").addresses;
     run.run_until(at_minute(10) + SimDuration::from_secs(4)).expect("the run advances");
@@ -702,7 +712,8 @@ fn failed_api_server_leaves_the_service_when_its_lease_expires() {
 /// blocked.
 #[test]
 fn record_has_each_clients_location_and_blocked_periods() {
-    let lockout = with_admin_host(story(6)).at(10, Change::EndpointAccess { access: access(PRIVATE, &[]) }).minutes(40);
+    let lockout =
+        with_admin_host(base_scenario(6)).at(10, Change::EndpointAccess { access: access(PRIVATE, &[]) }).minutes(40);
     let record = lockout.record();
     let host = record.places.iter().find(|client| client.name == "admin host").expect("the client is recorded");
     assert_eq!(host.place, "on a host in public-eu-west-1a, 192.168.1.100, security groups admin-host");
@@ -726,8 +737,9 @@ fn record_has_each_clients_location_and_blocked_periods() {
 #[test]
 fn enabling_restricted_public_access_never_admits_unlisted_clients() {
     let open = Change::EndpointAccess { access: access(BOTH, &["198.51.100.7/32"]) };
-    let story = with_client(in_mode(story(3), PRIVATE), "stranger", ClientPlace::Internet(ip("198.51.100.9")));
-    let opened = with_client(story, "listed", ClientPlace::Internet(ip("198.51.100.7"))).at(10, open).minutes(40);
+    let story =
+        with_client(in_mode(base_scenario(3), PRIVATE), "stranger", ClientLocation::Internet(ip("198.51.100.9")));
+    let opened = with_client(story, "listed", ClientLocation::Internet(ip("198.51.100.7"))).at(10, open).minutes(40);
     for minute in [11, 12, 30] {
         let stranger = path(&run_to(&opened, minute), "stranger", "API endpoint");
         assert!(!stranger.open, "minute {minute}: {stranger:?}");
@@ -737,7 +749,7 @@ fn enabling_restricted_public_access_never_admits_unlisted_clients() {
 
 #[test]
 fn outbound_rules_apply_to_public_destinations() {
-    let mut closed = with_admin_host(story(3));
+    let mut closed = with_admin_host(base_scenario(3));
     let group = closed.plan.cluster.network.security_groups.len() - 1;
     let ssh = Rule::port(22, Peer::Cidr("10.0.0.0/8".parse().expect("a range")));
     closed.plan.cluster.network.security_groups[group].outbound = vec![ssh];
@@ -750,7 +762,8 @@ fn outbound_rules_apply_to_public_destinations() {
 #[test]
 fn an_interface_is_lost_until_the_last_of_its_faults_ends_and_its_server_stays_an_endpoint() {
     let loss = |minutes| Change::InterfaceLoss { zone: ZoneId(1), lasts: Some(SimDuration::from_mins(minutes)) };
-    let base = in_mode(story(3), BOTH).placed("b,c", "a", "c").set("endpoint.interface_reaction", "60s");
+    let base =
+        in_mode(base_scenario(3), BOTH).pin_control_plane("b,c", "a", "c").set("endpoint.interface_reaction", "60s");
     let lost = base.at(5, loss(20)).at(10, loss(5)).minutes(40);
     let names = |minute| path(&run_to(&lost, minute), "nodes of general in eu-west-1c", "API endpoint").addresses;
     assert_eq!((names(4), names(16), names(30)), (Some((2, 2)), None, Some((2, 2))), "one name is left, then both");
@@ -761,7 +774,7 @@ fn an_interface_is_lost_until_the_last_of_its_faults_ends_and_its_server_stays_a
 #[test]
 fn an_update_that_changes_nothing_is_refused() {
     let again = Change::EndpointAccess { access: access(PUBLIC, &["0.0.0.0/0"]) };
-    let record = story(3).at(10, again).minutes(20).record();
-    assert!(fact(&record, "rejected: the endpoint already has this access configuration").is_some());
-    assert!(fact(&record, "endpoint access update from").is_none());
+    let record = base_scenario(3).at(10, again).minutes(20).record();
+    assert!(find_timeline_event(&record, "rejected: the endpoint already has this access configuration").is_some());
+    assert!(find_timeline_event(&record, "endpoint access update from").is_none());
 }

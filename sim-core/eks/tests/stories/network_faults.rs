@@ -1,86 +1,94 @@
 //! Latency, packet loss and partitions between zones that still have power.
 
-use crate::story::{Story, at_minute, fact, failed, measure, story, value, verb};
+use crate::story::{
+    TestScenario, at_minute, base_scenario, failed, find_timeline_event, metric_value, optional_metric_value, verb,
+};
 use sim_eks::Record;
 use sim_eks::plan::{Change, Modes, ZoneId};
 use sim_kernel::{Law, SimDuration};
 
 const A: ZoneId = ZoneId(0);
 
-fn grey(nodes: u32, latency_s: f64, loss: f64) -> Story {
+fn impaired(nodes: u32, latency_s: f64, loss: f64) -> TestScenario {
     let lasts = Some(SimDuration::from_mins(30));
-    let baseline = story(nodes).placed("a,b", "b", "b").with_externals();
+    let baseline = base_scenario(nodes).pin_control_plane("a,b", "b", "b").with_external_clients();
     baseline.at(10, Change::ZoneImpairment { zone: A, latency: Law::constant(latency_s), loss, lasts })
 }
 
-fn cut(nodes: u32, internet: bool, seconds: u64) -> Story {
+fn cut(nodes: u32, internet: bool, seconds: u64) -> TestScenario {
     let lasts = Some(SimDuration::from_secs(seconds));
-    story(nodes).placed("b,c", "b", "b").at(10, Change::ZoneCut { zone: A, internet, lasts }).minutes(20)
+    base_scenario(nodes)
+        .pin_control_plane("b,c", "b", "b")
+        .at(10, Change::ZoneCut { zone: A, internet, lasts })
+        .minutes(20)
 }
 
 /// A gray failure degrades all clients a little but trips no failure detector.
 #[test]
 fn impaired_zone_slows_clients_without_tripping_failure_detection() {
-    let record = grey(60, 0.04, 0.03).record();
+    let record = impaired(60, 0.04, 0.03).record();
     for metric in ["nodes.not_ready", "nodes.tainted", "pods.evicted", "etcd.writes_lost"] {
-        assert_eq!(measure(&record, metric), 0.0, "{metric}");
+        assert_eq!(metric_value(&record, metric), 0.0, "{metric}");
     }
-    assert_eq!((value(&record, "etcd.election"), value(&record, "controllers.failover")), (None, None));
+    assert_eq!(
+        (optional_metric_value(&record, "etcd.election"), optional_metric_value(&record, "controllers.failover")),
+        (None, None)
+    );
     for verdict in ["unhealthy", "dns/withdrawn", "connection/given-up", "reset"] {
-        assert!(fact(&record, verdict).is_none(), "{verdict}");
+        assert!(find_timeline_event(&record, verdict).is_none(), "{verdict}");
     }
-    assert!(measure(&record, "api.availability") > 0.9999);
+    assert!(metric_value(&record, "api.availability") > 0.9999);
     let [impaired_zone, elsewhere] =
         ["struck_zone", "other_zones"].map(|zone| format!("api.latency.p99.kubelet.{zone}"));
-    let baseline = grey(60, 0.0, 0.0).record();
-    assert!(measure(&baseline, &impaired_zone) < 0.1, "{}", measure(&baseline, &impaired_zone));
-    assert!((0.2..1.5).contains(&measure(&record, &impaired_zone)), "{}", measure(&record, &impaired_zone));
-    assert!((0.2..1.5).contains(&measure(&record, &elsewhere)), "half of them connect through the zone");
+    let baseline = impaired(60, 0.0, 0.0).record();
+    assert!(metric_value(&baseline, &impaired_zone) < 0.1, "{}", metric_value(&baseline, &impaired_zone));
+    assert!((0.2..1.5).contains(&metric_value(&record, &impaired_zone)), "{}", metric_value(&record, &impaired_zone));
+    assert!((0.2..1.5).contains(&metric_value(&record, &elsewhere)), "half of them connect through the zone");
 }
 
 /// Latency raises the mean. The long tail comes from TCP's 200 ms retransmission timeout.
 #[test]
 fn packet_loss_raises_the_tail_and_latency_raises_the_mean() {
-    let latencies = |story: Story| {
+    let latencies = |story: TestScenario| {
         let record = story.record();
         let [mean, _, p99, _] = verb(&record, "kubelet", "renew node lease").latency_s.expect("renewals");
         (mean, p99)
     };
     let (baseline, slow, lossy) =
-        (latencies(grey(60, 0.0, 0.0)), latencies(grey(60, 0.04, 0.0)), latencies(grey(60, 0.0, 0.03)));
+        (latencies(impaired(60, 0.0, 0.0)), latencies(impaired(60, 0.04, 0.0)), latencies(impaired(60, 0.0, 0.03)));
     assert!(slow.0 > baseline.0 + 0.02 && slow.1 < 0.4, "{slow:?}: crossings of 40 ms each");
     // A commit also crosses the boundary up to twice, so latency raises every percentile, while loss raises the tail.
     assert!(lossy.0 < slow.0 && lossy.1 > 2.0 * baseline.1, "{lossy:?} against {slow:?}, calm {baseline:?}");
     assert!(lossy.1 / lossy.0 > 2.0 * slow.1 / slow.0, "{lossy:?} against {slow:?}: tail over mean");
-    let long_rto = latencies(grey(60, 0.0, 0.03).set("network.rto_min", "1s"));
+    let long_rto = latencies(impaired(60, 0.0, 0.03).set("network.rto_min", "1s"));
     assert!(long_rto.1 > lossy.1 + 0.7, "{long_rto:?}");
 }
 
 /// A lost SYN is retransmitted only after one second.
 #[test]
 fn a_lost_syn_costs_a_second() {
-    let slow = |story: Story| {
+    let slow = |story: TestScenario| {
         let record = story.record();
         verb(&record, "admin", "get").latency_s.expect("reads")[2]
     };
-    let baseline = slow(grey(3, 0.0, 0.0));
-    let lossy = slow(grey(3, 0.0, 0.03));
+    let baseline = slow(impaired(3, 0.0, 0.0));
+    let lossy = slow(impaired(3, 0.0, 0.03));
     assert!(
         lossy > baseline + 0.8,
         "every command dials, and one in twenty loses a SYN or its answer: {baseline} and {lossy}"
     );
-    assert!(slow(grey(3, 0.0, 0.03).set("connection.syn_retry", "100ms")) < lossy - 0.4);
+    assert!(slow(impaired(3, 0.0, 0.03).set("connection.syn_retry", "100ms")) < lossy - 0.4);
 }
 
 #[test]
 fn impairment_has_no_effect_if_zero_or_after_it_ends() {
-    let baseline = grey(60, 0.0, 0.0);
+    let baseline = impaired(60, 0.0, 0.0);
     let mut without = baseline.clone();
     without.plan.steps.clear();
     let (with, without) = (baseline.record(), without.record());
     assert_eq!(with.clients, without.clients);
     assert_eq!(with.series, without.series);
-    let record = grey(300, 0.04, 0.03).record();
+    let record = impaired(300, 0.04, 0.03).record();
     let p99 = record.series.iter().find(|series| series.name == "api.latency.p99.kubelet").expect("a series");
     let mean = |from: usize, to: usize| p99.values[from..to].iter().flatten().sum::<f64>() / (to - from) as f64;
     let [before, during, after] = [mean(30, 59), mean(61, 239), mean(245, 359)];
@@ -92,12 +100,15 @@ fn impairment_has_no_effect_if_zero_or_after_it_ends() {
 #[test]
 fn connections_resume_at_the_next_retransmission_after_a_short_partition() {
     let record = cut(300, true, 5).record();
-    assert!(fact(&record, "connection/given-up").is_none() && fact(&record, "reset").is_none());
+    assert!(
+        find_timeline_event(&record, "connection/given-up").is_none()
+            && find_timeline_event(&record, "reset").is_none()
+    );
     let renewals = verb(&record, "kubelet", "renew node lease");
     assert_eq!(failed(renewals, "timed out") + failed(renewals, "connection lost"), 0, "{renewals:?}");
     let longest = renewals.latency_s.expect("renewals")[3];
     assert!((6.19..6.4).contains(&longest), "{longest}");
-    assert_eq!(measure(&record, "nodes.not_ready"), 0.0);
+    assert_eq!(metric_value(&record, "nodes.not_ready"), 0.0);
 }
 
 /// A client closes its connection 45 s after its last read, whether the peer is partitioned or down. New connections
@@ -105,13 +116,13 @@ fn connections_resume_at_the_next_retransmission_after_a_short_partition() {
 #[test]
 fn long_partition_trips_the_read_idle_timeout_and_nodes_become_not_ready() {
     let record = cut(60, true, 300).record();
-    let given_up = fact(&record, "connection/given-up").expect("the read idle timeout fires");
+    let given_up = find_timeline_event(&record, "connection/given-up").expect("the read idle timeout fires");
     let after = given_up.first.saturating_since(at_minute(10)).as_secs_f64();
     assert!((35.0..46.0).contains(&after), "{after}");
     assert!(given_up.cause.is_some());
-    assert_eq!(measure(&record, "nodes.not_ready"), 20.0, "all nodes of the zone, and no others");
-    assert_eq!(measure(&record, "nodes.not_ready_falsely"), 20.0, "the nodes are still running");
-    let back = fact(&record, "node/ready-again eu-west-1a").expect("the nodes report again");
+    assert_eq!(metric_value(&record, "nodes.not_ready"), 20.0, "all nodes of the zone, and no others");
+    assert_eq!(metric_value(&record, "nodes.not_ready_falsely"), 20.0, "the nodes are still running");
+    let back = find_timeline_event(&record, "node/ready-again eu-west-1a").expect("the nodes report again");
     let later = back.first.saturating_since(at_minute(15)).as_secs_f64();
     assert!((0.0..60.0).contains(&later), "{later}");
 }
@@ -122,18 +133,22 @@ fn long_partition_trips_the_read_idle_timeout_and_nodes_become_not_ready() {
 fn partitioned_zone_leaves_dns_only_if_unreachable_or_unready() {
     let cut_with_readyz = |internet, readyz| {
         let lasts = Some(SimDuration::from_mins(10));
-        let baseline = story(3).placed("a,b", "b", "b").with_externals().minutes(30).set("nlb.check_readyz", readyz);
+        let baseline = base_scenario(3)
+            .pin_control_plane("a,b", "b", "b")
+            .with_external_clients()
+            .minutes(30)
+            .set("nlb.check_readyz", readyz);
         baseline.at(10, Change::ZoneCut { zone: A, internet, lasts }).record()
     };
     let cut = |internet| cut_with_readyz(internet, "true");
-    let gone = |record: &Record| fact(record, "dns/withdrawn eu-west-1a").map(|fact| fact.first);
+    let gone = |record: &Record| find_timeline_event(record, "dns/withdrawn eu-west-1a").map(|fact| fact.first);
     let outside = cut(true);
     let after = gone(&outside).expect("checked from outside").saturating_since(at_minute(10)).as_secs_f64();
     assert!((25.0..=70.0).contains(&after), "{after}");
-    let back = fact(&outside, "dns/listed eu-west-1a").expect("it comes back");
+    let back = find_timeline_event(&outside, "dns/listed eu-west-1a").expect("it comes back");
     assert!(back.first > at_minute(20), "{back:?}");
     let inside = cut(false);
-    let unready = fact(&inside, "nlb/unhealthy eu-west-1a").expect("asked for its readiness").first;
+    let unready = find_timeline_event(&inside, "nlb/unhealthy eu-west-1a").expect("asked for its readiness").first;
     assert!(gone(&inside).expect("no target is left there") > unready);
     assert_eq!(gone(&cut_with_readyz(false, "false")), None);
 }
@@ -143,7 +158,7 @@ fn partitioned_zone_leaves_dns_only_if_unreachable_or_unready() {
 fn partition_timeline_does_not_depend_on_tie_order_or_skipped_events() {
     let lasts = Some(SimDuration::from_secs(38));
     let second = Change::ZoneImpairment { zone: A, latency: Law::constant(0.01), loss: 0.1, lasts: None };
-    let scenario = cut(90, true, 5).with_externals().at(12, Change::ZoneCut { zone: A, internet: false, lasts });
+    let scenario = cut(90, true, 5).with_external_clients().at(12, Change::ZoneCut { zone: A, internet: false, lasts });
     let scenario = scenario.at(14, second);
     let plain = scenario.record();
     let silent = scenario.clone().mode(|modes| modes.probes_off = true).record();
@@ -162,12 +177,12 @@ fn partition_timeline_does_not_depend_on_tie_order_or_skipped_events() {
 #[test]
 fn fault_ends_before_another_starts_at_the_same_instant() {
     let minute = Some(SimDuration::from_mins(5));
-    let scenario = story(9).placed("a,b", "b", "b").minutes(30);
+    let scenario = base_scenario(9).pin_control_plane("a,b", "b", "b").minutes(30);
     let scenario = scenario.at(10, Change::ZonePowerLoss { zone: A, lasts: minute });
     let scenario = scenario.at(15, Change::ZonePowerLoss { zone: A, lasts: minute });
     for shuffled in 0..8 {
         let record = scenario.clone().seed(shuffled).mode(|modes| modes.shuffle_ties = true).record();
-        let failure = fact(&record, "zone/dark eu-west-1a").expect("twice");
+        let failure = find_timeline_event(&record, "zone/dark eu-west-1a").expect("twice");
         assert_eq!(
             (failure.first, failure.last),
             (at_minute(10), at_minute(10)),
@@ -182,7 +197,8 @@ fn fault_ends_before_another_starts_at_the_same_instant() {
 /// A run starts in steady state, so a fault in its first second finds each lease at a different phase.
 #[test]
 fn leases_start_at_different_renewal_phases() {
-    let mut scenario = story(3).placed("b,c", "a", "b").minutes(4).set("leader_election.informer_sync", "0s");
+    let mut scenario =
+        base_scenario(3).pin_control_plane("b,c", "a", "b").minutes(4).set("leader_election.informer_sync", "0s");
     scenario.plan.warm_up = SimDuration::from_secs(1);
     let at = sim_kernel::SimTime::ZERO + SimDuration::from_millis(500);
     for zone in [0, 2] {
@@ -190,8 +206,9 @@ fn leases_start_at_different_renewal_phases() {
         scenario.plan.steps.push(sim_eks::plan::Step { at, change });
     }
     let record = scenario.record();
-    let lease_lost_at =
-        |name: &str| fact(&record, &format!("{name} in eu-west-1b fails to renew")).expect("no quorum").first;
+    let lease_lost_at = |name: &str| {
+        find_timeline_event(&record, &format!("{name} in eu-west-1b fails to renew")).expect("no quorum").first
+    };
     let names = ["kube-controller-manager", "cloud-controller-manager", "kube-scheduler"];
     let mut times = names.map(lease_lost_at);
     times.sort_unstable();
@@ -204,9 +221,13 @@ fn leases_start_at_different_renewal_phases() {
 #[test]
 fn server_started_during_a_partition_calls_only_reachable_members() {
     let lasts = Some(SimDuration::from_mins(20));
-    let baseline = story(30).placed("b,c", "b", "c").with_externals().minutes(30).set("control_plane.repair", "false");
+    let baseline = base_scenario(30)
+        .pin_control_plane("b,c", "b", "c")
+        .with_external_clients()
+        .minutes(30)
+        .set("control_plane.repair", "false");
     let cut = baseline.at(5, Change::ZoneCut { zone: A, internet: true, lasts });
     let crashed = cut.at(10, Change::ApiServerCrash { zone: Some(ZoneId(1)) }).record();
-    let available = measure(&crashed, "api.availability.admin");
+    let available = metric_value(&crashed, "api.availability.admin");
     assert!(available > 0.97, "{available}");
 }

@@ -1,6 +1,6 @@
 //! The scheduler's search for a node.
 
-use crate::story::{deployment, story};
+use crate::story::{base_scenario, deployment};
 use sim_eks::ids::{NodeId, OfferingId, WorkloadId};
 use sim_eks::internal::{Placement, disk_pressure};
 use sim_eks::plan::{Deployment, ZoneId};
@@ -12,7 +12,7 @@ use sim_kernel::{Purpose, RunKey};
 fn search_finds_the_nodes_that_pass_the_filters() {
     const NODES: u32 = 150;
 
-    let mut plan = story(0).set("scheduler.percentage_of_nodes_to_score", "100").plan;
+    let mut plan = base_scenario(0).set("scheduler.percentage_of_nodes_to_score", "100").plan;
     plan.deployments = [900, 900, 400, 1_900]
         .map(|milli_cpu| Deployment { requests: Resources { milli_cpu, memory_mib: 128 }, ..deployment("web", 0) })
         .to_vec();

@@ -1,11 +1,11 @@
 //! Model limitations are reported only for the plans that they affect.
 
-use crate::story::story;
+use crate::story::base_scenario;
 use sim_eks::OMISSIONS;
 use sim_eks::plan::{AmiFamily, Change, Plan, ZoneId};
 
 /// Whether an omission that mentions `word` affects the plan.
-fn misses(plan: &Plan, word: &str) -> bool {
+fn has_omission(plan: &Plan, word: &str) -> bool {
     let all: Vec<&str> = OMISSIONS.iter().map(|omission| omission.what).filter(|what| what.contains(word)).collect();
     assert!(!all.is_empty(), "no omission names {word}");
     OMISSIONS.iter().any(|omission| omission.what.contains(word) && omission.matters_to(plan))
@@ -13,23 +13,25 @@ fn misses(plan: &Plan, word: &str) -> bool {
 
 #[test]
 fn omissions_of_unused_features_are_not_reported() {
-    let mut plan = story(3).plan;
+    let mut plan = base_scenario(3).plan;
     for word in
         ["Fargate", "NodePool", "webhook", "Windows", "rollback of a control plane", "partitioned zone", "indexed Jobs"]
     {
-        assert!(!misses(&plan, word), "{word}");
+        assert!(!has_omission(&plan, word), "{word}");
     }
     for word in ["warm pools", "application requests", "volumes that are not gp3"] {
-        assert!(misses(&plan, word), "{word}");
+        assert!(has_omission(&plan, word), "{word}");
     }
     plan.cluster.node_groups[0].managed = false;
     plan.cluster.node_groups[0].ami = AmiFamily::Windows;
-    assert!(!misses(&plan, "warm pools") && misses(&plan, "Windows") && misses(&plan, "lifecycle hooks"));
+    assert!(
+        !has_omission(&plan, "warm pools") && has_omission(&plan, "Windows") && has_omission(&plan, "lifecycle hooks")
+    );
 }
 
 #[test]
 fn faults_and_changes_add_their_omissions() {
     let cut = Change::ZoneCut { zone: ZoneId(0), internet: true, lasts: None };
-    assert!(misses(&story(3).at(5, cut).plan, "partitioned zone"));
-    assert!(misses(&story(3).at(5, Change::UpgradeControlPlane).plan, "rollback of a control plane"));
+    assert!(has_omission(&base_scenario(3).at(5, cut).plan, "partitioned zone"));
+    assert!(has_omission(&base_scenario(3).at(5, Change::UpgradeControlPlane).plan, "rollback of a control plane"));
 }

@@ -1,14 +1,14 @@
 //! Pod priority and preemption.
 
-use crate::story::{self, Story, deployment, fact, measure, story, verb};
+use crate::story::{self, TestScenario, base_scenario, deployment, find_timeline_event, metric_value, verb};
 use sim_eks::plan::{Amount, Change, Control, DisruptionBudget, SYSTEM_NODE_CRITICAL};
 use sim_eks::quantity::Resources;
 use sim_eks::record::Balance;
 
 /// Returns three nodes with 1,830m free, filled with 300m pods of two Deployments. Two 600m pods are added at
 /// minute 10.
-fn crowded(priority: i32) -> Story {
-    let mut crowded = story(3).minutes(20);
+fn crowded(priority: i32) -> TestScenario {
+    let mut crowded = base_scenario(3).minutes(20);
     let small = Resources { milli_cpu: 300, memory_mib: 64 };
     let urgent = Resources { milli_cpu: 600, memory_mib: 64 };
     let control = Control { priority, ..Control::default() };
@@ -24,11 +24,11 @@ fn crowded(priority: i32) -> Story {
 #[test]
 fn preemption_evicts_lower_priority_pods_and_avoids_budget_violations() {
     let record = crowded(1_000).record();
-    assert_eq!(measure(&record, "pods.preempted"), 4.0, "two small ones for each");
-    assert_eq!(measure(&record, "pods.pending.end"), 4.0, "the victims' replacements stay Pending");
+    assert_eq!(metric_value(&record, "pods.preempted"), 4.0, "two small ones for each");
+    assert_eq!(metric_value(&record, "pods.pending.end"), 4.0, "the victims' replacements stay Pending");
     assert_eq!(verb(&record, "controllers", "nominate node").succeeded, 2);
-    assert!(fact(&record, "pod/preempted web urgent").is_some());
-    assert!(fact(&record, "guarded pod is preempted").is_none());
+    assert!(find_timeline_event(&record, "pod/preempted web urgent").is_some());
+    assert!(find_timeline_event(&record, "guarded pod is preempted").is_none());
     assert!(record.balances.iter().all(Balance::holds), "{:#?}", record.balances);
     let series = record.series.iter().find(|series| series.name == "pods.serving").expect("a series");
     assert_eq!(series.values.last().copied().flatten(), Some(16.0), "14 small ones and the two");
@@ -37,18 +37,21 @@ fn preemption_evicts_lower_priority_pods_and_avoids_budget_violations() {
 #[test]
 fn equal_priority_and_policy_never_preempt_nothing() {
     let equal = crowded(0).record();
-    assert_eq!((measure(&equal, "pods.preempted"), measure(&equal, "pods.pending.end")), (0.0, 2.0));
+    assert_eq!((metric_value(&equal, "pods.preempted"), metric_value(&equal, "pods.pending.end")), (0.0, 2.0));
     let mut non_preempting = crowded(1_000);
     non_preempting.plan.deployments[2].control.never_preempts = true;
     let non_preempting = non_preempting.record();
-    assert_eq!((measure(&non_preempting, "pods.preempted"), measure(&non_preempting, "pods.pending.end")), (0.0, 2.0));
+    assert_eq!(
+        (metric_value(&non_preempting, "pods.preempted"), metric_value(&non_preempting, "pods.pending.end")),
+        (0.0, 2.0)
+    );
 }
 
 #[test]
 fn pod_that_fits_no_empty_node_preempts_nothing() {
     let mut large = crowded(1_000);
     large.plan.deployments[2].requests.milli_cpu = 2_000;
-    assert_eq!(measure(&large.record(), "pods.preempted"), 0.0);
+    assert_eq!(metric_value(&large.record(), "pods.preempted"), 0.0);
 }
 
 #[test]
@@ -62,13 +65,13 @@ fn node_critical_daemon_set_preempts_on_every_node() {
         ..Default::default()
     });
     let record = critical.record();
-    assert_eq!((measure(&record, "pods.daemons"), measure(&record, "pods.preempted")), (3.0, 3.0));
+    assert_eq!((metric_value(&record, "pods.daemons"), metric_value(&record, "pods.preempted")), (3.0, 3.0));
 }
 
 #[test]
 fn preemption_does_not_depend_on_tie_order() {
     let many = || {
-        let mut many = story(60).minutes(14);
+        let mut many = base_scenario(60).minutes(14);
         many.plan.deployments[0].requests.milli_cpu = 180;
         let control = Control { priority: 7, ..Control::default() };
         many.plan.deployments.push(sim_eks::plan::Deployment {
@@ -79,7 +82,7 @@ fn preemption_does_not_depend_on_tie_order() {
         many.at(10, Change::ScaleDeployment { deployment: 1, replicas: 50 })
     };
     let plain = many().record();
-    assert!(measure(&plain, "pods.preempted") >= 100.0, "{}", measure(&plain, "pods.preempted"));
+    assert!(metric_value(&plain, "pods.preempted") >= 100.0, "{}", metric_value(&plain, "pods.preempted"));
     let shuffled = many().mode(|modes| modes.shuffle_ties = true).record();
     assert_eq!(plain.measures, shuffled.measures);
 }

@@ -1,50 +1,50 @@
 //! Scenario tests for the rebalancing of an Auto Scaling group after a failed zone recovers.
 
-use crate::story::{Story, fact, measure, story};
+use crate::story::{TestScenario, base_scenario, find_timeline_event, metric_value};
 use sim_eks::Record;
 use sim_eks::plan::{Amount, Change, DisruptionBudget, ZoneId};
 use sim_kernel::SimDuration;
 
 /// Returns six nodes with thirty pods. Zone a is down from minute 10 to 40, and its two nodes are replaced in b and c.
-fn zone_returns() -> Story {
-    let mut story = story(6).zone_a_goes_dark().minutes(80);
+fn zone_returns() -> TestScenario {
+    let mut story = base_scenario(6).with_zone_a_outage().minutes(80);
     story.plan.deployments[0].replicas = 30;
     story
 }
 
-fn with_budget(mut story: Story) -> Story {
+fn with_budget(mut story: TestScenario) -> TestScenario {
     story.plan.deployments[0].control.budget = Some(DisruptionBudget::MinAvailable(Amount::Share(1.0)));
     story
 }
 
-fn self_managed(mut story: Story) -> Story {
+fn self_managed(mut story: TestScenario) -> TestScenario {
     story.plan.cluster.node_groups[0].managed = false;
     story
 }
 
 /// Returns the time in seconds of the timeline event that matches `text`.
 fn at(record: &Record, text: &str) -> f64 {
-    fact(record, text).unwrap_or_else(|| panic!("{text}: {:#?}", record.timeline)).first.as_secs_f64()
+    find_timeline_event(record, text).unwrap_or_else(|| panic!("{text}: {:#?}", record.timeline)).first.as_secs_f64()
 }
 
 #[test]
 fn rebalancing_launches_in_the_restored_zone_before_it_terminates_elsewhere() {
     for record in zone_returns().records(1..5) {
-        assert_eq!(measure(&record, "nodes.moved"), 2.0);
+        assert_eq!(metric_value(&record, "nodes.moved"), 2.0);
         let [restored, launched, terminated] =
             ["zone/lit", "launches 2 instances", "scale-in "].map(|text| at(&record, text));
         assert!((restored..restored + 300.0).contains(&launched), "{restored}, {launched}");
         assert!((20.0..32.1).contains(&(terminated - launched)), "the old one goes {} s later", terminated - launched);
-        assert_eq!(measure(&record, "pods.killed"), 0.0, "EKS drains the nodes of a managed group");
-        assert_eq!(measure(&record, "pods.pending.end"), 0.0);
+        assert_eq!(metric_value(&record, "pods.killed"), 0.0, "EKS drains the nodes of a managed group");
+        assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
     }
 }
 
 #[test]
 fn group_stays_unbalanced_if_rebalancing_is_disabled() {
     let record = zone_returns().set("node_group.rebalance", "false").record();
-    assert_eq!(measure(&record, "nodes.moved"), 0.0);
-    assert!(fact(&record, "scale-in ").is_none());
+    assert_eq!(metric_value(&record, "nodes.moved"), 0.0);
+    assert!(find_timeline_event(&record, "scale-in ").is_none());
 }
 
 #[test]
@@ -52,16 +52,16 @@ fn small_group_at_maximum_size_moves_one_instance_at_a_time() {
     let mut full = zone_returns();
     full.plan.cluster.node_groups[0].max = 6;
     let record = full.record();
-    assert_eq!(measure(&record, "nodes.moved"), 2.0);
-    assert!(fact(&record, "launches 2 instances").is_none());
-    assert_eq!(fact(&record, "group/rebalances 1").expect("one by one").count, 2);
+    assert_eq!(metric_value(&record, "nodes.moved"), 2.0);
+    assert!(find_timeline_event(&record, "launches 2 instances").is_none());
+    assert_eq!(find_timeline_event(&record, "group/rebalances 1").expect("one by one").count, 2);
 }
 
 #[test]
 fn pdb_delays_a_managed_node_for_at_most_fifteen_minutes() {
     let record = with_budget(zone_returns()).record();
-    assert!(measure(&record, "evictions.refused") > 100.0);
-    assert!(measure(&record, "pods.killed") > 0.0);
+    assert!(metric_value(&record, "evictions.refused") > 100.0);
+    assert!(metric_value(&record, "pods.killed") > 0.0);
     let held = at(&record, "node/shuts-down") - at(&record, "scale-in ");
     assert!((900.0..901.0).contains(&held), "{held} s");
 }
@@ -70,9 +70,9 @@ fn pdb_delays_a_managed_node_for_at_most_fifteen_minutes() {
 fn self_managed_node_is_terminated_with_its_pods_regardless_of_pdbs() {
     for story in [zone_returns(), with_budget(zone_returns())] {
         let record = self_managed(story).record();
-        let [killed, refused] = ["pods.killed", "evictions.refused"].map(|name| measure(&record, name));
+        let [killed, refused] = ["pods.killed", "evictions.refused"].map(|name| metric_value(&record, name));
         assert!(killed >= 6.0 && refused == 0.0, "{killed} killed, {refused} refused");
-        assert_eq!(measure(&record, "pods.pending.end"), 0.0);
+        assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
     }
 }
 
@@ -80,7 +80,7 @@ fn self_managed_node_is_terminated_with_its_pods_regardless_of_pdbs() {
 #[test]
 fn retiring_node_does_not_restart_when_power_is_restored() {
     let short = Some(SimDuration::from_mins(1));
-    let mut story = with_budget(story(6)).minutes(30).at(10, Change::scaled_to(0, 3));
+    let mut story = with_budget(base_scenario(6)).minutes(30).at(10, Change::scaled_to(0, 3));
     for zone in (0..2).map(ZoneId) {
         story = story.at(12, Change::NodeLoss { zone, share: 1.0, lasts: short });
     }

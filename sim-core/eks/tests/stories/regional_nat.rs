@@ -1,29 +1,29 @@
 //! A regional NAT gateway, which serves the whole VPC and expands to new zones automatically.
 
-use crate::story::{Story, at_minute, fact, measure, story};
+use crate::story::{TestScenario, at_minute, base_scenario, find_timeline_event, metric_value};
 use sim_eks::Run;
 use sim_eks::plan::{Change, NatMode, ZoneId};
 use sim_kernel::SimDuration;
 use sim_study::Subject;
 
 /// Moves the cluster's nodes to private subnets behind NAT gateways.
-fn behind(mut scenario: Story, nat: NatMode) -> Story {
+fn behind_nat(mut scenario: TestScenario, nat: NatMode) -> TestScenario {
     let network = &mut scenario.plan.cluster.network;
     network.set_nat(nat);
     let zones = scenario.plan.cluster.node_groups[0].zones.clone();
     scenario.plan.cluster.node_groups[0].subnets = network.subnets_in(&zones, false);
-    scenario.placed("b,c", "b", "b")
+    scenario.pin_control_plane("b,c", "b", "b")
 }
 
 /// Returns a cluster with nodes and EKS interfaces in zones a and b, which adds a node in zone c at minute 10.
-fn growing_into_zone_c() -> Story {
-    let mut story = behind(story(2), NatMode::Regional);
+fn growing_into_zone_c() -> TestScenario {
+    let mut story = behind_nat(base_scenario(2), NatMode::Regional);
     story.plan.cluster.network.control_plane_subnets = vec![0, 1];
     story.at(10, Change::scaled_to(0, 3))
 }
 
 /// Returns the zone of the NAT gateway through which the nodes in zone c reach the API.
-fn way_out_of_zone_c(run: &Run) -> ZoneId {
+fn egress_zone_of_c(run: &Run) -> ZoneId {
     let paths = run.paths();
     let from_c = |path: &&sim_eks::Path| path.from.contains("nodes of general in eu-west-1c") && path.open;
     let mut hops = paths.iter().filter(from_c).flat_map(|path| &path.way);
@@ -35,12 +35,15 @@ fn new_zone_uses_another_zones_gateway_until_the_expansion_completes() {
     let story = growing_into_zone_c().set("nat.expansion_time", "20m");
     let mut run = story.start();
     run.run_until(at_minute(25)).expect("the run advances");
-    assert_eq!(way_out_of_zone_c(&run), ZoneId(0));
+    assert_eq!(egress_zone_of_c(&run), ZoneId(0));
     run.run_until(at_minute(40)).expect("the run advances");
-    assert_eq!(way_out_of_zone_c(&run), ZoneId(2));
+    assert_eq!(egress_zone_of_c(&run), ZoneId(2));
     let record = story.record();
-    assert!(fact(&record, "nat/sets-out eu-west-1c").is_some());
-    assert!(fact(&record, "the regional NAT gateway routes traffic from eu-west-1c through the same zone").is_some());
+    assert!(find_timeline_event(&record, "nat/sets-out eu-west-1c").is_some());
+    assert!(
+        find_timeline_event(&record, "the regional NAT gateway routes traffic from eu-west-1c through the same zone")
+            .is_some()
+    );
     let hours = record.bill.iter().find(|line| line.unit == "gateway-hours").expect("a gateway").quantity;
     assert!(
         (2.0 * 55.0 / 60.0 + 0.4..2.0 * 55.0 / 60.0 + 0.5).contains(&hours),
@@ -53,15 +56,15 @@ fn new_zone_uses_another_zones_gateway_until_the_expansion_completes() {
 fn zone_served_from_a_failed_zone_loses_egress_until_rerouted() {
     let story = growing_into_zone_c().set("nat.expansion_time", "3h").set("nat.reroute_time", "5m");
     let record = story.at(25, Change::ZonePowerLoss { zone: ZoneId(0), lasts: None }).record();
-    assert_eq!(measure(&record, "nodes.not_ready_falsely"), 1.0);
-    let moved = fact(&record, "nat/reroutes eu-west-1c eu-west-1b").expect("it does");
+    assert_eq!(metric_value(&record, "nodes.not_ready_falsely"), 1.0);
+    let moved = find_timeline_event(&record, "nat/reroutes eu-west-1c eu-west-1b").expect("it does");
     assert_eq!(moved.first, at_minute(25) + SimDuration::from_mins(5));
 }
 
 #[test]
 fn zone_failure_blocks_other_zones_egress_only_with_a_single_gateway() {
     let falsely_not_ready =
-        |nat| measure(&behind(story(6), nat).zone_a_goes_dark().record(), "nodes.not_ready_falsely");
+        |nat| metric_value(&behind_nat(base_scenario(6), nat).with_zone_a_outage().record(), "nodes.not_ready_falsely");
     let [single, each, regional] =
         [NatMode::Single, NatMode::HighlyAvailable, NatMode::Regional].map(falsely_not_ready);
     assert!(single >= 4.0, "the four nodes of the other zones lose their path to the API: {single}");

@@ -1,12 +1,12 @@
 //! Scheduling latency and throughput, pod traces, and unschedulable pods.
 
-use crate::story::{self, Story, deployment, measure, story, value, verb};
+use crate::story::{self, TestScenario, base_scenario, deployment, metric_value, optional_metric_value, verb};
 use sim_eks::plan::{Change, PodTrace, TracePod, ZoneId};
 use sim_eks::quantity::Resources;
 use sim_kernel::{Digest, SimDuration, SimTime};
 
 /// Adds a trace of `pods` pods that arrive at `per_second` from one second on, and each run for `duration` seconds.
-fn with_pods(mut story: Story, pods: u32, per_second: u32, duration: u64, milli_cpu: u64) -> Story {
+fn with_pods(mut story: TestScenario, pods: u32, per_second: u32, duration: u64, milli_cpu: u64) -> TestScenario {
     let first_shape = story.plan.deployments.len() as u32;
     let mut shape = deployment("trace", 0);
     shape.requests = Resources { milli_cpu, memory_mib: 64 };
@@ -23,8 +23,8 @@ fn with_pods(mut story: Story, pods: u32, per_second: u32, duration: u64, milli_
     story
 }
 
-fn idle(nodes: u32) -> Story {
-    let mut idle = story(nodes);
+fn idle(nodes: u32) -> TestScenario {
+    let mut idle = base_scenario(nodes);
     idle.plan.deployments = vec![deployment("web", 0)];
     idle
 }
@@ -32,7 +32,7 @@ fn idle(nodes: u32) -> Story {
 #[test]
 fn each_pod_of_a_trace_is_created_bound_started_finished_and_deleted_by_requests() {
     let record = with_pods(idle(6), 200, 2, 30, 100).minutes(10).record();
-    assert_eq!(measure(&record, "pods.finished"), 200.0);
+    assert_eq!(metric_value(&record, "pods.finished"), 200.0);
     for (class, name, count) in [
         ("submitter", "submit pod", 200),
         ("controllers", "bind pod", 200),
@@ -41,7 +41,7 @@ fn each_pod_of_a_trace_is_created_bound_started_finished_and_deleted_by_requests
     ] {
         assert_eq!(verb(&record, class, name).succeeded, count, "{name}");
     }
-    assert_eq!(measure(&record, "pods.pending.end"), 0.0);
+    assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
     assert!(record.balances.iter().all(sim_eks::record::Balance::holds), "{:#?}", record.balances);
 }
 
@@ -49,18 +49,21 @@ fn each_pod_of_a_trace_is_created_bound_started_finished_and_deleted_by_requests
 fn pending_pods_get_the_resources_of_finished_pods() {
     // Three nodes of 1,830 free millicores hold three pods of 1,000; each batch of three runs for a minute.
     let record = with_pods(idle(3), 9, 1_000, 60, 1_000).minutes(10).record();
-    assert_eq!(measure(&record, "pods.finished"), 9.0);
+    assert_eq!(metric_value(&record, "pods.finished"), 9.0);
     let fits = with_pods(idle(3), 3, 1_000, 60, 1_000).minutes(10).record();
-    assert!(value(&fits, "scheduler.latency.p99").is_some_and(|latency| latency < 0.2));
-    assert!(story::fact(&record, "pod/no-room").is_some() && story::fact(&fits, "pod/no-room").is_none());
+    assert!(optional_metric_value(&fits, "scheduler.latency.p99").is_some_and(|latency| latency < 0.2));
+    assert!(
+        story::find_timeline_event(&record, "pod/no-room").is_some()
+            && story::find_timeline_event(&fits, "pod/no-room").is_none()
+    );
 }
 
 #[test]
 fn bare_pods_of_a_failed_zone_are_not_replaced() {
     let lost = Change::ZonePowerLoss { zone: ZoneId(0), lasts: None };
     let record = with_pods(idle(6), 60, 10, 100_000, 100).at(1, lost).minutes(30).record();
-    assert_eq!(measure(&record, "pods.recreated"), 60.0, "created once each, by the client");
-    assert!(measure(&record, "pods.evicted") > 0.0);
+    assert_eq!(metric_value(&record, "pods.recreated"), 60.0, "created once each, by the client");
+    assert!(metric_value(&record, "pods.evicted") > 0.0);
     assert!(record.balances.iter().all(sim_eks::record::Balance::holds), "{:#?}", record.balances);
 }
 
@@ -81,22 +84,22 @@ fn a_thousand_pods_are_bound_at_the_rate_of_the_schedulers_client() {
         let burst = with_pods(idle(60), 1_000, 100_000, 3_600, 50).set("api_server.cores", "64");
         burst.set("flow_control.seats", "100000").set("scheduler.qps", qps).minutes(2).record()
     };
-    let slow = measure(&burst("50"), "scheduler.latency.p99");
+    let slow = metric_value(&burst("50"), "scheduler.latency.p99");
     assert!((17.0..18.6).contains(&slow), "{slow} s for the 990th of 1,000 with a burst of 100 and 50/s");
-    assert!(measure(&burst("10000"), "scheduler.latency.p99") < 2.0);
+    assert!(metric_value(&burst("10000"), "scheduler.latency.p99") < 2.0);
 }
 
 #[test]
 fn churn_replaces_pods_at_its_rate_and_keeps_their_number() {
-    let mut churned = story(30).minutes(10);
+    let mut churned = base_scenario(30).minutes(10);
     churned.plan.churn = 4.0;
     churned.plan.warm_up = SimDuration::from_secs(0);
     let record = churned.record();
     let deleted = verb(&record, "submitter", "delete any pod").succeeded;
     assert_eq!(deleted, 1_200, "half of four a second, for ten minutes");
-    assert!((measure(&record, "pods.recreated") - 1_200.0).abs() < 10.0);
-    assert!(measure(&record, "pods.start.p99.worst") < 5.0, "the service level");
-    assert!(measure(&record, "pods.pending.end") < 5.0);
+    assert!((metric_value(&record, "pods.recreated") - 1_200.0).abs() < 10.0);
+    assert!(metric_value(&record, "pods.start.p99.worst") < 5.0, "the service level");
+    assert!(metric_value(&record, "pods.pending.end") < 5.0);
     let shuffled = churned.mode(|modes| modes.shuffle_ties = true).record();
     assert_eq!(record.measures, shuffled.measures);
 }

@@ -1,12 +1,12 @@
 //! Settings that change during a run or disable a mechanism, and per-component metrics.
 
-use crate::story::{Story, deployment, measure, story, verb};
+use crate::story::{TestScenario, base_scenario, deployment, metric_value, verb};
 use sim_eks::plan::{Change, Selection, WorkloadCall, WorkloadClient};
 use sim_kernel::SimDuration;
 
 /// Returns a one-minute scenario with three nodes and an operator that sends `qps` requests per second.
-fn with_operator(does: WorkloadCall, workers: u32, qps: u64) -> Story {
-    let mut scenario = story(3).minutes(1);
+fn with_operator(does: WorkloadCall, workers: u32, qps: u64) -> TestScenario {
+    let mut scenario = base_scenario(3).minutes(1);
     scenario.plan.warm_up = SimDuration::ZERO;
     scenario.plan.workloads.push(WorkloadClient {
         name: "operator".to_owned(),
@@ -26,10 +26,10 @@ fn with_operator(does: WorkloadCall, workers: u32, qps: u64) -> Story {
 #[test]
 fn new_pods_with_a_higher_priority_preempt() {
     let preempted = |priority| {
-        let mut scenario = story(3).minutes(10).at(6, Change::SetPriority { deployment: 1, priority });
+        let mut scenario = base_scenario(3).minutes(10).at(6, Change::SetPriority { deployment: 1, priority });
         scenario.plan.deployments = vec![deployment("batch", 3), deployment("urgent", 0)];
         scenario.plan.deployments.iter_mut().for_each(|workload| workload.requests.milli_cpu = 1_500);
-        measure(&scenario.at(7, Change::ScaleDeployment { deployment: 1, replicas: 2 }).record(), "pods.preempted")
+        metric_value(&scenario.at(7, Change::ScaleDeployment { deployment: 1, replicas: 2 }).record(), "pods.preempted")
     };
     assert_eq!([0, 1_000].map(preempted), [0.0, 2.0]);
 }
@@ -38,10 +38,12 @@ fn new_pods_with_a_higher_priority_preempt() {
 fn changed_watch_delay_applies_from_its_step() {
     let lag = |minute| {
         let slower = Change::SetParameter { path: "api_server.watch_delay".to_owned(), value: "2s".to_owned() };
-        let mut scenario =
-            story(3).minutes(10).at(7, Change::ScaleDeployment { deployment: 0, replicas: 40 }).at(minute, slower);
+        let mut scenario = base_scenario(3)
+            .minutes(10)
+            .at(7, Change::ScaleDeployment { deployment: 0, replicas: 40 })
+            .at(minute, slower);
         scenario.plan.steps.sort_by_key(|step| step.at);
-        measure(&scenario.record(), "api.watch_lag.p99")
+        metric_value(&scenario.record(), "api.watch_lag.p99")
     };
     assert!((lag(6) - 2.0).abs() < 0.1 && lag(9) < 0.1, "{} {}", lag(6), lag(9));
 }
@@ -51,8 +53,8 @@ fn without_priority_and_fairness_a_flood_of_writes_takes_the_seats_of_kubelets()
     let kubelets = |enabled| {
         let scenario =
             with_operator(WorkloadCall::Update, 200, 1_000).set("flow_control.seats", "30").set("etcd.fsync", "100ms");
-        let scenario = scenario.placed("a,b", "a", "a").set("flow_control.enabled", enabled);
-        measure(&scenario.record(), "api.availability.kubelet")
+        let scenario = scenario.pin_control_plane("a,b", "a", "a").set("flow_control.enabled", enabled);
+        metric_value(&scenario.record(), "api.availability.kubelet")
     };
     assert!(kubelets("true") == 1.0 && kubelets("false") < 0.9, "{}", kubelets("false"));
 }
@@ -62,7 +64,7 @@ fn uncached_lists_increase_etcd_cpu_load() {
     let load = |cached| {
         let mut scenario = with_operator(WorkloadCall::List, 4, 5).set("api_server.lists_from_cache", cached);
         scenario = scenario.set("object_bytes.pod", "100000");
-        measure(&scenario.record(), "limit.etcd.cpu")
+        metric_value(&scenario.record(), "limit.etcd.cpu")
     };
     assert!(load("false") > 2.0 * load("true"), "{} against {}", load("false"), load("true"));
 }
@@ -73,7 +75,7 @@ fn created_objects_outlast_a_compaction_and_replaced_ones_do_not() {
         let scenario = with_operator(does, 1, 5).minutes(10).set("object_bytes.applied", "100000");
         let record = scenario.set("etcd.compaction_interval", "1m").record();
         assert!(verb(&record, "workload", name).succeeded > 2_900);
-        measure(&record, "etcd.database_gb")
+        metric_value(&record, "etcd.database_gb")
     };
     // 3,000 objects of 100 kB, against the revisions of two minutes.
     let more = size(WorkloadCall::Create, "create") - size(WorkloadCall::Update, "update");
@@ -83,11 +85,11 @@ fn created_objects_outlast_a_compaction_and_replaced_ones_do_not() {
 #[test]
 fn a_wider_spread_of_election_timeouts_makes_elections_longer() {
     let mean = |spread| {
-        let lost = story(3)
+        let lost = base_scenario(3)
             .minutes(7)
             .set("etcd.election_spread", spread)
             .at(6, Change::EtcdMemberLoss { zone: None, lasts: None });
-        lost.records(0..20).iter().map(|record| measure(record, "etcd.election")).sum::<f64>() / 20.0
+        lost.records(0..20).iter().map(|record| metric_value(record, "etcd.election")).sum::<f64>() / 20.0
     };
     // The first of two followers times out after the election timeout plus a third of the spread. The standard error is
     // 0.05 times the spread.
@@ -96,15 +98,17 @@ fn a_wider_spread_of_election_timeouts_makes_elections_longer() {
 
 #[test]
 fn etcd_latency_follows_fsync_time() {
-    let record = story(3).minutes(8).set("etcd.fsync", "20ms").record();
-    let write = measure(&record, "etcd.write.p50");
-    assert!(write > 0.02 && write < measure(&record, "api.latency.p50.kubelet"), "{write}");
-    assert!(measure(&record, "etcd.read.p99") < measure(&record, "etcd.write.p99"));
+    let record = base_scenario(3).minutes(8).set("etcd.fsync", "20ms").record();
+    let write = metric_value(&record, "etcd.write.p50");
+    assert!(write > 0.02 && write < metric_value(&record, "api.latency.p50.kubelet"), "{write}");
+    assert!(metric_value(&record, "etcd.read.p99") < metric_value(&record, "etcd.write.p99"));
 }
 
 /// Ten pods need two interfaces of ten addresses, and a third is kept warm.
 #[test]
 fn node_allocates_whole_enis_unless_warm_ip_target_is_set() {
-    let held = |warm| measure(&story(3).minutes(6).set("vpc_cni.warm_ip_target", warm).record(), "nodes.addresses.max");
+    let held = |warm| {
+        metric_value(&base_scenario(3).minutes(6).set("vpc_cni.warm_ip_target", warm).record(), "nodes.addresses.max")
+    };
     assert_eq!(["0", "2"].map(held), [30.0, 14.0]);
 }

@@ -1,13 +1,13 @@
 //! Scenario tests for Spot interruptions and mixed instances groups.
 
-use crate::story::{Story, at_minute, fact, measure, story};
+use crate::story::{TestScenario, at_minute, base_scenario, find_timeline_event, metric_value};
 use sim_eks::Record;
 use sim_eks::plan::{AmiFamily, Change, Mix, Offering};
 use sim_kernel::SimDuration;
 
 /// Returns a nine-node Spot group with forty pods. EC2 reclaims a third of the nodes at minute 10.
-fn reclaimed(managed: bool) -> Story {
-    let mut story = story(9).minutes(30);
+fn reclaimed(managed: bool) -> TestScenario {
+    let mut story = base_scenario(9).minutes(30);
     story.plan.deployments[0].replicas = 40;
     let group = &mut story.plan.cluster.node_groups[0];
     (group.managed, group.offerings[0].spot) = (managed, true);
@@ -15,17 +15,17 @@ fn reclaimed(managed: bool) -> Story {
 }
 
 fn minutes_until(record: &Record, text: &str) -> f64 {
-    let found = fact(record, text).unwrap_or_else(|| panic!("{text}: {:#?}", record.timeline));
+    let found = find_timeline_event(record, text).unwrap_or_else(|| panic!("{text}: {:#?}", record.timeline));
     found.first.saturating_since(at_minute(10)).as_secs_f64() / 60.0
 }
 
 #[test]
 fn managed_group_drains_and_replaces_interrupted_instances_immediately() {
     let record = reclaimed(true).record();
-    assert!(fact(&record, "spot/notice EC2 3 9").is_some());
+    assert!(find_timeline_event(&record, "spot/notice EC2 3 9").is_some());
     assert!(minutes_until(&record, "instance/replaced") < 0.1);
-    assert_eq!(measure(&record, "pods.killed"), 0.0, "all leave within two minutes");
-    assert_eq!((measure(&record, "nodes.launched"), measure(&record, "pods.pending.end")), (3.0, 0.0));
+    assert_eq!(metric_value(&record, "pods.killed"), 0.0, "all leave within two minutes");
+    assert_eq!((metric_value(&record, "nodes.launched"), metric_value(&record, "pods.pending.end")), (3.0, 0.0));
 }
 
 #[test]
@@ -34,7 +34,7 @@ fn self_managed_group_ignores_the_interruption_notice() {
     let gone = minutes_until(&record, "node/shuts-down");
     assert!((1.99..2.1).contains(&gone), "after the notice: {gone}");
     assert!(minutes_until(&record, "instance launched") >= 1.99);
-    assert_eq!(measure(&record, "pods.pending.end"), 0.0);
+    assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
 }
 
 /// awslabs/amazon-eks-ami nodeadm/internal/kubelet/config.go: shutdownGracePeriod, since Kubernetes 1.34.
@@ -45,8 +45,8 @@ fn amazon_linux_2023_shuts_pods_down_gracefully_since_1_34() {
         story.plan.cluster.version.minor = minor;
         story.plan.cluster.node_groups[0].ami = ami;
         let record = story.record();
-        assert_eq!(measure(&record, "pods.pending.end"), 0.0);
-        (fact(&record, "pods/killed").is_some(), measure(&record, "workload.connections.failed"))
+        assert_eq!(metric_value(&record, "pods.pending.end"), 0.0);
+        (find_timeline_event(&record, "pods/killed").is_some(), metric_value(&record, "workload.connections.failed"))
     };
     let (old, graceful, other) =
         (lost(33, AmiFamily::AmazonLinux2023), lost(34, AmiFamily::AmazonLinux2023), lost(34, AmiFamily::Bottlerocket));
@@ -58,7 +58,7 @@ fn amazon_linux_2023_shuts_pods_down_gracefully_since_1_34() {
 fn on_demand_instances_are_not_reclaimed() {
     let mut on_demand = reclaimed(true);
     on_demand.plan.cluster.node_groups[0].offerings[0].spot = false;
-    assert!(fact(&on_demand.record(), "spot/notice EC2 0 0").is_some());
+    assert!(find_timeline_event(&on_demand.record(), "spot/notice EC2 0 0").is_some());
 }
 
 #[test]
@@ -69,7 +69,7 @@ fn mixed_group_keeps_its_on_demand_base_and_percentage() {
     group.offerings.insert(0, on_demand);
     group.mix = Some(Mix { base: 2, percent: 25 });
     // The base of two and a quarter of the other seven, rounded up, are On-Demand.
-    assert!(fact(&mixed.record(), "spot/notice EC2 2 5").is_some());
+    assert!(find_timeline_event(&mixed.record(), "spot/notice EC2 2 5").is_some());
 }
 
 #[test]
@@ -77,11 +77,14 @@ fn spot_shortage_does_not_affect_on_demand_launches() {
     let lasts = Some(SimDuration::from_mins(10));
     let short = |spot| {
         let shortage = Change::CapacityShortage { zone: None, node_group: None, instance_type: None, spot, lasts };
-        let mut story = story(9).minutes(30).at(9, shortage);
+        let mut story = base_scenario(9).minutes(30).at(9, shortage);
         story.plan.deployments[0].replicas = 40;
         story.at(10, Change::scaled_to(0, 10)).record()
     };
-    assert!(fact(&short(true), "group/no-capacity").is_none() && fact(&short(false), "group/no-capacity").is_some());
+    assert!(
+        find_timeline_event(&short(true), "group/no-capacity").is_none()
+            && find_timeline_event(&short(false), "group/no-capacity").is_some()
+    );
 }
 
 /// A group with several types launches the second if the first is unavailable, and records that. With one type it
@@ -92,7 +95,7 @@ fn group_falls_back_to_the_next_available_instance_type() {
         let instance_type = Some("m5.large".to_owned());
         let shortage =
             Change::CapacityShortage { zone: None, node_group: None, instance_type, spot: false, lasts: None };
-        let mut story = story(9).minutes(30).at(9, shortage);
+        let mut story = base_scenario(9).minutes(30).at(9, shortage);
         let group = &mut story.plan.cluster.node_groups[0];
         let first = Offering { instance_type: "m5.large".to_owned(), ..group.offerings[0].clone() };
         let next = others.iter().map(|name| Offering { instance_type: (*name).to_owned(), ..first.clone() });
@@ -101,10 +104,13 @@ fn group_falls_back_to_the_next_available_instance_type() {
         story.at(10, Change::scaled_to(0, 12)).record()
     };
     let (alone, with_fallback) = (short(&[]), short(&["m5a.large", "m5n.large"]));
-    assert!(fact(&alone, "group/no-capacity").is_some() && fact(&alone, "instance launched").is_none());
     assert!(
-        fact(&with_fallback, "no capacity in any").is_none()
-            && fact(&with_fallback, "m5n.large instance launched").is_none()
+        find_timeline_event(&alone, "group/no-capacity").is_some()
+            && find_timeline_event(&alone, "instance launched").is_none()
+    );
+    assert!(
+        find_timeline_event(&with_fallback, "no capacity in any").is_none()
+            && find_timeline_event(&with_fallback, "m5n.large instance launched").is_none()
     );
     let launched = with_fallback.timeline.iter().filter(|fact| fact.text.contains("m5a.large instance launched"));
     assert_eq!(launched.map(|fact| fact.count).sum::<u64>(), 3);
@@ -121,30 +127,42 @@ fn rebalance_recommendation_lets_a_managed_group_replace_nodes_first() {
         story.record()
     };
     let early = recommended(900, true);
-    assert!(fact(&early, "spot/recommendation 3 9").is_some() && fact(&early, "spot/replaced").is_some());
+    assert!(
+        find_timeline_event(&early, "spot/recommendation 3 9").is_some()
+            && find_timeline_event(&early, "spot/replaced").is_some()
+    );
     // Excludes the launches for zone rebalancing.
-    let launched = measure(&early, "nodes.launched") - measure(&early, "nodes.moved");
-    assert_eq!((launched, measure(&early, "pods.killed")), (3.0, 0.0));
-    assert!(fact(&recommended(10, true), "spot/notice 3 3").is_some(), "no instance is Ready after 10 s");
-    assert!(fact(&recommended(900, false), "spot/notice 3 3").is_some(), "nobody looks after a self-managed group");
+    let launched = metric_value(&early, "nodes.launched") - metric_value(&early, "nodes.moved");
+    assert_eq!((launched, metric_value(&early, "pods.killed")), (3.0, 0.0));
+    assert!(
+        find_timeline_event(&recommended(10, true), "spot/notice 3 3").is_some(),
+        "no instance is Ready after 10 s"
+    );
+    assert!(
+        find_timeline_event(&recommended(900, false), "spot/notice 3 3").is_some(),
+        "nobody looks after a self-managed group"
+    );
 }
 
 /// Pods evicted by an interruption count as involuntarily lost until they serve elsewhere.
 #[test]
 fn recovery_time_includes_pods_evicted_by_an_interruption() {
-    let recovery = measure(&reclaimed(true).record(), "workload.recovery");
+    let recovery = metric_value(&reclaimed(true).record(), "workload.recovery");
     assert!((1.0..300.0).contains(&recovery), "{recovery}");
 }
 
 /// EC2 Auto Scaling user guide, mixed instances groups: scale-in keeps the proportions of the purchase options.
 #[test]
 fn mixed_group_keeps_its_on_demand_base_on_scale_in() {
-    let mut mixed = story(10).minutes(40).at(10, Change::scaled_to(0, 3));
+    let mut mixed = base_scenario(10).minutes(40).at(10, Change::scaled_to(0, 3));
     mixed.plan.deployments[0].replicas = 6;
     let group = &mut mixed.plan.cluster.node_groups[0];
     group.managed = false;
     group.offerings.push(Offering { spot: true, ..group.offerings[0].clone() });
     group.mix = Some(Mix { base: 2, percent: 50 });
     let left = mixed.at(30, Change::SpotReclaim { zone: None, node_group: None, share: 1.0, recommended: None });
-    assert!(fact(&left.record(), "spot/notice EC2 0 0").is_some(), "two, and half of the third, rounded up");
+    assert!(
+        find_timeline_event(&left.record(), "spot/notice EC2 0 0").is_some(),
+        "two, and half of the third, rounded up"
+    );
 }

@@ -1,13 +1,13 @@
 //! StatefulSets: ordinals, volumes that pin their pods to a zone, and the time that a pod waits for its volume.
 
-use crate::story::{Story, fact, measure, story, value, verb};
+use crate::story::{TestScenario, base_scenario, find_timeline_event, metric_value, optional_metric_value, verb};
 use sim_eks::Record;
 use sim_eks::plan::{Change, DisruptionBudget, WorkloadKind, ZoneId};
 use sim_kernel::SimDuration;
 
 /// Returns a cluster of `nodes` nodes in three zones, with a StatefulSet of `pods` pods that each have a volume.
-fn database(nodes: u32, pods: u32) -> Story {
-    let mut story = story(nodes).placed("b,c", "b", "b");
+fn database(nodes: u32, pods: u32) -> TestScenario {
+    let mut story = base_scenario(nodes).pin_control_plane("b,c", "b", "b");
     story.plan.deployments[0].name = "db".to_owned();
     story.plan.deployments[0].replicas = pods;
     story.plan.deployments[0].control.kind = WorkloadKind::StatefulSet;
@@ -16,12 +16,12 @@ fn database(nodes: u32, pods: u32) -> Story {
 }
 
 fn minutes(text: &str, record: &Record) -> f64 {
-    let event = fact(record, text).unwrap_or_else(|| panic!("no event {text}: {:#?}", record.timeline));
+    let event = find_timeline_event(record, text).unwrap_or_else(|| panic!("no event {text}: {:#?}", record.timeline));
     event.first.as_secs_f64() / 60.0
 }
 
 /// Returns the downtime of each lost pod in minutes, from the timeline events of its recovery.
-fn missed(record: &Record) -> Vec<f64> {
+fn downtimes(record: &Record) -> Vec<f64> {
     let recoveries = record.timeline.iter().filter(|event| event.text.contains("is Ready again in"));
     let minutes = |text: &str| {
         let missed = sim_eks::quantity::parse_duration(text.split(", ").last()?.split(' ').next()?).ok()?;
@@ -31,7 +31,7 @@ fn missed(record: &Record) -> Vec<f64> {
 }
 
 /// Stops half of the six nodes in zone a.
-fn three_nodes_die(story: Story) -> Story {
+fn three_nodes_die(story: TestScenario) -> TestScenario {
     story.at(10, Change::NodeLoss { zone: ZoneId(0), share: 0.5, lasts: None })
 }
 
@@ -47,7 +47,10 @@ fn a_volume_moves_with_its_pod_in_about_a_minute() {
         let pods = record.series.iter().find(|series| series.name == "pods.serving").expect("a series");
         let missing = pods.values.iter().flatten().map(|serving| 9.0 - serving).sum::<f64>() * 10.0;
         assert!((20.0..90.0).contains(&missing), "seconds without the pod: {missing}");
-        assert!(fact(&record, "is force-detached").is_none() && fact(&record, "force-deletes").is_none());
+        assert!(
+            find_timeline_event(&record, "is force-detached").is_none()
+                && find_timeline_event(&record, "force-deletes").is_none()
+        );
     }
 }
 
@@ -57,17 +60,18 @@ fn a_volume_moves_with_its_pod_in_about_a_minute() {
 fn volume_of_a_dead_node_is_force_detached_after_six_minutes() {
     let lost = three_nodes_die(database(18, 18)).minutes(60);
     let record = lost.clone().set("node_group.impaired_detection", "60s").record();
-    assert_eq!(measure(&record, "nodes.deleted"), 3.0, "their instances were terminated");
+    assert_eq!(metric_value(&record, "nodes.deleted"), 3.0, "their instances were terminated");
     let wait = minutes("volume/wait", &record);
     let forced = minutes("is force-detached: it was not unmounted in time", &record);
     assert!((5.9..6.2).contains(&(forced - wait)), "{wait} and {forced}");
-    let missed = missed(&record);
+    let missed = downtimes(&record);
     assert_eq!(missed.len(), 3, "{missed:?}");
     assert!(missed.iter().all(|minutes| (7.5..11.0).contains(minutes)), "{missed:?}");
-    let recoveries = fact(&record, "stateful/back eu-west-1a").expect("there are other nodes in the zone");
+    let recoveries =
+        find_timeline_event(&record, "stateful/back eu-west-1a").expect("there are other nodes in the zone");
     assert!(recoveries.cause.is_some());
     let short_wait = lost.set("node_group.impaired_detection", "60s").set("volumes.unmount_wait", "1m").record();
-    assert!(self::missed(&short_wait).iter().all(|minutes| (2.5..6.0).contains(minutes)));
+    assert!(self::downtimes(&short_wait).iter().all(|minutes| (2.5..6.0).contains(minutes)));
 }
 
 /// While its Node exists, a pod that is stuck in Terminating is never replaced. After a force deletion the replacement
@@ -76,29 +80,29 @@ fn volume_of_a_dead_node_is_force_detached_after_six_minutes() {
 fn force_deletion_and_out_of_service_taint_release_stuck_pods() {
     let lost = || three_nodes_die(database(18, 18)).set("node_group.replace_instances", "false").minutes(60);
     let left_alone = lost().record();
-    assert_eq!((missed(&left_alone).len(), measure(&left_alone, "pods.recreated")), (0, 0.0));
+    assert_eq!((downtimes(&left_alone).len(), metric_value(&left_alone, "pods.recreated")), (0, 0.0));
     let forced = lost().at(20, Change::ForceDeletePods { deployment: 0 }).record();
     let out_of_service = lost().at(20, Change::OutOfService { zone: ZoneId(0), lasts: None }).record();
     for (record, min, max) in [(&forced, 16.0, 19.0), (&out_of_service, 10.1, 12.5)] {
-        let missed = missed(record);
+        let missed = downtimes(record);
         assert_eq!(missed.len(), 3, "{missed:?}");
         assert!(missed.iter().all(|minutes| (min..max).contains(minutes)), "{missed:?}");
     }
     assert!(
-        fact(&out_of_service, "force-detached: its node has the out-of-service taint")
+        find_timeline_event(&out_of_service, "force-detached: its node has the out-of-service taint")
             .is_some_and(|event| event.count == 1)
     );
     assert_eq!(verb(&out_of_service, "controllers", "put node out of service").succeeded, 3);
     // The taint does not wait for the toleration of 5 minutes.
     let early = lost().at(12, Change::OutOfService { zone: ZoneId(0), lasts: None }).record();
-    assert!(missed(&early).iter().all(|minutes| (2.1..4.5).contains(minutes)), "{:?}", missed(&early));
+    assert!(downtimes(&early).iter().all(|minutes| (2.1..4.5).contains(minutes)), "{:?}", downtimes(&early));
 }
 
 /// The pods of a failed zone are unschedulable because their volumes are there. They recover with the zone.
 #[test]
 fn a_volume_in_a_dead_zone_keeps_its_pod_pending() {
     let zone_outage = |gib| {
-        let mut story = database(9, 9).zone_a_goes_dark().minutes(80).set("node_group.power_return_spread", "10s");
+        let mut story = database(9, 9).with_zone_a_outage().minutes(80).set("node_group.power_return_spread", "10s");
         story.plan.deployments[0].control.volume_gib = gib;
         // Use one group per zone. Otherwise no node is launched in zone a once other zones have replaced its nodes.
         let groups = &mut story.plan.cluster.node_groups;
@@ -115,9 +119,9 @@ fn a_volume_in_a_dead_zone_keeps_its_pod_pending() {
     let (bound, free) = (zone_outage(Some(20)), zone_outage(None));
     let pending = minutes("pod/bound-to-zone eu-west-1a", &bound);
     assert!((11.0..40.0).contains(&pending), "{pending}");
-    let recovery = measure(&bound, "workload.recovery") / 60.0;
+    let recovery = metric_value(&bound, "workload.recovery") / 60.0;
     assert!((30.0..50.0).contains(&recovery), "with the zone: {recovery}");
-    let elsewhere = measure(&free, "workload.recovery") / 60.0;
+    let elsewhere = metric_value(&free, "workload.recovery") / 60.0;
     assert!(elsewhere < 25.0, "without volumes they run in other zones: {elsewhere}");
 }
 
@@ -128,7 +132,7 @@ fn a_volume_is_created_where_its_pod_is_placed() {
     let grown = database(9, 6).at(10, Change::ScaleDeployment { deployment: 0, replicas: 9 }).minutes(30);
     let slow = grown.clone().set("volumes.create_time", "60s").record();
     let record = grown.record();
-    assert_eq!(measure(&record, "pods.recreated"), 3.0);
+    assert_eq!(metric_value(&record, "pods.recreated"), 3.0);
     assert_eq!(verb(&record, "controllers", "attach volume").succeeded, 3);
     let serving = |record: &Record| {
         let series = record.series.iter().find(|series| series.name == "pods.serving").expect("a series");
@@ -161,15 +165,15 @@ fn a_rolling_update_takes_one_pod_after_another() {
     let updated = database(9, 9).set("volumes.mount_time", "2s").minutes(40);
     let updated = updated.at(10, Change::UpdateDeployment { deployment: 0 });
     let record = updated.clone().record();
-    assert_eq!(measure(&record, "pods.recreated"), 9.0);
+    assert_eq!(metric_value(&record, "pods.recreated"), 9.0);
     let serving = record.series.iter().find(|series| series.name == "pods.serving").expect("a series");
     assert!(serving.values.iter().flatten().all(|pods| *pods >= 7.0));
-    let duration = measure(&record, "deployments.rollout");
+    let duration = metric_value(&record, "deployments.rollout");
     assert!((9.0 * 31.0..9.0 * 90.0).contains(&duration), "at least nine grace periods: {duration}");
-    assert!(fact(&record, "deployment/rolled-out db").is_some_and(|event| event.cause.is_some()));
+    assert!(find_timeline_event(&record, "deployment/rolled-out db").is_some_and(|event| event.cause.is_some()));
     let mut without = updated;
     without.plan.deployments[0].control.volume_gib = None;
-    let faster = measure(&without.record(), "deployments.rollout");
+    let faster = metric_value(&without.record(), "deployments.rollout");
     assert!(
         faster + 9.0 * 1.9 < duration,
         "nine times a mount, and an attachment where the pod finds another node: {faster} and {duration}"
@@ -198,7 +202,7 @@ fn controller_failover_restarts_the_unmount_wait() {
         if let Some(minute) = at {
             lost = lost.at(minute, Change::ApiServerLoss { zone: None, lasts: Some(SimDuration::from_mins(5)) });
         }
-        let missed = missed(&lost.record());
+        let missed = downtimes(&lost.record());
         missed.iter().sum::<f64>() / missed.len() as f64
     };
     let (baseline, failed_over) = (lost(None), lost(Some(16)));
@@ -215,9 +219,9 @@ fn results_do_not_depend_on_tie_order() {
     let baseline = lost.record();
     let shuffled = lost.mode(|modes| modes.shuffle_ties = true).record();
     assert_eq!((baseline.measures, baseline.timeline), (shuffled.measures, shuffled.timeline));
-    assert_eq!(value(&lost_nothing(), "workload.recovery"), None);
+    assert_eq!(optional_metric_value(&baseline_record(), "workload.recovery"), None);
 }
 
-fn lost_nothing() -> Record {
+fn baseline_record() -> Record {
     database(3, 3).minutes(10).record()
 }

@@ -3,18 +3,22 @@
 //!
 //! Draws are keyed by request, so a timing that a parameter does not affect stays the same to the nanosecond.
 
-use crate::story::{at_minute, fact, story, value};
+use crate::story::{at_minute, base_scenario, find_timeline_event, optional_metric_value};
 use sim_eks::Record;
 use std::collections::BTreeSet;
 
 /// The observed timings: a name, and the seconds after the zone failure.
-type Figures = Vec<(&'static str, Option<f64>)>;
+type Timings = Vec<(&'static str, Option<f64>)>;
 
-fn figures(record: &Record) -> Figures {
-    let after = |text: &str| fact(record, text).map(|fact| fact.first.saturating_since(at_minute(10)).as_secs_f64());
-    let last = |text: &str| fact(record, text).map(|fact| fact.last.saturating_since(at_minute(10)).as_secs_f64());
+fn timings(record: &Record) -> Timings {
+    let after = |text: &str| {
+        find_timeline_event(record, text).map(|fact| fact.first.saturating_since(at_minute(10)).as_secs_f64())
+    };
+    let last = |text: &str| {
+        find_timeline_event(record, text).map(|fact| fact.last.saturating_since(at_minute(10)).as_secs_f64())
+    };
     vec![
-        ("the election", value(record, "etcd.election")),
+        ("the election", optional_metric_value(record, "etcd.election")),
         ("the first error of a lost write", after("request/failed kubelet 5xx")),
         ("the end of connections to the dead member", after("etcd/link")),
         ("the first kubelet connection timeout", after("connection/given-up kubelet")),
@@ -27,15 +31,16 @@ fn figures(record: &Record) -> Figures {
 }
 
 /// Returns the names of the timings that differ.
-fn moved(before: &Figures, after: &Figures) -> BTreeSet<&'static str> {
+fn changed(before: &Timings, after: &Timings) -> BTreeSet<&'static str> {
     before.iter().zip(after).filter(|(before, after)| before.1 != after.1).map(|(before, _)| before.0).collect()
 }
 
 #[test]
 fn each_timer_affects_only_its_own_timings() {
-    let mut lost = story(300).placed("a,b", "a", "b").with_externals().zone_a_goes_dark().minutes(20);
+    let mut lost =
+        base_scenario(300).pin_control_plane("a,b", "a", "b").with_external_clients().with_zone_a_outage().minutes(20);
     lost.plan.clients.pop(); // remove the CI system, whose retries would add requests with other draws
-    let before = figures(&lost.record());
+    let before = timings(&lost.record());
     let connection_timeouts: &[&str] = &["the first kubelet connection timeout", "the last kubelet connection timeout"];
     let expectations: [(&str, &str, &[&str]); 13] = [
         ("etcd.election_timeout", "2s", &["the election", "the first error of a lost write"]),
@@ -53,19 +58,19 @@ fn each_timer_affects_only_its_own_timings() {
         ("leader_election.lease_duration", "20s", &[]),
     ];
     for (path, setting, expected) in expectations {
-        let after = figures(&lost.clone().set(path, setting).record());
+        let after = timings(&lost.clone().set(path, setting).record());
         let expected: BTreeSet<&str> = expected.iter().copied().collect();
-        assert_eq!(moved(&before, &after), expected, "{path} = {setting}\n{before:?}\n{after:?}");
+        assert_eq!(changed(&before, &after), expected, "{path} = {setting}\n{before:?}\n{after:?}");
     }
 }
 
 /// The fault starts at the same time in every replication, but at a random phase of each periodic check.
 #[test]
 fn periodic_checks_have_a_random_phase_relative_to_the_fault() {
-    let zone_failure = story(6).set("nlb.cross_zone", "true").zone_a_goes_dark();
+    let zone_failure = base_scenario(6).set("nlb.cross_zone", "true").with_zone_a_outage();
     let records = zone_failure.minutes(15).records(0..40);
     for (text, seconds) in [("node/not-ready", 5.0), ("nlb/unhealthy", 10.0)] {
-        let found = records.iter().filter_map(|record| fact(record, text));
+        let found = records.iter().filter_map(|record| find_timeline_event(record, text));
         let mut phases: Vec<f64> = found.map(|fact| fact.first.as_secs_f64() % seconds / seconds).collect();
         phases.sort_by(f64::total_cmp);
         assert!(phases.len() > 15, "{text}: {phases:?}");

@@ -1,7 +1,7 @@
 //! Manual and automatic zonal shifts. Pods in the shifted zone keep running, but it gets no new pods, nodes or Service
 //! traffic.
 
-use crate::story::{Story, at_minute, fact, measure, story};
+use crate::story::{TestScenario, at_minute, base_scenario, find_timeline_event, metric_value};
 use sim_eks::Record;
 use sim_eks::plan::{Change, ZoneId};
 use sim_kernel::SimDuration;
@@ -9,13 +9,13 @@ use sim_kernel::SimDuration;
 const AWAY: ZoneId = ZoneId(0);
 
 /// Returns a cluster of six nodes and 30 pods that is shifted away from zone a from minute 10 to 30.
-fn shifted() -> Story {
-    let mut story = story(6).minutes(50);
+fn shifted() -> TestScenario {
+    let mut story = base_scenario(6).minutes(50);
     story.plan.deployments[0].replicas = 30;
     story.at(10, Change::ShiftCluster { zone: AWAY, lasts: Some(SimDuration::from_mins(20)) })
 }
 
-fn enabled(mut story: Story) -> Story {
+fn enabled(mut story: TestScenario) -> TestScenario {
     story.plan.cluster.zonal_shift = true;
     story
 }
@@ -31,9 +31,9 @@ fn services_exclude_the_zone_until_the_shift_expires() {
     let record = shifted().record();
     assert_eq!([5, 20, 40].map(|minute| level(&record, "pods.serving", minute)), [30.0, 20.0, 30.0]);
     for (name, expected) in [("pods.recreated", 0.0), ("nodes.not_ready", 0.0), ("nodes.drained", 0.0)] {
-        assert_eq!(measure(&record, name), expected, "{name}");
+        assert_eq!(metric_value(&record, name), expected, "{name}");
     }
-    assert!(fact(&record, "group/shift-ends eu-west-1a").is_some());
+    assert!(find_timeline_event(&record, "group/shift-ends eu-west-1a").is_some());
 }
 
 #[test]
@@ -52,8 +52,8 @@ fn new_pods_and_nodes_start_in_the_other_zones() {
         shifted().at(12, Change::ScaleDeployment { deployment: 0, replicas: 40 }).at(14, Change::scaled_to(0, 8));
     let record = grows.record();
     assert_eq!(level(&record, "pods.serving", 20), 30.0, "twenty existing pods and ten new ones");
-    assert!(fact(&record, "instance/launched eu-west-1a").is_none(), "{:#?}", record.timeline);
-    let launched = fact(&record, "instance/launched").expect("two nodes more");
+    assert!(find_timeline_event(&record, "instance/launched eu-west-1a").is_none(), "{:#?}", record.timeline);
+    let launched = find_timeline_event(&record, "instance/launched").expect("two nodes more");
     assert!(launched.first < at_minute(15));
 }
 
@@ -61,37 +61,42 @@ fn new_pods_and_nodes_start_in_the_other_zones() {
 fn second_manual_shift_is_rejected() {
     let twice = shifted().at(15, Change::ShiftCluster { zone: ZoneId(1), lasts: Some(SimDuration::from_mins(5)) });
     let record = twice.record();
-    assert!(fact(&record, "zonal shift is rejected").is_some());
+    assert!(find_timeline_event(&record, "zonal shift is rejected").is_some());
     assert_eq!(level(&record, "pods.serving", 25), 20.0, "the first shift continues");
 }
 
 #[test]
 fn aws_shifts_an_enabled_cluster_away_from_a_lost_zone_and_back() {
-    let record = enabled(story(6)).zone_a_goes_dark().minutes(70).record();
-    let at = |text: &str| fact(&record, text).unwrap_or_else(|| panic!("{text}")).first.as_secs_f64() / 60.0;
+    let record = enabled(base_scenario(6)).with_zone_a_outage().minutes(70).record();
+    let at =
+        |text: &str| find_timeline_event(&record, text).unwrap_or_else(|| panic!("{text}")).first.as_secs_f64() / 60.0;
     let [away, back] = [at("group/shift"), at("group/shift-ends")];
     assert!((13.0..=17.0).contains(&away), "minute {away}");
     assert!((42.0..=55.0).contains(&back), "minute {back}");
-    let without_autoshift = enabled(story(6)).zone_a_goes_dark().set("zonal_shift.autoshift", "false").record();
-    assert!(fact(&without_autoshift, "traffic moves away from").is_none());
-    assert!(fact(&story(6).zone_a_goes_dark().record(), "traffic moves away from").is_none(), "not enabled");
+    let without_autoshift =
+        enabled(base_scenario(6)).with_zone_a_outage().set("zonal_shift.autoshift", "false").record();
+    assert!(find_timeline_event(&without_autoshift, "traffic moves away from").is_none());
+    assert!(
+        find_timeline_event(&base_scenario(6).with_zone_a_outage().record(), "traffic moves away from").is_none(),
+        "not enabled"
+    );
 }
 
 /// The node group does not rebalance into zone a during the shift, even though the zone has recovered.
 #[test]
 fn rebalancing_waits_for_the_end_of_the_shift() {
-    let long = story(6)
-        .zone_a_goes_dark()
+    let long = base_scenario(6)
+        .with_zone_a_outage()
         .minutes(80)
         .at(15, Change::ShiftCluster { zone: AWAY, lasts: Some(SimDuration::from_mins(45)) });
     let record = long.record();
-    let moved = fact(&record, "group/rebalances").expect("it does in the end");
+    let moved = find_timeline_event(&record, "group/rebalances").expect("it does in the end");
     assert!(moved.first >= at_minute(60), "{:?}", moved.first);
 }
 
 #[test]
 fn zonal_shift_timeline_does_not_depend_on_tie_order() {
-    let story = enabled(shifted()).zone_a_goes_dark();
+    let story = enabled(shifted()).with_zone_a_outage();
     let shuffled = story.clone().mode(|modes| modes.shuffle_ties = true);
     assert_eq!(story.record().timeline, shuffled.record().timeline);
 }

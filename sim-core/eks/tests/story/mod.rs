@@ -2,7 +2,7 @@
 #![allow(dead_code)] // each test file uses its part
 
 use sim_eks::plan::{
-    AmiFamily, AutoscalerKind, Change, Client, ClientPlace, Cluster, Control, DaemonSet, Deployment, Expander,
+    AmiFamily, AutoscalerKind, Change, Client, ClientLocation, Cluster, Control, DaemonSet, Deployment, Expander,
     ExternalClient, KubernetesVersion, Modes, Network, NodeAutoscaler, NodeGroup, Offering, SYSTEM_CLUSTER_CRITICAL,
     Step, Toleration, VpcLayout, Zone, ZoneId,
 };
@@ -18,7 +18,7 @@ use std::sync::{Arc, LazyLock};
 
 /// A builder for a test plan.
 #[derive(Clone)]
-pub struct Story {
+pub struct TestScenario {
     pub plan: Plan,
     seed: u64,
     replication: u32,
@@ -26,7 +26,7 @@ pub struct Story {
 
 /// Returns a one-hour scenario with `nodes` two-core nodes across zones a, b and c, one Deployment with ten small pods
 /// per node, and no external clients.
-pub fn story(nodes: u32) -> Story {
+pub fn base_scenario(nodes: u32) -> TestScenario {
     let zone = |letter| Zone { name: format!("eu-west-1{letter}"), in_cluster: true };
     let group = NodeGroup {
         name: "general".to_owned(),
@@ -106,19 +106,20 @@ pub fn story(nodes: u32) -> Story {
         variants: Vec::new(),
         modes: Modes::default(),
     };
-    Story { plan, seed: 1, replication: 0 }
+    TestScenario { plan, seed: 1, replication: 0 }
 }
 
 /// Returns a scenario with `nodes` nodes per zone and two pods per node. At minute 10, a fraction of the nodes in zone
 /// a fails permanently. Instances are not replaced, and the control plane is unaffected.
-pub fn loss_in_zone_a(nodes: u32, share: f64) -> Story {
-    let mut scenario = story(3 * nodes).placed("b,c", "b", "b").set("node_group.replace_instances", "false");
+pub fn loss_in_zone_a(nodes: u32, share: f64) -> TestScenario {
+    let mut scenario =
+        base_scenario(3 * nodes).pin_control_plane("b,c", "b", "b").set("node_group.replace_instances", "false");
     scenario.plan.deployments[0].replicas = 6 * nodes;
     scenario.at(10, Change::NodeLoss { zone: ZoneId(0), share, lasts: None })
 }
 
 /// Enlarges every subnet to a /8, so that IP addresses never run out.
-pub fn roomy(network: &mut Network) {
+pub fn enlarge_subnets(network: &mut Network) {
     for (index, subnet) in (0u8..).zip(&mut network.subnets) {
         subnet.cidr = format!("{}.0.0.0/8", 64 + index).parse().expect("a range");
     }
@@ -143,7 +144,7 @@ pub fn at_minute(minutes: u64) -> SimTime {
     SimTime::ZERO + SimDuration::from_mins(minutes)
 }
 
-impl Story {
+impl TestScenario {
     /// Adds a single-replica Cluster Autoscaler.
     pub fn with_autoscaler(mut self) -> Self {
         let control = Control { priority: SYSTEM_CLUSTER_CRITICAL, ..Control::default() };
@@ -161,7 +162,7 @@ impl Story {
     }
 
     /// Pins API servers, the etcd leader and the controllers' leader to zones, by letter.
-    pub fn placed(self, api_servers: &str, etcd_leader: &str, controllers: &str) -> Self {
+    pub fn pin_control_plane(self, api_servers: &str, etcd_leader: &str, controllers: &str) -> Self {
         self.set("placement.api_server_zones", api_servers)
             .set("placement.etcd_leader_zone", etcd_leader)
             .set("placement.controllers_zone", controllers)
@@ -174,7 +175,7 @@ impl Story {
     }
 
     /// Schedules a 30-minute power loss in zone a at minute 10.
-    pub fn zone_a_goes_dark(self) -> Self {
+    pub fn with_zone_a_outage(self) -> Self {
         self.at(10, Change::ZonePowerLoss { zone: ZoneId(0), lasts: Some(SimDuration::from_mins(30)) })
     }
 
@@ -185,12 +186,12 @@ impl Story {
     }
 
     /// Adds an administrator and a CI system on the internet.
-    pub fn with_externals(mut self) -> Self {
+    pub fn with_external_clients(mut self) -> Self {
         for (name, class) in [("admin", ExternalClient::Admin), ("ci", ExternalClient::Ci)] {
             self.plan.clients.push(Client {
                 name: name.to_owned(),
                 class,
-                place: ClientPlace::default(),
+                place: ClientLocation::default(),
                 count: 1,
                 oidc: false,
             });
@@ -199,7 +200,7 @@ impl Story {
     }
 
     /// Replaces every distribution with its median and disables jitter.
-    pub fn still(mut self) -> Self {
+    pub fn without_jitter(mut self) -> Self {
         self.plan.parameters = self.plan.parameters.still();
         self
     }
@@ -237,12 +238,12 @@ impl Story {
 }
 
 /// Returns a metric's value. Panics if it has none.
-pub fn measure(record: &Record, name: &str) -> f64 {
-    value(record, name).unwrap_or_else(|| panic!("{name} has no value"))
+pub fn metric_value(record: &Record, name: &str) -> f64 {
+    optional_metric_value(record, name).unwrap_or_else(|| panic!("{name} has no value"))
 }
 
 /// Returns a metric's value, if it has one.
-pub fn value(record: &Record, name: &str) -> Option<f64> {
+pub fn optional_metric_value(record: &Record, name: &str) -> Option<f64> {
     record.measures.iter().find(|measure| measure.name == name).unwrap_or_else(|| panic!("no measure {name}")).value
 }
 
@@ -263,20 +264,20 @@ pub fn failed(verb: &VerbRecord, error: &str) -> u64 {
 ///
 /// # Panics
 /// Panics if the kind does not exist, so that a typo is not mistaken for a missing event.
-pub fn fact<'a>(record: &'a Record, query: &str) -> Option<&'a TimelineEvent> {
+pub fn find_timeline_event<'a>(record: &'a Record, query: &str) -> Option<&'a TimelineEvent> {
     let mut words = query.split(' ');
     let kind = words.next().filter(|kind| kind.contains('/') && !kind.starts_with('/'));
     let Some(kind) = kind else {
         return record.timeline.iter().find(|event| event.text.contains(query));
     };
-    assert!(KINDS.contains(&format!("\"{kind}\"")), "unknown timeline event kind {kind}");
+    assert!(CRATE_SOURCE.contains(&format!("\"{kind}\"")), "unknown timeline event kind {kind}");
     let words: Vec<&str> = words.collect();
     let mut events = record.timeline.iter().filter(|event| event.kind == kind);
     events.find(|event| words.iter().all(|word| event.text.contains(word)))
 }
 
 /// The crate's source text, in which event kinds are looked up.
-static KINDS: LazyLock<String> = LazyLock::new(|| {
+static CRATE_SOURCE: LazyLock<String> = LazyLock::new(|| {
     let mut folders = vec![PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/src"))];
     let mut source = String::new();
     while let Some(folder) = folders.pop() {

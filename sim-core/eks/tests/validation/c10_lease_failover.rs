@@ -3,7 +3,7 @@
 //! algorithm alone. Here the candidates call simulated API servers, which adds a few milliseconds.
 
 use crate::sources;
-use crate::story::{fact, story};
+use crate::story::{base_scenario, find_timeline_event};
 use crate::table::{Allowed, Evidence, Row, check, rule};
 use sim_eks::Record;
 use sim_eks::plan::{Change, Step, ZoneId};
@@ -11,23 +11,25 @@ use sim_kernel::{SimDuration, SimTime};
 
 const FAILOVER: Evidence = rule("C10", sources::LEADER_ELECTION);
 
-const DIES: SimTime = SimTime::from_nanos(12_000_000_000);
+const FAILURE_TIME: SimTime = SimTime::from_nanos(12_000_000_000);
 
 /// Returns the sorted failover times of the three components over many short runs, in seconds.
 fn failovers(api_servers: &str, runs: u64) -> Vec<f64> {
-    let mut scenario = story(0).placed(api_servers, "c", "a").set("leader_election.informer_sync", "0s");
+    let mut scenario =
+        base_scenario(0).pin_control_plane(api_servers, "c", "a").set("leader_election.informer_sync", "0s");
     let count = api_servers.split(',').count().to_string();
     scenario = scenario.set("api_server.count", &count);
     scenario.plan.duration = SimDuration::from_secs(40);
     scenario.plan.warm_up = SimDuration::ZERO;
     let change = Change::ApiServerLoss { zone: Some(ZoneId(0)), lasts: None };
-    scenario.plan.steps.push(Step { at: DIES, change });
+    scenario.plan.steps.push(Step { at: FAILURE_TIME, change });
     let failover_times = |record: Record| {
         ["kube-controller-manager", "cloud-controller-manager", "kube-scheduler"].map(|component| {
             let takeovers = ["b", "c"].iter().filter_map(|zone| {
-                fact(&record, &format!("{component} in eu-west-1{zone} becomes the leader")).map(|event| event.first)
+                find_timeline_event(&record, &format!("{component} in eu-west-1{zone} becomes the leader"))
+                    .map(|event| event.first)
             });
-            takeovers.min().expect("a standby takes over").saturating_since(DIES).as_secs_f64()
+            takeovers.min().expect("a standby takes over").saturating_since(FAILURE_TIME).as_secs_f64()
         })
     };
     let mut times: Vec<f64> = (0..runs).flat_map(|seed| failover_times(scenario.clone().seed(seed).record())).collect();

@@ -2,14 +2,14 @@
 //! Source: etcd-io/website, content/en/docs/v3.6/op-guide/performance.md (etcd 3.2, three members of 8 vCPU in one zone).
 //! The CPU costs of etcd and of the bench's clients were fitted to these rates.
 
-use crate::etcd_bench::{Bench, Measured, Operation};
+use crate::etcd_bench::{Bench, BenchResult, Operation};
 use crate::sources;
 use crate::table::{Allowed, Evidence, calibration, check};
 
 const FITTED: Evidence = calibration("C1", sources::ETCD_PERFORMANCE);
 
 /// Returns the mean number of requests in flight, by Little's law.
-fn busy(measured: Measured) -> f64 {
+fn concurrency(measured: BenchResult) -> f64 {
     measured.rate * measured.latency
 }
 
@@ -46,23 +46,28 @@ fn one_set_of_parameters_gives_every_published_rate() {
         FITTED.row("latency in ms, put, 1000 clients, leader", 22.0, puts_leader.latency * 1e3, quarter),
         FITTED.row("latency in ms, put, 1000 clients, all members", 20.0, puts_all.latency * 1e3, quarter),
         FITTED.row("latency in ms, linearizable read, 1 client", 0.7, one_read.latency * 1e3, quarter),
-        FITTED.row("concurrent requests (computed: rate × latency), 1 put", 0.93, busy(one_put), Allowed::Off(0.05)),
+        FITTED.row(
+            "concurrent requests (computed: rate × latency), 1 put",
+            0.93,
+            concurrency(one_put),
+            Allowed::Off(0.05),
+        ),
         FITTED.row(
             "concurrent requests (computed: rate × latency), 1000 puts, leader",
             975.0,
-            busy(puts_leader),
+            concurrency(puts_leader),
             Allowed::Off(30.0),
         ),
         FITTED.row(
             "concurrent requests (computed: rate × latency), 1000 puts, all members",
             1_002.0,
-            busy(puts_all),
+            concurrency(puts_all),
             Allowed::Off(30.0),
         ),
         FITTED.row(
             "concurrent requests (computed: rate × latency), 1 linearizable read",
             0.95,
-            busy(one_read),
+            concurrency(one_read),
             Allowed::Off(0.1),
         ),
         FITTED.row("latency in ms, linearizable read, 1000 clients", 5.5, reads.latency * 1e3, Allowed::Miss(1.4, 1.9)),

@@ -16,7 +16,7 @@ fn latency(bench: Bench) -> f64 {
 }
 
 /// Returns a single-member benchmark with the given client round-trip time.
-fn alone(client_rtt: SimDuration) -> Bench {
+fn single_member(client_rtt: SimDuration) -> Bench {
     let mut bench = Bench::new(Operation::Put, 1).leader();
     (bench.members, bench.client_rtt) = (1, client_rtt);
     bench
@@ -26,8 +26,8 @@ fn alone(client_rtt: SimDuration) -> Bench {
 fn put_rates_of_five_setups_rank_as_measured() {
     let row = |what: &str, reference: f64, found| FITTED.row(what, reference, found, Allowed::Share(0.2));
     let three = Bench::new(Operation::Put, 1).leader().run().rate;
-    let local = alone(US * 80).run().rate;
-    let remote = alone(US * 300).run().rate;
+    let local = single_member(US * 80).run().rate;
+    let remote = single_member(US * 300).run().rate;
     // The sum of the separately measured components: an fsync, a round trip and a gRPC exchange.
     let sum = 1e6 / (600.0 + 300.0 + 300.0);
     let zookeeper = 700.0;
@@ -72,7 +72,7 @@ fn latency_rises_by_the_round_trips_that_a_request_takes() {
 #[test]
 fn slow_leader_disk_delays_puts_but_one_slow_follower_does_not() {
     let with = |fsync: [u64; 3]| {
-        let mut bench = Bench::new(Operation::Put, 1).leader().still();
+        let mut bench = Bench::new(Operation::Put, 1).leader().without_jitter();
         bench.fsync = fsync.map(|us| US * us).to_vec();
         latency(bench)
     };

@@ -59,7 +59,7 @@ const SQUISHED: [(u64, u64, f64, f64, f64); 11] = [
 ];
 
 /// The number of ways to choose `chosen` of `from`.
-fn ways(from: u64, chosen: u64) -> f64 {
+fn binomial(from: u64, chosen: u64) -> f64 {
     (0..chosen).fold(1.0, |product, card| product * (from - card) as f64 / (card + 1) as f64)
 }
 
@@ -72,13 +72,13 @@ fn chance_of_squishing(hand: u64, queues: u64, elephants: u64) -> f64 {
         let mut more = vec![0.0; queues as usize + 1];
         for old in 0..=queues {
             for new in hand.saturating_sub(old)..=hand.min(queues - old) {
-                let chance = ways(queues - old, new) * ways(old, hand - new) / ways(queues, hand);
+                let chance = binomial(queues - old, new) * binomial(old, hand - new) / binomial(queues, hand);
                 more[(old + new) as usize] += held[old as usize] * chance;
             }
         }
         held = more;
     }
-    (hand..=queues).map(|old| held[old as usize] * ways(old, hand) / ways(queues, hand)).sum()
+    (hand..=queues).map(|old| held[old as usize] * binomial(old, hand) / binomial(queues, hand)).sum()
 }
 
 /// The dealer's own test shows that all hands are equally likely, so the published table follows by arithmetic. This

@@ -18,7 +18,7 @@
 //! It gives each node a unique extended resource, whereas here one node has all that the pods request.
 
 use crate::sources;
-use crate::story::{Story, deployment, measure, roomy, story};
+use crate::story::{TestScenario, base_scenario, deployment, enlarge_subnets, metric_value};
 use crate::table::{Allowed, Evidence, calibration, check, prediction, rule};
 use sim_eks::plan::{Change, DaemonSet, NodeGroup, PodTrace, Step, TracePod};
 use sim_eks::quantity::Resources;
@@ -30,8 +30,8 @@ const LIMIT: Evidence = rule("C4 (c)", sources::CONTROL_PLANE_TIERS);
 const GKE: Evidence = prediction("C4 (c)", sources::GKE_BENCHMARK);
 
 /// Returns a cluster of empty nodes with 4 cores and 32 GiB, whose API server is never the bottleneck.
-fn cluster(nodes: u32) -> Story {
-    let mut cluster = story(nodes)
+fn cluster(nodes: u32) -> TestScenario {
+    let mut cluster = base_scenario(nodes)
         .set("api_server.cores", "64")
         .set("flow_control.seats", "100000")
         .set("etcd.cores", "16")
@@ -39,14 +39,14 @@ fn cluster(nodes: u32) -> Story {
     let node = &mut cluster.plan.cluster.node_groups[0].offerings[0];
     node.allocatable = Resources { milli_cpu: 4_100, memory_mib: 32_768 };
     (node.max_pods, node.max_enis, node.ipv4_per_eni) = (111, 15, 50);
-    roomy(&mut cluster.plan.cluster.network);
+    enlarge_subnets(&mut cluster.plan.cluster.network);
     cluster.plan.deployments = vec![deployment("web", 0)];
     cluster.plan.warm_up = SimDuration::from_secs(0);
     cluster
 }
 
 /// Adds bursts of bare pods, starting at second 1. Each burst is (millicores per pod, pod count, pods per second).
-fn with_pods(mut cluster: Story, bursts: &[(u64, u32, f64)]) -> Story {
+fn with_pods(mut cluster: TestScenario, bursts: &[(u64, u32, f64)]) -> TestScenario {
     let first_shape = cluster.plan.deployments.len() as u32;
     let mut rows = Vec::new();
     for (shape, &(milli_cpu, pods, per_second)) in (0..).zip(bursts) {
@@ -66,8 +66,8 @@ fn with_pods(mut cluster: Story, bursts: &[(u64, u32, f64)]) -> Story {
     cluster
 }
 
-fn throughput(cluster: Story) -> f64 {
-    measure(&cluster.minutes(2).record(), "scheduler.throughput")
+fn throughput(cluster: TestScenario) -> f64 {
+    metric_value(&cluster.minutes(2).record(), "scheduler.throughput")
 }
 
 #[test]
@@ -109,7 +109,7 @@ fn unthrottled_throughput_depends_on_nodes_evaluated() {
 }
 
 /// Returns the throughput without client rate limits on the scheduler or the controllers.
-fn unlimited(cluster: Story) -> f64 {
+fn unlimited(cluster: TestScenario) -> f64 {
     let cluster = cluster.set("scheduler.qps", "100000").set("scheduler.burst", "100000");
     throughput(cluster.set("controllers.qps", "100000").set("controllers.burst", "100000"))
 }
@@ -144,8 +144,8 @@ fn preemption_delays_other_pods_only_by_its_dry_runs() {
     trace.rows.sort_by_key(|row| row.arrival);
     full.plan.warm_up = SimDuration::from_secs(40);
     let record = full.set("scheduler.qps", "100000").set("scheduler.burst", "100000").minutes(1).record();
-    assert!(measure(&record, "pods.preempted") > 30.0, "{}", measure(&record, "pods.preempted"));
-    let found = measure(&record, "scheduler.throughput");
+    assert!(metric_value(&record, "pods.preempted") > 30.0, "{}", metric_value(&record, "pods.preempted"));
+    let found = metric_value(&record, "scheduler.throughput");
     check(&[FITTED.row("pods/s with asynchronous preemption, 5,000 nodes", 570.0, found, Allowed::UpTo(1.6))]);
 }
 
@@ -222,13 +222,13 @@ fn new_nodes_requeue_unschedulable_pods_without_slowing_others() {
 fn scheduler_qps_limits_the_binding_rate() {
     let thousand = with_pods(cluster(100), &[(10, 1_000, 100_000.0)]).minutes(1).record();
     // The 99th percentile is the 990th of 1,000 pods, of which the first 100 are bound in a burst.
-    let p99 = measure(&thousand, "scheduler.latency.p99");
+    let p99 = metric_value(&thousand, "scheduler.latency.p99");
     let limited = |qps: f64| {
         let mut limited = with_pods(cluster(10_000), &[(100, (qps * 90.0) as u32, qps * 1.5)]);
         limited.plan.warm_up = SimDuration::from_secs(20); // the burst is over
         limited.plan.duration = SimDuration::from_secs(60);
         limited = limited.set("scheduler.qps", &qps.to_string());
-        measure(&limited.record(), "scheduler.throughput")
+        metric_value(&limited.record(), "scheduler.throughput")
     };
     let limits: [f64; 4] = [50.0, 167.0, 283.0, 400.0];
     let found = limits.map(limited);

@@ -6,7 +6,7 @@
 //! tainting, and that queue is processed ten times a second (`kubernetes/kubernetes` pull 120816).
 
 use crate::sources;
-use crate::story::{at_minute, fact, loss_in_zone_a, measure, value};
+use crate::story::{at_minute, find_timeline_event, loss_in_zone_a, metric_value, optional_metric_value};
 use crate::table::{Allowed, Evidence, check, rule};
 use sim_eks::Record;
 
@@ -16,7 +16,7 @@ const ZONE: Evidence = rule("C5 (b)", sources::NODE_TIMERS);
 #[test]
 fn failed_node_is_not_ready_after_grace_period_and_evicted_five_minutes_later() {
     let records = loss_in_zone_a(5, 0.2).minutes(20).records(1..40);
-    let all = |name: &str| records.iter().map(|record| measure(record, name)).collect::<Vec<f64>>();
+    let all = |name: &str| records.iter().map(|record| metric_value(record, name)).collect::<Vec<f64>>();
     let (not_ready, evicted) = (all("nodes.last_not_ready"), all("pods.last_evicted"));
     let least = |times: &[f64]| times.iter().copied().fold(f64::MAX, f64::min);
     let most = |times: &[f64]| times.iter().copied().fold(0.0, f64::max);
@@ -31,42 +31,42 @@ fn failed_node_is_not_ready_after_grace_period_and_evicted_five_minutes_later() 
 }
 
 /// Checks the times of the last taint and the last eviction in a zone failure, using the worst of four runs.
-fn is_row(nodes: u32, share: f64, minutes: u64, [tainted, evicted, tolerance]: [f64; 3]) {
+fn check_zone_failure(nodes: u32, share: f64, minutes: u64, [tainted, evicted, tolerance]: [f64; 3]) {
     let mut rows = Vec::new();
     let records = loss_in_zone_a(nodes, share).minutes(minutes).records(1..5);
     for record in &records {
         let dead = (f64::from(nodes) * share).round();
-        assert_eq!([measure(record, "nodes.not_ready"), measure(record, "nodes.tainted")], [dead, dead]);
+        assert_eq!([metric_value(record, "nodes.not_ready"), metric_value(record, "nodes.tainted")], [dead, dead]);
     }
     for (name, text, expected) in
         [("nodes.last_tainted", "last node tainted", tainted), ("pods.last_evicted", "last pods evicted", evicted)]
     {
-        let off = |record: &&Record| (measure(record, name) - expected).abs();
+        let off = |record: &&Record| (metric_value(record, name) - expected).abs();
         let worst = records.iter().max_by(|a, b| off(a).total_cmp(&off(b))).expect("four runs");
         let what = format!("{:.0} % of {nodes} nodes in a zone fail: {text}, s", share * 100.0);
-        rows.push(ZONE.row(what, expected, measure(worst, name), Allowed::Off(tolerance)));
+        rows.push(ZONE.row(what, expected, metric_value(worst, name), Allowed::Off(tolerance)));
     }
     check(&rows);
 }
 
 #[test]
 fn failed_zone_of_ten_nodes_is_tainted_at_one_node_per_ten_seconds() {
-    is_row(10, 1.0, 30, [140.0, 440.0, 15.0]);
+    check_zone_failure(10, 1.0, 30, [140.0, 440.0, 15.0]);
 }
 
 #[test]
 fn failed_zone_of_100_nodes_takes_seventeen_minutes_to_taint() {
-    is_row(100, 1.0, 40, [1040.0, 1340.0, 15.0]);
+    check_zone_failure(100, 1.0, 40, [1040.0, 1340.0, 15.0]);
 }
 
 #[test]
 fn a_large_zone_that_is_partly_disrupted_is_tainted_ten_times_as_slowly() {
-    is_row(100, 0.6, 120, [5950.0, 6250.0, 200.0]);
+    check_zone_failure(100, 0.6, 120, [5950.0, 6250.0, 200.0]);
 }
 
 #[test]
 fn half_failed_zone_uses_the_normal_eviction_rate() {
-    is_row(100, 0.5, 30, [540.0, 840.0, 15.0]);
+    check_zone_failure(100, 0.5, 30, [540.0, 840.0, 15.0]);
 }
 
 /// Nodes are tainted at the normal rate until the controller detects that the threshold is crossed, and not afterwards.
@@ -89,14 +89,14 @@ fn tainting_stops_in_small_partly_disrupted_zones_and_in_full_outages() {
         let (mut later, mut beyond) = (f64::MIN, f64::MIN);
         for record in scenario.records(1..5) {
             let since_the_fault = |text: &str| {
-                let found = fact(&record, text).unwrap_or_else(|| panic!("{what}: {text}"));
+                let found = find_timeline_event(&record, text).unwrap_or_else(|| panic!("{what}: {text}"));
                 found.first.saturating_since(at_minute(10)).as_secs_f64()
             };
             let (first, crossed) = (since_the_fault("node/not-ready"), since_the_fault(threshold));
             let allowed = zones * (1.0 + ((crossed - first) / 10.0).floor());
             // Taints requested earlier may still be waiting for the controller's client rate limit.
-            later = later.max(value(&record, "nodes.last_tainted").map_or(0.0, |last| last - crossed));
-            beyond = beyond.max(measure(&record, "nodes.tainted") - allowed);
+            later = later.max(optional_metric_value(&record, "nodes.last_tainted").map_or(0.0, |last| last - crossed));
+            beyond = beyond.max(metric_value(&record, "nodes.tainted") - allowed);
         }
         let text = |rest: &str| format!("{what}: {rest}");
         check(&[

@@ -3,10 +3,10 @@
 //! that the whole operation, including the replacement of the API servers, takes the measured time.
 
 use crate::sources;
-use crate::story::{Story, fact, story};
+use crate::story::{TestScenario, base_scenario, find_timeline_event};
 use crate::table::{Allowed, Evidence, calibration, check, rule};
 use sim_eks::Record;
-use sim_eks::plan::{Change, Client, ClientPlace, EndpointAccess, ExternalClient, Network, Peer, Rule};
+use sim_eks::plan::{Change, Client, ClientLocation, EndpointAccess, ExternalClient, Network, Peer, Rule};
 use sim_kernel::SimDuration;
 
 const TYPICAL_UPDATE: Evidence = calibration("C6 (c)", sources::ACCESS_UPDATE);
@@ -15,12 +15,12 @@ const SHORT_UPGRADE: Evidence = calibration("C6 (d)", sources::UPGRADE_2025);
 const LONG_UPGRADE: Evidence = calibration("C6 (d)", sources::UPGRADE_2020);
 const LOCK_OUT: Evidence = rule("C6 (f)", sources::SECURITY_GROUPS);
 
-fn switched(access: EndpointAccess, minutes: u64) -> Story {
-    let group = story(3).plan.cluster.network.security_groups.len();
-    let mut scenario = story(3).at(10, Change::EndpointAccess { access }).minutes(minutes);
+fn with_access_update(access: EndpointAccess, minutes: u64) -> TestScenario {
+    let group = base_scenario(3).plan.cluster.network.security_groups.len();
+    let mut scenario = base_scenario(3).at(10, Change::EndpointAccess { access }).minutes(minutes);
     scenario.plan.cluster.network.add_group("admin-host".to_owned(), Vec::new());
     let address = "192.168.1.100".parse().expect("an address");
-    let place = ClientPlace::Subnet { subnet: 0, address, groups: vec![group] };
+    let place = ClientLocation::Subnet { subnet: 0, address, groups: vec![group] };
     let class = ExternalClient::Admin;
     scenario.plan.clients.push(Client { name: "admin host".to_owned(), class, place, count: 1, oidc: false });
     scenario.plan.warm_up = SimDuration::from_mins(30);
@@ -28,9 +28,9 @@ fn switched(access: EndpointAccess, minutes: u64) -> Story {
 }
 
 /// Returns the duration of the endpoint access update, in minutes.
-fn lasted(record: &Record) -> f64 {
+fn update_minutes(record: &Record) -> f64 {
     let (began, ended) = ("endpoint access update from", "endpoint/updated");
-    let at = |text: &str| fact(record, text).unwrap_or_else(|| panic!("{text}")).first;
+    let at = |text: &str| find_timeline_event(record, text).unwrap_or_else(|| panic!("{text}")).first;
     at(ended).saturating_since(at(began)).as_secs_f64() / 60.0
 }
 
@@ -38,7 +38,7 @@ fn lasted(record: &Record) -> f64 {
 fn c_endpoint_access_update_takes_minutes() {
     let restricted = "198.51.100.1/32".parse().expect("a range");
     let access = EndpointAccess { public: true, private: true, public_cidrs: vec![restricted] };
-    let mut minutes: Vec<f64> = switched(access, 40).records(0..200).iter().map(lasted).collect();
+    let mut minutes: Vec<f64> = with_access_update(access, 40).records(0..200).iter().map(update_minutes).collect();
     minutes.sort_by(f64::total_cmp);
     let what = |rank: &str| format!("endpoint access update, {rank} of 200, min (circular: `endpoint.update_time`)");
     check(&[
@@ -50,9 +50,9 @@ fn c_endpoint_access_update_takes_minutes() {
 /// Compares the shortest and longest upgrades with two logged ones, from 2025 and 2020.
 #[test]
 fn d_upgrade_duration_matches_published_logs() {
-    let upgraded = story(3).at(6, Change::UpgradeControlPlane).minutes(45);
+    let upgraded = base_scenario(3).at(6, Change::UpgradeControlPlane).minutes(45);
     let upgrade_minutes = |record: &Record| {
-        let at = |text: &str| fact(record, text).unwrap_or_else(|| panic!("{text}")).first;
+        let at = |text: &str| find_timeline_event(record, text).unwrap_or_else(|| panic!("{text}")).first;
         let took = at("control-plane/updated 1.35").saturating_since(at("control-plane/update 1.35"));
         took.as_secs_f64() / 60.0
     };
@@ -70,8 +70,8 @@ fn d_upgrade_duration_matches_published_logs() {
 #[test]
 fn f_security_group_rule_ends_admin_lockout() {
     let private = EndpointAccess { public: false, private: true, public_cidrs: Vec::new() };
-    let locked = switched(private, 60);
-    let succeeded = |scenario: &Story| {
+    let locked = with_access_update(private, 60);
+    let succeeded = |scenario: &TestScenario| {
         let record = scenario.record();
         let admin = record.clients.iter().find(|client| client.class == "admin").expect("the class");
         let (sent, succeeded) = admin.verbs.iter().fold((0, 0), |(a, b), verb| (a + verb.sent, b + verb.succeeded));

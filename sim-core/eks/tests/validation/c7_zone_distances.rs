@@ -1,7 +1,7 @@
 //! C7: round-trip times between zones, compared with a survey from June 2019 (richardimaoka/aws-ping).
 
 use crate::sources;
-use crate::story::story;
+use crate::story::base_scenario;
 use crate::table::{Allowed, Evidence, Row, calibration, check};
 use sim_eks::Parameters;
 use sim_eks::internal::{Distances, Place, Zones};
@@ -73,7 +73,7 @@ fn latency_jitter_matches_measured_pings() {
 #[test]
 fn region_sets_zone_latencies_unless_overridden() {
     let mean_ms = |region: &str, setting: Option<(&str, &str)>| {
-        let mut scenario = story(3).placed("a,b", "a", "a").minutes(8);
+        let mut scenario = base_scenario(3).pin_control_plane("a,b", "a", "a").minutes(8);
         scenario.plan.cluster.region = region.to_owned();
         let scenario = setting.map_or(scenario.clone(), |(path, value)| scenario.set(path, value));
         let renewals = |record: &sim_eks::Record| {

@@ -2,17 +2,17 @@
 //! configs-and-limits/thresholds.md): 5,000 nodes, 150,000 pods, a churn of 20 pods a second, default parameters.
 //! The SLOs are upper limits, not measurements. They say nothing about accuracy, so these tests have no rows.
 
-use crate::story::{deployment, measure, roomy, story};
+use crate::story::{base_scenario, deployment, enlarge_subnets, metric_value};
 use sim_eks::Record;
 
 /// Runs a cluster at the thresholds for ten minutes after a five-minute warm-up, with `churn` pod creations and
 /// deletions per second.
 fn at_the_thresholds(churn: f64, sets: &[(&str, &str)]) -> Record {
-    let mut large = story(5_000).minutes(15);
+    let mut large = base_scenario(5_000).minutes(15);
     let node = &mut large.plan.cluster.node_groups[0].offerings[0];
     (node.max_pods, node.allocatable.milli_cpu, node.allocatable.memory_mib) = (58, 7_900, 29_000);
     (node.max_enis, node.ipv4_per_eni) = (4, 15);
-    roomy(&mut large.plan.cluster.network);
+    enlarge_subnets(&mut large.plan.cluster.network);
     large.plan.deployments = (0..300).map(|number| deployment(&format!("app-{number}"), 500)).collect();
     large.plan.churn = churn;
     for (path, value) in sets {
@@ -25,7 +25,7 @@ fn at_the_thresholds(churn: f64, sets: &[(&str, &str)]) -> Record {
 fn cluster_at_scalability_thresholds_meets_slos() {
     let record = at_the_thresholds(20.0, &[]);
     for (metric, limit) in [("slo.mutating", 1.0), ("slo.read.resource", 1.0), ("pods.start.p99.worst", 5.0)] {
-        let found = measure(&record, metric);
+        let found = metric_value(&record, metric);
         assert!(found > 0.0 && found <= limit, "{metric}: {found} s");
     }
 }
@@ -36,7 +36,7 @@ fn cluster_at_scalability_thresholds_meets_slos() {
 fn tenfold_churn_delays_pod_startup_and_reports_the_bottleneck() {
     let sets = [("controllers.qps", "1000"), ("controllers.burst", "1000")];
     let record = at_the_thresholds(200.0, &sets);
-    let start = measure(&record, "pods.start.p99.worst");
+    let start = metric_value(&record, "pods.start.p99.worst");
     assert!(start > 5.0, "ten times the churn: pods start within {start} s");
     let shares = record.measures.iter().filter(|measure| measure.name.starts_with("limit."));
     let limit = shares.max_by(|a, b| a.value.unwrap_or(0.0).total_cmp(&b.value.unwrap_or(0.0))).expect("limits");

@@ -3,7 +3,7 @@
 //! openshift/installer pull 1537, openshift/cluster-kube-apiserver-operator pulls 411, 1070 and 1079.
 
 use crate::sources;
-use crate::story::{Story, story};
+use crate::story::{TestScenario, base_scenario};
 use crate::table::{Allowed, Evidence, check, rule};
 use sim_eks::Record;
 use sim_eks::plan::Change;
@@ -14,8 +14,12 @@ const FAIL_OPEN: Evidence = rule("C9", sources::RESTART_GAP);
 
 /// Returns a rolling restart of two servers behind a cross-zone NLB, with an administrator that opens ten connections
 /// per second.
-fn restarts(delay: &str, threshold: &str, lag: &str) -> Story {
-    let mut scenario = story(0).placed("a,b", "c", "b").with_externals().minutes(20).set("admin.interval", "100ms");
+fn restarts(delay: &str, threshold: &str, lag: &str) -> TestScenario {
+    let mut scenario = base_scenario(0)
+        .pin_control_plane("a,b", "c", "b")
+        .with_external_clients()
+        .minutes(20)
+        .set("admin.interval", "100ms");
     scenario.plan.clients.pop();
     for (path, value) in [
         ("nlb.cross_zone", "true"),
@@ -39,7 +43,7 @@ fn refusals(record: &Record) -> f64 {
     events.map(|event| event.count as f64).sum()
 }
 
-fn mean(scenario: &Story) -> f64 {
+fn mean(scenario: &TestScenario) -> f64 {
     let records = scenario.records(0..12);
     records.iter().map(refusals).sum::<f64>() / records.len() as f64
 }

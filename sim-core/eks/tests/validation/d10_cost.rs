@@ -2,7 +2,7 @@
 //! cost of a small cluster: three m5.large, the control plane, three NAT gateways and an idle load balancer.
 
 use crate::sources;
-use crate::story::{Story, measure, story};
+use crate::story::{TestScenario, base_scenario, metric_value};
 use crate::table::{Allowed, Evidence, check, rule};
 use sim_eks::Parameters;
 use sim_eks::internal::{cross_zone_gb, cross_zone_share};
@@ -26,8 +26,8 @@ fn fargate(gib: f64, region: &str) -> f64 {
 }
 
 /// Three m5.large in a region for an hour after the warm-up, with a NAT gateway in each zone and a load balancer.
-fn small(region: &str) -> Story {
-    let mut small = story(3).minutes(65).set("cost.load_balancers", "1").set("cost.nat_gb_per_hour", "0");
+fn small(region: &str) -> TestScenario {
+    let mut small = base_scenario(3).minutes(65).set("cost.load_balancers", "1").set("cost.nat_gb_per_hour", "0");
     small = small.set("cost.date", "2026-12-01"); // the last day of standard support for the cluster's version
     small.plan.cluster.region = region.to_owned();
     small.plan.cluster.network.set_nat(NatMode::HighlyAvailable);
@@ -39,7 +39,7 @@ fn small(region: &str) -> Story {
 fn hour_of(region: &str) -> f64 {
     let record = small(region).record();
     let parts = ["control_plane", "instances.on_demand", "nat_gateways", "load_balancers"];
-    parts.iter().map(|part| measure(&record, &format!("cost.{part}"))).sum()
+    parts.iter().map(|part| metric_value(&record, &format!("cost.{part}"))).sum()
 }
 
 #[test]
@@ -65,11 +65,16 @@ fn extended_support_and_nat_gateway_costs_match_published_bills() {
     let extended = small("ap-northeast-2").set("cost.date", "2026-12-02").set("cost.month", "38h").record();
     let mut nat = small("ap-northeast-2").set("cost.month", "611h");
     nat.plan.cluster.network.set_nat(NatMode::Single);
-    let hours = measure(&nat.clone().record(), "cost.month.nat_gateways");
+    let hours = metric_value(&nat.clone().record(), "cost.month.nat_gateways");
     let gb = 8.90 / 611.0;
-    let both = measure(&nat.set("cost.nat_gb_per_hour", &gb.to_string()).record(), "cost.month.nat_gateways");
+    let both = metric_value(&nat.set("cost.nat_gb_per_hour", &gb.to_string()).record(), "cost.month.nat_gateways");
     check(&[
-        EKS.row("EKS, 38 h in extended support, USD", 22.80, measure(&extended, "cost.month.control_plane"), EXACT),
+        EKS.row(
+            "EKS, 38 h in extended support, USD",
+            22.80,
+            metric_value(&extended, "cost.month.control_plane"),
+            EXACT,
+        ),
         NAT.row("NAT gateway, 611 h, ap-northeast-2, USD", 36.05, hours, Allowed::Off(0.005)),
         NAT.row("NAT gateway, 8.90 GB, ap-northeast-2, USD", 0.525, both - hours, Allowed::Off(0.0005)),
     ]);
@@ -85,7 +90,7 @@ fn traffic_between_three_even_zones_is_billed_on_both_sides() {
         EC2.row(
             "1 TB between pods spread evenly over 3 zones, monthly cost of a run, USD",
             13.65,
-            measure(&run, "cost.month.cross_zone"),
+            metric_value(&run, "cost.month.cross_zone"),
             Allowed::Off(0.005),
         ),
     ]);

@@ -4,10 +4,10 @@
 //! Values are medians of 100 runs; the spread within a region is assumed.
 
 use crate::sources;
-use crate::story::{Story, deployment, story};
+use crate::story::{TestScenario, base_scenario, deployment};
 use crate::table::{Allowed, Evidence, calibration, check, prediction, rule};
 use sim_eks::plan::creation::{REGIONS, mean_creation_s};
-use sim_eks::plan::{Creation, DaemonSet, FargateProfile, FargateSelector, Wishes, ZoneId};
+use sim_eks::plan::{Creation, CreationOptions, DaemonSet, FargateProfile, FargateSelector, ZoneId};
 use sim_eks::record::{CreationRecord, TaskRecord};
 use sim_kernel::SimDuration;
 use std::collections::BTreeMap;
@@ -21,8 +21,8 @@ const FARGATE_START: Evidence = prediction("D2", sources::EKSCTL_LOG);
 
 const RUNS: std::ops::Range<u64> = 1..101;
 
-fn seoul(options: Wishes, nodes: u32) -> Story {
-    let mut scenario = story(nodes).minutes(60).set("creation.provider_addons", "true");
+fn seoul(options: CreationOptions, nodes: u32) -> TestScenario {
+    let mut scenario = base_scenario(nodes).minutes(60).set("creation.provider_addons", "true");
     scenario.plan.warm_up = SimDuration::from_secs(0);
     let cni =
         DaemonSet { name: "aws-node".to_owned(), brings_network: true, ..scenario.plan.cluster.daemon_sets[0].clone() };
@@ -42,11 +42,12 @@ fn seoul(options: Wishes, nodes: u32) -> Story {
         let selectors = vec![selector("default"), selector("kube-system")];
         cluster.fargate_profiles.push(FargateProfile { name: "fp-default".to_owned(), selectors, zones, subnets });
     }
-    scenario.plan.creation = Some(Creation::of(&scenario.plan.cluster, &Wishes { no_default_addons: true, ..options }));
+    scenario.plan.creation =
+        Some(Creation::of(&scenario.plan.cluster, &CreationOptions { no_default_addons: true, ..options }));
     scenario
 }
 
-fn runs(scenario: &Story) -> Vec<CreationRecord> {
+fn runs(scenario: &TestScenario) -> Vec<CreationRecord> {
     let records = scenario.records(RUNS);
     records.into_iter().map(|record| record.creation.expect("it is created in the run")).collect()
 }
@@ -64,20 +65,20 @@ fn ended(creation: &CreationRecord, what: &str) -> f64 {
     task(creation, what).ended.expect("it has ended").as_secs_f64()
 }
 
-fn took(creation: &CreationRecord, what: &str) -> f64 {
+fn task_seconds(creation: &CreationRecord, what: &str) -> f64 {
     ended(creation, what) - task(creation, what).begun.expect("it has begun").as_secs_f64()
 }
 
-fn whole(creation: &CreationRecord) -> f64 {
+fn total_seconds(creation: &CreationRecord) -> f64 {
     creation.ended.expect("eksctl has ended").as_secs_f64()
 }
 
 #[test]
 fn d1_creation_with_managed_group_matches_eksctl_log() {
-    let runs = runs(&seoul(Wishes { vpc_is_given: true, ..Wishes::default() }, 2));
+    let runs = runs(&seoul(CreationOptions { vpc_is_given: true, ..CreationOptions::default() }, 2));
     let median_of = |what: &dyn Fn(&CreationRecord) -> f64| median(runs.iter().map(what).collect());
     let cluster = median_of(&|creation| ended(creation, "control plane"));
-    let group = median_of(&|creation| took(creation, "nodegroup"));
+    let group = median_of(&|creation| task_seconds(creation, "nodegroup"));
     let late = |creation: &CreationRecord| {
         let nodes = &creation.listing.as_ref().expect("eksctl has ended").nodes;
         let oldest = nodes.iter().map(|node| node.age_s).fold(0.0, f64::max);
@@ -88,7 +89,7 @@ fn d1_creation_with_managed_group_matches_eksctl_log() {
         let pods = &creation.listing.as_ref().expect("eksctl has ended").pods;
         pods.iter().filter(|pod| pod.name.starts_with("coredns") && pod.status == "Running").count() as f64
     };
-    let nodes_late = |creation: &CreationRecord| took(creation, "wait for the nodes");
+    let nodes_late = |creation: &CreationRecord| task_seconds(creation, "wait for the nodes");
     check(&[
         NODES.row("cluster phase, s (circular: `creation.control_plane`)", 783.0, cluster, Allowed::Off(60.0)),
         NODES.row("node group phase, s (circular: `creation.managed_group`)", 220.0, group, Allowed::Share(0.1)),
@@ -98,7 +99,7 @@ fn d1_creation_with_managed_group_matches_eksctl_log() {
             median_of(&nodes_late),
             Allowed::Between(0.0, 1.0),
         ),
-        NODES.row("total, s", 1014.0, median_of(&whole), Allowed::Off(90.0)),
+        NODES.row("total, s", 1014.0, median_of(&total_seconds), Allowed::Off(90.0)),
         NODES.row(
             "CoreDNS Pending before the first node joins, s (circular: `creation.api_share`)",
             525.0,
@@ -111,10 +112,10 @@ fn d1_creation_with_managed_group_matches_eksctl_log() {
 
 #[test]
 fn d2_creation_with_fargate_profile_matches_eksctl_log() {
-    let runs = runs(&seoul(Wishes { vpc_is_given: true, ..Wishes::default() }, 0));
+    let runs = runs(&seoul(CreationOptions { vpc_is_given: true, ..CreationOptions::default() }, 0));
     let median_of = |what: &dyn Fn(&CreationRecord) -> f64| median(runs.iter().map(what).collect());
-    let profile = median_of(&|creation| took(creation, "Fargate profile"));
-    let moved = |creation: &CreationRecord| took(creation, "move CoreDNS to Fargate");
+    let profile = median_of(&|creation| task_seconds(creation, "Fargate profile"));
+    let moved = |creation: &CreationRecord| task_seconds(creation, "move CoreDNS to Fargate");
     let pods = |creation: &CreationRecord| {
         let listing = creation.listing.as_ref().expect("eksctl has ended");
         let mut nodes: Vec<&str> = listing.pods.iter().map(|pod| pod.node.as_str()).collect();
@@ -130,7 +131,7 @@ fn d2_creation_with_fargate_profile_matches_eksctl_log() {
         FARGATE.row("Fargate profile, s (circular: `creation.fargate_profile`)", 259.0, profile, Allowed::Share(0.1)),
         FARGATE_RULE.row("Fargate nodes with a pod each", 2.0, median_of(&pods), Allowed::Exactly),
         FARGATE_RULE.row("desired DaemonSet pods", 0.0, median_of(&daemons), Allowed::Exactly),
-        FARGATE.row("total, s", 1136.0, median_of(&whole), Allowed::Off(90.0)),
+        FARGATE.row("total, s", 1136.0, median_of(&total_seconds), Allowed::Off(90.0)),
         FARGATE_START.row(
             "time from the Fargate profile to CoreDNS scheduled, with eksctl's 30 s wait, s",
             93.0,
@@ -143,9 +144,9 @@ fn d2_creation_with_fargate_profile_matches_eksctl_log() {
 /// The regional creation time is an input. The test checks when eksctl observes completion, and that the phases add up.
 #[test]
 fn c6_a_creation_time_follows_region_and_polling_interval() {
-    let options = Wishes { no_default_addons: true, ..Wishes::default() };
+    let options = CreationOptions { no_default_addons: true, ..CreationOptions::default() };
     let create_in = |region: &str| {
-        let mut scenario = seoul(options.clone(), 0).still();
+        let mut scenario = seoul(options.clone(), 0).without_jitter();
         scenario.plan.cluster.fargate_profiles.clear();
         scenario.plan.creation = Some(Creation::of(&scenario.plan.cluster, &options));
         scenario.plan.parameters.creation.provider_addons = false;

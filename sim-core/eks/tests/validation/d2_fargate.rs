@@ -2,7 +2,7 @@
 //! cluster and the profile already exist; `d1_creation.rs` covers their creation.
 
 use crate::sources;
-use crate::story::{Story, deployment, fact, measure, story};
+use crate::story::{TestScenario, base_scenario, deployment, find_timeline_event, metric_value};
 use crate::table::{Allowed, Evidence, check, prediction, rule};
 use sim_eks::plan::{Change, FargateProfile, FargateSelector, ZoneId};
 use std::collections::BTreeMap;
@@ -11,8 +11,8 @@ const START: Evidence = prediction("D2", sources::EKSCTL_LOG);
 const RULE: Evidence = rule("D2", sources::EKSCTL_LOG);
 
 /// Returns a cluster without nodes, with a Fargate profile for `namespace` and one Deployment with zero replicas.
-pub fn without_nodes(namespace: &str) -> Story {
-    let mut scenario = story(0).placed("b,c", "b", "b");
+pub fn without_nodes(namespace: &str) -> TestScenario {
+    let mut scenario = base_scenario(0).pin_control_plane("b,c", "b", "b");
     let zones = vec![ZoneId(0), ZoneId(1), ZoneId(2)];
     let subnets = scenario.plan.cluster.network.subnets_in(&zones, false);
     let selectors = vec![FargateSelector { namespace: namespace.to_owned(), labels: BTreeMap::new() }];
@@ -28,10 +28,10 @@ pub fn without_nodes(namespace: &str) -> Story {
 fn d2_two_pods_are_placed_on_two_nodes_within_a_minute() {
     let scenario = without_nodes("kube-system").at(10, Change::ScaleDeployment { deployment: 0, replicas: 2 });
     let records = scenario.minutes(15).records(0..20);
-    let placed = records.iter().map(|record| measure(record, "fargate.placed.max"));
+    let placed = records.iter().map(|record| metric_value(record, "fargate.placed.max"));
     let mean = placed.sum::<f64>() / records.len() as f64;
     let record = &records[0];
-    let ready = fact(record, "node/fargate-ready").map_or(0, |_| {
+    let ready = find_timeline_event(record, "node/fargate-ready").map_or(0, |_| {
         let facts = record.timeline.iter().filter(|event| event.kind == "node/fargate-ready");
         facts.map(|event| event.count).sum()
     });
@@ -43,10 +43,15 @@ fn d2_two_pods_are_placed_on_two_nodes_within_a_minute() {
             Allowed::Between(40.0, 75.0),
         ),
         RULE.row("two CoreDNS pods on Fargate: nodes", 2.0, ready as f64, Allowed::Exactly),
-        RULE.row("two CoreDNS pods on Fargate: DaemonSet pods", 0.0, measure(record, "pods.daemons"), Allowed::Exactly),
+        RULE.row(
+            "two CoreDNS pods on Fargate: DaemonSet pods",
+            0.0,
+            metric_value(record, "pods.daemons"),
+            Allowed::Exactly,
+        ),
     ]);
     for record in &records {
-        let placed = measure(record, "fargate.placed.max");
+        let placed = metric_value(record, "fargate.placed.max");
         assert!((30.0..=75.0).contains(&placed), "placed after {placed} s");
     }
 }

@@ -3,12 +3,12 @@
 use crate::d2_fargate::without_nodes;
 use crate::d4_warm_pool::defaults;
 use crate::sources;
-use crate::story::{Story, at_minute, measure, roomy, story};
+use crate::story::{TestScenario, at_minute, base_scenario, enlarge_subnets, metric_value};
 use crate::table::{Allowed, Evidence, Row, calibration, check, rule};
 use sim_eks::ids::PodId;
 use sim_eks::internal::{AddressPool, PoolSettings};
 use sim_eks::internal::{Ec2Action, Ec2Api};
-use sim_eks::internal::{Fargate, Turn};
+use sim_eks::internal::{Fargate, NextLaunch};
 use sim_eks::internal::{ImageStore, PullSettings};
 use sim_eks::plan::Change;
 use sim_kernel::{SimDuration, SimTime};
@@ -55,10 +55,10 @@ fn d3_no_address_is_used_again_within_30_s() {
 }
 
 /// Returns a scenario that requests 3,000 instances at minute 1 and ends `seconds_after` later.
-fn launching(seconds_after: f64) -> Story {
-    let mut scenario = story(0).at(1, Change::scaled_to(0, 3000));
+fn launching(seconds_after: f64) -> TestScenario {
+    let mut scenario = base_scenario(0).at(1, Change::scaled_to(0, 3000));
     scenario.plan.cluster.node_groups[0].max = 3000;
-    roomy(&mut scenario.plan.cluster.network);
+    enlarge_subnets(&mut scenario.plan.cluster.network);
     (scenario.plan.warm_up, scenario.plan.cluster.daemon_sets) = (SimDuration::ZERO, Vec::new());
     scenario.plan.duration = SimDuration::from_mins(1) + SimDuration::from_secs_f64(seconds_after);
     scenario
@@ -66,13 +66,13 @@ fn launching(seconds_after: f64) -> Story {
 
 #[test]
 fn three_thousand_instances_take_a_thousand_seconds() {
-    let at_once = measure(&launching(0.4).record(), "nodes.launched");
+    let at_once = metric_value(&launching(0.4).record(), "nodes.launched");
     let record = launching(1001.0).record();
     let launches = record.timeline.iter().filter(|event| event.text.starts_with("instance launched"));
     let last = launches.map(|event| event.last).max().expect("instances are launched");
     check(&[
         exact(EC2, "3000 instances requested: launched immediately", 1000.0, at_once),
-        exact(EC2, "3000 instances requested: launched in total", 3000.0, measure(&record, "nodes.launched")),
+        exact(EC2, "3000 instances requested: launched in total", 3000.0, metric_value(&record, "nodes.launched")),
         exact(
             EC2,
             "3000 instances requested: time to the last launch, s",
@@ -95,9 +95,9 @@ fn last_of_3500(burst: &str, cluster_rate: Option<&str>) -> f64 {
     }
     loop {
         match fargate.next(now, |_| true) {
-            Turn::Launch(..) => last = now,
-            Turn::At(at) => now = at,
-            Turn::Nobody => return last.saturating_since(SimTime::ZERO).as_secs_f64(),
+            NextLaunch::Launch(..) => last = now,
+            NextLaunch::At(at) => now = at,
+            NextLaunch::Nobody => return last.saturating_since(SimTime::ZERO).as_secs_f64(),
         }
     }
 }

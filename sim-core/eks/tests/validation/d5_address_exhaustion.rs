@@ -2,7 +2,7 @@
 //! (aws/aws-eks-best-practices, vpc-cni); the others follow from the rules of the VPC CNI's code.
 
 use crate::sources;
-use crate::story::{Story, measure, story};
+use crate::story::{TestScenario, base_scenario, metric_value};
 use crate::table::{Allowed, Evidence, Row, check, rule};
 use sim_eks::Record;
 use sim_eks::plan::{Change, Network, ZoneId};
@@ -11,8 +11,8 @@ const PUBLISHED: Evidence = rule("D5", sources::CNI_GUIDE);
 const COMPUTED: Evidence = rule("D5", sources::CNI_RULES);
 
 /// Returns `nodes` c5.large nodes with `pods` pods in total, in one subnet that has no control plane interfaces.
-fn in_one_subnet(nodes: u32, pods: u32, cidr: &str) -> Story {
-    let mut scenario = story(nodes).placed("b,c", "b", "b").minutes(20);
+fn in_one_subnet(nodes: u32, pods: u32, cidr: &str) -> TestScenario {
+    let mut scenario = base_scenario(nodes).pin_control_plane("b,c", "b", "b").minutes(20);
     scenario.plan.deployments[0].replicas = pods;
     let group = &mut scenario.plan.cluster.node_groups[0];
     (group.zones, group.subnets) = (vec![ZoneId(0)], vec![0]);
@@ -24,8 +24,8 @@ fn in_one_subnet(nodes: u32, pods: u32, cidr: &str) -> Story {
 }
 
 /// Returns the subnet's minimum number of free addresses during the run.
-fn left(scenario: &Story) -> f64 {
-    measure(&scenario.record(), "subnet.free.min")
+fn min_free_addresses(scenario: &TestScenario) -> f64 {
+    metric_value(&scenario.record(), "subnet.free.min")
 }
 
 fn row(what: &str, published: f64, found: f64) -> Row {
@@ -34,7 +34,7 @@ fn row(what: &str, published: f64, found: f64) -> Row {
 
 #[test]
 fn d5_three_nodes_with_two_pods_take_fifty_addresses() {
-    let taken = 251.0 - left(&in_one_subnet(3, 2, "192.168.0.0/24"));
+    let taken = 251.0 - min_free_addresses(&in_one_subnet(3, 2, "192.168.0.0/24"));
     check(&[PUBLISHED.row(
         "three c5.large, two pods on two of them: subnet addresses in use",
         50.0,
@@ -48,34 +48,43 @@ fn d5_fourth_node_exhausts_a_slash_26_and_fifth_fails_to_launch() {
     let grows = |desired| in_one_subnet(3, 2, "192.168.0.0/26").at(2, Change::scaled_to(0, desired));
     let record = grows(4).record();
     check(&[
-        row("a /26, a fourth node without pods: addresses left", 0.0, measure(&record, "subnet.free.min")),
-        row("a /26, a fourth node: instances launched", 1.0, facts(&record, "instance launched") as f64),
+        row("a /26, a fourth node without pods: addresses left", 0.0, metric_value(&record, "subnet.free.min")),
+        row("a /26, a fourth node: instances launched", 1.0, count_events(&record, "instance launched") as f64),
     ]);
     let record = grows(4).at(10, Change::scaled_to(0, 5)).record();
     check(&[row(
         "a /26, a fourth and a fifth node: instances launched",
         1.0,
-        facts(&record, "instance launched") as f64,
+        count_events(&record, "instance launched") as f64,
     )]);
-    assert!(facts(&record, "no free IP address in any") > 0);
+    assert!(count_events(&record, "no free IP address in any") > 0);
 }
 
-fn facts(record: &Record, text: &str) -> u64 {
+fn count_events(record: &Record, text: &str) -> u64 {
     record.timeline.iter().filter(|event| event.text.contains(text)).map(|event| event.count).sum()
 }
 
 #[test]
 fn d5_slash_24_fits_twelve_nodes_by_default_and_seventeen_with_warm_targets() {
-    let targets = |scenario: Story| scenario.set("vpc_cni.warm_ip_target", "2").set("vpc_cni.minimum_ip_target", "10");
+    let targets =
+        |scenario: TestScenario| scenario.set("vpc_cni.warm_ip_target", "2").set("vpc_cni.minimum_ip_target", "10");
     let with = |nodes, pods| in_one_subnet(nodes, nodes * pods, "192.168.0.0/24");
     check(&[
-        row("a /24, 12 c5.large with a pod each: addresses left", 11.0, left(&with(12, 1))),
-        row("a /24, 13 nodes, the last without a second interface: addresses left", 1.0, left(&with(13, 1))),
-        row("a /24, 14 nodes, the last without an address for its pod: addresses left", 0.0, left(&with(14, 1))),
+        row("a /24, 12 c5.large with a pod each: addresses left", 11.0, min_free_addresses(&with(12, 1))),
+        row(
+            "a /24, 13 nodes, the last without a second interface: addresses left",
+            1.0,
+            min_free_addresses(&with(13, 1)),
+        ),
+        row(
+            "a /24, 14 nodes, the last without an address for its pod: addresses left",
+            0.0,
+            min_free_addresses(&with(14, 1)),
+        ),
         row(
             "a /24, 17 nodes with ten pods each, WARM_IP 2, MINIMUM_IP 10: addresses left",
             13.0,
-            left(&targets(with(17, 10))),
+            min_free_addresses(&targets(with(17, 10))),
         ),
     ]);
 }
@@ -85,13 +94,13 @@ fn d5_slash_24_fits_twelve_nodes_by_default_and_seventeen_with_warm_targets() {
 #[test]
 fn d5_replacement_pod_waits_for_ip_cooldown() {
     let update = |cooldown: &str| {
-        let mut full = in_one_subnet(1, 27, "192.168.0.0/24").still().set("vpc_cni.ip_cooldown", cooldown);
+        let mut full = in_one_subnet(1, 27, "192.168.0.0/24").without_jitter().set("vpc_cni.ip_cooldown", cooldown);
         full.plan.deployments[0].requests.milli_cpu = 10;
         full.at(6, Change::UpdateDeployment { deployment: 0 }).record()
     };
     let (with_cooldown, at_once) = (update("30s"), update("0s"));
-    assert!(measure(&with_cooldown, "pods.without_address") > 0.0);
-    let longer = measure(&with_cooldown, "deployments.rollout") - measure(&at_once, "deployments.rollout");
+    assert!(metric_value(&with_cooldown, "pods.without_address") > 0.0);
+    let longer = metric_value(&with_cooldown, "deployments.rollout") - metric_value(&at_once, "deployments.rollout");
     let what = "a node whose 27 addresses are in use: time that the IP cooldown adds to a rolling update, s";
     check(&[COMPUTED.row(what, "30 for each batch of pods", longer, Allowed::Between(150.0, 210.0))]);
 }

@@ -3,7 +3,7 @@
 //! period.
 
 use crate::sources;
-use crate::story::{Story, fact, story};
+use crate::story::{TestScenario, base_scenario, find_timeline_event};
 use crate::table::{Allowed, Evidence, calibration, check, rule};
 use sim_eks::Record;
 use sim_eks::plan::Change;
@@ -12,14 +12,14 @@ const COMPUTED: Evidence = rule("D7", sources::NODE_UPDATE);
 const SMALL: Evidence = calibration("D7", sources::SMALL_UPDATE);
 const LARGE: Evidence = calibration("D7", sources::LARGE_UPDATE);
 
-fn updated(nodes: u32, minutes: u64) -> Story {
-    let mut scenario = story(nodes).minutes(minutes);
+fn updated(nodes: u32, minutes: u64) -> TestScenario {
+    let mut scenario = base_scenario(nodes).minutes(minutes);
     scenario.plan.deployments[0].replicas = nodes * 3;
     scenario.at(10, Change::UpdateNodeGroup { node_group: 0, max_unavailable: 1, force: false })
 }
 
 fn between(record: &Record, from: &str, to: &str) -> f64 {
-    let at = |text: &str| fact(record, text).unwrap_or_else(|| panic!("{text}")).first;
+    let at = |text: &str| find_timeline_event(record, text).unwrap_or_else(|| panic!("{text}")).first;
     at(to).saturating_since(at(from)).as_secs_f64()
 }
 

@@ -1,7 +1,7 @@
 //! D8: Cluster Autoscaler's scale-up latency, its scale-down delay and its limit on NotReady nodes.
 
 use crate::sources;
-use crate::story::{Story, fact, measure, story};
+use crate::story::{TestScenario, base_scenario, find_timeline_event, metric_value};
 use crate::table::{Allowed, Evidence, check, rule};
 use sim_eks::Record;
 use sim_eks::plan::{Change, NodeGroup, Taint, TaintEffect, ZoneId};
@@ -11,15 +11,15 @@ const FAQ: Evidence = rule("D8", sources::AUTOSCALER_FAQ);
 const COMPUTED: Evidence = rule("D8", sources::FORMULA);
 
 /// Returns a cluster with ten pods per node, which scales up at minute 7 to need about a dozen more nodes.
-fn growing(nodes: u32) -> Story {
+fn growing(nodes: u32) -> TestScenario {
     let more = nodes * 18 + 200;
-    let mut scenario = story(nodes).with_autoscaler().minutes(12);
+    let mut scenario = base_scenario(nodes).with_autoscaler().minutes(12);
     scenario.plan.cluster.node_groups[0].max = nodes + 30;
     scenario.at(7, Change::ScaleDeployment { deployment: 0, replicas: more })
 }
 
 fn latency(records: &[Record]) -> (f64, f64) {
-    let all = |name: &str| records.iter().map(|record| measure(record, name)).collect::<Vec<f64>>();
+    let all = |name: &str| records.iter().map(|record| metric_value(record, name)).collect::<Vec<f64>>();
     let (means, most) = (all("autoscaler.latency.mean"), all("autoscaler.latency.max"));
     (means.iter().sum::<f64>() / means.len() as f64, most.into_iter().fold(0.0, f64::max))
 }
@@ -70,8 +70,8 @@ fn unschedulable_pod_triggers_scale_up_after_half_a_scan_interval() {
 }
 
 /// Returns a cluster with an idle node in its own group. If `grows`, another group must scale up at minute 9.
-fn with_an_idle_node(grows: bool) -> Story {
-    let mut scenario = story(3).with_autoscaler().minutes(25);
+fn with_an_idle_node(grows: bool) -> TestScenario {
+    let mut scenario = base_scenario(3).with_autoscaler().minutes(25);
     let general = scenario.plan.cluster.node_groups[0].clone();
     (scenario.plan.deployments[0].replicas, scenario.plan.warm_up) = (45, SimDuration::ZERO);
     let taints = vec![Taint { key: "idle".to_owned(), value: String::new(), effect: TaintEffect::NoSchedule }];
@@ -82,11 +82,11 @@ fn with_an_idle_node(grows: bool) -> Story {
 }
 
 /// Returns the minimum and maximum time until the idle node is removed, counted from the start or from the scale-up.
-fn idle_until_gone(grows: bool) -> (f64, f64) {
+fn idle_removal_times(grows: bool) -> (f64, f64) {
     let records = with_an_idle_node(grows).records(1..31);
     let times = records.iter().map(|record| {
-        let gone = fact(record, "instance/unneeded").expect("the node goes").first;
-        let from = fact(record, "autoscaler/decides").map_or(SimTime::ZERO, |decides| decides.first);
+        let gone = find_timeline_event(record, "instance/unneeded").expect("the node goes").first;
+        let from = find_timeline_event(record, "autoscaler/decides").map_or(SimTime::ZERO, |decides| decides.first);
         assert_eq!(from > SimTime::ZERO, grows);
         gone.saturating_since(from).as_secs_f64()
     });
@@ -95,7 +95,7 @@ fn idle_until_gone(grows: bool) -> (f64, f64) {
 
 #[test]
 fn idle_node_is_removed_ten_minutes_after_detection_and_last_scale_up() {
-    let ((least, most), (after_least, after_most)) = (idle_until_gone(false), idle_until_gone(true));
+    let ((least, most), (after_least, after_most)) = (idle_removal_times(false), idle_removal_times(true));
     // The FAQ's total excludes the AWS API call.
     check(&[
         FAQ.row("idle node: time to removal, shortest, s", 605.0, least, Allowed::Off(3.0)),
@@ -117,17 +117,20 @@ fn idle_node_is_removed_ten_minutes_after_detection_and_last_scale_up() {
 
 /// Runs a cluster across `zones` zones, in one of which all nodes fail permanently. Instances are not replaced.
 fn one_zone_lost(nodes: u32, zones: usize) -> Record {
-    let mut scenario = story(nodes).with_autoscaler().set("node_group.replace_instances", "false").minutes(30);
+    let mut scenario = base_scenario(nodes).with_autoscaler().set("node_group.replace_instances", "false").minutes(30);
     let group = &mut scenario.plan.cluster.node_groups[0];
     group.zones.truncate(zones);
     group.subnets.truncate(zones);
     scenario.plan.deployments[0].replicas = nodes * 16;
-    scenario.placed("b,c", "b", "b").at(7, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: None }).record()
+    scenario
+        .pin_control_plane("b,c", "b", "b")
+        .at(7, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: None })
+        .record()
 }
 
 #[test]
 fn autoscaler_halts_above_three_nodes_and_45_percent_not_ready() {
-    let stops = |record: &Record| f64::from(u8::from(fact(record, "autoscaler/unhealthy").is_some()));
+    let stops = |record: &Record| f64::from(u8::from(find_timeline_event(record, "autoscaler/unhealthy").is_some()));
     let (third, few, half) = (one_zone_lost(9, 3), one_zone_lost(4, 2), one_zone_lost(10, 2));
     check(&[
         FAQ.row("3 of 9 nodes NotReady: autoscaling stops", 0.0, stops(&third), Allowed::Exactly),
@@ -135,7 +138,7 @@ fn autoscaler_halts_above_three_nodes_and_45_percent_not_ready() {
         FAQ.row("5 of 10 nodes NotReady: autoscaling stops", 1.0, stops(&half), Allowed::Exactly),
     ]);
     for record in [&third, &few] {
-        assert!(fact(record, "autoscaler/decides").is_some(), "it goes on");
+        assert!(find_timeline_event(record, "autoscaler/decides").is_some(), "it goes on");
     }
-    assert!(fact(&half, "autoscaler/decides").is_none());
+    assert!(find_timeline_event(&half, "autoscaler/decides").is_none());
 }

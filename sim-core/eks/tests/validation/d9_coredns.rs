@@ -4,7 +4,7 @@ use crate::sources;
 use crate::table::{Allowed, Evidence, calibration, check, rule};
 use sim_eks::Parameters;
 use sim_eks::ids::NodeId;
-use sim_eks::internal::{Offered, Replica, serve};
+use sim_eks::internal::{OfferedLoad, Replica, serve};
 use sim_eks::internal::{dns_settings, offered};
 
 const FITTED: Evidence = calibration("D9", sources::COREDNS_SCALING);
@@ -12,7 +12,7 @@ const RESOLVER: Evidence = rule("D9", sources::VPC_RESOLVER);
 
 /// Returns the highest lookup rate per second that one replica serves without loss, given the fraction of external
 /// names.
-fn most_names(external_share: f64) -> f64 {
+fn max_lookup_rate(external_share: f64) -> f64 {
     let mut parameters = Parameters::default().coredns;
     (parameters.external_share, parameters.both_families, parameters.cache_hits) = (external_share, false, 1.0);
     let one = [Replica { node: NodeId(0), answers: true }];
@@ -23,7 +23,7 @@ fn most_names(external_share: f64) -> f64 {
 
 #[test]
 fn d9_replica_capacity_matches_scaling_guide() {
-    let (internal, external) = (most_names(0.0), most_names(1.0));
+    let (internal, external) = (max_lookup_rate(0.0), max_lookup_rate(1.0));
     check(&[
         FITTED.row(
             "one replica on two vCPUs, cluster names resolved per second (circular: `coredns.core_rate`)",
@@ -49,7 +49,7 @@ fn d9_replica_capacity_matches_scaling_guide() {
 #[test]
 fn d9_the_vpc_resolver_takes_1024_packets_a_second_from_each_node() {
     let settings = dns_settings(&Parameters::default().coredns);
-    let offered = Offered { queries: 10_000.0, upstream: 10_000.0 };
+    let offered = OfferedLoad { queries: 10_000.0, upstream: 10_000.0 };
     let passes = |nodes: [u32; 2]| {
         let replicas = nodes.map(|node| Replica { node: NodeId(node), answers: true });
         offered.upstream - serve(offered, &replicas, &settings).dropped

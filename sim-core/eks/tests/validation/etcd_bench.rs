@@ -4,7 +4,7 @@
 use sim_eks::Parameters;
 use sim_eks::ids::MemberId;
 use sim_eks::internal::FifoCores;
-use sim_eks::internal::{Etcd, EtcdMachines, Ground, ObjectTimes, Pace};
+use sim_eks::internal::{Etcd, EtcdMachines, ObjectTimes, Pace, RaftEnvironment};
 use sim_eks::parameters::EtcdParameters;
 use sim_kernel::{Calendar, Model, Purpose, RunKey, SimDuration, SimTime, Simulation};
 
@@ -52,7 +52,7 @@ pub struct Bench {
 }
 
 /// The members' network and disks.
-struct Site<'a> {
+struct Environment<'a> {
     rtt: SimDuration,
     overhead: SimDuration,
     bytes: SimDuration,
@@ -60,7 +60,7 @@ struct Site<'a> {
     fsync: &'a [SimDuration],
 }
 
-impl Ground for Site<'_> {
+impl RaftEnvironment for Environment<'_> {
     fn delay(&self, _: MemberId, _: MemberId) -> SimDuration {
         self.rtt / 2
     }
@@ -84,7 +84,7 @@ impl Ground for Site<'_> {
 
 /// The benchmark results.
 #[derive(Clone, Copy, Debug)]
-pub struct Measured {
+pub struct BenchResult {
     /// The throughput, in requests per second.
     pub rate: f64,
     /// The mean latency, in seconds.
@@ -129,15 +129,15 @@ impl Bench {
     }
 
     /// Fixes the members' per-request overhead at its median.
-    pub fn still(mut self) -> Self {
+    pub fn without_jitter(mut self) -> Self {
         self.etcd.overhead = self.etcd.overhead.still();
         self
     }
 
-    pub fn run(self) -> Measured {
+    pub fn run(self) -> BenchResult {
         let clients = self.clients;
         let (from, to) = self.counted;
-        let mut simulation = Simulation::new(Running {
+        let mut simulation = Simulation::new(BenchModel {
             etcd: Etcd::new(self.members, LEADER, &self.etcd, false, RunKey::new(1, 0)),
             machines: EtcdMachines::new(self.members, &self.etcd),
             client: FifoCores::new(self.client_cores),
@@ -147,8 +147,8 @@ impl Bench {
             answered: 0,
             began: SimTime::ZERO,
             ended: SimTime::ZERO,
-            waited: Vec::new(),
-            worked: SimDuration::ZERO,
+            latencies: Vec::new(),
+            cpu_at_start: SimDuration::ZERO,
         });
         for client in 0..clients {
             // Spread over a millisecond, as connections are opened one after another.
@@ -159,14 +159,14 @@ impl Bench {
         let running = &simulation.model;
         let counted = (to - from) as f64;
         assert!(running.answered >= to, "{} of {to} requests in 100 s", running.answered);
-        let mut waited = running.waited.clone();
+        let mut waited = running.latencies.clone();
         waited.sort_by(f64::total_cmp);
-        Measured {
+        BenchResult {
             rate: counted / running.ended.saturating_since(running.began).as_secs_f64(),
             latency: waited.iter().sum::<f64>() / counted,
             p50: waited[waited.len() / 2],
             p99: waited[waited.len() * 99 / 100],
-            cpu: (running.machines.cpu_time(LEADER) - running.worked).as_secs_f64() / counted,
+            cpu: (running.machines.cpu_time(LEADER) - running.cpu_at_start).as_secs_f64() / counted,
         }
     }
 }
@@ -179,7 +179,7 @@ enum Step {
     Answered(u32),
 }
 
-struct Running {
+struct BenchModel {
     bench: Bench,
     etcd: Etcd,
     machines: EtcdMachines,
@@ -190,12 +190,12 @@ struct Running {
     answered: u64,
     began: SimTime,
     ended: SimTime,
-    waited: Vec<f64>,
+    latencies: Vec<f64>,
     /// The first member's CPU time when measurement started.
-    worked: SimDuration,
+    cpu_at_start: SimDuration,
 }
 
-impl Running {
+impl BenchModel {
     fn member(&self, client: u32) -> MemberId {
         self.bench.member.unwrap_or(MemberId((client % u32::from(self.bench.members)) as u8))
     }
@@ -219,7 +219,8 @@ impl Running {
             self.machines.handle(member, now, pace.without_copies())
         } else {
             let turn = pace.of(self.machines.turn());
-            let site = Site { rtt, overhead: pace.overhead, bytes: SimDuration::ZERO, turn, fsync: &self.bench.fsync };
+            let site =
+                Environment { rtt, overhead: pace.overhead, bytes: SimDuration::ZERO, turn, fsync: &self.bench.fsync };
             let etcd = &self.etcd;
             self.machines.ask(member, LEADER, (now, pace), |_, _| rtt / 2, |asked| etcd.confirm(asked, LEADER, &site))
         };
@@ -234,7 +235,7 @@ impl Running {
         let object = self.bench.object;
         let arrives = if member == LEADER { object.network } else { object.network * 2 };
         let overhead = pace.overhead + object.network / 2;
-        let site = Site { rtt, overhead, bytes: object.disk, turn, fsync: &self.bench.fsync };
+        let site = Environment { rtt, overhead, bytes: object.disk, turn, fsync: &self.bench.fsync };
         let done = if self.bench.operation == Operation::Put {
             let etcd = &mut self.etcd;
             let commit = |ready| etcd.replicate(now, ready + arrives, LEADER, &site).commit;
@@ -251,10 +252,10 @@ impl Running {
         self.answered += 1;
         let (from, to) = self.bench.counted;
         if self.answered == from {
-            (self.began, self.worked) = (now, self.machines.cpu_time(LEADER));
+            (self.began, self.cpu_at_start) = (now, self.machines.cpu_time(LEADER));
         } else if self.answered > from && self.answered <= to {
             self.ended = now;
-            self.waited.push(now.saturating_since(self.sent[client as usize]).as_secs_f64());
+            self.latencies.push(now.saturating_since(self.sent[client as usize]).as_secs_f64());
         }
         self.number[client as usize] += 1;
         if self.answered < to {
@@ -264,7 +265,7 @@ impl Running {
     }
 }
 
-impl Model for Running {
+impl Model for BenchModel {
     type Event = Step;
 
     fn handle(&mut self, now: SimTime, step: Step, calendar: &mut Calendar<Step>) {

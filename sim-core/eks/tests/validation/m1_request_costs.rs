@@ -3,7 +3,7 @@
 //! fitted to these measurements. The model compresses large responses here too.
 
 use crate::sources;
-use crate::story::{Story, story, verb};
+use crate::story::{TestScenario, base_scenario, verb};
 use crate::table::{Allowed, Evidence, calibration, check};
 use sim_eks::Parameters;
 use sim_eks::api_op::{ApiOp, Caller, Work};
@@ -70,9 +70,9 @@ fn client(call: WorkloadCall) -> WorkloadClient {
 }
 
 /// Returns a scenario with `pods` pods of `bytes` each that emulates a single machine, where a message takes 20 us.
-fn one_machine(pods: u32, bytes: u64, calls: &[WorkloadCall]) -> Story {
+fn one_machine(pods: u32, bytes: u64, calls: &[WorkloadCall]) -> TestScenario {
     let nodes = pods.div_ceil(25);
-    let mut scenario = story(nodes).minutes(15);
+    let mut scenario = base_scenario(nodes).minutes(15);
     scenario.plan.deployments[0].replicas = pods - nodes;
     let fixed = AutoscalerBounds { min: pods - nodes, max: pods - nodes, target: 0.5 };
     scenario.plan.deployments[0].control.autoscaler = Some(fixed); // reads metrics but never scales

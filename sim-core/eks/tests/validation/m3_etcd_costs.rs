@@ -2,7 +2,7 @@
 //! Source: measured on etcd 3.6.13, one client, loopback, 2 vCPUs. The parameters of etcd's costs were chosen from the same
 //! measurement: these rows are a calibration.
 
-use crate::etcd_bench::{Bench, Measured, Operation, US};
+use crate::etcd_bench::{Bench, BenchResult, Operation, US};
 use crate::sources;
 use crate::table::{Allowed, Evidence, calibration, check};
 use sim_eks::Parameters;
@@ -26,7 +26,7 @@ fn loopback(operation: Operation, members: u8) -> Bench {
 
 #[test]
 fn idle_etcd_latency_matches_measurement() {
-    let rows = |what: &str, [p50, p99]: [f64; 2], found: Measured| {
+    let rows = |what: &str, [p50, p99]: [f64; 2], found: BenchResult| {
         let row = |rank: &str, reference: f64, found: f64| {
             FITTED.row(format!("{what}, one client, {rank}, ms"), reference, found * 1e3, QUARTER)
         };

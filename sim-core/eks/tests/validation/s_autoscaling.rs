@@ -2,7 +2,7 @@
 
 use crate::service::{mean, secs, web};
 use crate::sources;
-use crate::story::{Story, fact};
+use crate::story::{TestScenario, find_timeline_event};
 use crate::table::{Allowed, Evidence, check, prediction, rule};
 use sim_eks::Record;
 use sim_eks::plan::traffic::Demand;
@@ -13,7 +13,7 @@ const ONE_STEP: Evidence = rule("S8", sources::HPA_WALKTHROUGH);
 const LATE: Evidence = prediction("S18", sources::SLOW_HPA);
 
 /// Returns a scenario whose pods request 200m. A request takes 10 ms of CPU, so one request per second uses 10m.
-fn autoscaled(bounds: AutoscalerBounds, rates: &[(f64, f64)], poisson: bool) -> Story {
+fn autoscaled(bounds: AutoscalerBounds, rates: &[(f64, f64)], poisson: bool) -> TestScenario {
     let mut scenario = web(0.0, None);
     let (deployment, traffic) = (&mut scenario.plan.deployments[0], &mut scenario.plan.traffic);
     (deployment.replicas, deployment.requests.milli_cpu, deployment.control.autoscaler) =
@@ -49,7 +49,7 @@ fn s8_load_of_305_percent_scales_one_replica_to_seven() {
 
 /// Minutes with a p99 above a second, a hundred times the service time.
 fn slow_minutes(record: &Record) -> f64 {
-    assert!(fact(record, "deployment/autoscaled").is_some());
+    assert!(find_timeline_event(record, "deployment/autoscaled").is_some());
     let p99 = record.series.iter().find(|series| series.name == "traffic.latency.p99").expect("the series");
     p99.values.iter().filter(|value| value.is_none_or(|seconds| seconds > 1.0)).count() as f64 * p99.window_s / 60.0
 }

@@ -21,7 +21,7 @@ fn chain(mut layout: Layout, services: u16, fan_out: f64) -> Layout {
 }
 
 /// Returns the attempts that reach the last service per request, if every layer retries three times.
-fn tries(rate: f64, layers: u16, errors: f64, budget: Option<RetryBudget>) -> f64 {
+fn attempts_per_request(rate: f64, layers: u16, errors: f64, budget: Option<RetryBudget>) -> f64 {
     let mut layout = layout(rate, None);
     let client = &mut layout.sources[0].client;
     (client.retries, client.backoff, client.budget) = (3, secs(0.0), budget);
@@ -40,7 +40,7 @@ fn s6_retries_multiply_load_unless_they_have_a_budget() {
         RETRIES.row(
             format!("3 retries, failure probability {errors}: attempts per request"),
             published,
-            tries(300.0, 1, errors, None),
+            attempts_per_request(300.0, 1, errors, None),
             near,
         )
     }));
@@ -48,13 +48,13 @@ fn s6_retries_multiply_load_unless_they_have_a_budget() {
         RETRIES.row(
             "three layers with 3 retries each, above a failed service: attempts per request",
             64.0,
-            tries(1.0, 3, 1.0, None),
+            attempts_per_request(1.0, 3, 1.0, None),
             near,
         ),
         RETRIES.row(
             "a failed service with a retry budget of 0.1: attempts per request",
             1.1,
-            tries(300.0, 1, 1.0, budget),
+            attempts_per_request(300.0, 1, 1.0, budget),
             near,
         ),
     ]);

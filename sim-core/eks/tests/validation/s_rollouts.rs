@@ -2,7 +2,7 @@
 
 use crate::service::{balancer, mean, secs, web};
 use crate::sources;
-use crate::story::{Story, at_minute, measure};
+use crate::story::{TestScenario, at_minute, metric_value};
 use crate::table::{Allowed, Evidence, calibration, check, prediction};
 use sim_eks::plan::traffic::{LoadBalancer, LoadBalancerKind, TargetType};
 use sim_eks::plan::{Change, PodStop};
@@ -16,7 +16,7 @@ const NLB_ROLLOUT: Evidence = prediction("S15", sources::NLB_ROLLOUT);
 const UNPREPARED: Evidence = prediction("S20", sources::UNPREPARED_UPDATE);
 
 /// A rolling update at minute 1. The server exits a second after SIGTERM.
-fn rollout(front: LoadBalancer, replicas: u32, rate: f64, pre_stop: f64, grace: f64) -> Story {
+fn rollout(front: LoadBalancer, replicas: u32, rate: f64, pre_stop: f64, grace: f64) -> TestScenario {
     let mut scenario = web(rate, Some(front)).minutes(5).at(1, Change::UpdateDeployment { deployment: 0 });
     let deployment = &mut scenario.plan.deployments[0];
     deployment.replicas = replicas;
@@ -29,8 +29,8 @@ fn gated(kind: LoadBalancerKind) -> LoadBalancer {
     LoadBalancer { readiness_gate: true, ..balancer(kind) }
 }
 
-fn mean_of(scenario: &Story, name: &str) -> f64 {
-    mean(scenario.records(1..4).iter().map(|record| measure(record, name)))
+fn mean_of(scenario: &TestScenario, name: &str) -> f64 {
+    mean(scenario.records(1..4).iter().map(|record| metric_value(record, name)))
 }
 
 /// Source: EclipseFdn/open-vsx.org pull request 12422. Pods, rate, long requests and the gate are assumed.
@@ -43,7 +43,7 @@ fn s11_a_pre_stop_of_25_s_fails_only_if_the_alb_sends_until_its_delay_ends() {
         scenario.plan.traffic.servers[0].service_time = Some(Law::mixture(times));
         scenario
     };
-    let failed = |scenario: Story| measure(&scenario.record(), "traffic.failed");
+    let failed = |scenario: TestScenario| metric_value(&scenario.record(), "traffic.failed");
     let late = |pre_stop| failed(scenario(pre_stop).set("alb.deregistration_time", "30s"));
     let what = |pre_stop: u32| {
         format!("ALB with `alb.deregistration_time=30s` (not the default), preStop {pre_stop} s: failed requests")
@@ -127,7 +127,7 @@ fn s15_a_readiness_gate_does_not_protect_the_old_pods_behind_an_nlb() {
     let mut scenario = rollout(front, 3, 20.0, 0.0, 30.0).minutes(10);
     scenario.plan.deployments[0].control.max_surge = Some(3);
     let records = scenario.records(1..6);
-    let mean_metric = |name| mean(records.iter().map(|record| measure(record, name)));
+    let mean_metric = |name| mean(records.iter().map(|record| metric_value(record, name)));
     assert!(records.iter().flat_map(|record| &record.failed_requests).all(|failed| failed.first > at_minute(1)));
     assert!(
         mean_metric("traffic.failed.timeout") > 0.9 * mean_metric("traffic.failed")

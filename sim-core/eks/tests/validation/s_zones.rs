@@ -10,7 +10,7 @@ const BALANCER: Evidence = rule("S4", sources::HOW_ELB_WORKS);
 const PREFER_CLOSE: Evidence = rule("S5", sources::VIRTUAL_IPS);
 
 /// Returns the number of requests that a pod accepted, and the total number sent.
-fn part(traffic: &mut Traffic, seconds: f64, pod: u32) -> (u64, u64) {
+fn accepted_and_sent(traffic: &mut Traffic, seconds: f64, pod: u32) -> (u64, u64) {
     (traffic.at(at(seconds)).pod(PodId(pod)).expect("a pod").accepted, total(traffic, seconds).sent)
 }
 
@@ -27,7 +27,7 @@ fn s4_without_cross_zone_each_zone_gets_the_same_share() {
     for (cross_zone, setting, shares) in [(false, "off", [0.25, 0.0625]), (true, "on", [0.1, 0.1])] {
         let mut traffic = two_and_eight(cross_zone);
         check(&[(0, 2, shares[0]), (2, 8, shares[1])].map(|(pod, targets, published)| {
-            let (count, of) = part(&mut traffic, 100.0, pod);
+            let (count, of) = accepted_and_sent(&mut traffic, 100.0, pod);
             share(
                 BALANCER,
                 format!("cross-zone {setting}: fraction of traffic per target in the zone with {targets} of 10"),
@@ -80,7 +80,7 @@ fn s5_prefer_close_keeps_traffic_in_zones_that_have_a_pod() {
         traffic.change(at(0.0), Change::Endpoint(PodId(0), first_pod));
         traffic.change(at(0.0), Change::Settled);
         for ((pod, zone), published) in [(0, 'a'), (1, 'b'), (3, 'c')].into_iter().zip(shares) {
-            let (count, of) = part(&mut traffic, 100.0, pod);
+            let (count, of) = accepted_and_sent(&mut traffic, 100.0, pod);
             check(&[share(
                 PREFER_CLOSE,
                 format!("1, 2 and 3 pods, {case}: fraction of traffic per pod in zone {zone}"),

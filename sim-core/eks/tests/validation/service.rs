@@ -1,6 +1,6 @@
 //! The fixtures for S1 to S20: one service with the default parameters, in a full cluster or with scripted pods.
 
-use crate::story::{Story, story};
+use crate::story::{TestScenario, base_scenario};
 use crate::table::{Allowed, Evidence, Row};
 use sim_eks::plan::traffic::{ClientPolicy, Demand, LoadBalancer, LoadBalancerKind, Reuse, Server, Source};
 use sim_kernel::{RunKey, SimDuration, SimTime};
@@ -19,8 +19,8 @@ pub fn balancer(kind: LoadBalancerKind) -> LoadBalancer {
 }
 
 /// Poisson traffic to `web` on six nodes, through a load balancer or the ClusterIP; each request opens a connection.
-pub fn web(rate: f64, front: Option<LoadBalancer>) -> Story {
-    let mut scenario = story(6);
+pub fn web(rate: f64, front: Option<LoadBalancer>) -> TestScenario {
+    let mut scenario = base_scenario(6);
     scenario.plan.warm_up = SimDuration::ZERO;
     let traffic = &mut scenario.plan.traffic;
     traffic.servers.push(Server { name: "web".to_owned(), ..Server::default() });

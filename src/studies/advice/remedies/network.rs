@@ -8,7 +8,7 @@ use super::{Cause, Edit, Effort, Kind, Target, texts};
 use reports::diagnosis::Subject;
 use sim_eks::Model;
 use sim_eks::objects::{Dependency, DependencyKind};
-use sim_eks::plan::{AutoscalerKind, ClientPlace, EndpointAccess, Network, NodeGroup, Peer, Rule, Subnet};
+use sim_eks::plan::{AutoscalerKind, ClientLocation, EndpointAccess, Network, NodeGroup, Peer, Rule, Subnet};
 use std::net::IpAddr;
 
 /// The services that nodes, the VPC CNI and image pulls from ECR need.
@@ -189,9 +189,9 @@ fn api_rule(target: &Target<'_>) -> Option<Edit> {
     let (mut names, mut ranges) = (Vec::new(), Vec::new());
     for client in &target.model.clients {
         let (range, groups) = match &client.place {
-            ClientPlace::Internet(_) => continue,
-            ClientPlace::Connected { network: index, .. } => (network.connected[*index].cidr.to_string(), &[][..]),
-            ClientPlace::Subnet { address, groups, .. } => (host_range(*address), &groups[..]),
+            ClientLocation::Internet(_) => continue,
+            ClientLocation::Connected { network: index, .. } => (network.connected[*index].cidr.to_string(), &[][..]),
+            ClientLocation::Subnet { address, groups, .. } => (host_range(*address), &groups[..]),
         };
         let admits = |rule: &&Rule| match &rule.peer {
             Peer::Cidr(cidr) => cidr.contains(&client.place.address()),
@@ -262,7 +262,7 @@ fn allowed_ranges(target: &Target<'_>, access: &EndpointAccess) -> Option<(Strin
         let has_api_objective =
             model.objectives.iter().any(|it| it.measure.starts_with("api.") || it.measure.starts_with("ci."));
         let is_named = has_api_objective || target.subjects.contains(&Subject::Client(client.name.clone()));
-        if let ClientPlace::Internet(address) = client.place
+        if let ClientLocation::Internet(address) = client.place
             && is_named
             && is_refused(address)
             && !ranges.contains(&host_range(address))

@@ -17,17 +17,17 @@ use crate::parameters::Parameters;
 use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
 
 const TOKEN: Purpose = Purpose::new("authentication/token");
-const MEMORY: Purpose = Purpose::new("authentication/memory");
+const CACHE_PHASE: Purpose = Purpose::new("authentication/memory");
 
 /// The Security Token Service, as seen by the API servers' token webhook.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Sts {
-    trouble: Option<(Trouble, Cause)>,
+    failure: Option<(StsFailure, Cause)>,
 }
 
 /// A failure mode of STS.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Trouble {
+pub enum StsFailure {
     /// Calls get no response.
     Silent,
     /// Calls fail immediately.
@@ -38,7 +38,7 @@ pub enum Trouble {
 
 /// The result of a token webhook call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Verdict {
+pub struct TokenReview {
     /// Whether the token was accepted.
     pub known: bool,
     /// The latency of the call.
@@ -47,38 +47,38 @@ pub struct Verdict {
 
 impl Sts {
     /// Starts a failure.
-    pub fn fails(&mut self, trouble: Trouble, cause: Cause) {
-        self.trouble = Some((trouble, cause));
+    pub fn fails(&mut self, trouble: StsFailure, cause: Cause) {
+        self.failure = Some((trouble, cause));
     }
 
     /// Ends the failure.
     pub fn recovers(&mut self) {
-        self.trouble = None;
+        self.failure = None;
     }
 
     /// Returns the cause of the current failure, if any.
     pub fn cause(&self) -> Cause {
-        self.trouble.and_then(|(_, cause)| cause)
+        self.failure.and_then(|(_, cause)| cause)
     }
 
     /// Returns the result of a call that takes `latency` when STS is healthy, and that its caller cancels after
     /// `timeout`.
-    pub fn ask(&self, latency: SimDuration, timeout: SimDuration) -> Verdict {
-        let (known, after) = match self.trouble.map(|(trouble, _)| trouble) {
+    pub fn ask(&self, latency: SimDuration, timeout: SimDuration) -> TokenReview {
+        let (known, after) = match self.failure.map(|(trouble, _)| trouble) {
             None => (true, latency),
-            Some(Trouble::Refuses) => (false, latency),
-            Some(Trouble::Slow(extra)) => (true, latency + extra),
-            Some(Trouble::Silent) => (false, timeout),
+            Some(StsFailure::Refuses) => (false, latency),
+            Some(StsFailure::Slow(extra)) => (true, latency + extra),
+            Some(StsFailure::Silent) => (false, timeout),
         };
-        Verdict { known: known && after < timeout, after: after.min(timeout) }
+        TokenReview { known: known && after < timeout, after: after.min(timeout) }
     }
 
     /// Updates STS from its active faults. A hang takes precedence over refusals, and refusals over delays, which add
     /// up.
     pub(crate) fn sync_with_faults(&mut self, faults: &Faults) {
-        let silent = faults.find(Target::Sts, Effect::Stop).map(|fault| (Trouble::Silent, fault.cause));
-        let refuses = faults.find(Target::Sts, Effect::OUTAGE).map(|fault| (Trouble::Refuses, fault.cause));
-        let delay = Trouble::Slow(faults.delay(Target::Sts));
+        let silent = faults.find(Target::Sts, Effect::Stop).map(|fault| (StsFailure::Silent, fault.cause));
+        let refuses = faults.find(Target::Sts, Effect::OUTAGE).map(|fault| (StsFailure::Refuses, fault.cause));
+        let delay = StsFailure::Slow(faults.delay(Target::Sts));
         let slow = faults.on(Target::Sts).last().map(|fault| (delay, fault.cause));
         match silent.or(refuses).or(slow) {
             Some((trouble, cause)) => self.fails(trouble, cause),
@@ -91,32 +91,32 @@ impl Sts {
 #[derive(Clone, Debug, Default)]
 pub struct TokenCache {
     /// When the cache entry of each node expires.
-    known_until: Vec<SimTime>,
+    expires_at: Vec<SimTime>,
 }
 
 impl TokenCache {
     /// Whether the node's current token is cached.
     pub fn knows(&self, node: NodeId, now: SimTime) -> bool {
-        self.known_until.get(node.index()).is_some_and(|until| now < *until)
+        self.expires_at.get(node.index()).is_some_and(|until| now < *until)
     }
 
     /// Caches the node's token until `expires_at`, or until the node renews it at `renewed_at` if that is earlier.
     pub fn learns(&mut self, node: NodeId, renewed_at: SimTime, expires_at: SimTime) {
-        if self.known_until.len() <= node.index() {
-            self.known_until.resize(node.index() + 1, SimTime::ZERO);
+        if self.expires_at.len() <= node.index() {
+            self.expires_at.resize(node.index() + 1, SimTime::ZERO);
         }
-        self.known_until[node.index()] = renewed_at.min(expires_at);
+        self.expires_at[node.index()] = renewed_at.min(expires_at);
     }
 
     /// Clears the cache, as a restart of the API server does.
     pub fn forgets_all(&mut self) {
-        self.known_until.clear();
+        self.expires_at.clear();
     }
 }
 
 impl Api {
     /// Caches a verified token. Only kubelets reuse their tokens.
-    pub(crate) fn cache_token(
+    pub(super) fn cache_token(
         &mut self,
         parameters: &Parameters,
         key: RunKey,
@@ -143,7 +143,7 @@ impl Api {
         for node in (0..clients.kubelets.len() as u32).map(NodeId) {
             let connection = connections.at(clients.kubelets[node.index()].connection);
             let ConnectionState::Open { server, .. } = connection.state else { continue };
-            let remaining: SimDuration = ttl.scaled(key.draw(MEMORY, u64::from(node.0), 0).uniform());
+            let remaining: SimDuration = ttl.scaled(key.draw(CACHE_PHASE, u64::from(node.0), 0).uniform());
             let renewed_at = next_token_renewal(parameters, key, node, SimTime::ZERO);
             self.token_caches[server.index()].learns(node, renewed_at, SimTime::ZERO + remaining);
         }
@@ -151,7 +151,7 @@ impl Api {
 }
 
 /// Returns when a kubelet next renews its token. Renewals are periodic, with a random phase for each kubelet.
-pub(crate) fn next_token_renewal(parameters: &Parameters, key: RunKey, node: NodeId, now: SimTime) -> SimTime {
+fn next_token_renewal(parameters: &Parameters, key: RunKey, node: NodeId, now: SimTime) -> SimTime {
     let renewal = parameters.authentication.token_renewal;
     let phase = renewal.scaled(key.draw(TOKEN, u64::from(node.0), 0).uniform());
     let tokens = (now + phase).as_nanos() / renewal.as_nanos();
@@ -162,8 +162,8 @@ pub(crate) fn next_token_renewal(parameters: &Parameters, key: RunKey, node: Nod
 mod tests {
     use super::*;
 
-    const CALM: SimDuration = SimDuration::from_millis(20);
-    const PATIENCE: SimDuration = SimDuration::from_secs(30);
+    const LATENCY: SimDuration = SimDuration::from_millis(20);
+    const TIMEOUT: SimDuration = SimDuration::from_secs(30);
 
     fn at(seconds: u64) -> SimTime {
         SimTime::ZERO + SimDuration::from_secs(seconds)
@@ -186,21 +186,21 @@ mod tests {
     #[test]
     fn sts_call_succeeds_fails_or_times_out() {
         let mut sts = Sts::default();
-        assert_eq!(sts.ask(CALM, PATIENCE), Verdict { known: true, after: CALM });
+        assert_eq!(sts.ask(LATENCY, TIMEOUT), TokenReview { known: true, after: LATENCY });
         let mut result_with = |trouble| {
             sts.fails(trouble, None);
-            sts.ask(CALM, PATIENCE)
+            sts.ask(LATENCY, TIMEOUT)
         };
-        assert_eq!(result_with(Trouble::Refuses), Verdict { known: false, after: CALM });
-        assert_eq!(result_with(Trouble::Silent), Verdict { known: false, after: PATIENCE });
+        assert_eq!(result_with(StsFailure::Refuses), TokenReview { known: false, after: LATENCY });
+        assert_eq!(result_with(StsFailure::Silent), TokenReview { known: false, after: TIMEOUT });
         let slow = SimDuration::from_secs(5);
-        assert_eq!(result_with(Trouble::Slow(slow)), Verdict { known: true, after: CALM + slow });
+        assert_eq!(result_with(StsFailure::Slow(slow)), TokenReview { known: true, after: LATENCY + slow });
         assert_eq!(
-            result_with(Trouble::Slow(PATIENCE)),
-            Verdict { known: false, after: PATIENCE },
+            result_with(StsFailure::Slow(TIMEOUT)),
+            TokenReview { known: false, after: TIMEOUT },
             "a late response is a failure"
         );
         sts.recovers();
-        assert!(sts.ask(CALM, PATIENCE).known);
+        assert!(sts.ask(LATENCY, TIMEOUT).known);
     }
 }

@@ -28,7 +28,7 @@ pub enum Job {
 
 /// A timer for the end of a core's job or time slice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Ring {
+pub struct CoreTimer {
     /// The index of the core.
     pub core: u8,
     /// The core's generation. A timer of an earlier generation is stale.
@@ -46,8 +46,8 @@ pub struct Cores {
     slice: SimDuration,
     waiting: VecDeque<(Job, SimDuration)>,
     /// The CPU time that the queued jobs use if each runs for at most one slice.
-    ahead: SimDuration,
-    rings: Vec<Ring>,
+    queued_work: SimDuration,
+    timers: Vec<CoreTimer>,
     busy_time: SimDuration,
     arrived: u64,
     left: u64,
@@ -69,7 +69,7 @@ struct Running {
     /// When the job ends unless it is preempted.
     ends: SimTime,
     /// When the core's timer fires.
-    rings: SimTime,
+    timer_at: SimTime,
 }
 
 impl Cores {
@@ -84,8 +84,8 @@ impl Cores {
             idle: u128::MAX >> (Self::MOST - count),
             slice,
             waiting: VecDeque::new(),
-            ahead: SimDuration::ZERO,
-            rings: Vec::new(),
+            queued_work: SimDuration::ZERO,
+            timers: Vec::new(),
             busy_time: SimDuration::ZERO,
             arrived: 0,
             left: 0,
@@ -128,13 +128,13 @@ impl Cores {
     }
 
     /// Whether a new job would get a core immediately.
-    pub(crate) fn has_idle_core(&self) -> bool {
+    pub(super) fn has_idle_core(&self) -> bool {
         self.idle != 0
     }
 
     /// Counts a job that ran on an idle core and delayed no other.
     #[inline]
-    pub(crate) fn book(&mut self, cpu: SimDuration) {
+    pub(super) fn record_job(&mut self, cpu: SimDuration) {
         self.arrived += 1;
         self.left += 1;
         self.busy_time += cpu;
@@ -149,10 +149,10 @@ impl Cores {
         if self.idle != 0 {
             let core = self.idle.trailing_zeros() as usize;
             self.idle &= self.idle - 1;
-            return self.begin(core, now, job, cpu);
+            return self.start_job(core, now, job, cpu);
         }
         if self.waiting.is_empty() {
-            self.end_slices(now);
+            self.preempt_at_slice_ends(now);
         }
         self.queue(job, cpu);
     }
@@ -168,13 +168,13 @@ impl Cores {
         if ended {
             self.left += 1;
         } else if self.waiting.is_empty() {
-            self.ring(at, running.ends);
+            self.set_timer(at, running.ends);
             return None;
         } else {
             self.queue(running.job, running.ends.saturating_since(now));
         }
         match self.next_waiting() {
-            Some((job, cpu)) => self.begin(at, now, job, cpu),
+            Some((job, cpu)) => self.start_job(at, now, job, cpu),
             None => {
                 self.cores[at].job = None;
                 self.idle |= 1 << core;
@@ -184,15 +184,15 @@ impl Cores {
     }
 
     /// Removes and returns a timer that has not been scheduled yet.
-    pub fn next_ring(&mut self) -> Option<Ring> {
-        self.rings.pop()
+    pub fn next_ring(&mut self) -> Option<CoreTimer> {
+        self.timers.pop()
     }
 
     /// Drops and returns all jobs, as when the API server dies.
     pub fn lose_all(&mut self) -> Vec<Job> {
         self.lost += self.inside();
-        self.rings.clear();
-        self.ahead = SimDuration::ZERO;
+        self.timers.clear();
+        self.queued_work = SimDuration::ZERO;
         let mut lost: Vec<Job> = self.waiting.drain(..).map(|(job, _)| job).collect();
         for core in &mut self.cores {
             lost.extend(core.job.take().map(|running| running.job));
@@ -209,19 +209,19 @@ impl Cores {
     }
 
     fn queue(&mut self, job: Job, cpu: SimDuration) {
-        self.ahead += cpu.min(self.slice);
+        self.queued_work += cpu.min(self.slice);
         self.waiting.push_back((job, cpu));
     }
 
     fn next_waiting(&mut self) -> Option<(Job, SimDuration)> {
         let next = self.waiting.pop_front()?;
-        self.ahead = SimDuration::from_nanos(self.ahead.as_nanos() - next.1.min(self.slice).as_nanos());
+        self.queued_work = SimDuration::from_nanos(self.queued_work.as_nanos() - next.1.min(self.slice).as_nanos());
         Some(next)
     }
 
     /// Returns how long a new short job would wait for a core: until every queued job has run for one slice.
     pub fn wait(&self) -> SimDuration {
-        self.ahead / self.cores.len() as u64
+        self.queued_work / self.cores.len() as u64
     }
 
     /// Returns how long a watcher waits for a change while a `fraction` of all `watchers` is served first. Each takes
@@ -230,31 +230,31 @@ impl Cores {
         (event * watchers / self.cores.len() as u64).scaled(fraction)
     }
 
-    fn begin(&mut self, core: usize, now: SimTime, job: Job, cpu: SimDuration) {
+    fn start_job(&mut self, core: usize, now: SimTime, job: Job, cpu: SimDuration) {
         let ends = now + cpu;
-        self.cores[core].job = Some(Running { job, since: now, ends, rings: ends });
+        self.cores[core].job = Some(Running { job, since: now, ends, timer_at: ends });
         let slice = if self.waiting.is_empty() { cpu } else { cpu.min(self.slice) };
-        self.ring(core, now + slice);
+        self.set_timer(core, now + slice);
     }
 
     /// Brings each core's timer forward to the end of its current slice, because a job has started to wait.
-    fn end_slices(&mut self, now: SimTime) {
+    fn preempt_at_slice_ends(&mut self, now: SimTime) {
         for core in 0..self.cores.len() {
             let running = self.cores[core].job.expect("jobs queue only when all cores are busy");
             let slices = now.saturating_since(running.since).as_nanos() / self.slice.as_nanos();
             let end = running.since + self.slice * (slices + 1);
-            if end < running.rings {
-                self.ring(core, end);
+            if end < running.timer_at {
+                self.set_timer(core, end);
             }
         }
     }
 
-    fn ring(&mut self, core: usize, at: SimTime) {
+    fn set_timer(&mut self, core: usize, at: SimTime) {
         let state = &mut self.cores[core];
         state.generation += 1;
         let running = state.job.as_mut().expect("only a busy core has a timer");
-        running.rings = at;
-        self.rings.push(Ring { core: core as u8, generation: state.generation, at });
+        running.timer_at = at;
+        self.timers.push(CoreTimer { core: core as u8, generation: state.generation, at });
     }
 }
 

@@ -1,8 +1,8 @@
 //! The state of the fast path for routine API requests: when it is open, for which servers and clients, and its
 //! samples.
 
-pub(crate) mod samples;
-pub(crate) mod skipped_lease_requests;
+pub(super) mod samples;
+pub(super) mod skipped_lease_requests;
 
 use crate::api_op::{ApiOp, Caller, Level, Work};
 use crate::engine::api_server::state::Api;
@@ -18,11 +18,11 @@ use crate::parameters::Parameters;
 use crate::plan::ZoneId;
 use samples::{EtcdRead, RequestSample, RequestSamples};
 use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
-use skipped_lease_requests::SkippedTries;
+use skipped_lease_requests::SkippedAttempts;
 use std::collections::BTreeSet;
 
 const SLICES: Purpose = Purpose::new("resampling/slices");
-pub(crate) const PICK: Purpose = Purpose::new("request/sample");
+pub(super) const PICK: Purpose = Purpose::new("request/sample");
 
 /// The state of the fast path.
 #[derive(Clone, Debug, Default)]
@@ -32,20 +32,20 @@ pub(crate) struct SteadyState {
     /// The time until which the last check of the control plane is valid.
     checked_until: SimTime,
     /// The number of checks so far.
-    pub checks: u64,
+    pub(super) checks: u64,
     /// The time of the last event that may have changed the control plane.
     changed_at: Option<SimTime>,
     /// The times of scheduled changes.
     expected: BTreeSet<SimTime>,
     /// When the load was last measured, and each etcd member's total CPU seconds at that time.
-    pub measured_at: SimTime,
-    pub etcd_cpu: Vec<f64>,
+    measured_at: SimTime,
+    etcd_cpu: Vec<f64>,
     /// The layout of etcd when the samples were taken.
     etcd: EtcdLayout,
     /// Indexed by API server.
-    pub servers: Vec<ServerState>,
+    pub(super) servers: Vec<ServerState>,
     /// Indexed by external client.
-    pub clients: Vec<ClientState>,
+    pub(super) clients: Vec<ClientState>,
     /// Indexed by request slot: the generation of the request being sampled, and its first etcd read.
     sampled: Vec<Option<(u32, Option<EtcdRead>)>>,
     /// Indexed by request slot, for requests on the fast path.
@@ -55,39 +55,39 @@ pub(crate) struct SteadyState {
     /// The number of requests that have taken the fast path.
     pub requests: u64,
     /// The number of samples taken since the samples were last cleared.
-    pub samples_taken: u64,
+    pub(super) samples_taken: u64,
     /// The most recently queried time slice and its random rank.
-    pub slice: Option<(u64, f64)>,
-    /// Whether any candidate for a leader lease may have [`ServerState::skipped_tries`].
-    pub skips_tries: bool,
+    slice: Option<(u64, f64)>,
+    /// Whether any candidate for a leader lease may have [`ServerState::skipped_attempts`].
+    pub(super) skips_attempts: bool,
 }
 
 /// The properties of the etcd cluster that determine its latency.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct EtcdLayout {
-    pub leader: Option<MemberId>,
+    pub(super) leader: Option<MemberId>,
     /// The zone of each member that is serving and in sync with the leader.
-    pub members: Vec<Option<ZoneId>>,
+    pub(super) members: Vec<Option<ZoneId>>,
     /// The member that each API server is connected to, if they connect through a load balancer.
-    pub routes: Vec<MemberId>,
+    pub(super) routes: Vec<MemberId>,
 }
 
 /// The fast path's state for one API server.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ServerState {
     /// Whether the API server is ready and all its calls to etcd succeed.
-    pub is_healthy: bool,
+    pub(super) is_healthy: bool,
     /// The total CPU time, and each priority level's total seat-seconds, when the load was last measured.
-    pub cpu: SimDuration,
-    pub seats: [f64; Level::COUNT],
+    cpu: SimDuration,
+    seats: [f64; Level::COUNT],
     /// Whether too many seats of each priority level were in use.
-    pub is_busy: [bool; Level::COUNT],
+    is_busy: [bool; Level::COUNT],
     /// Samples of requests on open connections.
-    pub samples: RequestSamples,
+    pub(super) samples: RequestSamples,
     /// The CPU time to deliver one lease write to the watch cache and the watchers.
-    pub lease_fan_out: SimDuration,
+    pub(super) lease_fan_out: SimDuration,
     /// Indexed by component.
-    pub skipped_tries: [SkippedTries; Component::ALL.len()],
+    pub(super) skipped_attempts: [SkippedAttempts; Component::ALL.len()],
     /// When the cores would finish the recent requests, if each took [`BURST`].
     backlog_until: SimTime,
     /// The time of the latest request, and whether it was part of a burst.
@@ -98,25 +98,25 @@ pub(crate) struct ServerState {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ClientState {
     /// The addresses that the client resolved, and the number of the check at which they were last examined.
-    pub examined: (Addresses, u64),
+    pub(super) examined: (Addresses, u64),
     /// The API servers behind those addresses. Empty if a dial could fail.
-    pub servers: Vec<ApiServerId>,
-    pub samples: RequestSamples,
+    pub(super) servers: Vec<ApiServerId>,
+    pub(super) samples: RequestSamples,
     /// The number of pods when sampling of the client's LISTs began.
-    pub listed_pods: u64,
+    pub(super) listed_pods: u64,
 }
 
 /// A request on the fast path.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Resampled {
-    pub sample: RequestSample,
+    pub(super) sample: RequestSample,
     /// The request's own authentication latency, which is not part of the sample.
-    pub authentication: SimDuration,
+    pub(super) authentication: SimDuration,
 }
 
 impl Resampled {
     #[inline]
-    pub fn latency(&self) -> SimDuration {
+    pub(super) fn latency(&self) -> SimDuration {
         self.sample.latency() + self.authentication
     }
 }
@@ -124,17 +124,17 @@ impl Resampled {
 impl SteadyState {
     /// Whether every request takes the plain path.
     #[inline]
-    pub fn is_closed(&self, now: SimTime) -> bool {
+    pub(super) fn is_closed(&self, now: SimTime) -> bool {
         now < self.closed_until
     }
 
     /// Closes the fast path for the whole run.
-    pub fn close_forever(&mut self) {
+    pub(super) fn close_forever(&mut self) {
         self.closed_until = SimTime::MAX;
     }
 
     /// Closes the fast path until a periodic check, so that it opens at the same time whichever event closed it.
-    pub fn close(&mut self, now: SimTime) {
+    pub(super) fn close(&mut self, now: SimTime) {
         self.closed_until = self.closed_until.max(next_check(now + MARGIN));
     }
 
@@ -145,7 +145,7 @@ impl SteadyState {
     }
 
     /// Whether [`SteadyState::note_change`] has been called at or after `since`.
-    pub fn has_changed_since(&self, since: SimTime) -> bool {
+    pub(super) fn has_changed_since(&self, since: SimTime) -> bool {
         self.changed_at >= Some(since)
     }
 
@@ -159,12 +159,12 @@ impl SteadyState {
 
     /// Whether the control plane must be checked before a request takes the fast path.
     #[inline]
-    pub fn is_check_due(&self, now: SimTime) -> bool {
+    pub(super) fn is_check_due(&self, now: SimTime) -> bool {
         now >= self.checked_until
     }
 
     /// Begins a check. Closes the fast path if a change is near.
-    pub fn begin_check(&mut self, now: SimTime) {
+    pub(super) fn begin_check(&mut self, now: SimTime) {
         self.checks += 1;
         self.checked_until = next_check(now);
         while let Some(&at) = self.expected.first() {
@@ -178,68 +178,68 @@ impl SteadyState {
     }
 
     /// Whether a periodic check has come due since the load was measured.
-    pub fn is_load_outdated(&self, now: SimTime) -> bool {
+    pub(super) fn is_load_outdated(&self, now: SimTime) -> bool {
         now >= next_check(self.measured_at)
     }
 
     /// Sets the layout of etcd, and clears all samples if it has changed.
-    pub fn set_etcd(&mut self, etcd: EtcdLayout) {
+    pub(super) fn set_etcd(&mut self, etcd: EtcdLayout) {
         if self.etcd != etcd {
             self.etcd = etcd;
-            self.forget_samples();
+            self.clear_samples();
         }
     }
 
     /// Returns the fraction of time slices in which all requests take the plain path.
     #[inline]
-    pub fn sampled_share(&self) -> f64 {
+    fn sampled_fraction(&self) -> f64 {
         SAMPLED_SHARES.iter().rfind(|(from, _)| self.samples_taken >= *from).map_or(1.0, |(_, fraction)| *fraction)
     }
 
     /// Returns the time at which the next scheduled change closes the fast path.
-    pub fn open_until(&self) -> SimTime {
+    fn open_until(&self) -> SimTime {
         let before = |at: &SimTime| SimTime::ZERO + at.saturating_since(SimTime::ZERO + MARGIN);
         self.expected.first().map_or(SimTime::MAX, before)
     }
 
-    pub fn forget_samples(&mut self) {
+    fn clear_samples(&mut self) {
         self.samples_taken = 0;
         self.servers.iter_mut().for_each(|server| server.samples.clear());
         self.clients.iter_mut().for_each(|client| client.samples.clear());
     }
 
     /// Marks a request on the plain path to be recorded as a sample.
-    pub fn mark_sampled(&mut self, request: RequestRef) {
+    pub(super) fn mark_sampled(&mut self, request: RequestRef) {
         set(&mut self.sampled, request.slot, (request.generation, None));
     }
 
     #[inline]
-    pub fn is_sampled(&self, request: RequestRef) -> bool {
+    pub(super) fn is_sampled(&self, request: RequestRef) -> bool {
         matches!(self.sampled.get(request.slot as usize), Some(Some((generation, _))) if *generation == request.generation)
     }
 
-    pub fn set_first_read(&mut self, slot: u32, read: EtcdRead) {
+    pub(super) fn set_first_read(&mut self, slot: u32, read: EtcdRead) {
         if let Some((_, first_read)) = &mut self.sampled[slot as usize] {
             *first_read = Some(read);
         }
     }
 
-    pub fn first_read(&self, slot: u32) -> Option<EtcdRead> {
+    pub(super) fn first_read(&self, slot: u32) -> Option<EtcdRead> {
         self.sampled[slot as usize].and_then(|(_, first_read)| first_read)
     }
 
     /// Stores the sample of a request that takes the fast path.
     #[inline]
-    pub fn set_resampled(&mut self, slot: u32, resampled: Resampled) {
+    pub(super) fn set_resampled(&mut self, slot: u32, resampled: Resampled) {
         set(&mut self.resampled, slot, resampled);
     }
 
-    pub fn resampled(&self, slot: u32) -> Resampled {
+    pub(super) fn resampled(&self, slot: u32) -> Resampled {
         self.resampled[slot as usize].expect("a request on the fast path has its sample")
     }
 
     /// Measures the load since the last measurement, including that of the fast path. Returns whether it is light.
-    pub(crate) fn measure_load(&mut self, api: &Api, etcd: &EtcdCluster, now: SimTime) -> bool {
+    pub(super) fn measure_load(&mut self, api: &Api, etcd: &EtcdCluster, now: SimTime) -> bool {
         let seconds = now.saturating_since(std::mem::replace(&mut self.measured_at, now)).as_secs_f64();
         let mut is_light = true;
         for (server, server_state) in api.servers.iter().zip(&mut self.servers) {
@@ -261,7 +261,7 @@ impl SteadyState {
 
     /// Whether a request of a level would get a seat and a core of a healthy API server at once.
     #[inline]
-    pub(crate) fn can_serve_immediately(&self, api: &Api, id: ApiServerId, level: Level) -> bool {
+    pub(super) fn can_serve_immediately(&self, api: &Api, id: ApiServerId, level: Level) -> bool {
         let server = &api.servers[id.index()];
         let server_state = self.servers.get(id.index());
         server_state.is_some_and(|server_state| server_state.is_healthy && !server_state.is_busy[level.index()])
@@ -271,7 +271,7 @@ impl SteadyState {
 
     /// Picks a sample for a request with the request's own draw. Returns `None` if the request should become a sample.
     #[inline]
-    pub(crate) fn pick_sample(
+    pub(super) fn pick_sample(
         &mut self,
         key: RunKey,
         now: SimTime,
@@ -289,17 +289,17 @@ impl SteadyState {
 
     /// Whether all requests that begin at this time take the plain path, to become samples.
     #[inline]
-    pub(crate) fn is_sampled_time(&mut self, key: RunKey, at: SimTime) -> bool {
+    pub(super) fn is_sampled_time(&mut self, key: RunKey, at: SimTime) -> bool {
         let slice = at.as_nanos() / SLICE.as_nanos();
         let (_, rank) = match self.slice {
             Some(cached) if cached.0 == slice => cached,
             _ => *self.slice.insert((slice, key.draw(SLICES, 0, slice).uniform())),
         };
-        rank < self.sampled_share()
+        rank < self.sampled_fraction()
     }
 
     /// Returns the samples for a caller's requests, or `None` if they no longer reach this API server.
-    pub(crate) fn samples_mut(&mut self, caller: Caller, server: ApiServerId) -> Option<&mut RequestSamples> {
+    pub(super) fn samples_mut(&mut self, caller: Caller, server: ApiServerId) -> Option<&mut RequestSamples> {
         let Caller::External(client) = caller else {
             return self.servers.get_mut(server.index()).map(|state| &mut state.samples);
         };
@@ -310,15 +310,15 @@ impl SteadyState {
     /// Closes the fast path and clears its samples, because a sampled request failed, queued or was slow although all
     /// checks passed.
     #[cold]
-    pub(crate) fn invalidate_samples(&mut self, now: SimTime) {
+    pub(super) fn invalidate_samples(&mut self, now: SimTime) {
         self.close(now);
-        self.forget_samples();
+        self.clear_samples();
     }
 
     /// Charges the watch fan-out of `count` lease writes. No client resumes a watch of leases, so the watch caches are
     /// not updated.
     #[inline(always)]
-    pub(crate) fn record_lease_fan_out(&mut self, parameters: &Parameters, api: &mut Api, count: u64) {
+    pub(super) fn record_lease_fan_out(&mut self, parameters: &Parameters, api: &mut Api, count: u64) {
         for (server, state) in api.servers.iter_mut().zip(&self.servers) {
             if server.is_up() {
                 server.cores.wakes(parameters.api_server.wake_up_cpu * count);
@@ -328,12 +328,12 @@ impl SteadyState {
     }
 
     /// Returns the skipped attempts of a candidate.
-    pub(crate) fn attempts_mut(&mut self, component: Component, server: ApiServerId) -> &mut SkippedTries {
-        &mut self.servers[server.index()].skipped_tries[component.index()]
+    pub(super) fn attempts_mut(&mut self, component: Component, server: ApiServerId) -> &mut SkippedAttempts {
+        &mut self.servers[server.index()].skipped_attempts[component.index()]
     }
 
     /// Whether a lease has a holder whose renewals succeed, and come often enough that no standby can find it expired.
-    pub(crate) fn is_lease_secure(&self, parameters: &Parameters, api: &Api, component: Component) -> bool {
+    pub(super) fn is_lease_secure(&self, parameters: &Parameters, api: &Api, component: Component) -> bool {
         let timing = &parameters.leader_election;
         let longest_interval = timing.retry_period.scaled(1.0 + timing.jitter) + LATENCY_MAX;
         let is_healthy =
@@ -344,7 +344,7 @@ impl SteadyState {
     }
 
     /// Returns the time before which the attempts from `first` on must have their next event.
-    pub(crate) fn end_of_skipping(&self, model: &Model, first: SimTime) -> SimTime {
+    pub(super) fn end_of_skipping(&self, model: &Model, first: SimTime) -> SimTime {
         let window = model.window();
         let end_of_window = SimTime::ZERO + window * (first.as_nanos() / window.as_nanos() + 1);
         end_of_window.min(model.end()).min(self.open_until())
@@ -354,7 +354,7 @@ impl SteadyState {
 impl ServerState {
     /// Counts a request, and returns whether it is part of a burst. All requests of one instant get the same answer.
     #[inline]
-    pub fn is_burst(&mut self, now: SimTime, cores: usize) -> bool {
+    pub(super) fn is_burst(&mut self, now: SimTime, cores: usize) -> bool {
         if self.latest.0 != now {
             self.latest = (now, self.backlog_until > now + BURST);
         }

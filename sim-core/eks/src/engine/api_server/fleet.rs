@@ -67,7 +67,7 @@ pub enum Reason {
 
 /// A rolling update of the API servers in progress.
 #[derive(Clone, Debug)]
-pub struct Roll {
+pub struct RollingUpdate {
     /// The reason for the update.
     pub reason: Reason,
     /// The size and version of the new instances.
@@ -88,7 +88,7 @@ pub struct Roll {
     pub cause: Cause,
 }
 
-impl Roll {
+impl RollingUpdate {
     /// Returns when the next old instance is due to shut down. Shutdowns are spread evenly over the planned duration.
     pub fn next_removal(&self) -> SimTime {
         let intervals = self.old.len() as u64 + 1;
@@ -100,7 +100,7 @@ impl Roll {
 #[derive(Clone, Debug)]
 pub struct Fleet {
     instances: Vec<Instance>,
-    roll: Option<Roll>,
+    roll: Option<RollingUpdate>,
     /// The remaining servers of a rolling restart, in order.
     restarts: VecDeque<ApiServerId>,
     /// The number of rolling updates so far: the generation of their events, and the ordinal of their draws.
@@ -108,14 +108,14 @@ pub struct Fleet {
     /// The size and version of the control plane after the last completed update.
     kind: Kind,
     /// The desired number of API servers.
-    wanted: usize,
+    desired: usize,
 }
 
 impl Fleet {
     /// Creates `count` serving instances of one kind.
     pub fn new(count: usize, kind: Kind) -> Self {
         let instances = vec![Instance { role: Role::Serving, kind }; count];
-        Fleet { instances, roll: None, restarts: VecDeque::new(), rolls: 0, kind, wanted: count }
+        Fleet { instances, roll: None, restarts: VecDeque::new(), rolls: 0, kind, desired: count }
     }
 
     /// Returns the instance of an API server.
@@ -167,16 +167,16 @@ impl Fleet {
 
     /// Returns the desired number of API servers.
     pub fn wanted(&self) -> usize {
-        self.wanted
+        self.desired
     }
 
     /// Returns the rolling update in progress.
-    pub fn roll(&self) -> Option<&Roll> {
+    pub fn roll(&self) -> Option<&RollingUpdate> {
         self.roll.as_ref()
     }
 
     /// Returns the rolling update in progress, mutably.
-    pub fn roll_mut(&mut self) -> Option<&mut Roll> {
+    pub fn roll_mut(&mut self) -> Option<&mut RollingUpdate> {
         self.roll.as_mut()
     }
 
@@ -189,19 +189,19 @@ impl Fleet {
     ///
     /// # Panics
     /// If an update is already in progress. EKS rejects concurrent updates.
-    pub fn begin_roll(&mut self, roll: Roll, desired: usize) -> u32 {
+    pub fn begin_roll(&mut self, roll: RollingUpdate, desired: usize) -> u32 {
         assert!(self.roll.is_none(), "one update at a time");
-        self.wanted = desired;
+        self.desired = desired;
         self.roll = Some(roll);
         self.rolls += 1;
         self.rolls
     }
 
     /// Ends the rolling update. The control plane takes its size and version, unless it was rolled back.
-    pub fn end_roll(&mut self) -> Option<Roll> {
+    pub fn end_roll(&mut self) -> Option<RollingUpdate> {
         let roll = self.roll.take()?;
         if roll.returning {
-            self.wanted = roll.old.len();
+            self.desired = roll.old.len();
         } else {
             self.kind = roll.kind;
         }
@@ -243,12 +243,22 @@ mod tests {
 
     const KIND: Kind = Kind { minor: 33, tier: Tier::Standard, step: 0 };
 
-    fn roll(fleet: &mut Fleet) -> Roll {
+    fn roll(fleet: &mut Fleet) -> RollingUpdate {
         let kind = Kind { minor: 34, ..KIND };
         let old: Vec<ApiServerId> = fleet.with(Role::Serving).collect();
         let new = old.iter().map(|_| fleet.launch(kind).expect("few")).collect();
         let (began, lasts) = (SimTime::ZERO, SimDuration::from_mins(12));
-        Roll { reason: Reason::Upgrade, kind, began, lasts, old, new, removed: 0, returning: false, cause: None }
+        RollingUpdate {
+            reason: Reason::Upgrade,
+            kind,
+            began,
+            lasts,
+            old,
+            new,
+            removed: 0,
+            returning: false,
+            cause: None,
+        }
     }
 
     #[test]
@@ -267,7 +277,7 @@ mod tests {
         fleet.begin_roll(first.clone(), 2);
         assert_eq!(fleet.end_roll().map(|roll| roll.kind.minor), Some(34));
         assert_eq!(fleet.kind().minor, 34);
-        fleet.begin_roll(Roll { kind: Kind { minor: 35, ..KIND }, returning: true, ..first }, 3);
+        fleet.begin_roll(RollingUpdate { kind: Kind { minor: 35, ..KIND }, returning: true, ..first }, 3);
         fleet.end_roll();
         assert_eq!((fleet.kind().minor, fleet.wanted()), (34, 2));
     }

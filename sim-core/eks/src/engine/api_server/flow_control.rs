@@ -19,7 +19,7 @@ use crate::ids::RequestRef;
 use crate::parameters::{FlowControlParameters, Parameters};
 use crate::record::Balance;
 pub use dealer::{Hand, deal};
-use demand::{Claim, share_out};
+use demand::{Claim, allocate_seats};
 use level::{LevelConfig, PriorityLevel};
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::VecDeque;
@@ -59,7 +59,7 @@ pub struct FlowControl {
     period: SimDuration,
     next_period: SimTime,
     alarm: bool,
-    top_of_ladder: u64,
+    max_retry_after: u64,
     seated: VecDeque<(RequestRef, Seat)>,
     /// The claims at the last adjustment. They do not change under light load.
     claims: Option<[Claim; Level::COUNT]>,
@@ -67,8 +67,8 @@ pub struct FlowControl {
 
 impl FlowControl {
     /// The levels that stand in for the read-only and mutating in-flight limits when APF is disabled.
-    pub(crate) const READS: Level = Level::WorkloadLow;
-    pub(crate) const WRITES: Level = Level::WorkloadHigh;
+    const READS: Level = Level::WorkloadLow;
+    const WRITES: Level = Level::WorkloadHigh;
 
     /// Creates the levels, with seats distributed as after a long idle period.
     pub fn new(parameters: &FlowControlParameters) -> Self {
@@ -78,7 +78,7 @@ impl FlowControl {
             period: parameters.borrowing_period,
             next_period: SimTime::ZERO + parameters.borrowing_period,
             alarm: false,
-            top_of_ladder: if parameters.enabled { parameters.retry_after_max.as_secs_f64() as u64 } else { 1 },
+            max_retry_after: if parameters.enabled { parameters.retry_after_max.as_secs_f64() as u64 } else { 1 },
             seated: VecDeque::new(),
             claims: None,
         };
@@ -98,7 +98,7 @@ impl FlowControl {
         for level in &mut self.levels {
             level.nominal = (total * level.config.shares).div_ceil(shares.max(1));
         }
-        self.share_seats(|_| (0, 0.0));
+        self.redistribute_seats(|_| (0, 0.0));
     }
 
     /// Returns the nominal seats of a level: its share of the total, rounded up.
@@ -123,27 +123,27 @@ impl FlowControl {
 
     /// Returns the maximum number of seats that one request can take in a level.
     pub fn widest(&self, level: Level) -> u64 {
-        self.levels[level.index()].widest()
+        self.levels[level.index()].max_seats()
     }
 
     /// Whether no request of a level waits, and this many of its seats are free.
-    pub(crate) fn has_free_seats(&self, level: Level, seats: u64) -> bool {
+    pub(super) fn has_free_seats(&self, level: Level, seats: u64) -> bool {
         let state = &self.levels[level.index()];
         level == Level::Exempt || state.waiting() == 0 && state.seats_used() + seats <= state.current
     }
 
     /// Counts a request that used free seats for `held` in total, and delayed no other request.
     #[inline]
-    pub(crate) fn book(&mut self, level: Level, held: SimDuration) {
+    pub(super) fn record_request(&mut self, level: Level, held: SimDuration) {
         let state = &mut self.levels[level.index()];
         state.counts.arrived += 1;
         state.counts.left += 1;
-        state.demand.book(held.as_secs_f64());
+        state.demand.add_seat_seconds(held.as_secs_f64());
     }
 
     /// Executes, queues or rejects a request of a flow.
     pub fn arrive(&mut self, now: SimTime, level: Level, flow: u64, request: RequestRef, width: Width) -> Admission {
-        self.periods_pass(now);
+        self.advance_periods(now);
         let admission = self.levels[level.index()].arrive(now, flow, request, width);
         if let Admission::Queued(_) = admission {
             self.dispatch(now, level.index());
@@ -156,24 +156,24 @@ impl FlowControl {
     /// Returns how long its final seats stay occupied, if it has any. Call [`FlowControl::last_seats_free`] after that
     /// time.
     pub fn leave(&mut self, now: SimTime, seat: Seat) -> Option<SimDuration> {
-        self.periods_pass(now);
+        self.advance_periods(now);
         let level = seat.level.index();
-        self.levels[level].leave(now, seat);
+        self.levels[level].finish(now, seat);
         self.dispatch(now, level);
         (seat.width.last > 0).then_some(seat.width.after)
     }
 
     /// Releases the final seats of a request, once its watchers have been notified.
     pub fn last_seats_free(&mut self, now: SimTime, level: Level, seats: u64) {
-        self.periods_pass(now);
-        self.levels[level.index()].last_seats_free(now, seats);
+        self.advance_periods(now);
+        self.levels[level.index()].release_final_seats(now, seats);
         self.dispatch(now, level.index());
     }
 
     /// Removes a request from its queue. Returns false if it is not queued.
     pub fn give_up(&mut self, now: SimTime, level: Level, queue: u16, request: RequestRef) -> bool {
-        self.periods_pass(now);
-        let was_queued = self.levels[level.index()].give_up(now, queue, request);
+        self.advance_periods(now);
+        let was_queued = self.levels[level.index()].cancel(now, queue, request);
         if was_queued {
             self.dispatch(now, level.index()); // it may have blocked other requests
         }
@@ -182,7 +182,7 @@ impl FlowControl {
 
     /// Records a rejection, and returns its `Retry-After` value in seconds.
     pub fn retry_after(&mut self, now: SimTime, level: Level) -> u64 {
-        self.levels[level.index()].drops.drops(now, self.top_of_ladder)
+        self.levels[level.index()].drops.record_drop(now, self.max_retry_after)
     }
 
     /// Removes and returns a request that has been dispatched from its queue.
@@ -200,14 +200,14 @@ impl FlowControl {
     /// Handles the timer for the end of a borrowing period.
     pub fn period_ends(&mut self, now: SimTime) {
         self.alarm = false;
-        self.periods_pass(now);
+        self.advance_periods(now);
     }
 
     /// Drops all executing and queued requests, as when the API server dies. Returns the queued ones.
     pub fn lose_all(&mut self, now: SimTime) -> Vec<RequestRef> {
         let mut queued = Vec::new();
         for level in &mut self.levels {
-            level.lose_all(now, &mut queued);
+            level.drop_all(now, &mut queued);
         }
         queued.extend(self.seated.drain(..).map(|(request, _)| request));
         self.resize(self.total);
@@ -216,7 +216,7 @@ impl FlowControl {
 
     /// Returns the number of executing and queued requests, over all levels.
     pub fn inside(&self) -> u64 {
-        self.levels.iter().map(PriorityLevel::inside).sum()
+        self.levels.iter().map(PriorityLevel::in_flight).sum()
     }
 
     /// Returns the request counts of all levels for the conservation check.
@@ -228,7 +228,7 @@ impl FlowControl {
             left: sum(|level| level.counts.left),
             refused: sum(|level| level.counts.refused),
             lost: sum(|level| level.counts.lost),
-            inside: sum(PriorityLevel::inside),
+            inside: sum(PriorityLevel::in_flight),
         }
     }
 
@@ -240,11 +240,11 @@ impl FlowControl {
 
     /// Redistributes the seats at the end of each borrowing period up to `now`.
     #[inline]
-    fn periods_pass(&mut self, now: SimTime) {
+    fn advance_periods(&mut self, now: SimTime) {
         while self.next_period <= now {
             let end = self.next_period;
             self.next_period += self.period;
-            self.share_seats(|level| level.demand.period_ends(end));
+            self.redistribute_seats(|level| level.demand.end_period(end));
             for level in 0..Level::COUNT {
                 self.dispatch(end, level);
             }
@@ -252,18 +252,18 @@ impl FlowControl {
     }
 
     /// Redistributes the seats by each level's demand: its high-water mark and its smoothed envelope.
-    fn share_seats(&mut self, mut demand: impl FnMut(&mut PriorityLevel) -> (u64, f64)) {
-        let mut claims = [Claim { least: 0.0, most: 0.0, target: 0.0 }; Level::COUNT];
+    fn redistribute_seats(&mut self, mut demand: impl FnMut(&mut PriorityLevel) -> (u64, f64)) {
+        let mut claims = [Claim { min: 0.0, max: 0.0, target: 0.0 }; Level::COUNT];
         for (level, claim) in self.levels.iter_mut().zip(&mut claims) {
             let (high_water_mark, smoothed) = demand(level);
-            let least = (level.nominal - level.lendable()).max(level.nominal.min(high_water_mark)) as f64;
-            *claim = Claim { least, most: self.total.max(level.nominal) as f64, target: smoothed.max(least) };
+            let min = (level.nominal - level.lendable()).max(level.nominal.min(high_water_mark)) as f64;
+            *claim = Claim { min, max: self.total.max(level.nominal) as f64, target: smoothed.max(min) };
         }
         if self.claims.replace(claims) == Some(claims) {
             return;
         }
         let all = self.levels.iter().map(|level| level.nominal).sum::<u64>();
-        if let Some(shares) = share_out(all as f64, &claims) {
+        if let Some(shares) = allocate_seats(all as f64, &claims) {
             for (level, share) in self.levels.iter_mut().zip(shares) {
                 level.current = share.round() as u64;
             }
@@ -305,14 +305,14 @@ fn config(level: Level, parameters: &FlowControlParameters) -> LevelConfig {
         queues,
         hand_size,
         queue_length: p.queue_length,
-        widest: p.widest_request,
+        max_seats_fraction: p.widest_request,
         estimated_service: p.estimated_service,
     }
 }
 
 /// Returns the priority level of a request.
 #[inline]
-pub(crate) fn priority_level(parameters: &Parameters, caller: Caller, op: ApiOp) -> Level {
+pub(super) fn priority_level(parameters: &Parameters, caller: Caller, op: ApiOp) -> Level {
     match op.flow_schema(caller).level() {
         level if parameters.flow_control.enabled || level == Level::Exempt => level,
         _ if op.work() == Work::Write => FlowControl::WRITES,

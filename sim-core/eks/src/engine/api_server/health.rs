@@ -30,24 +30,24 @@ pub(crate) enum CheckResponse {
 
 /// A read-only view of the state that determines whether the control plane is healthy.
 pub(crate) struct ControlPlaneHealth<'a> {
-    pub model: &'a Model,
-    pub key: RunKey,
-    pub zones: &'a Zones,
-    pub api: &'a Api,
-    pub etcd: &'a EtcdCluster,
-    pub faults: &'a Faults,
+    pub(super) model: &'a Model,
+    pub(super) key: RunKey,
+    pub(super) zones: &'a Zones,
+    pub(super) api: &'a Api,
+    pub(super) etcd: &'a EtcdCluster,
+    pub(super) faults: &'a Faults,
 }
 
 impl ControlPlaneHealth<'_> {
     /// Whether no fault or etcd problem affects all API servers.
-    pub(crate) fn is_healthy(&self, now: SimTime) -> bool {
+    pub(super) fn is_healthy(&self, now: SimTime) -> bool {
         self.faults.active().all(is_covered_by_health_checks)
             && self.etcd.repairing.is_none()
             && self.etcd.raft.is_settled(now + STEP_MAX)
     }
 
     /// Whether an API server is ready, and every etcd member that it may call answers.
-    pub(crate) fn is_server_healthy(&self, id: ApiServerId) -> bool {
+    pub(super) fn is_server_healthy(&self, id: ApiServerId) -> bool {
         let server = &self.api.servers[id.index()];
         let state = |member: MemberId| server.links[member.index()].state;
         let is_called = |member: &MemberId| self.etcd.has_link(id, *member) && state(*member) != LinkState::Broken;
@@ -64,12 +64,12 @@ impl ControlPlaneHealth<'_> {
     }
 
     /// Whether an etcd member is serving and in sync with the leader.
-    pub(crate) fn is_member_healthy(&self, member: MemberId) -> bool {
-        self.etcd.raft.serves(member) && self.etcd.raft.is_in_step(member)
+    pub(super) fn is_member_healthy(&self, member: MemberId) -> bool {
+        self.etcd.raft.serves(member) && self.etcd.raft.is_replicating(member)
     }
 
     /// Returns a target's response to a health check from a node at `now`.
-    pub(crate) fn check_response(&self, now: SimTime, node: ZoneId, server: ApiServerId) -> CheckResponse {
+    pub(super) fn check_response(&self, now: SimTime, node: ZoneId, server: ApiServerId) -> CheckResponse {
         let process = &self.api.servers[server.index()];
         if process.is_silent() || !self.zones.reaches(node, process.zone) {
             return CheckResponse::NoResponse;
@@ -83,7 +83,7 @@ impl ControlPlaneHealth<'_> {
     }
 
     /// Whether latency and packet loss between a node and its target make a check that starts at `begun` time out.
-    pub(crate) fn is_check_too_slow(&self, begun: SimTime, node: ZoneId, server: ApiServerId) -> bool {
+    pub(super) fn is_check_too_slow(&self, begun: SimTime, node: ZoneId, server: ApiServerId) -> bool {
         if !self.zones.is_impaired() {
             return false;
         }
@@ -97,7 +97,7 @@ impl ControlPlaneHealth<'_> {
     }
 
     /// Whether the etcd check of an API server's `/readyz` succeeds.
-    pub(crate) fn passes_etcd_check(&self, now: SimTime, server: ApiServerId) -> bool {
+    fn passes_etcd_check(&self, now: SimTime, server: ApiServerId) -> bool {
         let process = &self.api.servers[server.index()];
         let draw = &mut self.key.draw(CHECK_ETCD, u64::from(server.0), now.as_nanos());
         let Some(member) = process.choose_member(now, draw) else { return false };
@@ -117,7 +117,7 @@ impl ControlPlaneHealth<'_> {
 }
 
 /// Returns the entity of the draws for a node's checks of a target.
-pub(crate) fn check_entity(node: ZoneId, server: ApiServerId) -> u64 {
+pub(super) fn check_entity(node: ZoneId, server: ApiServerId) -> u64 {
     u64::from(server.0) << 8 | u64::from(node.0)
 }
 
@@ -137,11 +137,11 @@ fn is_covered_by_health_checks(fault: &ActiveFault) -> bool {
         }
         _ => false,
     };
-    is_checked || spares_requests(&fault.target, &fault.effect)
+    is_checked || cannot_affect_requests(&fault.target, &fault.effect)
 }
 
 /// Whether a fault is known to neither fail nor delay an API request.
-pub(crate) fn spares_requests(target: &Target, effect: &Effect) -> bool {
+pub(super) fn cannot_affect_requests(target: &Target, effect: &Effect) -> bool {
     match (target, effect) {
         (_, Effect::RevokeCredentials { .. }) => false,
         (_, Effect::ImpairBorder { latency, loss }) => latency.as_constant() == Some(0.0) && *loss == 0.0,

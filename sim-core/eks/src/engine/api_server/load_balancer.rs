@@ -49,7 +49,7 @@ struct Check {
     healthy: bool,
     routed: bool,
     /// The number of consecutive checks that contradict the current status.
-    against: u64,
+    contrary_results: u64,
     /// The number of status changes so far: the ordinal of their draws.
     changes: u32,
     /// The generation of the periodic checks. A new one starts when the node recovers.
@@ -169,7 +169,7 @@ impl Nlb {
     pub fn begin_round(&mut self, node: ZoneId, server: ApiServerId) -> u32 {
         let check = self.check_mut(node, server).expect("only registered targets are checked");
         check.round += 1;
-        check.against = 0;
+        check.contrary_results = 0;
         check.round
     }
 
@@ -185,20 +185,20 @@ impl Nlb {
         let (healthy_threshold, unhealthy_threshold) = (self.healthy_threshold, self.unhealthy_threshold);
         let check = self.check_mut(node, server)?;
         if passed == check.healthy {
-            check.against = 0;
+            check.contrary_results = 0;
             return None;
         }
-        check.against += 1;
+        check.contrary_results += 1;
         let threshold = match passed {
             true if check.changes == 0 => 1,
             true => healthy_threshold,
             false => unhealthy_threshold,
         };
-        if check.against < threshold {
+        if check.contrary_results < threshold {
             return None;
         }
         check.healthy = passed;
-        check.against = 0;
+        check.contrary_results = 0;
         check.changes += 1;
         Some((passed, check.changes))
     }
@@ -288,7 +288,7 @@ mod tests {
         Nlb::new(3, servers, &parameters)
     }
 
-    fn fails(balancer: &mut Nlb, node: ZoneId, server: u16) {
+    fn fail_checks(balancer: &mut Nlb, node: ZoneId, server: u16) {
         let server = ApiServerId(server);
         assert_eq!(balancer.checked(node, server, false), None, "one failed check is not enough");
         let (healthy, change) = balancer.checked(node, server, false).expect("the second one counts");
@@ -299,7 +299,7 @@ mod tests {
     #[test]
     fn two_failed_checks_make_a_target_unhealthy_and_five_passed_ones_healthy_again() {
         let mut balancer = balancer(false, &[A, C]);
-        fails(&mut balancer, A, 0);
+        fail_checks(&mut balancer, A, 0);
         for _ in 0..4 {
             assert_eq!(balancer.checked(A, ApiServerId(0), true), None);
         }
@@ -325,7 +325,7 @@ mod tests {
         assert_eq!(balancer.answer(), both);
         balancer.address_dies(A);
         assert_eq!(balancer.answer(), both.without(Address::balancer(A)));
-        fails(&mut balancer, C, 1);
+        fail_checks(&mut balancer, C, 1);
         assert_eq!(
             balancer.answer(),
             both.without(Address::balancer(A)),
@@ -343,10 +343,10 @@ mod tests {
     fn a_node_sends_to_its_own_zone_only_unless_cross_zone_is_on() {
         let mut draw = RunKey::new(1, 0).draw(Purpose::new("test"), 0, 0);
         let mut off = balancer(false, &[A, C]);
-        fails(&mut off, C, 1);
+        fail_checks(&mut off, C, 1);
         assert_eq!(off.choose(C, &mut draw), Some(ApiServerId(1)), "dead or not");
         let mut on = balancer(true, &[A, C]);
-        fails(&mut on, C, 1);
+        fail_checks(&mut on, C, 1);
         assert!((0..50).all(|_| on.choose(C, &mut draw) == Some(ApiServerId(0))));
         assert!(
             (0..50).any(|_| on.choose(A, &mut draw) == Some(ApiServerId(1))),

@@ -16,19 +16,19 @@ const FLOW: Purpose = Purpose::new("flow-control/flow");
 
 /// A read-only view of the state that determines the cost of a request.
 pub(crate) struct RequestCosts<'a> {
-    pub model: &'a Model,
-    pub key: RunKey,
-    pub requests: &'a Requests,
-    pub api: &'a Api,
-    pub etcd: &'a EtcdCluster,
-    pub clients: &'a Clients,
-    pub cluster: &'a ClusterState,
+    pub(super) model: &'a Model,
+    pub(super) key: RunKey,
+    pub(super) requests: &'a Requests,
+    pub(super) api: &'a Api,
+    pub(super) etcd: &'a EtcdCluster,
+    pub(super) clients: &'a Clients,
+    pub(super) cluster: &'a ClusterState,
 }
 
 impl RequestCosts<'_> {
     /// Returns the hash of a request's flow: its flow schema, and its user or namespace.
     #[inline]
-    pub(crate) fn flow_hash(&self, slot: u32) -> u64 {
+    pub(super) fn flow_hash(&self, slot: u32) -> u64 {
         let Request { caller, aim: op, .. } = *self.requests.at(slot);
         let schema = op.flow_schema(caller);
         let distinguisher = if schema.is_by_namespace() { self.namespace_of(op) } else { op.user(caller).number() };
@@ -37,7 +37,7 @@ impl RequestCosts<'_> {
 
     /// Returns the index of the namespace that a controller's request acts on.
     #[inline]
-    pub(crate) fn namespace_of(&self, op: ApiOp) -> u64 {
+    fn namespace_of(&self, op: ApiOp) -> u64 {
         let deployment = match op {
             ApiOp::DeletePod(pod, _)
             | ApiOp::EvictPod(pod)
@@ -63,7 +63,7 @@ impl RequestCosts<'_> {
 
     /// Returns the seats that a request needs in a priority level.
     #[inline]
-    pub(crate) fn width(&self, slot: u32, level: Level) -> Width {
+    pub(super) fn width(&self, slot: u32, level: Level) -> Width {
         let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
         let parameters = &self.model.parameters;
         let max_seats = self.api.servers[server.index()].flow_control.widest(level);
@@ -89,7 +89,7 @@ impl RequestCosts<'_> {
 
     /// Returns the number of objects in a LIST response, or the number of watches that start together.
     #[inline]
-    pub(crate) fn response_objects(&self, caller: Caller, op: ApiOp) -> u64 {
+    pub(super) fn response_objects(&self, caller: Caller, op: ApiOp) -> u64 {
         let services = self.model.deployments.len() as u64;
         let informer = &self.model.parameters.informer;
         match op {
@@ -109,7 +109,7 @@ impl RequestCosts<'_> {
 
     /// Whether an informer gets its initial objects as a stream (WatchList) instead of a LIST response.
     #[inline]
-    pub(crate) fn is_streamed(&self, op: ApiOp, server: ApiServerId) -> bool {
+    pub(super) fn is_streamed(&self, op: ApiOp, server: ApiServerId) -> bool {
         let client = match op {
             ApiOp::ListWatched(node) => {
                 let group = self.cluster.groups.get(self.cluster.nodes[node.index()].group.index());
@@ -124,7 +124,7 @@ impl RequestCosts<'_> {
 
     /// Draws the API server's CPU time for a request.
     #[inline]
-    pub(crate) fn cpu_time(&self, slot: u32) -> SimDuration {
+    pub(super) fn cpu_time(&self, slot: u32) -> SimDuration {
         let Request { aim: op, caller, server, .. } = *self.requests.at(slot);
         let (objects, parameters) = (self.response_objects(caller, op), &self.model.parameters);
         let bytes =

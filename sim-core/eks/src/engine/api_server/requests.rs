@@ -17,7 +17,7 @@ const GOAWAY: Purpose = Purpose::new("request/goaway");
 
 /// The progress of a request between its client and the API server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Passage {
+pub enum ClientPhase {
     /// Not sent yet, or stuck on an unresponsive network path.
     Waits,
     /// The request was sent.
@@ -32,7 +32,7 @@ pub enum Passage {
 
 /// The progress of a request within its API server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum ServerPhase {
     /// Not sent yet, or already answered or dropped by the API server.
     Outside,
     /// In flight to the API server, or being authenticated.
@@ -93,9 +93,9 @@ pub struct Request {
     /// The previous request on that connection.
     pub previous: u32,
     /// The progress between the client and the API server.
-    pub passage: Passage,
+    pub passage: ClientPhase,
     /// The progress within the API server.
-    pub standing: Standing,
+    pub standing: ServerPhase,
     /// The API server, once sent.
     pub server: ApiServerId,
     /// The API server's generation when the request was sent.
@@ -141,12 +141,12 @@ pub struct Request {
 impl Request {
     /// Whether the client is still waiting.
     pub fn is_awaited(&self) -> bool {
-        self.passage != Passage::Over
+        self.passage != ClientPhase::Over
     }
 
     /// Whether the API server still owes a response: the request is in flight to it, or being processed.
     pub fn is_in_hand(&self) -> bool {
-        !matches!(self.standing, Standing::Outside | Standing::Cancelled(_))
+        !matches!(self.standing, ServerPhase::Outside | ServerPhase::Cancelled(_))
     }
 
     /// Starts a new attempt to call etcd, which makes the events of earlier attempts stale.
@@ -157,7 +157,7 @@ impl Request {
 
     /// Whether the client, the API server and etcd are all done with the request.
     fn is_over(&self) -> bool {
-        !self.is_awaited() && self.standing == Standing::Outside && self.entry != Entry::Proposed
+        !self.is_awaited() && self.standing == ServerPhase::Outside && self.entry != Entry::Proposed
     }
 }
 
@@ -190,8 +190,8 @@ impl Requests {
             connection,
             next: NONE,
             previous: NONE,
-            passage: Passage::Waits,
-            standing: Standing::Outside,
+            passage: ClientPhase::Waits,
+            standing: ServerPhase::Outside,
             server: ApiServerId(0),
             server_life: 0,
             member: MemberId(0),
@@ -280,14 +280,14 @@ impl Requests {
     }
 
     /// Whether the API server sends a GOAWAY with its response.
-    pub(crate) fn gets_goaway(&self, parameters: &Parameters, key: RunKey, slot: u32) -> bool {
+    pub(super) fn gets_goaway(&self, parameters: &Parameters, key: RunKey, slot: u32) -> bool {
         let chance = parameters.connection.goaway_chance;
         chance > 0.0 && self.draw(key, slot, GOAWAY).chance(chance)
     }
 
     /// Appends a request to the list of its connection.
     #[inline]
-    pub(crate) fn attach(&mut self, connections: &mut Connections, slot: u32, connection: u32) {
+    pub(super) fn attach(&mut self, connections: &mut Connections, slot: u32, connection: u32) {
         let entry = connections.at_mut(connection);
         let before = std::mem::replace(&mut entry.last, slot);
         if before == NONE {
@@ -300,7 +300,7 @@ impl Requests {
 
     /// Removes a request from the list of its connection.
     #[inline]
-    pub(crate) fn detach(&mut self, connections: &mut Connections, slot: u32) {
+    pub(super) fn detach(&mut self, connections: &mut Connections, slot: u32) {
         let request = self.at(slot);
         let (connection, previous, next) = (request.connection, request.previous, request.next);
         match previous {
@@ -326,15 +326,15 @@ impl Requests {
 
     /// Holds a response whose path drops all packets. TCP retransmits it until it gets through or the connection
     /// closes.
-    pub(crate) fn hold_response(&mut self, connections: &mut Connections, now: SimTime, slot: u32) {
+    pub(super) fn hold_response(&mut self, connections: &mut Connections, now: SimTime, slot: u32) {
         let request = self.at_mut(slot);
-        request.passage = Passage::AnswerHeld;
+        request.passage = ClientPhase::AnswerHeld;
         connections.at_mut(request.connection).unheard.get_or_insert(now);
     }
 
     /// Ends the server side of a request without a response.
     pub(crate) fn drop_from_server(&mut self, slot: u32) {
-        self.at_mut(slot).standing = Standing::Outside;
+        self.at_mut(slot).standing = ServerPhase::Outside;
         self.free_if_over(slot);
     }
 
@@ -365,7 +365,7 @@ mod tests {
     fn abandoned_write_keeps_its_slot_until_its_log_entry_is_decided() {
         let (mut requests, reference) = one_request();
         let request = requests.at_mut(reference.slot);
-        (request.passage, request.entry) = (Passage::Over, Entry::Proposed);
+        (request.passage, request.entry) = (ClientPhase::Over, Entry::Proposed);
         requests.free_if_over(reference.slot);
         assert!(requests.lives(reference));
         requests.at_mut(reference.slot).entry = Entry::Committed;
@@ -378,9 +378,9 @@ mod tests {
         let (mut requests, reference) = one_request();
         let request = requests.at_mut(reference.slot);
         assert!(request.is_awaited() && !request.is_in_hand());
-        request.standing = Standing::Arriving;
+        request.standing = ServerPhase::Arriving;
         assert!(request.is_in_hand());
-        request.standing = Standing::Outside;
+        request.standing = ServerPhase::Outside;
         assert!(!request.is_in_hand());
     }
 

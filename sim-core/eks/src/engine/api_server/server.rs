@@ -55,11 +55,11 @@ pub struct ApiServer {
     /// Seats, over all priority levels.
     pub seats: u64,
     /// The total CPU time at the last call of [`ApiServer::cpu_since_asked`].
-    asked: SimDuration,
+    last_cpu_total: SimDuration,
     phase: Phase,
     /// Whether the machine is down, so that packets get no response.
     silent: bool,
-    lives: u32,
+    generation: u32,
 }
 
 /// An API server's connection to an etcd member.
@@ -108,10 +108,10 @@ impl ApiServer {
             fan_out: SimDuration::ZERO,
             cores: Cores::new(parameters.api_server.cores, parameters.api_server.time_slice),
             seats: parameters.flow_control.seats,
-            asked: SimDuration::ZERO,
+            last_cpu_total: SimDuration::ZERO,
             phase: Phase::Ready,
             silent: false,
-            lives: 0,
+            generation: 0,
         }
     }
 
@@ -167,8 +167,8 @@ impl ApiServer {
     /// Returns the CPU time requested since the last call.
     pub fn cpu_since_asked(&mut self) -> SimDuration {
         let total = self.cores.busy_time();
-        let since = total.as_nanos().saturating_sub(self.asked.as_nanos());
-        self.asked = total;
+        let since = total.as_nanos().saturating_sub(self.last_cpu_total.as_nanos());
+        self.last_cpu_total = total;
         SimDuration::from_nanos(since)
     }
 
@@ -179,7 +179,7 @@ impl ApiServer {
 
     /// Returns the generation of the process. Requests sent to an earlier generation are lost.
     pub fn life(&self) -> u32 {
-        self.lives
+        self.generation
     }
 
     /// Picks the etcd member for a call, uniformly among the connections that have not timed out. That approximates
@@ -205,7 +205,7 @@ impl ApiServer {
         if self.is_up() {
             self.phase = Phase::Down { since: now, cause };
         }
-        self.lives += 1;
+        self.generation += 1;
         self.memory.is_lost();
         self.fan_out = SimDuration::ZERO;
         let mut dropped = self.flow_control.lose_all(now);

@@ -8,7 +8,7 @@ use crate::engine::api_server::load_balancer::Nlb;
 use crate::engine::api_server::requests::Requests;
 use crate::engine::api_server::scaling::Scaling;
 use crate::engine::api_server::server::ApiServer;
-use crate::engine::api_server::watchers::Audience;
+use crate::engine::api_server::watchers::WatcherCounts;
 use crate::engine::api_server::webhooks::Webhooks;
 use crate::engine::clients::backoff::Backoff;
 use crate::engine::clients::outage::Outage;
@@ -33,7 +33,7 @@ pub(crate) struct Api {
     /// The instances that run the API servers.
     pub fleet: Fleet,
     /// The recent load of a standard control plane.
-    pub scaling: Scaling,
+    pub(super) scaling: Scaling,
     /// The admission webhooks.
     pub webhooks: Webhooks,
     /// The service that verifies IAM tokens.
@@ -41,11 +41,11 @@ pub(crate) struct Api {
     /// The token cache of each API server.
     pub token_caches: Vec<TokenCache>,
     /// The watchers of each API server.
-    pub audiences: Vec<Audience>,
+    pub watchers: Vec<WatcherCounts>,
     /// The API servers that no longer receive changes from etcd.
-    pub deaf_servers: Vec<ApiServerId>,
+    pub stale_servers: Vec<ApiServerId>,
     /// The namespace of each workload, as the index of the first workload in that namespace.
-    pub namespaces: Vec<u32>,
+    pub(super) namespaces: Vec<u32>,
     /// The leader lease of each component.
     pub leases: Vec<LeaderLease>,
     /// The cause of the latest failed lease renewal of each component.
@@ -75,8 +75,8 @@ impl Api {
             webhooks: Webhooks::new(&plan.webhooks),
             sts: Sts::default(),
             token_caches: vec![TokenCache::default(); zones.len()],
-            audiences: vec![Audience::default(); zones.len()],
-            deaf_servers: Vec::new(),
+            watchers: vec![WatcherCounts::default(); zones.len()],
+            stale_servers: Vec::new(),
             namespaces: namespaces(plan),
             leases: Component::ALL.map(|_| lease()).to_vec(),
             leadership_causes: vec![None; Component::ALL.len()],
@@ -93,7 +93,7 @@ impl Api {
     }
 
     /// Picks a zone that is up and has the fewest API servers. If all zones are down, returns the zone of `server`.
-    pub(crate) fn zone_for_launch(&self, zones: &Zones, key: RunKey, server: ApiServerId) -> ZoneId {
+    pub(super) fn zone_for_launch(&self, zones: &Zones, key: RunKey, server: ApiServerId) -> ZoneId {
         let servers_in = |zone: &ZoneId| {
             let count = |role| self.fleet.with(role).filter(|id| self.servers[id.index()].zone == *zone).count();
             count(Role::Serving) + count(Role::Launching)
@@ -107,7 +107,7 @@ impl Api {
     }
 
     /// Returns the zones for `count` new instances: those of the old ones, except that a zone that is down is replaced.
-    pub(crate) fn zones_for_update(&self, zones: &Zones, old: &[ApiServerId], count: usize) -> Vec<ZoneId> {
+    pub(super) fn zones_for_update(&self, zones: &Zones, old: &[ApiServerId], count: usize) -> Vec<ZoneId> {
         let mut chosen: Vec<ZoneId> = Vec::new();
         for index in 0..count {
             let predecessor = old.get(index).copied();
@@ -122,7 +122,7 @@ impl Api {
     }
 
     /// Returns the higher of the CPU utilization since the last evaluation and the current seat utilization.
-    pub(crate) fn utilization(&mut self, parameters: &Parameters) -> f64 {
+    pub(super) fn utilization(&mut self, parameters: &Parameters) -> f64 {
         let period = parameters.scaling.period.as_secs_f64();
         let serving: Vec<usize> = self.fleet.with(Role::Serving).map(|server| server.index()).collect();
         let (mut cpu, mut cores, mut in_flight, mut seats) = (0.0, 0.0, 0.0, 0.0);
@@ -148,12 +148,12 @@ pub(crate) struct ComponentClient {
     /// The periods in which all of its requests failed.
     pub(crate) outage: Outage,
     /// The startup progress after it has acquired the leader lease.
-    pub(crate) start: Start,
+    pub(crate) start: LeaderStartup,
 }
 
 /// The startup progress of a new leader. It becomes active when both steps are complete in its current generation.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Start {
+pub(crate) struct LeaderStartup {
     /// The generation in which its initial LISTs succeeded.
     pub(crate) listed: Option<u32>,
     /// The generation in which its startup delay ended.

@@ -13,12 +13,12 @@ use std::collections::VecDeque;
 #[derive(Clone, Debug)]
 pub struct WatchCache {
     windows: [Window; Resource::COUNT],
-    least: usize,
-    most: usize,
-    aim: SimDuration,
+    min_capacity: usize,
+    max_capacity: usize,
+    target_age: SimDuration,
     filled: bool,
     /// The time before which the cache has no history.
-    begun: SimTime,
+    history_start: SimTime,
 }
 
 /// The latest changes of one resource.
@@ -26,7 +26,7 @@ pub struct WatchCache {
 struct Window {
     capacity: usize,
     changes: VecDeque<SimTime>,
-    forgotten: Option<SimTime>,
+    last_evicted: Option<SimTime>,
 }
 
 impl WatchCache {
@@ -35,20 +35,20 @@ impl WatchCache {
         let min_capacity = parameters.window_min as usize;
         WatchCache {
             windows: Resource::ALL.map(|_| Window { capacity: min_capacity, ..Window::default() }),
-            least: min_capacity,
-            most: parameters.window_max.max(parameters.window_min) as usize,
-            aim: parameters.window_time,
+            min_capacity,
+            max_capacity: parameters.window_max.max(parameters.window_min) as usize,
+            target_age: parameters.window_time,
             filled: true,
-            begun: SimTime::ZERO,
+            history_start: SimTime::ZERO,
         }
     }
 
     /// Empties the cache, as when the process starts.
     pub fn starts(&mut self, now: SimTime) {
         self.filled = false;
-        self.begun = now;
+        self.history_start = now;
         for window in &mut self.windows {
-            *window = Window { capacity: self.least, ..Window::default() };
+            *window = Window { capacity: self.min_capacity, ..Window::default() };
         }
     }
 
@@ -66,10 +66,10 @@ impl WatchCache {
     pub fn changes(&mut self, now: SimTime, resource: Resource) {
         let window = &mut self.windows[resource as usize];
         if window.changes.len() >= window.capacity {
-            window.adapts(now, self.least, self.most, self.aim);
+            window.resize(now, self.min_capacity, self.max_capacity, self.target_age);
         }
         while window.changes.len() >= window.capacity {
-            window.forgotten = window.changes.pop_front();
+            window.last_evicted = window.changes.pop_front();
         }
         window.changes.push_back(now);
     }
@@ -77,12 +77,13 @@ impl WatchCache {
     /// Whether a watch that has seen all changes up to `since` can resume. If not, its resource version is too old and
     /// the client must relist.
     pub fn can_resume(&self, resource: Resource, since: SimTime) -> bool {
-        since >= self.begun && self.windows[resource as usize].forgotten.is_none_or(|forgotten| forgotten <= since)
+        since >= self.history_start
+            && self.windows[resource as usize].last_evicted.is_none_or(|forgotten| forgotten <= since)
     }
 }
 
 impl Window {
-    fn adapts(&mut self, now: SimTime, min_capacity: usize, max_capacity: usize, target_age: SimDuration) {
+    fn resize(&mut self, now: SimTime, min_capacity: usize, max_capacity: usize, target_age: SimDuration) {
         let is_recent =
             |at: usize| self.changes.get(at).is_none_or(|change| now.saturating_since(*change) < target_age);
         if is_recent(0) {

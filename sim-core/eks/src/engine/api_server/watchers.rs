@@ -10,7 +10,7 @@ use sim_kernel::SimDuration;
 
 /// The number of clients that watch through one API server.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Audience {
+pub struct WatcherCounts {
     /// Kubelets that watch their own pods, their node, services, config maps and secrets.
     pub kubelets: u32,
     /// Workload clients that watch all pods.
@@ -30,7 +30,7 @@ impl Api {
         };
         let leads_here = |component: &&Component| self.leader(**component).is_some_and(|(leader, _)| leader == server);
         let components = watching.iter().filter(leads_here).count() as u64;
-        let counts = &self.audiences[server.index()];
+        let counts = &self.watchers[server.index()];
         match resource {
             Resource::Pods => components + u64::from(counts.workloads),
             Resource::EndpointSlices => components + u64::from(counts.kubelets),
@@ -39,7 +39,7 @@ impl Api {
     }
 
     /// Returns one API server's CPU time for delivering one lease write to its watch cache and watchers.
-    pub(crate) fn lease_fan_out_cpu(&self, parameters: &Parameters, server: ApiServerId) -> SimDuration {
+    pub(super) fn lease_fan_out_cpu(&self, parameters: &Parameters, server: ApiServerId) -> SimDuration {
         let renewal = ApiOp::RenewLease(NodeId(0));
         let watchers = self.watcher_count(Resource::Leases, server);
         renewal.caching_cpu(renewal.object_bytes(parameters), parameters)
@@ -49,7 +49,7 @@ impl Api {
 
 /// Returns the API server that sends a change to the kubelet of the affected node or pod. APF does not count this
 /// watcher.
-pub(crate) fn kubelet_watch_server(cluster: &ClusterState, clients: &Clients, op: ApiOp) -> Option<ApiServerId> {
+pub(super) fn kubelet_watch_server(cluster: &ClusterState, clients: &Clients, op: ApiOp) -> Option<ApiServerId> {
     let node = match op {
         ApiOp::ReportPodStarted(pod)
         | ApiOp::ReportPodReady(pod)

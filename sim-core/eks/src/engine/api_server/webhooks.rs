@@ -19,7 +19,7 @@ use sim_kernel::SimDuration;
 /// All webhooks of a cluster, in call order.
 #[derive(Clone, Debug)]
 pub struct Webhooks {
-    trouble: Vec<Option<(WebhookTrouble, Cause)>>,
+    failures: Vec<Option<(WebhookTrouble, Cause)>>,
     services: Vec<Service>,
     /// The workloads whose pods each webhook does not intercept, in ascending order.
     exempt: Vec<Vec<usize>>,
@@ -62,37 +62,37 @@ impl Webhooks {
             |webhook: &Webhook| Service { deployment: webhook.deployment, pods: Vec::new(), has_served: false };
         let services = planned.iter().map(service);
         let exempt = vec![Vec::new(); planned.len()];
-        Webhooks { trouble: vec![None; planned.len()], services: services.collect(), exempt }
+        Webhooks { failures: vec![None; planned.len()], services: services.collect(), exempt }
     }
 
     /// Sets the workloads whose pods each webhook does not intercept, in ascending order.
-    pub(crate) fn set_exempt(&mut self, exempt: Vec<Vec<usize>>) {
+    fn set_exempt(&mut self, exempt: Vec<Vec<usize>>) {
         self.exempt = exempt;
     }
 
     /// Whether a webhook is called for the creation of a workload's pods.
-    pub(crate) fn intercepts(&self, webhook: usize, workload: usize) -> bool {
+    fn intercepts(&self, webhook: usize, workload: usize) -> bool {
         self.exempt[webhook].binary_search(&workload).is_err()
     }
 
     /// Whether a webhook runs in the cluster, and none of its pods has served yet.
-    pub(crate) fn awaits_first_pod(&self, webhook: usize) -> bool {
+    fn awaits_first_pod(&self, webhook: usize) -> bool {
         self.services[webhook].deployment.is_some() && !self.services[webhook].has_served
     }
 
     /// Starts a failure of a webhook.
     pub fn fails(&mut self, webhook: usize, trouble: WebhookTrouble, cause: Cause) {
-        self.trouble[webhook] = Some((trouble, cause));
+        self.failures[webhook] = Some((trouble, cause));
     }
 
     /// Ends the failure of a webhook.
     pub fn recovers(&mut self, webhook: usize) {
-        self.trouble[webhook] = None;
+        self.failures[webhook] = None;
     }
 
     /// Returns the cause of a webhook's current failure, if any.
     pub fn cause(&self, webhook: usize) -> Cause {
-        self.trouble[webhook].and_then(|(_, cause)| cause)
+        self.failures[webhook].and_then(|(_, cause)| cause)
     }
 
     /// Adds a pod to the endpoints of the webhooks that its Deployment serves, or removes it.
@@ -125,7 +125,7 @@ impl Webhooks {
     /// Returns the result of a call that needs `latency` and is canceled after `timeout`. It hangs unless
     /// `is_reachable`.
     pub fn call(&self, webhook: usize, latency: SimDuration, timeout: SimDuration, is_reachable: bool) -> Reply {
-        match self.trouble[webhook].map(|(trouble, _)| trouble) {
+        match self.failures[webhook].map(|(trouble, _)| trouble) {
             Some(WebhookTrouble::Silent) => Reply { answered: false, after: timeout },
             Some(WebhookTrouble::Refuses) => Reply { answered: false, after: latency.min(timeout) },
             None if !is_reachable || latency >= timeout => Reply { answered: false, after: timeout },
@@ -156,12 +156,12 @@ impl Webhooks {
 
     /// Whether any webhook matches a request.
     #[inline]
-    pub(crate) fn any_matches(&self, model: &Model, cluster: &ClusterState, op: ApiOp) -> bool {
+    pub(super) fn any_matches(&self, model: &Model, cluster: &ClusterState, op: ApiOp) -> bool {
         (0..model.webhooks.len()).any(|webhook| self.matches(model, cluster, webhook, op))
     }
 
     /// Whether a webhook is called for a request.
-    pub(crate) fn matches(&self, model: &Model, cluster: &ClusterState, webhook: usize, op: ApiOp) -> bool {
+    pub(super) fn matches(&self, model: &Model, cluster: &ClusterState, webhook: usize, op: ApiOp) -> bool {
         // On a new cluster, a webhook is installed after its pods. Otherwise it would block the pods that nodes need.
         if model.creation.is_some() && self.awaits_first_pod(webhook) {
             return false;
@@ -176,7 +176,7 @@ impl Webhooks {
 impl NetworkView<'_> {
     /// Whether an API server can reach a webhook's pods on the nodes of a site. That depends on its network interface,
     /// the links between the zones, and the security group rules.
-    pub(crate) fn can_reach_webhook(&self, webhook: usize, server: ApiServerId, site: SiteId) -> bool {
+    pub(super) fn can_reach_webhook(&self, webhook: usize, server: ApiServerId, site: SiteId) -> bool {
         let interface = self.network.interfaces.of(server).filter(|place| self.can_interface_reach(*place, site));
         interface.is_some() && self.vpc.admits_webhook(webhook, site)
     }
@@ -196,7 +196,7 @@ mod tests {
     use super::*;
     use crate::plan::WebhookRules;
 
-    const CALM: SimDuration = SimDuration::from_millis(5);
+    const LATENCY: SimDuration = SimDuration::from_millis(5);
     const TIMEOUT: SimDuration = SimDuration::from_secs(10);
 
     fn webhooks(deployment: Option<usize>) -> Webhooks {
@@ -230,8 +230,8 @@ mod tests {
     fn call_to_an_unreachable_backend_times_out() {
         let webhooks = webhooks(None);
         assert_eq!(webhooks.backend(0, 0.5), Backend::Outside);
-        assert_eq!(webhooks.call(0, CALM, TIMEOUT, true), Reply { answered: true, after: CALM });
-        assert_eq!(webhooks.call(0, CALM, TIMEOUT, false), Reply { answered: false, after: TIMEOUT });
+        assert_eq!(webhooks.call(0, LATENCY, TIMEOUT, true), Reply { answered: true, after: LATENCY });
+        assert_eq!(webhooks.call(0, LATENCY, TIMEOUT, false), Reply { answered: false, after: TIMEOUT });
         assert!(!webhooks.call(0, TIMEOUT, TIMEOUT, true).answered, "too late");
     }
 
@@ -240,11 +240,11 @@ mod tests {
         let mut webhooks = webhooks(None);
         let mut result_with = |trouble| {
             webhooks.fails(0, trouble, None);
-            webhooks.call(0, CALM, TIMEOUT, true)
+            webhooks.call(0, LATENCY, TIMEOUT, true)
         };
         assert_eq!(result_with(WebhookTrouble::Silent), Reply { answered: false, after: TIMEOUT });
-        assert_eq!(result_with(WebhookTrouble::Refuses), Reply { answered: false, after: CALM });
+        assert_eq!(result_with(WebhookTrouble::Refuses), Reply { answered: false, after: LATENCY });
         webhooks.recovers(0);
-        assert!(webhooks.call(0, CALM, TIMEOUT, true).answered);
+        assert!(webhooks.call(0, LATENCY, TIMEOUT, true).answered);
     }
 }

@@ -2,11 +2,11 @@
 //! component on an API server instance uses a loopback connection.
 //!
 //! A connection lists its requests, so that they all fail with it. A client detects a dead path only through the HTTP/2
-//! health check: it reads nothing for `read_idle`, and its ping gets no response within `ping_timeout`. The round trip
+//! health check: it reads nothing for `on_read_idle_timer`, and its ping gets no response within `ping_timeout`. The round trip
 //! of a successful ping is neglected. Streams and flow control windows are not modelled.
 
 use crate::cause::Cause;
-use crate::engine::network::dns::{Address, Addressed, Addresses};
+use crate::engine::network::dns::{Address, AddressOwner, Addresses};
 use crate::engine::network::zones::Origin;
 use crate::ids::{ApiServerId, Component, ConnectionRef, NodeId};
 use sim_kernel::{SimDuration, SimTime};
@@ -48,7 +48,7 @@ pub enum ConnectionState {
         /// The addresses that remain.
         rest: Addresses,
         /// The peer behind the address.
-        far: Far,
+        far: Peer,
         /// When the first SYN was sent to this address. Retransmissions are timed from it.
         tried: SimTime,
         /// When this address's part of the dial timeout expires.
@@ -67,7 +67,7 @@ pub enum ConnectionState {
 
 /// The peer that a dial finds behind an address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Far {
+pub enum Peer {
     /// An API server that accepts the connection.
     Answers(ApiServerId),
     /// A running machine on which nothing listens, so the connection is refused.
@@ -118,12 +118,12 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// Returns the time since the last packet. It is at most `read_idle`, after which the client sends a ping.
+    /// Returns the time since the last packet. It is at most `on_read_idle_timer`, after which the client sends a ping.
     pub fn silent_for(&self, now: SimTime, read_idle: SimDuration) -> SimDuration {
         now.saturating_since(self.last_read.max(self.last_sent)).min(read_idle)
     }
 
-    /// Returns when the client closes a connection whose path has dropped all packets since `since`: `read_idle` plus
+    /// Returns when the client closes a connection whose path has dropped all packets since `since`: `on_read_idle_timer` plus
     /// `ping_timeout` after the last read or successful ping.
     pub fn given_up_at(&self, since: SimTime, read_idle: SimDuration, ping_timeout: SimDuration) -> SimTime {
         let idle = since.saturating_since(self.last_read).as_nanos();
@@ -252,8 +252,8 @@ impl Connections {
             let ConnectionState::Open { through: address, .. } = connection.state else { continue };
             if class_of(connection.owner) == class {
                 match address.of() {
-                    Addressed::Balancer(_) => through.0 += 1,
-                    Addressed::Interface(_) => through.1 += 1,
+                    AddressOwner::Balancer(_) => through.0 += 1,
+                    AddressOwner::Interface(_) => through.1 += 1,
                 }
             }
         }

@@ -1,8 +1,8 @@
 //! The steps of dialing the API endpoint: the DNS lookup, the choice of an API server, and the TCP and TLS handshakes.
 
-use crate::engine::clients::connections::{Connections, Far, Owner};
+use crate::engine::clients::connections::{Connections, Owner, Peer};
 use crate::engine::cluster::ClusterState;
-use crate::engine::network::dns::{Address, Addressed, Addresses};
+use crate::engine::network::dns::{Address, AddressOwner, Addresses};
 use crate::engine::network::view::NetworkView;
 use crate::engine::network::zones::{Leg, Legs, Origin, Place, Zones};
 use crate::ids::{ApiServerId, NodeId};
@@ -12,18 +12,18 @@ use sim_kernel::{Draw, Purpose, RunKey, SimDuration, SimTime};
 
 const DIAL: Purpose = Purpose::new("connection/dial");
 /// The sub-stream of a dial's draws for the server's GOAWAY.
-pub(crate) const GOAWAY_PART: u64 = 127;
+pub(super) const GOAWAY_PART: u64 = 127;
 /// The sub-stream for a reset.
-pub(crate) const RESET_PART: u64 = 125;
+pub(super) const RESET_PART: u64 = 125;
 /// The sub-stream for the choice of an endpoint of the `kubernetes` Service.
-pub(crate) const ENDPOINT_PART: u64 = 124;
+pub(super) const ENDPOINT_PART: u64 = 124;
 /// The sub-stream for the server's CPU time in the TLS handshake.
 const HANDSHAKE_PART: u64 = 126;
 
 impl NetworkView<'_> {
     /// Returns the published addresses that a client dials: pods use the `kubernetes` Service, and all others the
     /// endpoint's DNS name.
-    pub(crate) fn published_addresses(&self, owner: Owner, origin: Origin) -> Addresses {
+    pub(super) fn published_addresses(&self, owner: Owner, origin: Origin) -> Addresses {
         match owner {
             Owner::Workload(_) => self.network.interfaces.endpoints(),
             _ => self.network.dns.published(self.vpc.view(origin.site)),
@@ -32,7 +32,7 @@ impl NetworkView<'_> {
 
     /// Draws the duration of a DNS lookup. If a zone's resolver must query over an impaired link, lost queries are
     /// retried.
-    pub(crate) fn lookup_time(&self, key: RunKey, connections: &Connections, now: SimTime, slot: u32) -> SimDuration {
+    pub(super) fn lookup_time(&self, key: RunKey, connections: &Connections, now: SimTime, slot: u32) -> SimDuration {
         let dns = &self.model.parameters.dns;
         let mut draw = connections.dial_draw(key, slot, 0);
         let time = dns.lookup_time.duration(&mut draw);
@@ -51,23 +51,25 @@ impl NetworkView<'_> {
 
     /// Returns the peer that a client finds behind an address. It gets no response if rules or routes block the path,
     /// or if anything on it is down or partitioned.
-    pub(crate) fn peer_behind(&self, origin: Origin, address: Address, draw: &mut Draw) -> Far {
+    pub(crate) fn peer_behind(&self, origin: Origin, address: Address, draw: &mut Draw) -> Peer {
         let target = self.vpc.admits(origin.site, address).then(|| self.pick_target(address, draw)).flatten();
         let Some(server) = target.filter(|server| self.is_path_up(origin, address, *server)) else {
-            return Far::Silent;
+            return Peer::Silent;
         };
-        if self.api.servers[server.index()].listens() { Far::Answers(server) } else { Far::Refuses(server) }
+        if self.api.servers[server.index()].listens() { Peer::Answers(server) } else { Peer::Refuses(server) }
     }
 
     /// Picks the API server that gets a new flow to an address.
-    pub(crate) fn pick_target(&self, address: Address, draw: &mut Draw) -> Option<ApiServerId> {
+    fn pick_target(&self, address: Address, draw: &mut Draw) -> Option<ApiServerId> {
         match address.of() {
-            Addressed::Balancer(zone) => self.zones.has_power(zone).then(|| self.api.nlb.choose(zone, draw)).flatten(),
-            Addressed::Interface(_) if self.model.parameters.endpoint.behind_balancer => {
+            AddressOwner::Balancer(zone) => {
+                self.zones.has_power(zone).then(|| self.api.nlb.choose(zone, draw)).flatten()
+            }
+            AddressOwner::Interface(_) if self.model.parameters.endpoint.behind_balancer => {
                 let targets = self.api.nlb.choices_anywhere();
                 (!targets.is_empty()).then(|| targets[draw.below(targets.len() as u64) as usize])
             }
-            Addressed::Interface(place) => Some(self.network.interfaces.at(place).server),
+            AddressOwner::Interface(place) => Some(self.network.interfaces.at(place).server),
         }
     }
 
@@ -86,7 +88,7 @@ impl NetworkView<'_> {
     }
 
     /// Draws the one-way delay to an API server behind an address, without impairments.
-    pub(crate) fn one_way_delay(
+    pub(super) fn one_way_delay(
         &self,
         origin: Origin,
         address: Address,
@@ -98,7 +100,7 @@ impl NetworkView<'_> {
     }
 
     /// Draws the duration of the TCP and TLS handshakes.
-    pub(crate) fn handshake_time(
+    pub(super) fn handshake_time(
         &self,
         origin: Origin,
         address: Address,
@@ -116,7 +118,7 @@ impl NetworkView<'_> {
     }
 
     /// Returns the legs from an API server, through its network interface, to a kubelet.
-    pub(crate) fn legs_to_kubelet(&self, cluster: &ClusterState, server: ApiServerId, node: NodeId) -> Legs {
+    pub(super) fn legs_to_kubelet(&self, cluster: &ClusterState, server: ApiServerId, node: NodeId) -> Legs {
         let zone = self.api.servers[server.index()].zone;
         let interface_zone =
             self.network.interfaces.of(server).map_or(zone, |place| self.network.interfaces.at(place).zone);
@@ -128,7 +130,7 @@ impl NetworkView<'_> {
 
 impl Connections {
     /// Returns a sub-stream of the draws for a connection's latest dial.
-    pub(crate) fn dial_draw(&self, key: RunKey, slot: u32, part: u64) -> Draw {
+    pub(super) fn dial_draw(&self, key: RunKey, slot: u32, part: u64) -> Draw {
         let connection = self.at(slot);
         let dial = u64::from(connection.dials);
         let number = u64::from(connection.number);
@@ -151,8 +153,8 @@ pub(crate) fn delay_over(
 ) -> SimDuration {
     let to_node = zones.clear_delay(legs[0], draw);
     let in_node = match address.of() {
-        Addressed::Balancer(_) => parameters.nlb.added_latency.duration(draw),
-        Addressed::Interface(_) => SimDuration::ZERO,
+        AddressOwner::Balancer(_) => parameters.nlb.added_latency.duration(draw),
+        AddressOwner::Interface(_) => SimDuration::ZERO,
     };
     legs[1..].iter().fold(to_node + in_node, |delay, leg| delay + zones.clear_delay(*leg, draw))
 }
@@ -177,7 +179,7 @@ pub(crate) fn handshake_over(
 }
 
 /// Returns the next retransmission of a SYN that was first sent at `first_sent`. The interval doubles each time.
-pub(crate) fn next_syn(parameters: &Parameters, first_sent: SimTime, now: SimTime) -> SimTime {
+pub(super) fn next_syn(parameters: &Parameters, first_sent: SimTime, now: SimTime) -> SimTime {
     let mut interval = parameters.connection.syn_retry;
     let mut next = first_sent + interval;
     while next < now {
@@ -188,7 +190,7 @@ pub(crate) fn next_syn(parameters: &Parameters, first_sent: SimTime, now: SimTim
 }
 
 /// Nodes use the resolver of their zone, external clients that of their host.
-pub(crate) fn resolver_index(model: &Model, owner: Owner, place: Place) -> usize {
+pub(super) fn resolver_index(model: &Model, owner: Owner, place: Place) -> usize {
     match (owner, place) {
         (Owner::External(client), _) | (_, Place::Internet(client)) => model.cluster.zones.len() + client as usize,
         (_, Place::Zone(zone)) => zone.index(),
@@ -196,7 +198,7 @@ pub(crate) fn resolver_index(model: &Model, owner: Owner, place: Place) -> usize
 }
 
 /// Returns the entity of a connection's random draws.
-pub(crate) fn entity_of(owner: Owner) -> u64 {
+pub(super) fn entity_of(owner: Owner) -> u64 {
     match owner {
         Owner::Kubelet(node) => u64::from(node.0),
         Owner::Component(component, server) => 1 << 32 | (component.index() as u64) << 8 | u64::from(server.0),

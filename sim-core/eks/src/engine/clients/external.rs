@@ -22,9 +22,9 @@ pub struct External {
     pub users_outage: Outage,
     /// The number of jobs that failed on their last attempt.
     pub jobs_failed: u64,
-    due: u32,
+    commands: u32,
     /// The number of failed attempts of each job that is being retried.
-    failed_tries: BTreeMap<u32, u64>,
+    failed_attempts: BTreeMap<u32, u64>,
 }
 
 impl External {
@@ -37,31 +37,31 @@ impl External {
             outage: Outage::default(),
             users_outage: Outage::default(),
             jobs_failed: 0,
-            due: 0,
-            failed_tries: BTreeMap::new(),
+            commands: 0,
+            failed_attempts: BTreeMap::new(),
         }
     }
 
     /// Counts the next command and returns its number.
     pub fn next_command(&mut self) -> u32 {
-        self.due += 1;
-        self.due
+        self.commands += 1;
+        self.commands
     }
 
     /// Records the success of a job.
     pub fn job_succeeded(&mut self, job: u32) {
-        self.failed_tries.remove(&job);
+        self.failed_attempts.remove(&job);
     }
 
     /// Records a failed attempt. Returns the backoff, which doubles each time, or `None` after the last attempt.
     pub fn job_failed(&mut self, job: u32, retry: &CiParameters) -> Option<SimDuration> {
-        let failed = self.failed_tries.entry(job).or_insert(0);
+        let failed = self.failed_attempts.entry(job).or_insert(0);
         *failed += 1;
         if *failed < retry.tries {
             let doublings = (*failed - 1).min(16);
             return Some(retry.retry_backoff * (1 << doublings));
         }
-        self.failed_tries.remove(&job);
+        self.failed_attempts.remove(&job);
         self.jobs_failed += 1;
         None
     }

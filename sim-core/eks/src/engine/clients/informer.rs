@@ -26,7 +26,7 @@ pub struct Informer {
     server: Option<ApiServerId>,
     /// The time up to which all changes have been seen, or `None` if a list is needed.
     seen: Option<SimTime>,
-    too_many: u64,
+    throttled_attempts: u64,
 }
 
 /// The next request of an informer.
@@ -62,13 +62,13 @@ impl Informer {
     /// Records a successful LIST, which covers all changes up to `now`.
     pub fn lists(&mut self, now: SimTime) {
         self.seen = Some(now);
-        self.too_many = 0;
+        self.throttled_attempts = 0;
     }
 
     /// Records the start of the watches on an API server. Returns their generation.
     pub fn watches(&mut self, server: ApiServerId) -> u32 {
         self.server = Some(server);
-        self.too_many = 0;
+        self.throttled_attempts = 0;
         self.generation += 1;
         self.generation
     }
@@ -84,22 +84,22 @@ impl Informer {
 
     /// Records a 429 response. Returns whether the request is retried after `Retry-After`, at most `retries` times.
     pub fn may_retry(&mut self, retries: u64) -> bool {
-        self.too_many += 1;
-        if self.too_many <= retries {
+        self.throttled_attempts += 1;
+        if self.throttled_attempts <= retries {
             return true;
         }
-        self.too_many = 0;
+        self.throttled_attempts = 0;
         false
     }
 }
 
 /// Draws the time after which the API server ends a client's watch of this generation.
-pub(crate) fn watch_timeout(parameters: &Parameters, key: RunKey, entity: u64, generation: u32) -> SimDuration {
+pub(super) fn watch_timeout(parameters: &Parameters, key: RunKey, entity: u64, generation: u32) -> SimDuration {
     parameters.informer.watch_time.duration(&mut key.draw(WATCH_TIME, entity, u64::from(generation)))
 }
 
 /// Returns the time of the last change or bookmark that a client received before its connection failed.
-pub(crate) fn last_bookmark(
+pub(super) fn last_bookmark(
     parameters: &Parameters,
     key: RunKey,
     now: SimTime,

@@ -23,13 +23,13 @@ pub(crate) struct Clients {
     /// The streams of `kubectl exec`.
     pub streams: Streams,
     /// The client that submits the pods of a trace.
-    pub submitter: Submitter,
+    pub(super) submitter: Submitter,
     /// Processes of workload clients.
     pub processes: Vec<Process>,
     /// The processes on each node.
-    pub processes_on: Vec<Vec<u32>>,
+    pub(super) processes_on: Vec<Vec<u32>>,
     /// The workers of all processes.
-    pub workers: Vec<Worker>,
+    pub(super) workers: Vec<Worker>,
     /// The calendar lanes for request timeouts, which rarely fire.
     pub lanes: Lanes,
     /// The `Retry-After` value of the response that is being handled.
@@ -53,7 +53,7 @@ impl Clients {
     }
 
     /// Whether a client's host is in a zone without power.
-    pub(crate) fn is_host_down(&self, zones: &Zones, client: u32) -> bool {
+    pub(super) fn is_host_down(&self, zones: &Zones, client: u32) -> bool {
         matches!(self.externals[client as usize].origin.place, Place::Zone(zone) if !zones.has_power(zone))
     }
 }
@@ -61,33 +61,33 @@ impl Clients {
 /// The calendar lanes for request timeouts. All deadlines in one lane have the same duration.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Lanes {
-    heartbeat: Patience,
-    kubelet: Patience,
-    controllers: Patience,
-    leadership: Patience,
+    heartbeat: Timeouts,
+    kubelet: Timeouts,
+    controllers: Timeouts,
+    leadership: Timeouts,
     /// The API server's own timeout, for clients that set none.
-    servers: Patience,
+    server_default: Timeouts,
 }
 
 /// The timeouts of a request.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Patience {
+pub(crate) struct Timeouts {
     /// The overall timeout.
     pub(crate) lane: Lane,
     /// The timeout for waiting in an APF queue.
     pub(crate) in_queue: Lane,
     /// Whether the client sets the timeout and passes it to the API server. Otherwise it is the server's default.
-    pub(crate) is_clients: bool,
+    pub(crate) is_set_by_client: bool,
 }
 
 impl Lanes {
     fn new(plan: &Plan, mut add_lane: impl FnMut(SimDuration) -> Lane) -> Self {
         let parameters = &plan.parameters;
         let server_timeout = parameters.api_server.request_timeout;
-        let mut timeouts = |total: SimDuration, is_clients| Patience {
+        let mut timeouts = |total: SimDuration, is_set_by_client| Timeouts {
             lane: add_lane(total),
             in_queue: add_lane(total.min(server_timeout).scaled(parameters.flow_control.queue_wait_share)),
-            is_clients,
+            is_set_by_client,
         };
         Lanes {
             heartbeat: timeouts(parameters.kubelet.heartbeat_timeout, true),
@@ -95,12 +95,12 @@ impl Lanes {
             controllers: timeouts(parameters.controllers.request_timeout, true),
             // client-go gives the leader election client half of the renew deadline.
             leadership: timeouts(parameters.leader_election.renew_deadline / 2, true),
-            servers: timeouts(server_timeout, false),
+            server_default: timeouts(server_timeout, false),
         }
     }
 
     /// Returns the timeouts of a request. `kubectl` sets none of its own.
-    pub(crate) fn patience(&self, caller: Caller, op: ApiOp) -> Patience {
+    pub(crate) fn timeouts(&self, caller: Caller, op: ApiOp) -> Timeouts {
         match (caller, op) {
             (Caller::Kubelet(_), ApiOp::RenewLease(_) | ApiOp::ReportStatus(_) | ApiOp::RegisterNode(_)) => {
                 self.heartbeat
@@ -111,7 +111,7 @@ impl Lanes {
                 ApiOp::RenewLeadership(..) | ApiOp::ReadLeadership(..) | ApiOp::AcquireLeadership(..),
             ) => self.leadership,
             (Caller::Component(..), _) => self.controllers,
-            (Caller::External(_) | Caller::Workload(_), _) => self.servers,
+            (Caller::External(_) | Caller::Workload(_), _) => self.server_default,
             (Caller::Submitter(_) | Caller::Churn(_), _) => self.controllers,
         }
     }

@@ -15,7 +15,7 @@ use crate::spec::Spec;
 use sim_kernel::stations::TokenBucket;
 use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
 
-const PACE: Purpose = Purpose::new("workload/pace");
+const THINK_TIME: Purpose = Purpose::new("workload/pace");
 
 /// The pods that a LIST examines.
 pub(crate) struct ListedPods {
@@ -101,13 +101,13 @@ impl Worker {
 }
 
 /// Returns the entity of a worker's random draws, which is unique among all clients.
-pub(crate) fn worker_entity(worker: u32) -> u64 {
+pub(super) fn worker_entity(worker: u32) -> u64 {
     7 << 32 | u64::from(worker)
 }
 
 impl Clients {
     /// Adds a stopped process of a workload client on a node, with its workers. Returns its index.
-    pub(crate) fn add_process(&mut self, model: &Model, client: u32, node: NodeId) -> u32 {
+    pub(super) fn add_process(&mut self, model: &Model, client: u32, node: NodeId) -> u32 {
         let workload = &model.workloads[client as usize];
         let (process, worker) = (self.processes.len() as u32, self.workers.len() as u32);
         let limit = (workload.qps as f64, workload.burst);
@@ -121,15 +121,15 @@ impl Clients {
     }
 
     /// Returns the indices of a process's workers.
-    pub(crate) fn workers_of(&self, model: &Model, process: u32) -> std::ops::Range<u32> {
+    pub(super) fn workers_of(&self, model: &Model, process: u32) -> std::ops::Range<u32> {
         let state = &self.processes[process as usize];
         state.worker..state.worker + model.workloads[state.client as usize].workers
     }
 
     /// Draws a worker's processing time between two requests.
-    pub(crate) fn think_time(&self, parameters: &Parameters, key: RunKey, worker: u32) -> SimDuration {
+    pub(super) fn think_time(&self, parameters: &Parameters, key: RunKey, worker: u32) -> SimDuration {
         let ordinal = u64::from(self.workers[worker as usize].requests);
-        parameters.workload.pace.duration(&mut key.draw(PACE, u64::from(worker), ordinal))
+        parameters.workload.pace.duration(&mut key.draw(THINK_TIME, u64::from(worker), ordinal))
     }
 
     /// Counts the pods that a worker's LIST examines. The watch cache has indexes for nodes and namespaces, but

@@ -23,7 +23,7 @@ use sim_kernel::SimTime;
 impl World {
     /// Applies a change to a pod and notifies every component that watches pods; add new ones here. The order matters,
     /// because some act immediately: an empty node may be terminated, and freed resources go to the next pod.
-    pub(crate) fn pod_changes(
+    pub(crate) fn on_pod_changed(
         &mut self,
         now: SimTime,
         pod: PodId,
@@ -32,45 +32,45 @@ impl World {
         calendar: &mut Calendar,
     ) {
         // Metrics, the workload's serving count, webhooks and CoreDNS.
-        self.change_pod(now, pod, |pod| pod.becomes(change));
-        self.pod_is_counted(now, pod, change);
+        self.update_pod(now, pod, |pod| pod.becomes(change));
+        self.update_pod_counters(now, pod, change);
         let workload = self.cluster.pods[pod.index()].deployment;
         self.controllers.quotas.on_pod_changed(&self.model, now, workload, pod, change);
         // The scheduler, node autoscalers and drains.
-        self.room_changes(now, pod, change, calendar);
+        self.update_node_allocation(now, pod, change, calendar);
         // The pod's IP address, images, memory and volume.
-        self.belongings_change(now, pod, change, calendar);
+        self.update_pod_resources(now, pod, change, calendar);
         // EndpointSlices.
-        self.endpoint_changes(now, pod, change, calendar);
+        self.update_pod_endpoint(now, pod, change, calendar);
         // The owning controller or client, which may replace the pod.
-        self.owner_hears(now, pod, change, cause, calendar);
+        self.notify_pod_owner(now, pod, change, cause, calendar);
         if matches!(change, PodChange::Gone(_)) {
             // This follows the owner, which sets the cause that the volume inherits.
-            self.volume_is_released(now, pod, calendar);
+            self.release_volume(now, pod, calendar);
         }
-        self.kubelet_hears_of_pod(now, pod, change, calendar);
+        self.notify_kubelet_of_pod(now, pod, change, calendar);
         // Unschedulable pods that may fit now.
-        self.room_may_appear(now, pod, change, calendar);
+        self.requeue_after_pod_change(now, pod, change, calendar);
     }
 
     /// Updates a pod's Ready condition after a report or a deletion, and notifies the components if it changes.
-    pub(crate) fn readiness_changes(&mut self, now: SimTime, pod: PodId, reported: bool, calendar: &mut Calendar) {
+    pub(crate) fn set_pod_readiness(&mut self, now: SimTime, pod: PodId, reported: bool, calendar: &mut Calendar) {
         if let Some(ready) = self.cluster.pods[pod.index()].new_readiness(reported) {
-            self.pod_changes(now, pod, PodChange::Readiness(ready), None, calendar);
+            self.on_pod_changed(now, pod, PodChange::Readiness(ready), None, calendar);
         }
     }
 
     /// Applies `change` to a pod, and updates the metrics and endpoint lists that depend on it. That is enough when
     /// only its containers or its kube-proxy rules change.
-    pub(crate) fn change_pod(&mut self, now: SimTime, pod: PodId, change: impl FnOnce(&mut Pod)) {
+    pub(crate) fn update_pod(&mut self, now: SimTime, pod: PodId, change: impl FnOnce(&mut Pod)) {
         let state = &mut self.cluster.pods[pod.index()];
         let before = state.standing();
         change(state);
-        self.traffic_follows_pod(now, pod);
-        self.cpu_follows_pod(now, pod);
-        let has_pod_faults = self.faults.touch_pods();
+        self.sync_pod_to_traffic(now, pod);
+        self.sync_pod_cpu(now, pod);
+        let has_pod_faults = self.faults.affects_pods();
         let link = if has_pod_faults { self.link_of(pod) } else { PodLink::default() };
-        let is_unresponsive = has_pod_faults && (self.hangs(pod) || link.is_cut());
+        let is_unresponsive = has_pod_faults && (self.is_pod_hung(pod) || link.is_cut());
         let state = &mut self.cluster.pods[pod.index()];
         let zone = state.node.map_or(ZoneId(0), |node| self.cluster.nodes[node.index()].zone);
         state.is_cut_off = self.cluster.cut_off.contains(zone);
@@ -80,7 +80,7 @@ impl World {
         let state = &self.cluster.pods[pod.index()];
         let timeouts = (self.model.parameters.connection.syn_retry, self.model.parameters.app_client.connect_timeout);
         let failing_fraction = if state.is_daemon() { 0.0 } else { link.failing_connections(timeouts) };
-        self.cluster.probe.link_changes(now, pod, (zone, after), failing_fraction);
+        self.cluster.metrics.set_connection_loss(now, pod, (zone, after), failing_fraction);
         if before == after {
             return;
         }
@@ -90,37 +90,37 @@ impl World {
             self.network.coredns.lists(deployment, pod, after.listed);
         }
         if state.is_daemon() {
-            return self.cluster.probe.waiting_changes(now, before, after);
+            return self.cluster.metrics.on_pending_changed(now, before, after);
         }
         let is_planned = state.node.is_some_and(|node| self.cluster.nodes[node.index()].is_emptied_by_will());
         let workload = &mut self.cluster.deployments[deployment.index()];
         workload.serving = workload.serving + u32::from(after.serving) - u32::from(before.serving);
         workload.listed = workload.listed + u32::from(after.listed) - u32::from(before.listed);
-        let (deployments, probe) = (&self.cluster.deployments, &mut self.cluster.probe);
-        probe.endpoint_changes(zone, before, after);
-        if probe.standing_changes(now, deployment, deployments, before, after, is_planned) {
-            self.note_whole(now, cause);
+        let (deployments, probe) = (&self.cluster.deployments, &mut self.cluster.metrics);
+        probe.on_endpoint_changed(zone, before, after);
+        if probe.on_pod_status_changed(now, deployment, deployments, before, after, is_planned) {
+            self.record_workloads_recovered(now, cause);
         }
         if after.serving != before.serving {
             replica_loss::on_serving_change(&mut self.cluster, now, pod, after.serving);
         }
         if after.serving && !before.serving {
-            self.waits_may_end(now, pod);
+            self.record_last_pod_of_waits(now, pod);
         }
     }
 
     /// Records that all workloads have their desired replicas available again.
-    pub(crate) fn note_whole(&mut self, now: SimTime, cause: Cause) {
+    pub(crate) fn record_workloads_recovered(&mut self, now: SimTime, cause: Cause) {
         self.metrics.timeline.record(now, Weight::Outcome, cause, EventKind::WorkloadWhole, (), || {
             "all workloads have their desired replicas available again".to_owned()
         });
     }
 
     /// Keeps the startup timeline of a pod that has begun to serve, if it ends the longest wait of a kind so far.
-    fn waits_may_end(&mut self, now: SimTime, pod: PodId) {
+    fn record_last_pod_of_waits(&mut self, now: SimTime, pod: PodId) {
         let workload = self.cluster.pods[pod.index()].deployment.index();
         for wait in [Wait::Recovery, Wait::Growth, Wait::RecoveryOf(workload)] {
-            if let Some(since) = self.cluster.probe.longest_since(wait, now) {
+            if let Some(since) = self.cluster.metrics.longest_since(wait, now) {
                 let startup = last_pod::pod_progress(&self.model, &self.cluster.pods[pod.index()], since);
                 self.cluster.last_pods.insert(wait, LastPod { serves: Some(now), ..startup });
             }
@@ -128,7 +128,7 @@ impl World {
     }
 
     /// Updates the pod's timestamps, the latency metrics, the pod count and the pod garbage collector.
-    fn pod_is_counted(&mut self, now: SimTime, pod: PodId, change: PodChange) {
+    fn update_pod_counters(&mut self, now: SimTime, pod: PodId, change: PodChange) {
         let state = &mut self.cluster.pods[pod.index()];
         let (created, deployment) = (state.created, state.deployment);
         match change {
@@ -137,11 +137,11 @@ impl World {
             PodChange::Bound(_) => {
                 state.way.bound = now;
                 let was_schedulable = !state.is_unschedulable;
-                self.cluster.probe.pod_is_bound();
-                self.cluster.latency.pod_is_bound(now, created, was_schedulable);
+                self.cluster.metrics.on_pod_bound();
+                self.cluster.latency.on_pod_bound(now, created, was_schedulable);
             }
             PodChange::Finished => {
-                self.cluster.latency.pod_finishes(now);
+                self.cluster.latency.on_pod_finished(now);
                 self.cluster.pod_gc.is_finished(pod, created);
             }
             PodChange::Gone(previous) => {
@@ -152,23 +152,23 @@ impl World {
         }
     }
 
-    fn room_changes(&mut self, now: SimTime, pod: PodId, change: PodChange, calendar: &mut Calendar) {
+    fn update_node_allocation(&mut self, now: SimTime, pod: PodId, change: PodChange, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let (node, key) = (state.node, PodKey::of(state));
         match (change, node) {
-            (PodChange::Bound(node), _) => self.node_gains_pod(now, pod, node, calendar),
-            (PodChange::Readiness(true), _) => self.pod_without_room_ends(now, pod, true),
+            (PodChange::Bound(node), _) => self.add_pod_to_node(now, pod, node, calendar),
+            (PodChange::Readiness(true), _) => self.on_unschedulable_pod_resolved(now, pod, true),
             (PodChange::Deleted, Some(node)) => self.cluster.placement.terminate(key, node),
             (PodChange::Finished, Some(node)) => {
                 self.cluster.placement.terminate(key, node);
-                self.free_room(now, pod, node);
+                self.release_pod_resources(now, pod, node);
             }
-            (PodChange::Gone(previous), _) => self.room_is_left(now, pod, previous, calendar),
+            (PodChange::Gone(previous), _) => self.remove_pod_from_node(now, pod, previous, calendar),
             _ => {}
         }
     }
 
-    fn node_gains_pod(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
+    fn add_pod_to_node(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         self.cluster.nodes[node.index()].binds(pod);
         self.evict_for_taints(now, node, calendar);
         if self.cluster.nodes[node.index()].is_deleted() {
@@ -177,37 +177,37 @@ impl World {
     }
 
     /// Releases the node, or the reservation, of a pod that was removed.
-    fn room_is_left(&mut self, now: SimTime, pod: PodId, previous: Object, calendar: &mut Calendar) {
-        self.micro_vm_may_lose(now, pod, calendar);
+    fn remove_pod_from_node(&mut self, now: SimTime, pod: PodId, previous: Object, calendar: &mut Calendar) {
+        self.release_micro_vm_of(now, pod, calendar);
         if previous == Object::Pending {
             self.on_pending_pod_removed(now, pod);
         }
-        self.pod_without_room_ends(now, pod, false);
+        self.on_unschedulable_pod_resolved(now, pod, false);
         let state = &self.cluster.pods[pod.index()];
         let (Some(node), key) = (state.node, PodKey::of(state)) else { return };
         if previous == Object::Bound {
             self.cluster.placement.terminate(key, node);
         }
         if previous != Object::Finished {
-            self.free_room(now, pod, node);
+            self.release_pod_resources(now, pod, node);
         }
         self.cluster.nodes[node.index()].loses(pod);
-        self.node_may_be_empty(now, node, calendar);
+        self.continue_drains(now, node, calendar);
     }
 
-    fn belongings_change(&mut self, now: SimTime, pod: PodId, change: PodChange, calendar: &mut Calendar) {
+    fn update_pod_resources(&mut self, now: SimTime, pod: PodId, change: PodChange, calendar: &mut Calendar) {
         match change {
-            PodChange::Bound(_) => self.volume_may_move(now, pod, calendar),
-            PodChange::Started => self.memory_is_taken(now, pod, calendar),
+            PodChange::Bound(_) => self.sync_volume_of_pod(now, pod, calendar),
+            PodChange::Started => self.track_pod_memory(now, pod, calendar),
             PodChange::Runs => {
-                self.memory_is_taken(now, pod, calendar);
-                self.network_may_come(now, pod, calendar);
+                self.track_pod_memory(now, pod, calendar);
+                self.start_network_if_cni_pod(now, pod, calendar);
             }
-            PodChange::Stopped => self.pod_returns_address(now, pod, calendar),
+            PodChange::Stopped => self.release_pod_address(now, pod, calendar),
             PodChange::Finished => self.release_volume_of_finished(now, pod, calendar),
             PodChange::Gone(_) => {
-                self.pod_returns_address(now, pod, calendar);
-                self.start_needs_no_more(pod);
+                self.release_pod_address(now, pod, calendar);
+                self.clear_pull_progress(pod);
                 self.cluster.memory.forgets(pod);
             }
             _ => {}
@@ -215,56 +215,58 @@ impl World {
     }
 
     /// Notifies the EndpointSlice controller of readiness changes, and marks a pod that ends as unready.
-    fn endpoint_changes(&mut self, now: SimTime, pod: PodId, change: PodChange, calendar: &mut Calendar) {
+    fn update_pod_endpoint(&mut self, now: SimTime, pod: PodId, change: PodChange, calendar: &mut Calendar) {
         match change {
             PodChange::Readiness(_) if self.cluster.pods[pod.index()].is_served() => {
-                self.service_changes(now, pod, calendar);
+                self.on_endpoint_changed(now, pod, calendar);
             }
             PodChange::Deleted | PodChange::Finished | PodChange::Gone(_) => {
-                self.readiness_changes(now, pod, false, calendar);
+                self.set_pod_readiness(now, pod, false, calendar);
             }
             _ => {}
         }
     }
 
-    fn owner_hears(&mut self, now: SimTime, pod: PodId, change: PodChange, cause: Cause, calendar: &mut Calendar) {
+    fn notify_pod_owner(&mut self, now: SimTime, pod: PodId, change: PodChange, cause: Cause, calendar: &mut Calendar) {
         match (self.cluster.pods[pod.index()].owner(), change) {
-            (Owner::Set, _) => self.replica_changes(now, pod, change, cause, calendar),
+            (Owner::Set, _) => self.on_replica_changed(now, pod, change, cause, calendar),
             (Owner::DaemonSet(_), PodChange::Readiness(ready)) => {
-                self.daemon_readiness_changes(now, pod, ready, calendar)
+                self.on_daemon_pod_readiness_changed(now, pod, ready, calendar)
             }
-            (Owner::DaemonSet(node), PodChange::Gone(_)) => self.daemon_is_gone(now, pod, node, calendar),
-            (Owner::Job | Owner::Nobody(_), PodChange::Runs) => self.work_begins(now, pod, calendar),
-            (Owner::Job, PodChange::Finished) => self.job_pod_has_ended(now, pod, calendar),
-            (Owner::Job, PodChange::Deleted | PodChange::Gone(_)) => self.job_pod_is_lost(now, pod, calendar),
-            (Owner::Nobody(_), PodChange::Finished) => self.pod_watch_tells(now, pod, PodStep::FinishSeen, calendar),
+            (Owner::DaemonSet(node), PodChange::Gone(_)) => self.on_daemon_pod_removed(now, pod, node, calendar),
+            (Owner::Job | Owner::Nobody(_), PodChange::Runs) => self.schedule_pod_completion(now, pod, calendar),
+            (Owner::Job, PodChange::Finished) => self.on_job_pod_finished(now, pod, calendar),
+            (Owner::Job, PodChange::Deleted | PodChange::Gone(_)) => self.on_job_pod_lost(now, pod, calendar),
+            (Owner::Nobody(_), PodChange::Finished) => {
+                self.schedule_pod_watch_event(now, pod, PodStep::FinishSeen, calendar)
+            }
             _ => {}
         }
     }
 
     /// Notifies a pod's kubelet. It continues immediately after its own changes. It observes API changes through its
     /// watch if it is connected, and otherwise when it next lists its pods.
-    fn kubelet_hears_of_pod(&mut self, now: SimTime, pod: PodId, change: PodChange, calendar: &mut Calendar) {
+    fn notify_kubelet_of_pod(&mut self, now: SimTime, pod: PodId, change: PodChange, calendar: &mut Calendar) {
         let step = match change {
             PodChange::Started | PodChange::Runs | PodChange::Stopped => {
-                return self.kubelet_turns_to(now, pod, calendar);
+                return self.sync_pod(now, pod, calendar);
             }
             PodChange::Bound(_) => PodStep::Seen,
             PodChange::Deleted => PodStep::DeletionSeen,
             _ => return,
         };
-        if self.cluster.pods[pod.index()].node.is_some_and(|node| self.kubelet_hears(node)) {
-            self.pod_watch_tells(now, pod, step, calendar);
+        if self.cluster.pods[pod.index()].node.is_some_and(|node| self.is_kubelet_watching(node)) {
+            self.schedule_pod_watch_event(now, pod, step, calendar);
         }
     }
 
     /// Schedules a pod step after the watch delay.
-    fn pod_watch_tells(&mut self, now: SimTime, pod: PodId, step: PodStep, calendar: &mut Calendar) {
+    fn schedule_pod_watch_event(&mut self, now: SimTime, pod: PodId, step: PodStep, calendar: &mut Calendar) {
         let observed_at = now + self.watch_delay(Watcher::Pod(pod));
         calendar.schedule(observed_at, Event::Pod(pod, self.cluster.pods[pod.index()].life(), step));
     }
 
-    fn room_may_appear(&mut self, now: SimTime, pod: PodId, change: PodChange, calendar: &mut Calendar) {
+    fn requeue_after_pod_change(&mut self, now: SimTime, pod: PodId, change: PodChange, calendar: &mut Calendar) {
         let frees_resources = match change {
             PodChange::Finished => true,
             PodChange::Gone(previous) => previous != Object::Finished,

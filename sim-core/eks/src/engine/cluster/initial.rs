@@ -25,12 +25,12 @@ use std::collections::BTreeMap;
 const SMALL_POD_FITS: i64 = 8;
 
 /// Whether the nodes of a group in a zone can reach the API server.
-pub(super) trait Joins: Fn(usize, ZoneId) -> bool {}
-impl<F: Fn(usize, ZoneId) -> bool> Joins for F {}
+pub(super) trait CanJoin: Fn(usize, ZoneId) -> bool {}
+impl<F: Fn(usize, ZoneId) -> bool> CanJoin for F {}
 
 impl ClusterState {
     /// Creates the nodes and pods. Nodes that cannot reach the API server have not joined.
-    pub(super) fn fill(&mut self, model: &Model, key: RunKey, karpenter: &mut Karpenter, joins: impl Joins) {
+    pub(super) fn populate(&mut self, model: &Model, key: RunKey, karpenter: &mut Karpenter, joins: impl CanJoin) {
         self.volumes = Volumes::of_model(model);
 
         if model.creation.is_none() {
@@ -40,8 +40,8 @@ impl ClusterState {
         }
         karpenter.add_initial_buffer_nodes(model, self, &joins);
         self.placement.refresh_system_taints(&self.nodes);
-        self.settle();
-        self.probe.starts(&self.nodes, &self.pods, &mut self.deployments);
+        self.sync_initial_status();
+        self.metrics.initialize(&self.nodes, &self.pods, &mut self.deployments);
     }
 
     /// The index in `objects.nodes` of a node that was observed.
@@ -50,10 +50,10 @@ impl ClusterState {
     }
 
     /// Creates the nodes of all groups, and returns the observed ones that run pods, by name.
-    fn add_initial_nodes<'m>(&mut self, model: &'m Model, joins: &impl Joins) -> BTreeMap<&'m str, NodeId> {
+    fn add_initial_nodes<'m>(&mut self, model: &'m Model, joins: &impl CanJoin) -> BTreeMap<&'m str, NodeId> {
         let mut observed = vec![Vec::new(); model.cluster.node_groups.len()];
         for (index, node) in model.objects.nodes.iter().enumerate() {
-            if let Some((group, offering, zone)) = model.launch_of(node) {
+            if let Some((group, offering, zone)) = model.locate_observed_node(node) {
                 observed[group.index()].push((index, Launch { group, offering, zone }));
             }
         }
@@ -84,7 +84,7 @@ impl ClusterState {
         model: &Model,
         launch: Launch,
         observed: Option<usize>,
-        joins: &impl Joins,
+        joins: &impl CanJoin,
     ) -> Option<NodeId> {
         self.groups[launch.group.index()].launched(launch.zone);
         if !joins(launch.group.index(), launch.zone) {
@@ -106,7 +106,7 @@ impl ClusterState {
     }
 
     /// Creates a node that is Ready when the run starts, with its DaemonSet pods.
-    pub(crate) fn runs_from_the_start(&mut self, model: &Model, launch: Launch) {
+    pub(crate) fn add_ready_initial_node(&mut self, model: &Model, launch: Launch) {
         self.add_node(model, Node::running(launch));
         self.register_initial_node(NodeId(self.node_count() - 1));
     }
@@ -176,7 +176,7 @@ impl ClusterState {
         key: RunKey,
         karpenter: &Karpenter,
         observed: &[u32],
-        joins: &impl Joins,
+        joins: &impl CanJoin,
     ) {
         let mut waiting = self.placement_order(model, key, observed);
         while !waiting.is_empty() {
@@ -224,7 +224,7 @@ impl ClusterState {
         workload: WorkloadId,
         pods: u32,
         ties: &mut Draw,
-        joins: &impl Joins,
+        joins: &impl CanJoin,
     ) {
         let needs = self.placement.needs_of(workload);
         let is_on_fargate = self.fargate.profile_of(workload).is_some();
@@ -242,7 +242,7 @@ impl ClusterState {
             let node = if model.deployments[workload.index()].control.placing.gated_for.is_some() {
                 None
             } else if is_on_fargate {
-                self.micro_vm_at_start(model, pod, workload, joins)
+                self.add_initial_micro_vm(model, pod, workload, joins)
             } else {
                 self.find_initial_node(pod, workload, ties)
             };
@@ -303,7 +303,7 @@ impl ClusterState {
     }
 
     /// Brings the status of ReplicaSets, DaemonSets and Deployments up to date.
-    fn settle(&mut self) {
+    fn sync_initial_status(&mut self) {
         self.daemon_sets.iter_mut().for_each(DaemonSet::is_settled);
         for set in &mut self.replica_sets {
             set.is_settled();

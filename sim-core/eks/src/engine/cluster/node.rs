@@ -105,11 +105,11 @@ pub struct Node {
     is_marked_for_removal: bool,
     out_of_service: bool,
     has_been_ready: bool,
-    shuts_down: bool,
-    repair_looks: u32,
+    is_shutting_down: bool,
+    repair_checks: u32,
     taint_life: u32,
     /// The time at which the CPU finishes the work of all pod starts so far.
-    starts_until: SimTime,
+    pod_starts_busy_until: SimTime,
     pods: Vec<PodId>,
     images: Vec<(ImageId, u32)>,
 }
@@ -137,10 +137,10 @@ impl Node {
             is_marked_for_removal: false,
             out_of_service: false,
             has_been_ready: false,
-            shuts_down: false,
-            repair_looks: 0,
+            is_shutting_down: false,
+            repair_checks: 0,
             taint_life: 0,
-            starts_until: SimTime::ZERO,
+            pod_starts_busy_until: SimTime::ZERO,
             pods: Vec::new(),
             images: Vec::new(),
         }
@@ -148,8 +148,8 @@ impl Node {
 
     /// Queues the CPU work of a pod start, which occupies all vCPUs for `duration`. Returns when it is done.
     pub fn starts_pod(&mut self, now: SimTime, duration: SimDuration) -> SimTime {
-        self.starts_until = self.starts_until.max(now) + duration;
-        self.starts_until
+        self.pod_starts_busy_until = self.pod_starts_busy_until.max(now) + duration;
+        self.pod_starts_busy_until
     }
 
     /// Creates a node whose kubelet is running but has not registered.
@@ -242,7 +242,7 @@ impl Node {
             return false;
         }
         self.instance = Instance::Dark;
-        self.shuts_down = false;
+        self.is_shutting_down = false;
         self.life += 1;
         self.story = cause;
         true
@@ -264,12 +264,12 @@ impl Node {
 
     /// Starts a graceful node shutdown, in which the kubelet delays the shutdown for its pods.
     pub fn shuts_down(&mut self, cause: Cause) {
-        (self.shuts_down, self.story) = (true, cause);
+        (self.is_shutting_down, self.story) = (true, cause);
     }
 
     /// Returns whether a graceful node shutdown is in progress.
     pub fn is_shutting_down(&self) -> bool {
-        self.shuts_down
+        self.is_shutting_down
     }
 
     /// Cordons the node by setting `spec.unschedulable`.
@@ -340,7 +340,7 @@ impl Node {
     pub fn reports(&mut self) -> Option<Ready> {
         let previous = self.ready()?;
         if let Instance::Runs { network } = self.instance {
-            self.object = Object::Present(if network && !self.shuts_down { Ready::True } else { Ready::False });
+            self.object = Object::Present(if network && !self.is_shutting_down { Ready::True } else { Ready::False });
         }
         Some(previous)
     }
@@ -367,14 +367,14 @@ impl Node {
 
     /// Starts a node auto repair check for a NotReady node, and returns the check's number.
     pub fn awaits_repair(&mut self) -> u32 {
-        self.repair_looks += 1;
-        self.repair_looks
+        self.repair_checks += 1;
+        self.repair_checks
     }
 
     /// Returns whether `check` is the latest repair check, and the node is still NotReady and not being removed.
     pub fn needs_repair(&self, check: u32) -> bool {
         let is_not_ready = self.ready().is_some_and(|ready| ready != Ready::True);
-        self.repair_looks == check && is_not_ready && !self.cordoned && self.instance != Instance::Terminated
+        self.repair_checks == check && is_not_ready && !self.cordoned && self.instance != Instance::Terminated
     }
 
     /// Adds the NoExecute taint. Returns `false` if the node already has it, or has no Node object.

@@ -110,7 +110,7 @@ impl ZoneSet {
 
 /// A pod's role as an endpoint and as a client, for the metrics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Standing {
+pub struct PodEndpointStatus {
     /// Whether the pod's phase is Pending.
     pub pending: bool,
     /// Whether up-to-date kube-proxies send traffic to the pod.
@@ -125,7 +125,7 @@ pub struct Standing {
     pub outdated: ZoneSet,
 }
 
-impl Standing {
+impl PodEndpointStatus {
     /// Returns whether the kube-proxies of a zone send traffic to the pod.
     pub fn is_listed_in(&self, zone: ZoneId) -> bool {
         self.listed != self.outdated.contains(zone)
@@ -134,7 +134,7 @@ impl Standing {
 
 /// The times at which a pod reached each stage of its startup. Stages not reached are zero.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Way {
+pub struct StartupTimes {
     /// The time of the binding.
     pub bound: SimTime,
     /// The time at which the volume and IP address were ready, and the containers began to start.
@@ -177,7 +177,7 @@ pub struct Pod {
     /// The grace period of the deletion, if it overrides the template's.
     pub(crate) deletion_grace: Option<SimDuration>,
     /// The timestamps of the pod's startup.
-    pub way: Way,
+    pub way: StartupTimes,
     /// The time spent waiting for images and init containers.
     pub pulled: SimDuration,
     /// The node's network interface that holds the pod's IP address, if the pod has its own.
@@ -191,7 +191,7 @@ pub struct Pod {
     /// Whether the pod does not respond although it runs, because it hangs or no packet reaches it.
     pub is_unresponsive: bool,
     /// Whether the kubelet has reported that the containers have started.
-    start_told: bool,
+    is_start_reported: bool,
     owner: Owner,
     object: Object,
     containers: Containers,
@@ -223,7 +223,7 @@ impl Pod {
     /// Returns this pod as running and Ready on a node, but not listed by any Service.
     pub fn runs_from_the_start(self, node: NodeId) -> Self {
         let (object, containers) = (Object::Bound, Containers::Running);
-        Pod { node: Some(node), object, containers, start_told: true, ready: true, ..self }
+        Pod { node: Some(node), object, containers, is_start_reported: true, ready: true, ..self }
     }
 
     /// Returns this pod with a creation time.
@@ -277,14 +277,14 @@ impl Pod {
             created: SimTime::ZERO,
             ready_since: None,
             deletion_grace: None,
-            way: Way::default(),
+            way: StartupTimes::default(),
             pulled: SimDuration::ZERO,
             eni: None,
             lacks_address: false,
             has_failed: false,
             is_cut_off: false,
             is_unresponsive: false,
-            start_told: false,
+            is_start_reported: false,
             owner: Owner::Set,
             object: Object::Pending,
             containers: Containers::Absent,
@@ -334,7 +334,7 @@ impl Pod {
     /// Returns whether the pod's phase is Pending: it has no node, or its containers have not been reported as started.
     /// Terminating pods do not count.
     pub fn is_pending(&self) -> bool {
-        self.is_active() && !self.start_told
+        self.is_active() && !self.is_start_reported
     }
 
     /// Returns whether the pod is neither finished nor deleted (`IsPodActive`).
@@ -350,12 +350,12 @@ impl Pod {
     }
 
     /// Returns the pod's role as an endpoint and as a client.
-    pub fn standing(&self) -> Standing {
+    pub fn standing(&self) -> PodEndpointStatus {
         let answers = matches!(self.containers, Containers::Running | Containers::Stopping) && !self.is_unresponsive;
         let serving = self.listed && answers && !self.is_cut_off;
         let is_client = answers && self.object != Object::Gone && !self.is_cut_off && !self.is_daemon();
         let (pending, listed, outdated) = (self.is_pending(), self.listed, self.outdated);
-        Standing { pending, listed, serving, answers, is_client, outdated }
+        PodEndpointStatus { pending, listed, serving, answers, is_client, outdated }
     }
 
     /// Returns the key of the pod's random draws: its workload and number, so that other workloads do not affect them.
@@ -407,12 +407,12 @@ impl Pod {
 
     /// Returns whether the kubelet has reported that the containers have started.
     pub fn start_is_told(&self) -> bool {
-        self.start_told
+        self.is_start_reported
     }
 
     /// Records the kubelet's report that the containers have started. Returns whether it is the first.
     pub fn tells_start(&mut self) -> bool {
-        !std::mem::replace(&mut self.start_told, true)
+        !std::mem::replace(&mut self.is_start_reported, true)
     }
 
     /// Marks the pod as succeeded or failed.
@@ -484,14 +484,20 @@ mod tests {
     #[test]
     fn pod_serves_while_it_responds_and_is_listed() {
         let mut pod = Pod::running(WorkloadId(0), 1, NodeId(0));
-        let serves = Standing { listed: true, serving: true, answers: true, is_client: true, ..Standing::default() };
+        let serves = PodEndpointStatus {
+            listed: true,
+            serving: true,
+            answers: true,
+            is_client: true,
+            ..PodEndpointStatus::default()
+        };
         assert_eq!(pod.standing(), serves);
         pod.dies_with_its_node();
-        assert_eq!(pod.standing(), Standing { serving: false, answers: false, is_client: false, ..serves });
+        assert_eq!(pod.standing(), PodEndpointStatus { serving: false, answers: false, is_client: false, ..serves });
         pod.becomes(PodChange::Readiness(false));
         assert!(pod.standing().listed, "kube-proxies do not know yet");
         pod.is_propagated(ZoneSet::default());
-        assert_eq!(pod.standing(), Standing::default());
+        assert_eq!(pod.standing(), PodEndpointStatus::default());
     }
 
     #[test]

@@ -7,38 +7,38 @@ use std::ops::{Index, IndexMut};
 use std::sync::Arc;
 
 /// The slot of a pod that has been freed.
-const NOWHERE: u32 = u32::MAX;
+const NO_SLOT: u32 = u32::MAX;
 
 /// The number of pods in a copy-on-write chunk.
-const PART: usize = 64;
+const CHUNK: usize = 64;
 
 /// All pods of a run, indexed by id.
 #[derive(Clone, Debug)]
 pub struct Pods {
-    table: Vec<Arc<[Pod; PART]>>,
+    table: Vec<Arc<[Pod; CHUNK]>>,
     /// The number of slots ever used.
-    taken: usize,
+    used_slots: usize,
     /// The slot of every pod ever created.
-    places: Vec<u32>,
+    slots: Vec<u32>,
     /// A wrapping count of mutable accesses to each pod.
     edits: Vec<u32>,
     free: Vec<u32>,
     /// The number of pod objects of each workload.
     objects: Vec<u32>,
     /// The tombstone for all freed pods: removed, and without a node. Changes to it are discarded.
-    over: Pod,
+    tombstone: Pod,
 }
 
 impl Default for Pods {
     fn default() -> Self {
         Pods {
             table: Vec::new(),
-            taken: 0,
-            places: Vec::new(),
+            used_slots: 0,
+            slots: Vec::new(),
             edits: Vec::new(),
             free: Vec::new(),
             objects: Vec::new(),
-            over: Pod::over(),
+            tombstone: Pod::over(),
         }
     }
 }
@@ -46,12 +46,12 @@ impl Default for Pods {
 impl Pods {
     /// Returns the number of pods ever created, which is also the next id.
     pub fn len(&self) -> usize {
-        self.places.len()
+        self.slots.len()
     }
 
     /// Returns whether no pod was ever created.
     pub fn is_empty(&self) -> bool {
-        self.places.is_empty()
+        self.slots.is_empty()
     }
 
     /// Adds a pod with the next id.
@@ -61,12 +61,12 @@ impl Pods {
             self.objects.resize(workload + 1, 0);
         }
         self.objects[workload] += 1;
-        let slot = self.free.pop().unwrap_or(self.taken as u32);
-        self.taken = self.taken.max(slot as usize + 1);
-        if self.taken > self.table.len() * PART {
+        let slot = self.free.pop().unwrap_or(self.used_slots as u32);
+        self.used_slots = self.used_slots.max(slot as usize + 1);
+        if self.used_slots > self.table.len() * CHUNK {
             self.table.push(Arc::new(std::array::from_fn(|_| Pod::over())));
         }
-        self.places.push(slot);
+        self.slots.push(slot);
         self.edits.push(0);
         let index = self.len() - 1;
         self[index] = pod;
@@ -95,10 +95,10 @@ impl Pods {
 
     /// Frees the slot of a removed pod, once no kube-proxy sends traffic to it.
     pub fn free_if_over(&mut self, pod: PodId) {
-        let (slot, state) = (self.places[pod.index()], &self[pod.index()]);
-        if slot != NOWHERE && state.object() == Object::Gone && !state.is_listed() {
+        let (slot, state) = (self.slots[pod.index()], &self[pod.index()]);
+        if slot != NO_SLOT && state.object() == Object::Gone && !state.is_listed() {
             self[pod.index()] = Pod::over();
-            self.places[pod.index()] = NOWHERE;
+            self.slots[pod.index()] = NO_SLOT;
             self.free.push(slot);
         }
     }
@@ -110,7 +110,7 @@ impl Pods {
 
     /// Returns the peak number of pods in the table.
     pub fn peak(&self) -> usize {
-        self.taken
+        self.used_slots
     }
 }
 
@@ -118,20 +118,20 @@ impl Index<usize> for Pods {
     type Output = Pod;
 
     fn index(&self, index: usize) -> &Pod {
-        let slot = self.places[index] as usize;
-        self.table.get(slot / PART).map_or(&self.over, |chunk| &chunk[slot % PART])
+        let slot = self.slots[index] as usize;
+        self.table.get(slot / CHUNK).map_or(&self.tombstone, |chunk| &chunk[slot % CHUNK])
     }
 }
 
 impl IndexMut<usize> for Pods {
     fn index_mut(&mut self, index: usize) -> &mut Pod {
         self.edits[index] = self.edits[index].wrapping_add(1);
-        let slot = self.places[index] as usize;
-        match self.table.get_mut(slot / PART) {
-            Some(chunk) => &mut Arc::make_mut(chunk)[slot % PART],
+        let slot = self.slots[index] as usize;
+        match self.table.get_mut(slot / CHUNK) {
+            Some(chunk) => &mut Arc::make_mut(chunk)[slot % CHUNK],
             None => {
-                self.over = Pod::over();
-                &mut self.over
+                self.tombstone = Pod::over();
+                &mut self.tombstone
             }
         }
     }
@@ -146,7 +146,7 @@ mod tests {
     #[test]
     fn fork_copies_only_the_chunk_that_changes() {
         let mut pods = Pods::default();
-        (0..=PART as u32).for_each(|number| pods.push(Pod::new(WorkloadId(0), number, None)));
+        (0..=CHUNK as u32).for_each(|number| pods.push(Pod::new(WorkloadId(0), number, None)));
         let mut fork = pods.clone();
         fork[3].reports = true;
         assert!(fork[3].reports && !pods[3].reports);

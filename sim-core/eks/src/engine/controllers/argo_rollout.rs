@@ -3,7 +3,7 @@
 //! Follows `utils/replicaset/canary.go`, `rollout/canary.go` and `rollout/bluegreen.go` in `argoproj/argo-rollouts`.
 //! Left out: analysis, experiments and aborts.
 
-use super::deployment::{Part, Strategy};
+use super::deployment::{ReplicaSetSize, Strategy};
 use crate::objects::{ProgressiveDelivery, RolloutStep};
 use sim_kernel::SimTime;
 
@@ -11,11 +11,11 @@ use sim_kernel::SimTime;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Progress {
     /// The index of the current step; the number of steps once all are done.
-    pub(crate) step: usize,
+    pub(super) step: usize,
     /// The end of the current pause, or of the delay after promotion.
-    pub(crate) waits_until: Option<SimTime>,
+    pub(super) waits_until: Option<SimTime>,
     /// Whether the new ReplicaSet has become the stable one.
-    pub(crate) is_promoted: bool,
+    pub(super) is_promoted: bool,
 }
 
 /// The desired pods of the new ReplicaSet and of the old ones together.
@@ -27,17 +27,17 @@ struct Targets {
 
 /// The inputs of a Rollout's sync.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Spec<'a> {
-    pub(crate) delivery: &'a ProgressiveDelivery,
-    pub(crate) replicas: u32,
-    pub(crate) bounds: Strategy,
+pub(crate) struct RolloutSpec<'a> {
+    pub(super) delivery: &'a ProgressiveDelivery,
+    pub(super) replicas: u32,
+    pub(super) bounds: Strategy,
     /// The index of the stable ReplicaSet.
-    pub(crate) stable: usize,
+    pub(super) stable: usize,
 }
 
 impl Progress {
     /// Advances past completed steps, and resizes `parts` towards the current step. The new ReplicaSet is last.
-    pub(crate) fn sync(&mut self, now: SimTime, spec: Spec<'_>, parts: &mut [Part]) {
+    pub(super) fn sync(&mut self, now: SimTime, spec: RolloutSpec<'_>, parts: &mut [ReplicaSetSize]) {
         let Some((new, old)) = parts.split_last_mut() else { return };
         while self.advance(now, spec, *new, old) {}
         let targets = self.targets(now, spec);
@@ -50,11 +50,11 @@ impl Progress {
     }
 
     /// Advances to the next step if the current one is complete (`completedCurrentCanaryStep`).
-    fn advance(&mut self, now: SimTime, spec: Spec<'_>, new: Part, old: &[Part]) -> bool {
+    fn advance(&mut self, now: SimTime, spec: RolloutSpec<'_>, new: ReplicaSetSize, old: &[ReplicaSetSize]) -> bool {
         let targets = self.targets(now, spec);
         let has_new = new.wanted == targets.new && new.available == targets.new;
         let has_old = spec.delivery.keeps_stable
-            || (wanted(old) == targets.old && old.iter().all(|part| part.available == part.wanted));
+            || (total_replicas(old) == targets.old && old.iter().all(|part| part.available == part.wanted));
         let is_complete = match spec.delivery.steps.get(self.step) {
             Some(RolloutStep::Pause(duration)) => now >= *self.waits_until.get_or_insert(now + *duration),
             Some(_) => has_new && has_old,
@@ -72,8 +72,8 @@ impl Progress {
         is_complete
     }
 
-    fn targets(&self, now: SimTime, spec: Spec<'_>) -> Targets {
-        let Spec { delivery, replicas, bounds, .. } = spec;
+    fn targets(&self, now: SimTime, spec: RolloutSpec<'_>) -> Targets {
+        let RolloutSpec { delivery, replicas, bounds, .. } = spec;
         // The latest step that sets a size holds during the pauses after it (`GetCurrentSetWeight`).
         let size = match delivery.steps.get(..=self.step) {
             Some(begun) => begun.iter().rev().find(|step| !matches!(step, RolloutStep::Pause(_))).copied(),
@@ -112,8 +112,8 @@ fn split_by_weight(replicas: u32, weight: u32, may_surge: bool) -> Targets {
 }
 
 /// Moves one step towards the targets within `maxSurge` and `maxUnavailable` (`CalculateReplicaCountsForBasicCanary`).
-fn move_within_bounds(spec: Spec<'_>, targets: Targets, new: &mut Part, old: &mut [Part]) {
-    let mut old_size = wanted(old);
+fn move_within_bounds(spec: RolloutSpec<'_>, targets: Targets, new: &mut ReplicaSetSize, old: &mut [ReplicaSetSize]) {
+    let mut old_size = total_replicas(old);
     // While the canary grows, stable pods count whether they are available or not, so broken ones cannot block it.
     let counted = new.available.min(new.wanted).min(targets.new) + old_size;
     let removable = counted.saturating_sub(spec.replicas.saturating_sub(spec.bounds.max_unavailable));
@@ -130,7 +130,7 @@ fn move_within_bounds(spec: Spec<'_>, targets: Targets, new: &mut Part, old: &mu
 }
 
 /// Resizes the old ReplicaSets to `size` pods in total. Only the stable one grows, and it shrinks last.
-fn resize_old(old: &mut [Part], stable: usize, size: u32) {
+fn resize_old(old: &mut [ReplicaSetSize], stable: usize, size: u32) {
     let Some(last) = old.len().checked_sub(1) else { return };
     let stable = stable.min(last);
     let mut remaining = size.saturating_sub(old[stable].wanted);
@@ -143,7 +143,7 @@ fn resize_old(old: &mut [Part], stable: usize, size: u32) {
     old[stable].wanted = size - others;
 }
 
-fn wanted(parts: &[Part]) -> u32 {
+fn total_replicas(parts: &[ReplicaSetSize]) -> u32 {
     parts.iter().map(|part| part.wanted).sum()
 }
 

@@ -27,10 +27,10 @@ pub(crate) enum Refusal {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct WorkloadCounts {
     /// The number of pod objects.
-    pub(crate) pods: u32,
+    pub(super) pods: u32,
     /// The number of pods that are Ready and not terminating.
-    pub(crate) healthy: u32,
-    pub(crate) scale: Scale,
+    pub(super) healthy: u32,
+    pub(super) scale: Scale,
 }
 
 /// The `scale` subresource of a workload's controller.
@@ -66,7 +66,7 @@ pub(crate) struct Budgets {
 }
 
 impl Budgets {
-    pub(crate) fn new(model: &Model) -> Self {
+    pub(super) fn new(model: &Model) -> Self {
         let index = model.label_index();
         let mut all = Budgets { budgets: Vec::new(), by_workload: vec![Vec::new(); model.workload_count()] };
         for budget in Spec::of(model).budgets() {
@@ -86,22 +86,22 @@ impl Budgets {
     }
 
     /// The budgets that select a workload's pods.
-    pub(crate) fn of(&self, workload: WorkloadId) -> &[BudgetId] {
+    pub(super) fn of(&self, workload: WorkloadId) -> &[BudgetId] {
         self.by_workload.get(workload.index()).map_or(&[], Vec::as_slice)
     }
 
-    pub(crate) fn name(&self, budget: BudgetId) -> &str {
+    pub(super) fn name(&self, budget: BudgetId) -> &str {
         &self.budgets[budget.0 as usize].name
     }
 
     /// The `disruptionsAllowed` of a budget.
-    pub(crate) fn disruptions_allowed(&self, budget: BudgetId, counts: impl Fn(WorkloadId) -> WorkloadCounts) -> u32 {
+    pub(super) fn disruptions_allowed(&self, budget: BudgetId, counts: impl Fn(WorkloadId) -> WorkloadCounts) -> u32 {
         self.status(budget, counts).disruptions_allowed
     }
 
     /// Returns the reason to refuse the eviction of a running pod, if any. Follows `EvictionREST.Create` in
     /// `pkg/registry/core/pod/storage/eviction.go`.
-    pub(crate) fn refusal(
+    pub(super) fn refusal(
         &self,
         workload: WorkloadId,
         is_ready: bool,

@@ -14,12 +14,12 @@ use std::collections::VecDeque;
 #[derive(Clone, Debug)]
 pub struct ControllerClient<T> {
     bucket: TokenBucket,
-    pause: SimDuration,
-    pace: SimDuration,
+    retry_delay: SimDuration,
+    min_interval: SimDuration,
     waiting: VecDeque<T>,
     failed: VecDeque<(SimTime, T)>,
     not_before: SimTime,
-    alarm: Option<SimTime>,
+    timer: Option<SimTime>,
     in_flight: u32,
     in_flight_max: u32,
     pushed: u64,
@@ -29,20 +29,20 @@ pub struct ControllerClient<T> {
 
 impl<T> ControllerClient<T> {
     /// Creates an idle client without a limit on requests in flight. It sends `rate` requests per second in bursts of
-    /// up to `burst`, at least `pace` apart, and retries a failed request after `retry_delay`.
-    pub fn new(rate: f64, burst: u64, retry_delay: SimDuration, pace: SimDuration) -> Self {
+    /// up to `burst`, at least `min_interval` apart, and retries a failed request after `retry_delay`.
+    pub fn new(rate: f64, burst: u64, retry_delay: SimDuration, min_interval: SimDuration) -> Self {
         let bucket = TokenBucket::per_second(rate, burst);
         let (waiting, failed, not_before) = (VecDeque::new(), VecDeque::new(), SimTime::ZERO);
-        let (alarm, in_flight, in_flight_max) = (None, 0, u32::MAX);
+        let (timer, in_flight, in_flight_max) = (None, 0, u32::MAX);
         let (pushed, sent, lost) = (0, 0, 0);
         ControllerClient {
             bucket,
-            pause: retry_delay,
-            pace,
+            retry_delay,
+            min_interval,
             waiting,
             failed,
             not_before,
-            alarm,
+            timer,
             in_flight,
             in_flight_max,
             pushed,
@@ -65,7 +65,7 @@ impl<T> ControllerClient<T> {
     /// Queues a failed request for a retry after the retry delay.
     pub fn repeat(&mut self, now: SimTime, request: T) {
         self.pushed += 1;
-        self.failed.push_back((now + self.pause, request));
+        self.failed.push_back((now + self.retry_delay, request));
     }
 
     /// Takes the next request if it may be sent now.
@@ -76,7 +76,7 @@ impl<T> ControllerClient<T> {
         if self.waiting.is_empty() || self.is_busy() || now < self.not_before || self.bucket.take(now).is_err() {
             return None;
         }
-        self.not_before = now + self.pace;
+        self.not_before = now + self.min_interval;
         let next = self.waiting.pop_front();
         self.sent += u64::from(next.is_some());
         self.in_flight += u32::from(next.is_some());
@@ -92,7 +92,7 @@ impl<T> ControllerClient<T> {
     /// Counts a request that [could be sent](Self::could_send) and completed immediately.
     pub(crate) fn count_completed(&mut self, now: SimTime) {
         self.bucket.take(now).expect("the rate limiter has a token");
-        (self.pushed, self.sent, self.not_before) = (self.pushed + 1, self.sent + 1, now + self.pace);
+        (self.pushed, self.sent, self.not_before) = (self.pushed + 1, self.sent + 1, now + self.min_interval);
     }
 
     /// Records that a sent request has completed.
@@ -114,29 +114,30 @@ impl<T> ControllerClient<T> {
             (true, Some((retry_at, _))) => *retry_at,
             (true, None) => return None,
         };
-        let must_set = self.alarm.is_none_or(|set| set > next);
-        self.alarm = if must_set { Some(next) } else { self.alarm };
+        let must_set = self.timer.is_none_or(|set| set > next);
+        self.timer = if must_set { Some(next) } else { self.timer };
         must_set.then_some(next)
     }
 
     /// Clears the timer if it is set for `now`, and returns whether it was.
     pub fn rings(&mut self, now: SimTime) -> bool {
-        let is_set = self.alarm == Some(now);
+        let is_set = self.timer == Some(now);
         if is_set {
-            self.alarm = None;
+            self.timer = None;
         }
         is_set
     }
 
     /// Cancels the timer.
     pub fn forget_alarm(&mut self) {
-        self.alarm = None;
+        self.timer = None;
     }
 
     /// Drops all queued requests and refills the rate limiter, as after a change of leader.
     pub fn clear(&mut self, rate: f64, burst: u64) {
         let (pushed, sent, lost) = (self.pushed, self.sent, self.lost + self.len() as u64);
-        let new = ControllerClient::new(rate, burst, self.pause, self.pace).with_workers(self.in_flight_max);
+        let new =
+            ControllerClient::new(rate, burst, self.retry_delay, self.min_interval).with_workers(self.in_flight_max);
         *self = ControllerClient { pushed, sent, lost, ..new };
     }
 

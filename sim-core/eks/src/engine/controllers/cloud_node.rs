@@ -8,25 +8,25 @@ use crate::ids::NodeId;
 /// The cloud node lifecycle controller.
 #[derive(Clone, Debug, Default)]
 pub struct CloudNodes {
-    found: Vec<NodeId>,
+    orphaned: Vec<NodeId>,
 }
 
 impl CloudNodes {
     /// Adds a NotReady node whose instance is terminated.
     pub fn notice(&mut self, node: NodeId) {
-        if !self.found.contains(&node) {
-            self.found.push(node);
+        if !self.orphaned.contains(&node) {
+            self.orphaned.push(node);
         }
     }
 
     /// Removes and returns the nodes to delete, in order of id.
     pub fn look(&mut self) -> Vec<NodeId> {
-        self.found.sort_unstable();
-        std::mem::take(&mut self.found)
+        self.orphaned.sort_unstable();
+        std::mem::take(&mut self.orphaned)
     }
 
     /// Resets the state for a new leader. The caller adds the affected nodes again.
     pub fn begins(&mut self) {
-        self.found.clear();
+        self.orphaned.clear();
     }
 }

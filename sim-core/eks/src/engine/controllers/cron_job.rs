@@ -9,22 +9,22 @@ use std::collections::BTreeMap;
 /// The state of one CronJob.
 #[derive(Clone, Debug)]
 pub(crate) struct CronJobState {
-    pub(crate) spec: CronJob,
+    pub(super) spec: CronJob,
     /// The most recently created Job.
-    pub(crate) latest: Option<WorkloadId>,
+    pub(super) latest: Option<WorkloadId>,
     /// The Job of the most recent scheduled time, until it is created. Earlier ones are skipped (`mostRecentScheduleTime`).
-    pub(crate) due: Option<WorkloadId>,
+    pub(super) due: Option<WorkloadId>,
 }
 
 /// All CronJobs.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CronJobs {
-    pub(crate) all: Vec<CronJobState>,
+    pub(super) all: Vec<CronJobState>,
     by_job: BTreeMap<WorkloadId, usize>,
 }
 
 impl CronJobs {
-    pub(crate) fn new(model: &Model) -> Self {
+    pub(super) fn new(model: &Model) -> Self {
         let mut cron_jobs = CronJobs::default();
         let mut by_name = BTreeMap::new();
         for (index, job) in model.deployments.iter().enumerate().filter(|(_, each)| each.control.job.is_some()) {
@@ -39,7 +39,7 @@ impl CronJobs {
     }
 
     /// The index of the CronJob that creates a Job.
-    pub(crate) fn owner_of(&self, job: WorkloadId) -> Option<usize> {
+    pub(super) fn owner_of(&self, job: WorkloadId) -> Option<usize> {
         self.by_job.get(&job).copied()
     }
 }

@@ -14,15 +14,15 @@ use std::collections::{BTreeSet, VecDeque};
 
 /// The state of a DaemonSet's pod on one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Place {
+enum NodeState {
     /// No pod, and the node has not changed since it was last checked.
     Empty,
     /// No pod; the next sync checks the node.
     Missing,
     /// No pod yet; its creation is in flight.
-    Ordered,
+    Creating,
     /// The node has this pod.
-    Holds(PodId),
+    HasPod(PodId),
 }
 
 /// The DaemonSet's status: the number of pods, and the number of Ready pods.
@@ -33,23 +33,23 @@ type Status = (u32, u32);
 pub struct DaemonSet {
     /// Whether the DaemonSet object exists.
     pub exists: bool,
-    places: Vec<Place>,
+    nodes: Vec<NodeState>,
     missing: VecDeque<NodeId>,
     /// The number of leading entries of `missing` that the current sync handles.
-    in_sight: usize,
+    nodes_in_sync: usize,
     /// The number of nodes that should run a pod.
-    wanted: u32,
+    desired: u32,
     revision: u32,
     /// Nodes whose pod has an old template and is not deleted yet.
     outdated: BTreeSet<NodeId>,
     /// Nodes whose outdated pod is being deleted.
-    going: BTreeSet<NodeId>,
+    deleting: BTreeSet<NodeId>,
     rollout_since: Option<SimTime>,
-    has: Status,
-    seen: Status,
-    told: Status,
+    current: Status,
+    observed: Status,
+    status: Status,
     created: u32,
-    left: u32,
+    remaining: u32,
     batch: u32,
     in_flight: u32,
     failed: bool,
@@ -60,19 +60,19 @@ impl DaemonSet {
     pub fn new(exists: bool) -> Self {
         DaemonSet {
             exists,
-            places: Vec::new(),
+            nodes: Vec::new(),
             missing: VecDeque::new(),
-            in_sight: 0,
-            wanted: 0,
+            nodes_in_sync: 0,
+            desired: 0,
             revision: 0,
             outdated: BTreeSet::new(),
-            going: BTreeSet::new(),
+            deleting: BTreeSet::new(),
             rollout_since: None,
-            has: (0, 0),
-            seen: (0, 0),
-            told: (0, 0),
+            current: (0, 0),
+            observed: (0, 0),
+            status: (0, 0),
             created: 0,
-            left: 0,
+            remaining: 0,
             batch: 0,
             in_flight: 0,
             failed: false,
@@ -81,41 +81,41 @@ impl DaemonSet {
 
     /// Adds the node with the next id, which need not have registered yet.
     pub fn add_node(&mut self) {
-        self.places.push(Place::Empty);
+        self.nodes.push(NodeState::Empty);
     }
 
     /// Marks a node that may need a pod, for the next sync to check.
     pub fn may_lack(&mut self, node: NodeId) {
-        if matches!(self.places[node.index()], Place::Empty | Place::Ordered) {
-            self.wanted += u32::from(self.places[node.index()] == Place::Empty);
-            self.places[node.index()] = Place::Missing;
+        if matches!(self.nodes[node.index()], NodeState::Empty | NodeState::Creating) {
+            self.desired += u32::from(self.nodes[node.index()] == NodeState::Empty);
+            self.nodes[node.index()] = NodeState::Missing;
             self.missing.push_back(node);
         }
     }
 
     /// Returns the DaemonSet's pod on a node.
     pub fn pod_on(&self, node: NodeId) -> Option<PodId> {
-        match self.places[node.index()] {
-            Place::Holds(pod) => Some(pod),
+        match self.nodes[node.index()] {
+            NodeState::HasPod(pod) => Some(pod),
             _ => None,
         }
     }
 
     /// Returns the pods in node order.
-    pub(crate) fn pods(&self) -> impl Iterator<Item = PodId> {
-        (0..self.places.len() as u32).filter_map(|node| self.pod_on(NodeId(node)))
+    pub(super) fn pods(&self) -> impl Iterator<Item = PodId> {
+        (0..self.nodes.len() as u32).filter_map(|node| self.pod_on(NodeId(node)))
     }
 
-    pub(crate) fn ready_pods(&self) -> u32 {
-        self.has.1
+    pub(super) fn ready_pods(&self) -> u32 {
+        self.current.1
     }
 
     /// Returns the number of nodes that should run a pod.
-    pub(crate) fn desired_pods(&self) -> u32 {
-        self.wanted
+    pub(super) fn desired_pods(&self) -> u32 {
+        self.desired
     }
 
-    pub(crate) fn has_outdated_pods(&self) -> bool {
+    pub(super) fn has_outdated_pods(&self) -> bool {
         !self.outdated.is_empty()
     }
 
@@ -127,76 +127,76 @@ impl DaemonSet {
 
     /// Records a pod that was created for a node.
     pub fn gains(&mut self, node: NodeId, pod: PodId) {
-        self.wanted += u32::from(self.places[node.index()] == Place::Empty);
-        self.places[node.index()] = Place::Holds(pod);
-        self.has.0 += 1;
+        self.desired += u32::from(self.nodes[node.index()] == NodeState::Empty);
+        self.nodes[node.index()] = NodeState::HasPod(pod);
+        self.current.0 += 1;
     }
 
     /// Records that the pod on a node was removed.
     pub fn loses(&mut self, node: NodeId) {
-        self.places[node.index()] = Place::Empty;
-        self.wanted -= 1;
+        self.nodes[node.index()] = NodeState::Empty;
+        self.desired -= 1;
         self.outdated.remove(&node);
-        self.going.remove(&node);
-        self.has.0 -= 1;
+        self.deleting.remove(&node);
+        self.current.0 -= 1;
     }
 
     /// Records that a pod became Ready or unready.
     pub fn readiness_changes(&mut self, ready: bool) {
-        self.has.1 = if ready { self.has.1 + 1 } else { self.has.1 - 1 };
+        self.current.1 = if ready { self.current.1 + 1 } else { self.current.1 - 1 };
     }
 
     /// Sets the status to the current pod counts, for the initial state.
     pub fn is_settled(&mut self) {
-        self.told = self.has;
+        self.status = self.current;
     }
 
     /// Resets the state for a new leader, without pending creations. The caller marks the nodes that need a pod again.
     pub fn begins(&mut self) {
         self.missing.clear();
-        self.in_sight = 0;
-        self.outdated.append(&mut self.going);
-        for place in &mut self.places {
-            if matches!(place, Place::Missing | Place::Ordered) {
-                *place = Place::Empty;
-                self.wanted -= 1;
+        self.nodes_in_sync = 0;
+        self.outdated.append(&mut self.deleting);
+        for place in &mut self.nodes {
+            if matches!(place, NodeState::Missing | NodeState::Creating) {
+                *place = NodeState::Empty;
+                self.desired -= 1;
             }
         }
     }
 
     /// Starts a sync that creates at most `burst` pods.
     pub fn look(&mut self, burst: u32) {
-        self.seen = self.has;
-        self.in_sight = self.missing.len();
-        (self.left, self.batch, self.in_flight, self.failed) = (burst, 1, 0, false);
+        self.observed = self.current;
+        self.nodes_in_sync = self.missing.len();
+        (self.remaining, self.batch, self.in_flight, self.failed) = (burst, 1, 0, false);
     }
 
     /// Returns the nodes for the next batch of pods, among those for which `should_run` holds. The batch is empty once
     /// all pods are created or a request has failed.
     pub fn next_batch(&mut self, should_run: impl Fn(NodeId) -> bool) -> Vec<NodeId> {
-        let size = if self.failed { 0 } else { self.batch.min(self.left) };
+        let size = if self.failed { 0 } else { self.batch.min(self.remaining) };
         self.batch = self.batch.saturating_mul(2);
         let mut nodes = Vec::new();
         while (nodes.len() as u32) < size
-            && let Some(node) = self.next_in_sight()
+            && let Some(node) = self.next_node_in_sync()
         {
-            if self.places[node.index()] != Place::Missing {
+            if self.nodes[node.index()] != NodeState::Missing {
                 continue;
             }
-            self.places[node.index()] = if should_run(node) { Place::Ordered } else { Place::Empty };
-            if self.places[node.index()] == Place::Ordered {
+            self.nodes[node.index()] = if should_run(node) { NodeState::Creating } else { NodeState::Empty };
+            if self.nodes[node.index()] == NodeState::Creating {
                 nodes.push(node);
             } else {
-                self.wanted -= 1;
+                self.desired -= 1;
             }
         }
-        self.left -= nodes.len() as u32;
+        self.remaining -= nodes.len() as u32;
         self.in_flight += nodes.len() as u32;
         nodes
     }
 
-    fn next_in_sight(&mut self) -> Option<NodeId> {
-        self.in_sight = self.in_sight.checked_sub(1)?;
+    fn next_node_in_sync(&mut self) -> Option<NodeId> {
+        self.nodes_in_sync = self.nodes_in_sync.checked_sub(1)?;
         self.missing.pop_front()
     }
 
@@ -209,8 +209,9 @@ impl DaemonSet {
     pub fn wants_another_template(&mut self, now: SimTime) {
         self.revision += 1;
         self.rollout_since = Some(now);
-        let nodes = (0..).map(NodeId).zip(&self.places);
-        self.outdated = nodes.filter(|(_, place)| matches!(place, Place::Holds(_))).map(|(node, _)| node).collect();
+        let nodes = (0..).map(NodeId).zip(&self.nodes);
+        self.outdated =
+            nodes.filter(|(_, place)| matches!(place, NodeState::HasPod(_))).map(|(node, _)| node).collect();
     }
 
     /// Returns the pods that a rolling update deletes next: all unready outdated pods, and as many Ready ones as
@@ -219,18 +220,18 @@ impl DaemonSet {
         if self.outdated.is_empty() {
             return Vec::new();
         }
-        let places = &self.places;
-        let still_ready = |node: &&NodeId| matches!(places[node.index()], Place::Holds(pod) if is_ready(pod));
-        let unavailable = self.wanted - self.has.1 + self.going.iter().filter(still_ready).count() as u32;
+        let places = &self.nodes;
+        let still_ready = |node: &&NodeId| matches!(places[node.index()], NodeState::HasPod(pod) if is_ready(pod));
+        let unavailable = self.desired - self.current.1 + self.deleting.iter().filter(still_ready).count() as u32;
         let mut left = max_unavailable.saturating_sub(unavailable);
         let mut pods = Vec::new();
         self.outdated.retain(|node| {
-            let Place::Holds(pod) = places[node.index()] else { return false };
+            let NodeState::HasPod(pod) = places[node.index()] else { return false };
             let is_deleted = !is_ready(pod) || left > 0;
             if is_deleted {
                 left -= u32::from(is_ready(pod));
                 pods.push(pod);
-                self.going.insert(*node);
+                self.deleting.insert(*node);
             }
             !is_deleted
         });
@@ -239,7 +240,8 @@ impl DaemonSet {
 
     /// Ends the update if every node has a Ready pod of the new revision. Returns its start time, once.
     pub fn rollout_ends(&mut self) -> Option<SimTime> {
-        let is_complete = self.outdated.is_empty() && self.going.is_empty() && self.told == (self.wanted, self.wanted);
+        let is_complete =
+            self.outdated.is_empty() && self.deleting.is_empty() && self.status == (self.desired, self.desired);
         if is_complete { self.rollout_since.take() } else { None }
     }
 
@@ -257,14 +259,14 @@ impl DaemonSet {
 
     /// Returns whether the status has to be updated, and if so counts that request as in flight.
     pub fn must_tell(&mut self) -> bool {
-        let has_changed = self.seen != self.told;
+        let has_changed = self.observed != self.status;
         self.in_flight += u32::from(has_changed);
         has_changed
     }
 
     /// Sets the status to the pod counts at the start of the sync.
     pub fn tells(&mut self) {
-        self.told = self.seen;
+        self.status = self.observed;
     }
 
     /// Returns whether all requests of the sync have succeeded so far.
@@ -277,7 +279,7 @@ impl DaemonSet {
 mod tests {
     use super::*;
 
-    fn of(nodes: u32) -> DaemonSet {
+    fn with_nodes(nodes: u32) -> DaemonSet {
         let mut set = DaemonSet::new(true);
         for node in 0..nodes {
             set.add_node();
@@ -314,7 +316,7 @@ mod tests {
 
     #[test]
     fn batches_double_up_to_the_burst_and_the_rest_waits_for_the_next_sync() {
-        let mut set = of(300);
+        let mut set = with_nodes(300);
         set.look(250);
         let batches: Vec<_> =
             std::iter::repeat_with(|| set.next_batch(|_| true).len()).take_while(|batch| *batch > 0).collect();
@@ -324,7 +326,7 @@ mod tests {
 
     #[test]
     fn node_added_during_a_sync_waits_for_the_next_sync() {
-        let mut set = of(2);
+        let mut set = with_nodes(2);
         set.look(250);
         assert_eq!(set.next_batch(|_| true), [NodeId(0)]);
         set.add_node();
@@ -337,7 +339,7 @@ mod tests {
 
     #[test]
     fn ineligible_node_is_not_checked_again_until_it_changes() {
-        let mut set = of(2);
+        let mut set = with_nodes(2);
         set.look(250);
         assert_eq!(set.next_batch(|node| node.0 == 1), [NodeId(1)]);
         assert!(!set.has_more());
@@ -348,7 +350,7 @@ mod tests {
 
     #[test]
     fn failed_creation_is_retried_and_a_node_gets_only_one_pod() {
-        let mut set = of(1);
+        let mut set = with_nodes(1);
         set.look(250);
         assert_eq!(set.next_batch(|_| true), [NodeId(0)]);
         assert!(set.ended(false) && !set.has_succeeded());
@@ -365,7 +367,7 @@ mod tests {
 
     #[test]
     fn new_leader_has_no_pending_creations() {
-        let mut set = of(2);
+        let mut set = with_nodes(2);
         set.look(250);
         set.next_batch(|_| true);
         set.begins();

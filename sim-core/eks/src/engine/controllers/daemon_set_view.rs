@@ -16,7 +16,7 @@ pub(crate) struct DaemonSetView<'a> {
 
 impl DaemonSetView<'_> {
     /// Returns whether a DaemonSet should run a pod on a node and has none there.
-    pub(crate) fn needs_pod(&self, id: WorkloadId, node: NodeId) -> bool {
+    pub(super) fn needs_pod(&self, id: WorkloadId, node: NodeId) -> bool {
         let set = &self.cluster.daemon_sets[self.cluster.daemon_set_index(id)];
         set.exists && set.pod_on(node).is_none() && self.should_run(id, node)
     }
@@ -51,7 +51,7 @@ impl DaemonSetView<'_> {
 }
 
 /// Returns whether a Node exists and a DaemonSet's pods tolerate its Ready condition.
-pub(crate) fn tolerates_condition(spec: &DaemonSet, node: &Node) -> bool {
+pub(super) fn tolerates_condition(spec: &DaemonSet, node: &Node) -> bool {
     let is_ready = node.ready() == Some(Ready::True) && !node.is_tainted();
     node.ready().is_some() && (is_ready || spec.tolerates_not_ready())
 }

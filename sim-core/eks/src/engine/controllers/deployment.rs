@@ -23,13 +23,13 @@ pub struct Deployment {
     pub tolerates_not_ready: bool,
     /// The cause of the latest pod loss, scaling or update.
     pub story: Cause,
-    wanted: u32,
+    desired: u32,
     /// The desired replicas at the last sync.
     previous_replicas: u32,
     /// The ReplicaSets by revision. The last has the current template.
     sets: Vec<ReplicaSetId>,
-    told: Status,
-    seen: Status,
+    status: Status,
+    observed: Status,
     /// Whether the status has changed in something other than the pod counts.
     is_status_stale: bool,
     in_flight: u32,
@@ -42,7 +42,7 @@ pub struct Deployment {
 
 /// The size of one ReplicaSet, as a Deployment's sync sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Part {
+pub struct ReplicaSetSize {
     /// The ReplicaSet.
     pub set: ReplicaSetId,
     /// The desired replicas.
@@ -71,7 +71,7 @@ impl Strategy {
     }
 
     /// Resolves a rollout's bounds for the given replicas (`ResolveFenceposts`).
-    pub(crate) fn of_rollout(replicas: u32, rollout: &Rollout) -> Self {
+    pub(super) fn of_rollout(replicas: u32, rollout: &Rollout) -> Self {
         let max_surge = rollout.max_surge.map(|amount| amount.scaled(replicas, f64::ceil));
         let max_unavailable = rollout.max_unavailable.map(|amount| amount.scaled(replicas, f64::floor));
         Strategy { max_surge: 0, max_unavailable: 0 }.with(max_surge, max_unavailable)
@@ -97,12 +97,12 @@ impl Deployment {
             tolerates_unreachable: false,
             tolerates_not_ready: false,
             story,
-            wanted: replicas,
+            desired: replicas,
             previous_replicas: replicas,
             is_status_stale: false,
             sets: vec![set],
-            told: status,
-            seen: observed,
+            status,
+            observed,
             in_flight: 0,
             failed: false,
             lacks_a_set: false,
@@ -113,12 +113,12 @@ impl Deployment {
 
     /// Returns the desired replicas.
     pub fn wanted(&self) -> u32 {
-        self.wanted
+        self.desired
     }
 
     /// Sets the desired replicas.
     pub fn want(&mut self, replicas: u32) {
-        self.wanted = replicas;
+        self.desired = replicas;
     }
 
     /// Returns the ReplicaSets by revision.
@@ -167,12 +167,12 @@ impl Deployment {
     }
 
     /// Returns the desired replicas as of the previous call.
-    pub(crate) fn take_previous_replicas(&mut self) -> u32 {
-        std::mem::replace(&mut self.previous_replicas, self.wanted)
+    pub(super) fn take_previous_replicas(&mut self) -> u32 {
+        std::mem::replace(&mut self.previous_replicas, self.desired)
     }
 
     /// Makes the sync write the status even if the pod counts are unchanged.
-    pub(crate) fn invalidate_status(&mut self) {
+    pub(super) fn invalidate_status(&mut self) {
         self.is_status_stale = true;
     }
 
@@ -189,7 +189,7 @@ impl Deployment {
 
     /// Starts a sync with the summed status of the ReplicaSets.
     pub fn look(&mut self, observed: Status) {
-        self.seen = observed;
+        self.observed = observed;
         (self.in_flight, self.failed) = (0, false);
     }
 
@@ -211,12 +211,12 @@ impl Deployment {
 
     /// Returns whether the status has to be updated.
     pub fn must_tell(&self) -> bool {
-        self.seen != self.told || self.is_status_stale
+        self.observed != self.status || self.is_status_stale
     }
 
     /// Sets the status to the pod counts at the start of the sync.
     pub fn tells(&mut self) {
-        self.told = self.seen;
+        self.status = self.observed;
         self.is_status_stale = false;
     }
 
@@ -227,15 +227,15 @@ impl Deployment {
 
     /// Runs one step of a rolling update, and calls `scale` for each ReplicaSet whose size changes. The new one is last
     /// in `parts`.
-    pub fn roll(&self, parts: &mut [Part], strategy: Strategy, mut scale: impl FnMut(ReplicaSetId, u32)) {
+    pub fn roll(&self, parts: &mut [ReplicaSetSize], strategy: Strategy, mut scale: impl FnMut(ReplicaSetId, u32)) {
         let Some((new, old)) = parts.split_last_mut() else { return };
         let total = new.wanted + sum(old, |part| part.wanted);
         let size = match old.iter().any(|part| part.wanted > 0) {
-            false => self.wanted,
-            true if new.wanted >= self.wanted => self.wanted,
+            false => self.desired,
+            true if new.wanted >= self.desired => self.desired,
             true => {
-                let headroom = self.wanted.saturating_add(strategy.max_surge).saturating_sub(total);
-                new.wanted + headroom.min(self.wanted - new.wanted)
+                let headroom = self.desired.saturating_add(strategy.max_surge).saturating_sub(total);
+                new.wanted + headroom.min(self.desired - new.wanted)
             }
         };
         if size != new.wanted {
@@ -244,9 +244,15 @@ impl Deployment {
         self.shrink(*new, old, strategy, &mut scale);
     }
 
-    fn shrink(&self, new: Part, old: &mut [Part], strategy: Strategy, scale: &mut impl FnMut(ReplicaSetId, u32)) {
+    fn shrink(
+        &self,
+        new: ReplicaSetSize,
+        old: &mut [ReplicaSetSize],
+        strategy: Strategy,
+        scale: &mut impl FnMut(ReplicaSetId, u32),
+    ) {
         let total = new.wanted + sum(old, |part| part.wanted);
-        let min_available = self.wanted.saturating_sub(strategy.max_unavailable);
+        let min_available = self.desired.saturating_sub(strategy.max_unavailable);
         let mut unhealthy = total.saturating_sub(min_available + new.wanted.saturating_sub(new.available));
         if unhealthy == 0 {
             return;
@@ -271,7 +277,12 @@ impl Deployment {
 /// Scales the ReplicaSets of a Deployment whose replicas change during a rollout, in proportion to their sizes.
 /// `previous_max_total` and `max_total` are its replicas plus surge. Follows `scale` in
 /// `pkg/controller/deployment/sync.go`.
-pub(crate) fn scale_proportionally(parts: &mut [Part], replicas: u32, previous_max_total: u32, max_total: u32) {
+pub(super) fn scale_proportionally(
+    parts: &mut [ReplicaSetSize],
+    replicas: u32,
+    previous_max_total: u32,
+    max_total: u32,
+) {
     let newest = parts.len().saturating_sub(1);
     let mut active: Vec<usize> = (0..parts.len()).filter(|index| parts[*index].wanted > 0).collect();
     if active.len() <= 1 {
@@ -304,7 +315,7 @@ pub(crate) fn scale_proportionally(parts: &mut [Part], replicas: u32, previous_m
     parts[active[0]].wanted = resized(parts[active[0]].wanted, remaining);
 }
 
-fn sum(parts: &[Part], amount: impl Fn(&Part) -> u32) -> u32 {
+fn sum(parts: &[ReplicaSetSize], amount: impl Fn(&ReplicaSetSize) -> u32) -> u32 {
     parts.iter().map(amount).sum()
 }
 
@@ -314,12 +325,12 @@ mod tests {
 
     fn rolled(replicas: u32, strategy: Strategy, parts: &[(u32, u32)]) -> Vec<(u32, u32)> {
         let deployment = Deployment::new(replicas, ReplicaSetId(0));
-        let part = |(set, &(replicas, available)): (usize, &(u32, u32))| Part {
+        let part = |(set, &(replicas, available)): (usize, &(u32, u32))| ReplicaSetSize {
             set: ReplicaSetId(set as u32),
             wanted: replicas,
             available,
         };
-        let mut parts: Vec<Part> = parts.iter().enumerate().map(part).collect();
+        let mut parts: Vec<ReplicaSetSize> = parts.iter().enumerate().map(part).collect();
         let mut scaled = Vec::new();
         deployment.roll(&mut parts, strategy, |set, size| scaled.push((set.0, size)));
         scaled
@@ -347,7 +358,7 @@ mod tests {
     /// The example of the Kubernetes documentation: 8 old and 5 new pods with a surge of 3, scaled from 10 to 15.
     #[test]
     fn scaling_during_a_rollout_is_proportional() {
-        let mut parts = [8, 5].map(|replicas| Part { set: ReplicaSetId(0), wanted: replicas, available: 0 });
+        let mut parts = [8, 5].map(|replicas| ReplicaSetSize { set: ReplicaSetId(0), wanted: replicas, available: 0 });
         scale_proportionally(&mut parts, 15, 13, 18);
         assert_eq!(parts.map(|part| part.wanted), [11, 7]);
     }

@@ -10,7 +10,7 @@ pub fn disruptions_allowed(budget: DisruptionBudget, replicas: u32, healthy: u32
 }
 
 /// Returns how many pods have to stay Ready.
-pub(crate) fn desired_healthy(budget: DisruptionBudget, replicas: u32) -> u32 {
+pub(super) fn desired_healthy(budget: DisruptionBudget, replicas: u32) -> u32 {
     let pods = |amount: Amount| amount.scaled(replicas, f64::ceil);
     match budget {
         DisruptionBudget::MinAvailable(amount) => pods(amount),

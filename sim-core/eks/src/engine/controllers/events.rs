@@ -17,15 +17,15 @@ use sim_kernel::{SimDuration, SimTime};
 
 /// Records the controllers' timeline events, and updates the causes that objects refer to.
 pub(crate) struct EventRecorder<'a> {
-    pub(crate) model: &'a Model,
-    pub(crate) cluster: &'a mut ClusterState,
-    pub(crate) controllers: &'a Controllers,
-    pub(crate) timeline: &'a mut Timeline,
+    pub(super) model: &'a Model,
+    pub(super) cluster: &'a mut ClusterState,
+    pub(super) controllers: &'a Controllers,
+    pub(super) timeline: &'a mut Timeline,
 }
 
 impl EventRecorder<'_> {
     /// Records a refused eviction with the budget that refuses it.
-    pub(crate) fn record_refused_eviction(&mut self, now: SimTime, pod: PodId) {
+    pub(super) fn record_refused_eviction(&mut self, now: SimTime, pod: PodId) {
         let view = BudgetView { model: self.model, cluster: self.cluster, controllers: self.controllers };
         let state = &self.cluster.pods[pod.index()];
         // The budget may have recovered while the response was in flight.
@@ -56,7 +56,7 @@ impl EventRecorder<'_> {
     }
 
     /// Records that a node is marked NotReady, and returns the cause for what follows.
-    pub(crate) fn record_node_not_ready(
+    pub(super) fn record_node_not_ready(
         &mut self,
         now: SimTime,
         node: NodeId,
@@ -83,7 +83,7 @@ impl EventRecorder<'_> {
 
     /// Returns whether a change of zone state is due only to nodes that are still starting or were drained, or ends
     /// such a state.
-    pub(crate) fn is_routine_zone_change(&self, zone: ZoneId, is_recovery: bool) -> bool {
+    pub(super) fn is_routine_zone_change(&self, zone: ZoneId, is_recovery: bool) -> bool {
         if is_recovery {
             let disruptions = [EventKind::ZoneFull, EventKind::ZonePartial];
             return self.timeline.latest_weight(zone, &disruptions) == Some(Weight::Detail);
@@ -94,7 +94,7 @@ impl EventRecorder<'_> {
     }
 
     /// Records that a volume waits to be force-detached from a NotReady or deleted node.
-    pub(crate) fn record_unmount_wait(&mut self, now: SimTime, id: VolumeId, node: NodeId) {
+    pub(super) fn record_unmount_wait(&mut self, now: SimTime, id: VolumeId, node: NodeId) {
         let (name, state) = (self.cluster.volumes.at(id).name(self.model), &self.cluster.nodes[node.index()]);
         if state.ready() == Some(Ready::True) {
             return; // Its kubelet is about to report the unmount.
@@ -110,7 +110,7 @@ impl EventRecorder<'_> {
     }
 
     /// Records that a volume is force-detached.
-    pub(crate) fn record_force_detach(&mut self, now: SimTime, id: VolumeId, node: NodeId) {
+    pub(super) fn record_force_detach(&mut self, now: SimTime, id: VolumeId, node: NodeId) {
         let name = self.cluster.volumes.at(id).name(self.model);
         let reason = match self.cluster.nodes[node.index()].is_out_of_service() {
             true => "its node has the out-of-service taint",
@@ -124,7 +124,7 @@ impl EventRecorder<'_> {
     }
 
     /// Records that a pod waits for a volume that is in use on another node.
-    pub(crate) fn record_multi_attach_error(&mut self, now: SimTime, pod: PodId) {
+    pub(super) fn record_multi_attach_error(&mut self, now: SimTime, pod: PodId) {
         let state = &self.cluster.pods[pod.index()];
         let name = self.model.workload_name(state.deployment.index());
         let text = || format!("Multi-Attach error for {name} pod: its volume is in use on another node");
@@ -134,7 +134,7 @@ impl EventRecorder<'_> {
     }
 
     /// Records the recovery of a StatefulSet pod that is Ready again after its ordinal lost one.
-    pub(crate) fn record_stateful_pod_recovery(&mut self, now: SimTime, pod: PodId) {
+    pub(super) fn record_stateful_pod_recovery(&mut self, now: SimTime, pod: PodId) {
         let Some(set) = self.cluster.stateful_set_of(pod) else { return };
         let Some(ordinal) = set.ordinal_of(pod) else { return };
         let Some(loss) = set.is_back(ordinal) else { return };
@@ -150,8 +150,8 @@ impl EventRecorder<'_> {
     }
 
     /// Records a rolling update that has completed after `duration`.
-    pub(crate) fn record_rollout_completed(&mut self, now: SimTime, deployment: WorkloadId, duration: SimDuration) {
-        self.cluster.probe.rollout_ends(duration);
+    pub(super) fn record_rollout_completed(&mut self, now: SimTime, deployment: WorkloadId, duration: SimDuration) {
+        self.cluster.metrics.on_rollout_completed(duration);
         let (name, cause) =
             (self.model.workload_name(deployment.index()), self.cluster.deployments[deployment.index()].story);
         let message = || format!("rolling update of {name} completes after {}", show_elapsed(duration));
@@ -160,7 +160,7 @@ impl EventRecorder<'_> {
     }
 
     /// Records that a Job has completed or failed.
-    pub(crate) fn record_job_finished(&mut self, now: SimTime, id: WorkloadId, phase: Phase, cause: Cause) {
+    pub(super) fn record_job_finished(&mut self, now: SimTime, id: WorkloadId, phase: Phase, cause: Cause) {
         let created = self.cluster.job_mut(id).map_or(SimTime::ZERO, |job| job.created);
         let name = self.model.workload_name(id.index());
         let duration = show_elapsed(now.saturating_since(created));
@@ -175,7 +175,7 @@ impl EventRecorder<'_> {
     }
 
     /// Records that `concurrencyPolicy: Forbid` delays a CronJob's next Job.
-    pub(crate) fn record_job_held(&mut self, now: SimTime, due: WorkloadId, active: WorkloadId) {
+    pub(super) fn record_job_held(&mut self, now: SimTime, due: WorkloadId, active: WorkloadId) {
         let [due_name, active_name] = [due, active].map(|job| self.model.workload_name(job.index()));
         let text = || format!("Job {due_name} is not created while {active_name} is active (concurrencyPolicy Forbid)");
         self.timeline.record(now, Weight::Step, None, EventKind::JobHeld, active, text);

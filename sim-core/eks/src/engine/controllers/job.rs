@@ -59,7 +59,7 @@ pub struct Job {
     /// The timeline event of the Job's creation, which its requests name as their cause.
     pub story: Cause,
     /// The creation time. A CronJob may create the Job later than scheduled.
-    pub(crate) created: SimTime,
+    pub(super) created: SimTime,
     phase: Phase,
     completions: u32,
     parallelism: u32,
@@ -70,11 +70,11 @@ pub struct Job {
     succeeded: u32,
     failed: u32,
     /// The number of failures since the last success.
-    in_a_row: u32,
+    consecutive_failures: u32,
     last_failure: SimTime,
-    seen: Status,
-    told: Status,
-    left: u32,
+    observed: Status,
+    status: Status,
+    remaining: u32,
     batch: u32,
     in_flight: u32,
     has_failed: bool,
@@ -95,11 +95,11 @@ impl Job {
             ended: BTreeSet::new(),
             succeeded: 0,
             failed: 0,
-            in_a_row: 0,
+            consecutive_failures: 0,
             last_failure: SimTime::ZERO,
-            seen: (0, 0, 0),
-            told: (0, 0, 0),
-            left: 0,
+            observed: (0, 0, 0),
+            status: (0, 0, 0),
+            remaining: 0,
             batch: 0,
             in_flight: 0,
             has_failed: false,
@@ -112,7 +112,7 @@ impl Job {
     }
 
     /// Returns the pods that have not finished.
-    pub(crate) fn active_pods(&self) -> impl Iterator<Item = PodId> {
+    pub(super) fn active_pods(&self) -> impl Iterator<Item = PodId> {
         self.active.iter().copied()
     }
 
@@ -129,7 +129,7 @@ impl Job {
 
     /// Returns whether the Job needs another pod.
     pub fn lacks(&self) -> bool {
-        self.phase == Phase::Running && (self.active.len() as u32) < self.wanted()
+        self.phase == Phase::Running && (self.active.len() as u32) < self.desired_active()
     }
 
     /// Adds a new pod.
@@ -147,9 +147,10 @@ impl Job {
             return true; // A finished Job deletes its remaining pods and does not count them.
         }
         if succeeded {
-            (self.succeeded, self.in_a_row) = (self.succeeded + 1, 0);
+            (self.succeeded, self.consecutive_failures) = (self.succeeded + 1, 0);
         } else {
-            (self.failed, self.in_a_row, self.last_failure) = (self.failed + 1, self.in_a_row + 1, now);
+            (self.failed, self.consecutive_failures, self.last_failure) =
+                (self.failed + 1, self.consecutive_failures + 1, now);
         }
         if self.succeeded >= self.completions {
             self.phase = Phase::Complete(now);
@@ -166,20 +167,20 @@ impl Job {
 
     /// Starts a sync and returns its decision.
     pub fn sync(&mut self, now: SimTime, backoff: Backoff) -> Action {
-        self.seen = (self.active.len() as u32, self.succeeded, self.failed);
-        (self.left, self.batch, self.in_flight, self.has_failed) = (0, 1, 0, false);
+        self.observed = (self.active.len() as u32, self.succeeded, self.failed);
+        (self.remaining, self.batch, self.in_flight, self.has_failed) = (0, 1, 0, false);
         match self.phase {
             Phase::Absent => Action::Nothing,
             Phase::Complete(_) | Phase::Failed(_) if self.active.is_empty() => Action::Nothing,
             Phase::Complete(_) | Phase::Failed(_) => Action::Delete(self.active.iter().copied().collect()),
             Phase::Running => {
-                let missing = self.wanted().saturating_sub(self.active.len() as u32);
-                let until = self.last_failure + self.pause(backoff);
-                match (missing, self.in_a_row > 0 && now < until) {
+                let missing = self.desired_active().saturating_sub(self.active.len() as u32);
+                let until = self.last_failure + self.backoff_delay(backoff);
+                match (missing, self.consecutive_failures > 0 && now < until) {
                     (0, _) => Action::Nothing,
                     (_, true) => Action::Wait(until),
                     (missing, false) => {
-                        self.left = missing;
+                        self.remaining = missing;
                         Action::Create(missing)
                     }
                 }
@@ -188,19 +189,19 @@ impl Job {
     }
 
     /// Returns the desired number of active pods.
-    fn wanted(&self) -> u32 {
+    fn desired_active(&self) -> u32 {
         self.parallelism.min(self.completions.saturating_sub(self.succeeded))
     }
 
-    fn pause(&self, backoff: Backoff) -> SimDuration {
-        let doubled = backoff.base.as_nanos().saturating_mul(1 << self.in_a_row.saturating_sub(1).min(32));
+    fn backoff_delay(&self, backoff: Backoff) -> SimDuration {
+        let doubled = backoff.base.as_nanos().saturating_mul(1 << self.consecutive_failures.saturating_sub(1).min(32));
         SimDuration::from_nanos(doubled).min(backoff.max)
     }
 
     /// Returns the size of the next batch of pods, which is 0 once all are created or a request has failed.
     pub fn next_batch(&mut self) -> u32 {
-        let batch = if self.has_failed { 0 } else { self.batch.min(self.left) };
-        self.left -= batch;
+        let batch = if self.has_failed { 0 } else { self.batch.min(self.remaining) };
+        self.remaining -= batch;
         self.batch = self.batch.saturating_mul(2);
         self.in_flight += batch;
         batch
@@ -220,14 +221,14 @@ impl Job {
 
     /// Returns whether the status has to be updated, and if so counts that request as in flight.
     pub fn must_tell(&mut self) -> bool {
-        let has_changed = self.seen != self.told;
+        let has_changed = self.observed != self.status;
         self.in_flight += u32::from(has_changed);
         has_changed
     }
 
     /// Sets the status to the pod counts at the start of the sync.
     pub fn tells(&mut self) {
-        self.told = self.seen;
+        self.status = self.observed;
     }
 
     /// Returns whether all requests of the sync have succeeded so far.
@@ -238,7 +239,7 @@ impl Job {
 
 impl Model {
     /// Returns the spec of a workload that is a Job.
-    pub(crate) fn job_spec(&self, id: WorkloadId) -> Option<&Planned> {
+    pub(super) fn job_spec(&self, id: WorkloadId) -> Option<&Planned> {
         self.deployments.get(id.index()).and_then(|planned| planned.control.job.as_ref())
     }
 }

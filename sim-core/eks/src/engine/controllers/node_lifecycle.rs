@@ -10,7 +10,7 @@
 //! `pkg/controller/nodelifecycle/node_lifecycle_controller.go`. A pass lasts until its requests have completed. It then
 //! updates the zone states, and the next pass starts one period later. Left out: nodes excluded from disruption checks.
 
-use super::zone_taints::ZoneTaints;
+use super::taint_queue::ZoneTaints;
 use crate::cause::Cause;
 use crate::engine::cluster::node::{Node, Ready};
 use crate::ids::NodeId;
@@ -53,7 +53,7 @@ impl ZoneState {
 
 /// The findings of one monitor pass. The caller owns it and clears it before each pass.
 #[derive(Clone, Debug, Default)]
-pub struct Look {
+pub struct MonitorPass {
     /// Nodes whose Ready condition has to become Unknown.
     pub expired: Vec<NodeId>,
     /// Nodes whose taints have to be removed, because they are Ready again or all zones are fully disrupted.
@@ -64,7 +64,7 @@ pub struct Look {
     pub all_dark: Option<bool>,
 }
 
-impl Look {
+impl MonitorPass {
     /// Clears the findings.
     pub fn clear(&mut self) {
         self.expired.clear();
@@ -74,7 +74,7 @@ impl Look {
     }
 
     /// Returns the cause of a zone's recovery: that of the first recovered node in this pass.
-    pub(crate) fn recovery_cause(&self, zone: ZoneId, nodes: &[Node]) -> Cause {
+    pub(super) fn recovery_cause(&self, zone: ZoneId, nodes: &[Node]) -> Cause {
         let mut found = self.reachable.iter().filter(|node| nodes[node.index()].zone == zone);
         found.find_map(|node| nodes[node.index()].story)
     }
@@ -86,11 +86,11 @@ const NONE: u32 = u32::MAX;
 #[derive(Clone, Copy, Debug)]
 struct Health {
     /// The commit time of the last heartbeat, which orders the list.
-    beat: SimTime,
+    committed_at: SimTime,
     /// The time at which that heartbeat reached the controller's cache.
-    seen: SimTime,
-    before: u32,
-    after: u32,
+    observed_at: SimTime,
+    older: u32,
+    newer: u32,
     beats: u32,
     zone: ZoneId,
     is_listed: bool,
@@ -107,11 +107,11 @@ struct Health {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
     /// Waiting for the next pass.
-    Rests,
+    Idle,
     /// The workers are updating the nodes that the pass found.
-    Looks,
+    UpdatingNodes,
     /// The zone states are updated, and the workers are removing the taints that this cancels.
-    HasJudged,
+    ZonesUpdated,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -133,20 +133,20 @@ pub struct NodeLifecycle {
     large_zone: u64,
     poll: SimDuration,
     /// The passes so far, as runs of passes exactly one period apart: the first and last time of each run.
-    looks: Vec<(SimTime, SimTime)>,
+    passes: Vec<(SimTime, SimTime)>,
     phase: Phase,
     /// Work queue keys whose update failed, which the next pass retries.
     unfinished: Vec<u32>,
     first_poll: SimTime,
     /// The earliest start of a grace period: the leader's first pass, or the end of a full disruption of all zones.
-    floor: SimTime,
+    earliest_grace_start: SimTime,
     nodes: Vec<Health>,
     oldest: u32,
     newest: u32,
     changed: Vec<NodeId>,
     zones: Vec<ZoneHealth>,
     taints: Vec<ZoneTaints>,
-    is_all_dark: bool,
+    is_fully_disrupted: bool,
     /// Whether the cluster had any nodes when evictions stopped.
     stopped_for_nodes: bool,
 }
@@ -164,18 +164,18 @@ impl NodeLifecycle {
             secondary_rate: parameters.secondary_eviction_rate,
             large_zone: parameters.large_zone_nodes,
             poll: parameters.eviction_poll,
-            looks: vec![(SimTime::ZERO, SimTime::ZERO)],
-            phase: Phase::Rests,
+            passes: vec![(SimTime::ZERO, SimTime::ZERO)],
+            phase: Phase::Idle,
             unfinished: Vec::new(),
             first_poll: SimTime::ZERO,
-            floor: SimTime::ZERO,
+            earliest_grace_start: SimTime::ZERO,
             nodes: Vec::new(),
             oldest: NONE,
             newest: NONE,
             changed: Vec::new(),
             zones: vec![zone; zones],
             taints: vec![ZoneTaints::new(parameters.eviction_rate); zones],
-            is_all_dark: false,
+            is_fully_disrupted: false,
             stopped_for_nodes: false,
         }
     }
@@ -183,10 +183,10 @@ impl NodeLifecycle {
     /// Adds the node with the next id, which need not have registered yet.
     pub fn add(&mut self, zone: ZoneId) {
         self.nodes.push(Health {
-            beat: SimTime::ZERO,
-            seen: SimTime::ZERO,
-            before: NONE,
-            after: NONE,
+            committed_at: SimTime::ZERO,
+            observed_at: SimTime::ZERO,
+            older: NONE,
+            newer: NONE,
             beats: 0,
             zone,
             is_listed: false,
@@ -200,13 +200,13 @@ impl NodeLifecycle {
     /// Resets the state for a new leader, whose first monitor pass is at `first_pass` and whose first poll of the taint
     /// queues is at `first_poll`.
     pub fn begins(&mut self, first_pass: SimTime, first_poll: SimTime) {
-        self.looks.clear();
-        self.looks.push((first_pass, first_pass));
-        self.phase = Phase::Rests;
+        self.passes.clear();
+        self.passes.push((first_pass, first_pass));
+        self.phase = Phase::Idle;
         self.unfinished.clear();
         self.first_poll = first_poll;
-        self.floor = first_pass;
-        (self.is_all_dark, self.stopped_for_nodes) = (false, false);
+        self.earliest_grace_start = first_pass;
+        (self.is_fully_disrupted, self.stopped_for_nodes) = (false, false);
         self.changed.clear();
         for zone in &mut self.zones {
             *zone = ZoneHealth { ready: 0, not_ready: 0, state: ZoneState::Normal };
@@ -223,7 +223,7 @@ impl NodeLifecycle {
                 self.changed.push(NodeId(index as u32));
             }
             if must_list {
-                self.list_oldest(index as u32);
+                self.link_oldest(index as u32);
             }
         }
     }
@@ -241,11 +241,11 @@ impl NodeLifecycle {
     pub fn heartbeat(&mut self, node: NodeId, beat: SimTime, seen: SimTime) {
         let index = node.0;
         let health = &mut self.nodes[node.index()];
-        health.beat = beat;
-        health.seen = seen;
+        health.committed_at = beat;
+        health.observed_at = seen;
         if health.is_listed && self.newest != index {
             self.unlink(index);
-            self.list_newest(index);
+            self.link_newest(index);
         }
     }
 
@@ -264,7 +264,7 @@ impl NodeLifecycle {
         }
         let is_watched = matches!(ready, Some(Ready::True | Ready::False));
         match (is_watched, self.nodes[node.index()].is_listed) {
-            (true, false) => self.list_newest(node.0),
+            (true, false) => self.link_newest(node.0),
             (false, true) => self.unlist(node.0),
             _ => {}
         }
@@ -272,15 +272,15 @@ impl NodeLifecycle {
 
     /// Ends the current pass and returns the time of the next one, or `None` if no pass is in progress.
     pub fn look_ends(&mut self, now: SimTime) -> Option<SimTime> {
-        let before = std::mem::replace(&mut self.phase, Phase::Rests);
-        (before != Phase::Rests).then(|| now + self.period)
+        let before = std::mem::replace(&mut self.phase, Phase::Idle);
+        (before != Phase::Idle).then(|| now + self.period)
     }
 
     /// Updates the zone states, once per pass, after the workers have updated the nodes. Nodes whose taints this
     /// cancels are added to `pass.reachable`.
-    pub fn judge_zones(&mut self, now: SimTime, pass: &mut Look) {
-        if self.phase == Phase::Looks {
-            self.phase = Phase::HasJudged;
+    pub fn judge_zones(&mut self, now: SimTime, pass: &mut MonitorPass) {
+        if self.phase == Phase::UpdatingNodes {
+            self.phase = Phase::ZonesUpdated;
             self.handle_disruption(now, pass);
         }
     }
@@ -299,9 +299,9 @@ impl NodeLifecycle {
     /// Returns whether an expired node is still expired when a worker takes it. If a heartbeat has arrived since the
     /// pass started, the node is monitored again.
     pub fn is_given_up(&mut self, node: NodeId, now: SimTime) -> bool {
-        let (_, pass) = self.looks.last().expect("a leader starts with one run of passes");
+        let (_, pass) = self.passes.last().expect("a leader starts with one run of passes");
         let health = self.nodes[node.index()];
-        let has_recovered = health.seen > *pass && health.seen <= now;
+        let has_recovered = health.observed_at > *pass && health.observed_at <= now;
         if has_recovered {
             self.condition(node, health.ready);
         }
@@ -314,13 +314,13 @@ impl NodeLifecycle {
     }
 
     /// Starts a monitor pass. The caller acts on its findings, and then calls [`NodeLifecycle::judge_zones`].
-    pub fn look(&mut self, now: SimTime, pass: &mut Look) {
-        self.phase = Phase::Looks;
-        let (first, last) = self.looks.last_mut().expect("a leader starts with one run of passes");
+    pub fn look(&mut self, now: SimTime, pass: &mut MonitorPass) {
+        self.phase = Phase::UpdatingNodes;
+        let (first, last) = self.passes.last_mut().expect("a leader starts with one run of passes");
         if on_grid(*first, self.period, now) == now {
             *last = now;
         } else {
-            self.looks.push((now, now)); // The previous pass delayed this one, so a new run starts.
+            self.passes.push((now, now)); // The previous pass delayed this one, so a new run starts.
         }
         self.take_changes(pass);
         self.expire(now, pass);
@@ -363,7 +363,7 @@ impl NodeLifecycle {
         self.taints[zone.index()].balance(station)
     }
 
-    fn take_changes(&mut self, pass: &mut Look) {
+    fn take_changes(&mut self, pass: &mut MonitorPass) {
         // Sort by node, because writes that etcd commits in one batch have no meaningful order.
         self.changed.sort_unstable();
         for node in std::mem::take(&mut self.changed) {
@@ -382,34 +382,34 @@ impl NodeLifecycle {
         }
     }
 
-    fn expire(&mut self, now: SimTime, pass: &mut Look) {
+    fn expire(&mut self, now: SimTime, pass: &mut MonitorPass) {
         let mut index = self.oldest;
         while index != NONE {
             let health = self.nodes[index as usize];
-            if health.beat + self.grace > now {
+            if health.committed_at + self.grace > now {
                 break;
             }
-            if self.counts_from(health.seen) + self.grace_of(&health) <= now {
+            if self.grace_start(health.observed_at) + self.grace_of(&health) <= now {
                 self.unlist(index);
                 self.count(NodeId(index), Some(Ready::Unknown));
                 pass.expired.push(NodeId(index));
             }
-            index = health.after;
+            index = health.newer;
         }
         pass.expired.sort_unstable();
     }
 
     /// Returns the start of the grace period for a heartbeat observed at `seen`.
-    fn counts_from(&self, seen: SimTime) -> SimTime {
-        self.look_that_sees(seen).max(self.floor)
+    fn grace_start(&self, seen: SimTime) -> SimTime {
+        self.first_pass_after(seen).max(self.earliest_grace_start)
     }
 
     /// Returns the time of the first pass at or after `seen`.
-    fn look_that_sees(&self, seen: SimTime) -> SimTime {
-        let run = self.looks.partition_point(|(first, _)| *first <= seen).saturating_sub(1);
-        let (first, last) = self.looks[run];
+    fn first_pass_after(&self, seen: SimTime) -> SimTime {
+        let run = self.passes.partition_point(|(first, _)| *first <= seen).saturating_sub(1);
+        let (first, last) = self.passes[run];
         let pass = on_grid(first, self.period, seen);
-        self.looks.get(run + 1).map_or(pass, |(next, _)| if pass > last { *next } else { pass })
+        self.passes.get(run + 1).map_or(pass, |(next, _)| if pass > last { *next } else { pass })
     }
 
     fn grace_of(&self, health: &Health) -> SimDuration {
@@ -432,24 +432,24 @@ impl NodeLifecycle {
         health.counted = ready;
     }
 
-    fn handle_disruption(&mut self, now: SimTime, pass: &mut Look) {
+    fn handle_disruption(&mut self, now: SimTime, pass: &mut MonitorPass) {
         let mut all_disrupted = true;
         for zone in &self.zones {
             let is_empty = zone.ready + zone.not_ready == 0;
             all_disrupted &= is_empty || ZoneState::of(zone.ready, zone.not_ready, self.threshold) == ZoneState::Full;
         }
-        let was_all_disrupted = std::mem::replace(&mut self.is_all_dark, all_disrupted);
+        let was_all_disrupted = std::mem::replace(&mut self.is_fully_disrupted, all_disrupted);
         match (was_all_disrupted, all_disrupted) {
             (true, true) => {}
             (false, true) => self.stop_evictions(pass),
             (true, false) => self.resume_evictions(now, pass),
-            (false, false) => self.follow_zones(false, now, pass),
+            (false, false) => self.update_zone_states(false, now, pass),
         }
     }
 
     /// Stops tainting nodes and removes all taints. With every zone down, the controller assumes that the fault is its
     /// own.
-    fn stop_evictions(&mut self, pass: &mut Look) {
+    fn stop_evictions(&mut self, pass: &mut MonitorPass) {
         self.stopped_for_nodes = self.zones.iter().any(|zone| zone.ready + zone.not_ready > 0);
         pass.all_dark = self.stopped_for_nodes.then_some(true);
         for index in 0..self.nodes.len() as u32 {
@@ -475,13 +475,13 @@ impl NodeLifecycle {
     }
 
     /// Resumes evictions and restarts every grace period, because a zone has Ready nodes again.
-    fn resume_evictions(&mut self, now: SimTime, pass: &mut Look) {
+    fn resume_evictions(&mut self, now: SimTime, pass: &mut MonitorPass) {
         pass.all_dark = self.stopped_for_nodes.then_some(false);
-        self.floor = now;
-        self.follow_zones(true, now, pass);
+        self.earliest_grace_start = now;
+        self.update_zone_states(true, now, pass);
     }
 
-    fn follow_zones(&mut self, always: bool, now: SimTime, pass: &mut Look) {
+    fn update_zone_states(&mut self, always: bool, now: SimTime, pass: &mut MonitorPass) {
         for index in 0..self.zones.len() {
             let ZoneHealth { ready, not_ready, state } = self.zones[index];
             let new = ZoneState::of(ready, not_ready, self.threshold);
@@ -505,25 +505,25 @@ impl NodeLifecycle {
         }
     }
 
-    fn list_newest(&mut self, index: u32) {
+    fn link_newest(&mut self, index: u32) {
         let last = self.newest;
         let health = &mut self.nodes[index as usize];
-        (health.before, health.after, health.is_listed) = (last, NONE, true);
+        (health.older, health.newer, health.is_listed) = (last, NONE, true);
         self.newest = index;
         match last {
             NONE => self.oldest = index,
-            _ => self.nodes[last as usize].after = index,
+            _ => self.nodes[last as usize].newer = index,
         }
     }
 
-    fn list_oldest(&mut self, index: u32) {
+    fn link_oldest(&mut self, index: u32) {
         let first = self.oldest;
         let health = &mut self.nodes[index as usize];
-        (health.before, health.after, health.is_listed) = (NONE, first, true);
+        (health.older, health.newer, health.is_listed) = (NONE, first, true);
         self.oldest = index;
         match first {
             NONE => self.newest = index,
-            _ => self.nodes[first as usize].before = index,
+            _ => self.nodes[first as usize].older = index,
         }
     }
 
@@ -534,14 +534,14 @@ impl NodeLifecycle {
 
     #[inline]
     fn unlink(&mut self, index: u32) {
-        let Health { before, after, .. } = self.nodes[index as usize];
-        match before {
-            NONE => self.oldest = after,
-            _ => self.nodes[before as usize].after = after,
+        let Health { older, newer, .. } = self.nodes[index as usize];
+        match older {
+            NONE => self.oldest = newer,
+            _ => self.nodes[older as usize].newer = newer,
         }
-        match after {
-            NONE => self.newest = before,
-            _ => self.nodes[after as usize].before = before,
+        match newer {
+            NONE => self.newest = older,
+            _ => self.nodes[newer as usize].older = older,
         }
     }
 }
@@ -570,12 +570,12 @@ mod tests {
             }
         }
         controller.begins(at(2_000), at(2_000));
-        look_at(&mut controller, at(2_000));
+        run_pass(&mut controller, at(2_000));
         controller
     }
 
-    fn look_at(controller: &mut NodeLifecycle, now: SimTime) -> Look {
-        let mut pass = Look::default();
+    fn run_pass(controller: &mut NodeLifecycle, now: SimTime) -> MonitorPass {
+        let mut pass = MonitorPass::default();
         controller.look(now, &mut pass);
         controller.judge_zones(now, &mut pass);
         pass
@@ -597,9 +597,9 @@ mod tests {
         let mut controller = controller(&[(0, 2)]);
         controller.heartbeat(NodeId(0), at(11_950), at(11_990));
         controller.heartbeat(NodeId(1), at(11_980), at(12_010));
-        assert!(look_at(&mut controller, at(57_000)).expired.is_empty());
-        assert_eq!(look_at(&mut controller, at(62_000)).expired, [NodeId(0)], "seen at 12 s, 50 s ago");
-        assert_eq!(look_at(&mut controller, at(67_000)).expired, [NodeId(1)], "seen at 17 s");
+        assert!(run_pass(&mut controller, at(57_000)).expired.is_empty());
+        assert_eq!(run_pass(&mut controller, at(62_000)).expired, [NodeId(0)], "seen at 12 s, 50 s ago");
+        assert_eq!(run_pass(&mut controller, at(67_000)).expired, [NodeId(1)], "seen at 17 s");
     }
 
     /// A pass that waits for its requests delays the next one, and so the grace period of heartbeats in between.
@@ -608,12 +608,12 @@ mod tests {
         let mut controller = controller(&[(0, 2), (1, 1)]);
         controller.heartbeat(NodeId(1), at(6_500), at(6_500));
         controller.heartbeat(NodeId(2), at(40_000), at(40_000));
-        look_at(&mut controller, at(7_000));
-        look_at(&mut controller, at(33_000));
-        assert_eq!(look_at(&mut controller, at(58_000)).expired, [NodeId(0), NodeId(1)]);
+        run_pass(&mut controller, at(7_000));
+        run_pass(&mut controller, at(33_000));
+        assert_eq!(run_pass(&mut controller, at(58_000)).expired, [NodeId(0), NodeId(1)]);
         let mut late = controller.clone();
-        assert_eq!(controller.look_that_sees(at(6_900)), at(7_000));
-        assert_eq!(controller.look_that_sees(at(7_100)), at(33_000));
+        assert_eq!(controller.first_pass_after(at(6_900)), at(7_000));
+        assert_eq!(controller.first_pass_after(at(7_100)), at(33_000));
         assert_eq!(late.look_ends(at(60_000)), Some(at(65_000)));
         assert_eq!(late.look_ends(at(60_000)), None);
     }
@@ -622,7 +622,7 @@ mod tests {
     fn node_that_reports_not_ready_is_queued_for_its_taint() {
         let mut controller = controller(&[(0, 1), (1, 1)]);
         controller.condition(NodeId(0), Some(Ready::False));
-        look_at(&mut controller, at(7_000));
+        run_pass(&mut controller, at(7_000));
         let mut nodes = Vec::new();
         controller.taint(at(7_000), &mut nodes);
         assert_eq!(nodes, [NodeId(0)]);
@@ -633,7 +633,7 @@ mod tests {
         let mut controller = controller(&[(0, 5), (1, 1)]);
         controller.heartbeat(NodeId(4), at(50_000), at(50_000));
         controller.heartbeat(NodeId(5), at(50_000), at(50_000));
-        let mut pass = Look::default();
+        let mut pass = MonitorPass::default();
         controller.look(at(52_000), &mut pass);
         assert_eq!(pass.expired.len(), 4);
         for node in pass.expired.clone() {
@@ -647,7 +647,7 @@ mod tests {
         controller.judge_zones(at(52_200), &mut pass);
         assert_eq!(controller.zone_state(ZoneId(0)), ZoneState::Partial);
         assert_eq!(controller.next_taint(at(52_200)), None, "a small zone that is partly disrupted");
-        look_at(&mut controller, at(57_200));
+        run_pass(&mut controller, at(57_200));
         assert_eq!(controller.taint_balance(ZoneId(0), "queue".to_owned()).arrived, 4, "no node is queued twice");
     }
 
@@ -656,10 +656,10 @@ mod tests {
     fn unknown_node_is_tainted_after_the_next_pass() {
         let mut controller = controller(&[(0, 1), (1, 1)]);
         controller.heartbeat(NodeId(1), at(50_000), at(50_000));
-        assert_eq!(look_at(&mut controller, at(52_000)).expired, [NodeId(0)]);
+        assert_eq!(run_pass(&mut controller, at(52_000)).expired, [NodeId(0)]);
         controller.condition(NodeId(0), Some(Ready::Unknown));
         assert_eq!(controller.next_taint(at(52_100)), None, "not queued before the next pass");
-        look_at(&mut controller, at(57_000));
+        run_pass(&mut controller, at(57_000));
         assert_eq!(controller.next_taint(at(57_000)), Some(at(57_000)));
         let mut nodes = Vec::new();
         controller.taint(at(57_000), &mut nodes);
@@ -670,9 +670,9 @@ mod tests {
     fn a_node_that_is_ready_again_leaves_the_queue() {
         let mut controller = controller(&[(0, 1), (1, 1)]);
         controller.condition(NodeId(0), Some(Ready::Unknown));
-        look_at(&mut controller, at(57_000));
+        run_pass(&mut controller, at(57_000));
         controller.condition(NodeId(0), Some(Ready::True));
-        assert_eq!(look_at(&mut controller, at(62_000)).reachable, [NodeId(0)]);
+        assert_eq!(run_pass(&mut controller, at(62_000)).reachable, [NodeId(0)]);
         assert_eq!(controller.next_taint(at(62_000)), None);
     }
 
@@ -683,33 +683,33 @@ mod tests {
             controller.condition(NodeId(node), Some(Ready::Unknown));
         }
         controller.heartbeat(NodeId(2), at(3_000), at(3_000));
-        let disrupted = look_at(&mut controller, at(57_000));
+        let disrupted = run_pass(&mut controller, at(57_000));
         assert_eq!((disrupted.all_dark, disrupted.expired), (Some(true), vec![NodeId(2)]));
         controller.condition(NodeId(2), Some(Ready::Unknown));
-        look_at(&mut controller, at(62_000));
+        run_pass(&mut controller, at(62_000));
         assert_eq!(controller.next_taint(at(62_000)), None);
 
         controller.condition(NodeId(2), Some(Ready::True));
         controller.heartbeat(NodeId(2), at(61_000), at(61_000));
-        assert_eq!(look_at(&mut controller, at(67_000)).all_dark, Some(false));
+        assert_eq!(run_pass(&mut controller, at(67_000)).all_dark, Some(false));
         let due = controller.next_taint(at(67_000)).expect("nodes 0 and 1 are still Unknown");
         assert_eq!(due, at(77_000), "the new limiter is drained, since the old one had a rate of 0");
         assert!(
-            look_at(&mut controller, at(112_000)).expired.is_empty(),
+            run_pass(&mut controller, at(112_000)).expired.is_empty(),
             "61 s, but its grace period restarted at 67 s"
         );
-        assert_eq!(look_at(&mut controller, at(117_000)).expired, [NodeId(2)]);
+        assert_eq!(run_pass(&mut controller, at(117_000)).expired, [NodeId(2)]);
     }
 
     #[test]
     fn new_leader_restarts_every_grace_period() {
         let mut controller = controller(&[(0, 2)]);
         controller.heartbeat(NodeId(1), at(30_000), at(30_000));
-        assert_eq!(look_at(&mut controller, at(52_000)).expired, [NodeId(0)], "its NotReady never reached the API");
+        assert_eq!(run_pass(&mut controller, at(52_000)).expired, [NodeId(0)], "its NotReady never reached the API");
         controller.begins(at(60_000), at(60_000));
         for pass in 12..22 {
-            assert!(look_at(&mut controller, at(pass * 5_000)).expired.is_empty());
+            assert!(run_pass(&mut controller, at(pass * 5_000)).expired.is_empty());
         }
-        assert_eq!(look_at(&mut controller, at(110_000)).expired, [NodeId(0), NodeId(1)]);
+        assert_eq!(run_pass(&mut controller, at(110_000)).expired, [NodeId(0), NodeId(1)]);
     }
 }

@@ -25,20 +25,20 @@ pub struct Autoscaler {
     requests: Vec<Option<u64>>,
     history: History,
     /// The old and new replicas of the last scale request.
-    ordered: Option<(u32, u32)>,
+    requested_scale: Option<(u32, u32)>,
 }
 
 /// The controller's settings, which apply where `behavior` is unset.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Defaults {
-    pub tolerance: f64,
-    pub scale_down_window: SimDuration,
+    tolerance: f64,
+    scale_down_window: SimDuration,
     /// The period of the default policies.
-    pub policy_period: SimDuration,
+    policy_period: SimDuration,
 }
 
 impl Defaults {
-    pub(crate) fn of(parameters: &Parameters) -> Defaults {
+    pub(super) fn of(parameters: &Parameters) -> Defaults {
         let hpa = &parameters.hpa;
         Defaults {
             tolerance: hpa.tolerance,
@@ -51,12 +51,12 @@ impl Defaults {
 /// The samples of one sync. Without a metrics response both are empty.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Readings {
-    pub cpu: PodGroups,
-    pub memory: PodGroups,
+    cpu: PodGroups,
+    memory: PodGroups,
     /// The memory of each pod's sidecar containers, in MiB.
-    pub sidecar_memory: u64,
+    sidecar_memory: u64,
     /// The sidecars' part of the CPU usage in `cpu`, in millicores.
-    pub sidecar_cpu: u64,
+    sidecar_cpu: u64,
 }
 
 impl Readings {
@@ -78,12 +78,12 @@ impl Readings {
 
 impl Autoscaler {
     /// Creates an autoscaler without history. `requests` has an entry for each metric.
-    pub(crate) fn new(spec: HorizontalPodAutoscaler, requests: Vec<Option<u64>>) -> Self {
+    pub(super) fn new(spec: HorizontalPodAutoscaler, requests: Vec<Option<u64>>) -> Self {
         Autoscaler { spec: Arc::new(spec), requests, ..Autoscaler::default() }
     }
 
     /// Returns whether any metric uses a resource.
-    pub(crate) fn follows(&self, metric_resource: MetricResource) -> bool {
+    fn uses_resource(&self, metric_resource: MetricResource) -> bool {
         self.spec
             .metrics
             .iter()
@@ -91,7 +91,7 @@ impl Autoscaler {
     }
 
     /// Runs one sync and returns the replicas to set. A workload that was scaled to zero is left alone.
-    pub(crate) fn sync(&mut self, now: SimTime, current: u32, readings: Readings, defaults: Defaults) -> u32 {
+    pub(super) fn sync(&mut self, now: SimTime, current: u32, readings: Readings, defaults: Defaults) -> u32 {
         self.history.start(now, current);
         let bounded = current.min(self.spec.max_replicas).max(self.spec.min_replicas);
         let replicas = if current == 0 {
@@ -102,13 +102,13 @@ impl Autoscaler {
             let desired = self.desired_replicas(current, readings, defaults);
             desired.map_or(current, |desired| self.history.normalize(now, &self.spec, current, desired, defaults))
         };
-        self.ordered = (replicas != current).then_some((current, replicas));
+        self.requested_scale = (replicas != current).then_some((current, replicas));
         replicas
     }
 
     /// Ends a sync. Its change counts against the policies only if the workload now has those replicas.
-    pub(crate) fn finish_sync(&mut self, now: SimTime, replicas: u32, defaults: Defaults) {
-        let applied = self.ordered.take().filter(|(_, to)| *to == replicas);
+    pub(super) fn finish_sync(&mut self, now: SimTime, replicas: u32, defaults: Defaults) {
+        let applied = self.requested_scale.take().filter(|(_, to)| *to == replicas);
         if let (Some((from, to)), Some(behavior)) = (applied, &self.spec.behavior) {
             self.history.record_change(now, i64::from(to) - i64::from(from), behavior, defaults);
         }
@@ -138,7 +138,7 @@ impl Autoscaler {
 
     /// Clears the history, as after a change of leader.
     pub fn begins(&mut self) {
-        (self.history, self.ordered) = (History::default(), None);
+        (self.history, self.requested_scale) = (History::default(), None);
     }
 
     /// Runs one sync of an autoscaler on CPU utilization with the default `behavior`, and assumes that its change takes

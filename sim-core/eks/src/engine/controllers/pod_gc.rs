@@ -17,13 +17,13 @@ use std::collections::BTreeSet;
 pub struct PodGc {
     quarantine: SimDuration,
     /// Deleted nodes that may still have pods, with the start of their quarantine.
-    missed: Vec<(NodeId, Option<SimTime>)>,
+    deleted_nodes: Vec<(NodeId, Option<SimTime>)>,
     /// Terminated pods, ordered by creation time.
     finished: BTreeSet<(SimTime, PodId)>,
     /// Nodes that are tainted out of service.
     out_of_service: BTreeSet<NodeId>,
     /// Pods whose deletion has been requested but not committed.
-    ordered: BTreeSet<PodId>,
+    deleting: BTreeSet<PodId>,
 }
 
 impl PodGc {
@@ -31,17 +31,17 @@ impl PodGc {
     pub fn new(quarantine: SimDuration) -> Self {
         PodGc {
             quarantine,
-            missed: Vec::new(),
+            deleted_nodes: Vec::new(),
             finished: BTreeSet::new(),
             out_of_service: BTreeSet::new(),
-            ordered: BTreeSet::new(),
+            deleting: BTreeSet::new(),
         }
     }
 
     /// Records a deleted Node that may have pods.
     pub fn is_deleted(&mut self, node: NodeId) {
-        if self.missed.iter().all(|(deleted, _)| *deleted != node) {
-            self.missed.push((node, None));
+        if self.deleted_nodes.iter().all(|(deleted, _)| *deleted != node) {
+            self.deleted_nodes.push((node, None));
         }
     }
 
@@ -74,8 +74,8 @@ impl PodGc {
     /// Runs one pass and returns the nodes whose quarantine has ended. Nodes without pods are forgotten.
     pub fn look(&mut self, now: SimTime, has_pods: impl Fn(NodeId) -> bool) -> Vec<NodeId> {
         let mut expired = Vec::new();
-        self.missed.retain(|(node, _)| has_pods(*node));
-        for (node, since) in &mut self.missed {
+        self.deleted_nodes.retain(|(node, _)| has_pods(*node));
+        for (node, since) in &mut self.deleted_nodes {
             if since.is_some_and(|since| now >= since + self.quarantine) {
                 expired.push(*node);
                 *since = None;
@@ -88,25 +88,25 @@ impl PodGc {
 
     /// Marks a pod's deletion as requested. Returns `false` if it already was.
     pub fn must_delete(&mut self, pod: PodId) -> bool {
-        self.ordered.insert(pod)
+        self.deleting.insert(pod)
     }
 
     /// Forgets a pod whose object was removed.
     pub fn is_gone(&mut self, pod: PodId, created: SimTime) {
-        self.ordered.remove(&pod);
+        self.deleting.remove(&pod);
         self.finished.remove(&(created, pod));
     }
 
     /// Resets the state for a new leader: quarantines restart, and pending deletions are forgotten.
     pub fn begins(&mut self) {
-        self.ordered.clear();
-        for (_, since) in &mut self.missed {
+        self.deleting.clear();
+        for (_, since) in &mut self.deleted_nodes {
             *since = None;
         }
     }
 
     /// Returns the terminating pods on NotReady nodes that are out of service, each with its cause.
-    pub(crate) fn terminating_out_of_service(&self, cluster: &ClusterState) -> Vec<(PodId, Cause)> {
+    pub(super) fn terminating_out_of_service(&self, cluster: &ClusterState) -> Vec<(PodId, Cause)> {
         let nodes = self.out_of_service();
         let nodes = nodes.map(|node| &cluster.nodes[node.index()]);
         let dead = nodes.filter(|node| node.ready().is_some_and(|ready| ready != Ready::True));
@@ -136,7 +136,7 @@ mod tests {
         assert!(collector.look(at(40), |_| true).is_empty());
         assert_eq!(collector.look(at(60), |_| true), [NodeId(3)]);
         assert!(collector.look(at(80), |_| false).is_empty());
-        assert!(collector.missed.is_empty());
+        assert!(collector.deleted_nodes.is_empty());
     }
 
     #[test]

@@ -15,10 +15,10 @@ use std::sync::Arc;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct QuotaRefusal {
     /// The index in [`crate::objects::Objects::resource_quotas`].
-    pub(crate) quota: usize,
-    pub(crate) resource: QuotaResource,
+    quota: usize,
+    resource: QuotaResource,
     /// Whether a container does not specify the resource. Otherwise the pod would exceed the quota.
-    pub(crate) is_unspecified: bool,
+    is_unspecified: bool,
 }
 
 /// One entry of a quota's `spec.hard`.
@@ -40,7 +40,7 @@ pub(crate) struct Quotas {
 }
 
 impl Quotas {
-    pub(crate) fn new(model: &Model) -> Self {
+    pub(super) fn new(model: &Model) -> Self {
         let trace = model.pod_trace.as_ref().map_or(0..0, |trace| trace.first_shape as usize..model.deployments.len());
         let mut limits = Vec::new();
         for (index, quota) in model.objects.resource_quotas.iter().enumerate() {
@@ -57,12 +57,12 @@ impl Quotas {
     }
 
     /// Returns whether any quota counts the pods of a workload.
-    pub(crate) fn covers(&self, workload: WorkloadId) -> bool {
+    pub(super) fn covers(&self, workload: WorkloadId) -> bool {
         self.limits.iter().any(|limit| limit.usage.contains_key(&workload))
     }
 
     /// Returns the reason to refuse one more pod of a workload, if any. `objects` counts a workload's pod objects.
-    pub(crate) fn refusal(
+    pub(super) fn refusal(
         &self,
         now: SimTime,
         workload: WorkloadId,
@@ -79,18 +79,18 @@ impl Quotas {
     }
 
     /// Stops charging a pod that has succeeded or failed.
-    pub(crate) fn on_pod_finished(&mut self, now: SimTime, workload: WorkloadId, pod: PodId) {
+    fn on_pod_finished(&mut self, now: SimTime, workload: WorkloadId, pod: PodId) {
         self.released.insert((workload, pod), now);
     }
 
     /// Schedules the release of a terminating pod. If its kubelet never confirms, the pod is charged until the
     /// controller's first full recalculation after its grace period (`QuotaV1Pod`).
-    pub(crate) fn on_pod_deleted(&mut self, grace_ends: SimTime, workload: WorkloadId, pod: PodId) {
+    fn on_pod_deleted(&mut self, grace_ends: SimTime, workload: WorkloadId, pod: PodId) {
         let periods = grace_ends.saturating_since(SimTime::ZERO).as_nanos() / QUOTA_SYNC_PERIOD.as_nanos() + 1;
         self.released.entry((workload, pod)).or_insert(SimTime::ZERO + QUOTA_SYNC_PERIOD * periods);
     }
 
-    pub(crate) fn on_pod_gone(&mut self, workload: WorkloadId, pod: PodId) {
+    fn on_pod_gone(&mut self, workload: WorkloadId, pod: PodId) {
         self.released.remove(&(workload, pod));
     }
 
@@ -128,7 +128,7 @@ impl Limit {
 
 impl QuotaRefusal {
     /// Returns the API server's message, such as `exceeded quota team: requests.cpu`.
-    pub(crate) fn reason(self, model: &Model) -> String {
+    pub(super) fn reason(self, model: &Model) -> String {
         let (name, resource) = (&model.objects.resource_quotas[self.quota].name, self.resource.name());
         match self.is_unspecified {
             true => format!("failed quota {name}: must specify {resource}"),

@@ -42,20 +42,20 @@ pub struct ReplicaSet {
     pods: Vec<PodId>,
     /// The number of terminating pods.
     terminating: u32,
-    wanted: u32,
-    has: Status,
+    desired: u32,
+    current: Status,
     /// The counts at the start of the current sync.
-    seen: Status,
+    observed: Status,
     /// The status stored in the API.
-    told: Status,
+    status: Status,
     /// Ready pods that are within `minReadySeconds`, at the start of the sync and in the stored status.
-    seen_waiting: u32,
-    told_waiting: u32,
+    observed_waiting: u32,
+    status_waiting: u32,
     /// Whether the status has changed in something other than the pod counts.
     is_status_stale: bool,
     /// Whether the current sync has sent its status.
     is_status_sent: bool,
-    left: u32,
+    remaining: u32,
     batch: u32,
     in_flight: u32,
     failed: bool,
@@ -73,15 +73,15 @@ impl ReplicaSet {
             is_stateful,
             pods: Vec::new(),
             terminating,
-            wanted: desired,
-            has: current,
-            seen: observed,
-            told: status,
-            seen_waiting: 0,
-            told_waiting: 0,
+            desired,
+            current,
+            observed,
+            status,
+            observed_waiting: 0,
+            status_waiting: 0,
             is_status_stale: false,
             is_status_sent: false,
-            left: remaining,
+            remaining,
             batch,
             in_flight,
             failed,
@@ -90,42 +90,42 @@ impl ReplicaSet {
 
     /// Returns the desired replicas.
     pub fn wanted(&self) -> u32 {
-        self.wanted
+        self.desired
     }
 
     /// Sets the desired replicas.
     pub fn want(&mut self, desired: u32) {
-        self.wanted = desired;
+        self.desired = desired;
     }
 
     /// Returns the current pod counts.
     pub fn has(&self) -> Status {
-        self.has
+        self.current
     }
 
     /// Returns the status stored in the API.
     pub fn status(&self) -> Status {
-        self.told
+        self.status
     }
 
     /// Returns the `availableReplicas` stored in the API.
-    pub(crate) fn available(&self) -> u32 {
-        self.told.ready.saturating_sub(self.told_waiting)
+    pub(super) fn available(&self) -> u32 {
+        self.status.ready.saturating_sub(self.status_waiting)
     }
 
     /// Sets the number of Ready pods that are not available yet, at the start of a sync.
-    pub(crate) fn set_waiting_pods(&mut self, count: u32) {
-        self.seen_waiting = count;
+    pub(super) fn set_waiting_pods(&mut self, count: u32) {
+        self.observed_waiting = count;
     }
 
     /// Makes the next sync write the status even if the pod counts are unchanged.
-    pub(crate) fn invalidate_status(&mut self) {
+    pub(super) fn invalidate_status(&mut self) {
         self.is_status_stale = true;
     }
 
     /// Returns whether any pod is desired or exists, including terminating ones (`oldPodsRunning`).
-    pub(crate) fn is_in_use(&self) -> bool {
-        self.wanted + self.told.replicas + self.has.replicas + self.terminating > 0
+    pub(super) fn is_in_use(&self) -> bool {
+        self.desired + self.status.replicas + self.current.replicas + self.terminating > 0
     }
 
     /// Adds a pod to the list of pods.
@@ -135,7 +135,7 @@ impl ReplicaSet {
 
     /// Prunes removed pods from the list once they outnumber the others, which keeps the amortized cost constant.
     pub fn forgets(&mut self, is_gone: impl Fn(PodId) -> bool) {
-        if self.pods.len() > 64 + 2 * (self.has.replicas + self.terminating) as usize {
+        if self.pods.len() > 64 + 2 * (self.current.replicas + self.terminating) as usize {
             self.pods.retain(|pod| !is_gone(*pod));
         }
     }
@@ -147,12 +147,12 @@ impl ReplicaSet {
 
     /// Counts a new pod.
     pub fn gains_a_pod(&mut self) {
-        self.has.replicas += 1;
+        self.current.replicas += 1;
     }
 
     /// Stops counting a pod that was deleted or has finished.
     pub fn loses_a_pod(&mut self) {
-        self.has.replicas -= 1;
+        self.current.replicas -= 1;
     }
 
     /// Counts a pod as terminating instead of active.
@@ -168,19 +168,19 @@ impl ReplicaSet {
 
     /// Records that a pod became Ready or unready.
     pub fn readiness_changes(&mut self, ready: bool) {
-        self.has.ready = if ready { self.has.ready + 1 } else { self.has.ready - 1 };
+        self.current.ready = if ready { self.current.ready + 1 } else { self.current.ready - 1 };
     }
 
     /// Sets the status to the current pod counts, for the initial state.
     pub fn is_settled(&mut self) {
-        self.told = self.has;
+        self.status = self.current;
     }
 
     /// Starts a sync that creates or deletes at most `burst` pods.
     pub fn look(&mut self, burst: u32) -> Reconciliation {
-        self.begins(self.wanted.saturating_sub(self.has.replicas).min(burst));
-        match self.has.replicas.saturating_sub(self.wanted).min(burst) {
-            0 if self.left == 0 => Reconciliation::Content,
+        self.begins(self.desired.saturating_sub(self.current.replicas).min(burst));
+        match self.current.replicas.saturating_sub(self.desired).min(burst) {
+            0 if self.remaining == 0 => Reconciliation::Content,
             0 => Reconciliation::Create,
             excess => Reconciliation::Delete(excess),
         }
@@ -188,15 +188,15 @@ impl ReplicaSet {
 
     /// Starts a sync that creates `count` pods.
     pub fn begins(&mut self, count: u32) {
-        (self.seen, self.is_status_sent) = (self.has, false);
+        (self.observed, self.is_status_sent) = (self.current, false);
         (self.batch, self.in_flight, self.failed) = (1, 0, false);
-        self.left = count;
+        self.remaining = count;
     }
 
     /// Returns the size of the next batch of pods, which is 0 once all are created or a request has failed.
     pub fn next_batch(&mut self) -> u32 {
-        let batch = if self.failed { 0 } else { self.batch.min(self.left) };
-        self.left -= batch;
+        let batch = if self.failed { 0 } else { self.batch.min(self.remaining) };
+        self.remaining -= batch;
         self.batch = self.batch.saturating_mul(2);
         batch
     }
@@ -215,7 +215,8 @@ impl ReplicaSet {
 
     /// Returns whether the status has to be updated, at most once per sync, and if so counts that request as in flight.
     pub fn must_tell(&mut self) -> bool {
-        let has_changed = self.seen != self.told || self.seen_waiting != self.told_waiting || self.is_status_stale;
+        let has_changed =
+            self.observed != self.status || self.observed_waiting != self.status_waiting || self.is_status_stale;
         let must_update = has_changed && !self.is_status_sent;
         if must_update {
             self.is_status_sent = true;
@@ -226,7 +227,7 @@ impl ReplicaSet {
 
     /// Sets the status to the pod counts at the start of the sync.
     pub fn tells(&mut self) {
-        (self.told, self.told_waiting, self.is_status_stale) = (self.seen, self.seen_waiting, false);
+        (self.status, self.status_waiting, self.is_status_stale) = (self.observed, self.observed_waiting, false);
     }
 
     /// Returns whether all requests of the sync have succeeded so far.
@@ -235,7 +236,7 @@ impl ReplicaSet {
     }
 
     /// Returns the controller that syncs this set.
-    pub(crate) fn controller(&self) -> Controller {
+    pub(super) fn controller(&self) -> Controller {
         if self.is_stateful { Controller::StatefulSet } else { Controller::ReplicaSet }
     }
 }

@@ -30,7 +30,7 @@ struct Rank {
 }
 
 /// Returns the `count` pods that a ReplicaSet deletes first.
-pub(crate) fn pods_to_delete(
+pub(super) fn pods_to_delete(
     cluster: &ClusterState,
     key: RunKey,
     now: SimTime,

@@ -17,18 +17,18 @@ use std::sync::Arc;
 /// Budgets, quotas, tolerations, update strategies and CronJobs, compiled from the model once for each run.
 #[derive(Clone)]
 pub(crate) struct Controllers {
-    pub(crate) budgets: Arc<Budgets>,
+    pub(super) budgets: Arc<Budgets>,
     pub(crate) quotas: Quotas,
-    pub(crate) taint_eviction: TaintEviction,
-    pub(crate) cron_jobs: CronJobs,
+    pub(super) taint_eviction: TaintEviction,
+    pub(super) cron_jobs: CronJobs,
     /// The update settings of each workload.
-    pub(crate) rollouts: Arc<[Rollout]>,
+    pub(super) rollouts: Arc<[Rollout]>,
     /// The Argo Rollouts that are being updated.
-    pub(crate) progress: BTreeMap<WorkloadId, Progress>,
+    pub(super) progress: BTreeMap<WorkloadId, Progress>,
     /// The revision that each Argo Rollout has promoted last.
-    pub(crate) stable_revisions: BTreeMap<WorkloadId, u32>,
+    pub(super) stable_revisions: BTreeMap<WorkloadId, u32>,
     /// The next delayed sync of each controller and key, with the generation of the leader that requested it.
-    pub(crate) delayed_syncs: BTreeMap<(usize, u32), (SimTime, u32)>,
+    pub(super) delayed_syncs: BTreeMap<(usize, u32), (SimTime, u32)>,
 }
 
 impl Controllers {
@@ -45,7 +45,7 @@ impl Controllers {
         }
     }
 
-    pub(crate) fn stable_revision(&self, workload: WorkloadId) -> u32 {
+    pub(super) fn stable_revision(&self, workload: WorkloadId) -> u32 {
         self.stable_revisions.get(&workload).copied().unwrap_or(0)
     }
 
@@ -59,19 +59,19 @@ impl Controllers {
     }
 
     /// Returns whether a pod of a blue-green Rollout has a revision that its Service does not select.
-    pub(crate) fn is_of_inactive_revision(&self, pod: &Pod) -> bool {
+    pub(super) fn is_of_inactive_revision(&self, pod: &Pod) -> bool {
         self.is_blue_green(pod.deployment) && pod.revision != self.stable_revision(pod.deployment)
     }
 
     /// Returns the random key shared by all endpoints of a Service that has just switched, since a kube-proxy applies
     /// them together.
-    pub(crate) fn service_switch_key(&self, id: WorkloadId) -> Option<(u64, u64)> {
+    pub(super) fn service_switch_key(&self, id: WorkloadId) -> Option<(u64, u64)> {
         self.progress.get(&id).filter(|progress| progress.is_promoted && self.is_blue_green(id))?;
         Some((u64::from(id.0) << 32, u64::from(self.stable_revision(id))))
     }
 
     /// Returns when a Ready pod becomes available, if that is in the future (`IsPodAvailable`).
-    pub(crate) fn becomes_available_at(&self, now: SimTime, pod: &Pod) -> Option<SimTime> {
+    pub(super) fn becomes_available_at(&self, now: SimTime, pod: &Pod) -> Option<SimTime> {
         let since = pod.ready_since.filter(|_| pod.is_ready())?;
         Some(since + self.rollout(pod.deployment).min_ready).filter(|at| *at > now)
     }

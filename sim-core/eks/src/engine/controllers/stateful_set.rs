@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 
 /// The state of a pod that a StatefulSet sync reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Member {
+pub struct StatefulPod {
     /// Whether the pod has been Ready for `minReadySeconds`.
     pub is_ready: bool,
     /// Whether the pod has a deletion timestamp.
@@ -26,7 +26,7 @@ pub struct Member {
     pub revision: u32,
 }
 
-impl Member {
+impl StatefulPod {
     fn is_healthy(self) -> bool {
         self.is_ready && !self.is_terminating
     }
@@ -45,7 +45,7 @@ pub enum Action {
 
 /// The loss of an ordinal's pod.
 #[derive(Clone, Copy, Debug)]
-pub struct Loss {
+pub struct PodLoss {
     /// The time of the loss.
     pub since: SimTime,
     /// The cause of the loss.
@@ -58,12 +58,12 @@ pub struct StatefulSet {
     /// The workload that its pods belong to.
     pub deployment: WorkloadId,
     is_parallel: bool,
-    wanted: u32,
+    desired: u32,
     /// The pod of each ordinal, while its object exists.
-    places: Vec<Option<PodId>>,
+    pods_by_ordinal: Vec<Option<PodId>>,
     ordinals: BTreeMap<PodId, u32>,
     /// The ordinals that lost their pod and have no Ready replacement yet.
-    losses: BTreeMap<u32, Loss>,
+    losses: BTreeMap<u32, PodLoss>,
     revision: u32,
     rollout_since: Option<SimTime>,
     /// Ordinals below it keep the first template.
@@ -76,12 +76,12 @@ pub struct StatefulSet {
 impl StatefulSet {
     /// Creates a StatefulSet without pods.
     pub fn new(deployment: WorkloadId, desired: u32, is_parallel: bool) -> Self {
-        let (places, ordinals, losses) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
+        let (pods_by_ordinal, ordinals, losses) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
         StatefulSet {
             deployment,
             is_parallel,
-            wanted: desired,
-            places,
+            desired,
+            pods_by_ordinal,
             ordinals,
             losses,
             revision: 0,
@@ -94,7 +94,7 @@ impl StatefulSet {
 
     /// Sets the desired replicas.
     pub fn want(&mut self, desired: u32) {
-        self.wanted = desired;
+        self.desired = desired;
     }
 
     /// Returns the update revision.
@@ -103,12 +103,12 @@ impl StatefulSet {
     }
 
     /// Returns the revision of a new pod with this ordinal (`newVersionedStatefulSetPod`).
-    pub(crate) fn revision_at(&self, ordinal: u32) -> u32 {
+    pub(super) fn revision_at(&self, ordinal: u32) -> u32 {
         if ordinal < self.partition { 0 } else { self.revision }
     }
 
     /// Sets the `updateStrategy`.
-    pub(crate) fn set_strategy(&mut self, rollout: &Rollout) {
+    pub(super) fn set_strategy(&mut self, rollout: &Rollout) {
         (self.partition, self.updates_on_delete) = (rollout.partition, rollout.strategy == UpdateStrategy::OnDelete);
         self.max_unavailable = rollout.max_unavailable;
     }
@@ -126,23 +126,23 @@ impl StatefulSet {
 
     /// Returns the lowest desired ordinal without a pod.
     pub fn lacks(&self) -> Option<u32> {
-        (0..self.wanted).find(|ordinal| self.pod_at(*ordinal).is_none())
+        (0..self.desired).find(|ordinal| self.pod_at(*ordinal).is_none())
     }
 
     /// Assigns a new pod to an ordinal.
     pub fn gains(&mut self, ordinal: u32, pod: PodId) {
         let index = ordinal as usize;
-        if self.places.len() <= index {
-            self.places.resize(index + 1, None);
+        if self.pods_by_ordinal.len() <= index {
+            self.pods_by_ordinal.resize(index + 1, None);
         }
-        self.places[index] = Some(pod);
+        self.pods_by_ordinal[index] = Some(pod);
         self.ordinals.insert(pod, ordinal);
     }
 
     /// Frees the ordinal of a pod whose object was removed.
     pub fn loses(&mut self, pod: PodId) {
         if let Some(ordinal) = self.ordinals.remove(&pod) {
-            self.places[ordinal as usize] = None;
+            self.pods_by_ordinal[ordinal as usize] = None;
         }
     }
 
@@ -153,24 +153,24 @@ impl StatefulSet {
 
     /// Returns the pods in ordinal order.
     pub fn pods(&self) -> impl Iterator<Item = PodId> + '_ {
-        self.places.iter().flatten().copied()
+        self.pods_by_ordinal.iter().flatten().copied()
     }
 
     /// Records the loss of a pod, unless its ordinal already has one recorded.
     pub fn misses(&mut self, pod: PodId, since: SimTime, cause: Cause) {
-        if let Some(ordinal) = self.ordinal_of(pod).filter(|ordinal| *ordinal < self.wanted) {
-            self.losses.entry(ordinal).or_insert(Loss { since, cause });
+        if let Some(ordinal) = self.ordinal_of(pod).filter(|ordinal| *ordinal < self.desired) {
+            self.losses.entry(ordinal).or_insert(PodLoss { since, cause });
         }
     }
 
     /// Removes and returns the recorded loss of an ordinal whose pod is Ready again.
-    pub fn is_back(&mut self, ordinal: u32) -> Option<Loss> {
+    pub fn is_back(&mut self, ordinal: u32) -> Option<PodLoss> {
         self.losses.remove(&ordinal)
     }
 
     /// Ends the update if all pods are Ready and those from the partition on have the update revision. Returns its
     /// start time, once.
-    pub fn rollout_ends(&mut self, member_of: impl Fn(PodId) -> Member) -> Option<SimTime> {
+    pub fn rollout_ends(&mut self, member_of: impl Fn(PodId) -> StatefulPod) -> Option<SimTime> {
         self.rollout_since?;
         let is_done = |(pod, ordinal): (&PodId, &u32)| {
             member_of(*pod).is_healthy() && member_of(*pod).revision >= self.revision_at(*ordinal)
@@ -180,15 +180,15 @@ impl StatefulSet {
     }
 
     /// Decides what a sync does. `member_of` returns the state of a pod.
-    pub fn sync(&self, member_of: impl Fn(PodId) -> Member) -> Action {
+    pub fn sync(&self, member_of: impl Fn(PodId) -> StatefulPod) -> Action {
         match self.is_parallel {
             true => self.sync_in_parallel(&member_of),
             false => self.sync_in_order(&member_of),
         }
     }
 
-    fn sync_in_parallel(&self, member_of: &impl Fn(PodId) -> Member) -> Action {
-        let missing = (0..self.wanted).filter(|ordinal| self.pod_at(*ordinal).is_none()).count() as u32;
+    fn sync_in_parallel(&self, member_of: &impl Fn(PodId) -> StatefulPod) -> Action {
+        let missing = (0..self.desired).filter(|ordinal| self.pod_at(*ordinal).is_none()).count() as u32;
         if missing > 0 {
             return Action::Create(missing);
         }
@@ -196,8 +196,8 @@ impl StatefulSet {
         if condemned.is_empty() { self.update(member_of) } else { Action::Delete(condemned) }
     }
 
-    fn sync_in_order(&self, member_of: &impl Fn(PodId) -> Member) -> Action {
-        for ordinal in 0..self.wanted {
+    fn sync_in_order(&self, member_of: &impl Fn(PodId) -> StatefulPod) -> Action {
+        for ordinal in 0..self.desired {
             match self.pod_at(ordinal) {
                 None => return Action::Create(1),
                 Some(pod) if !member_of(pod).is_healthy() => return Action::Nothing,
@@ -215,14 +215,14 @@ impl StatefulSet {
     }
 
     /// Returns the next step of a rolling update.
-    fn update(&self, member_of: &impl Fn(PodId) -> Member) -> Action {
+    fn update(&self, member_of: &impl Fn(PodId) -> StatefulPod) -> Action {
         if self.updates_on_delete {
             return Action::Nothing;
         }
         if let Some(limit) = self.max_unavailable {
             return self.update_in_batches(limit, member_of);
         }
-        for pod in (self.partition..self.wanted).rev().filter_map(|ordinal| self.pod_at(ordinal)) {
+        for pod in (self.partition..self.desired).rev().filter_map(|ordinal| self.pod_at(ordinal)) {
             let member = member_of(pod);
             if member.revision != self.revision && !member.is_terminating {
                 return Action::Delete(vec![pod]);
@@ -237,13 +237,13 @@ impl StatefulSet {
     /// Returns the next step of a rolling update with `maxUnavailable` (`updateStatefulSetAfterInvariantEstablished`).
     ///
     /// With `OrderedReady`, a sync gets here only while all pods are available, so each batch waits for the one before.
-    fn update_in_batches(&self, limit: Amount, member_of: &impl Fn(PodId) -> Member) -> Action {
+    fn update_in_batches(&self, limit: Amount, member_of: &impl Fn(PodId) -> StatefulPod) -> Action {
         // `getStatefulSetMaxUnavailable` rounds down, but allows at least one pod.
-        let limit = limit.scaled(self.wanted, f64::floor).max(1) as usize;
+        let limit = limit.scaled(self.desired, f64::floor).max(1) as usize;
         // Pods below the partition count too.
-        let replicas = (0..self.wanted).filter_map(|ordinal| self.pod_at(ordinal));
+        let replicas = (0..self.desired).filter_map(|ordinal| self.pod_at(ordinal));
         let unavailable = replicas.filter(|pod| !member_of(*pod).is_healthy()).count();
-        let outdated = (self.partition..self.wanted).rev().filter_map(|ordinal| self.pod_at(ordinal)).filter(|pod| {
+        let outdated = (self.partition..self.desired).rev().filter_map(|ordinal| self.pod_at(ordinal)).filter(|pod| {
             let member = member_of(*pod);
             member.revision != self.revision && !member.is_terminating
         });
@@ -255,11 +255,11 @@ impl StatefulSet {
 
     /// Returns the pods beyond the desired replicas, highest ordinal first.
     fn condemned(&self) -> impl Iterator<Item = PodId> + '_ {
-        self.places.iter().skip(self.wanted as usize).rev().flatten().copied()
+        self.pods_by_ordinal.iter().skip(self.desired as usize).rev().flatten().copied()
     }
 
     fn pod_at(&self, ordinal: u32) -> Option<PodId> {
-        self.places.get(ordinal as usize).copied().flatten()
+        self.pods_by_ordinal.get(ordinal as usize).copied().flatten()
     }
 }
 
@@ -267,9 +267,9 @@ impl StatefulSet {
 mod tests {
     use super::*;
 
-    const HEALTHY: Member = Member { is_ready: true, is_terminating: false, revision: 0 };
-    const STARTING: Member = Member { is_ready: false, ..HEALTHY };
-    const TERMINATING: Member = Member { is_terminating: true, ..HEALTHY };
+    const HEALTHY: StatefulPod = StatefulPod { is_ready: true, is_terminating: false, revision: 0 };
+    const STARTING: StatefulPod = StatefulPod { is_ready: false, ..HEALTHY };
+    const TERMINATING: StatefulPod = StatefulPod { is_terminating: true, ..HEALTHY };
 
     /// Returns a StatefulSet whose first ordinals have pods 0, 1 and so on.
     fn with_pods(pods: u32, desired: u32, is_parallel: bool) -> StatefulSet {
@@ -279,7 +279,7 @@ mod tests {
     }
 
     /// Returns a lookup in which all pods but one are healthy.
-    fn but(exception: u32, member: Member) -> impl Fn(PodId) -> Member {
+    fn healthy_except(exception: u32, member: StatefulPod) -> impl Fn(PodId) -> StatefulPod {
         move |pod| if pod == PodId(exception) { member } else { HEALTHY }
     }
 
@@ -288,8 +288,12 @@ mod tests {
         let set = with_pods(2, 4, false);
         assert_eq!(set.sync(|_| HEALTHY), Action::Create(1));
         for waiting in [STARTING, TERMINATING] {
-            assert_eq!(set.sync(but(0, waiting)), Action::Nothing);
-            assert_eq!(with_pods(2, 4, true).sync(but(0, waiting)), Action::Create(2), "Parallel does not wait");
+            assert_eq!(set.sync(healthy_except(0, waiting)), Action::Nothing);
+            assert_eq!(
+                with_pods(2, 4, true).sync(healthy_except(0, waiting)),
+                Action::Create(2),
+                "Parallel does not wait"
+            );
         }
     }
 
@@ -297,7 +301,7 @@ mod tests {
     fn terminating_pod_holds_its_ordinal() {
         for is_parallel in [false, true] {
             let mut set = with_pods(3, 3, is_parallel);
-            assert_eq!(set.sync(but(1, TERMINATING)), Action::Nothing);
+            assert_eq!(set.sync(healthy_except(1, TERMINATING)), Action::Nothing);
             set.loses(PodId(1));
             assert_eq!((set.lacks(), set.sync(|_| HEALTHY)), (Some(1), Action::Create(1)));
             set.gains(1, PodId(9));
@@ -309,12 +313,12 @@ mod tests {
     fn scale_down_deletes_highest_ordinal_first() {
         let mut set = with_pods(5, 2, false);
         assert_eq!(set.sync(|_| HEALTHY), Action::Delete(vec![PodId(4)]));
-        assert_eq!(set.sync(but(4, TERMINATING)), Action::Nothing);
+        assert_eq!(set.sync(healthy_except(4, TERMINATING)), Action::Nothing);
         set.loses(PodId(4));
         assert_eq!(set.sync(|_| HEALTHY), Action::Delete(vec![PodId(3)]));
-        assert_eq!(set.sync(but(2, STARTING)), Action::Nothing, "a lower ordinal is unhealthy");
+        assert_eq!(set.sync(healthy_except(2, STARTING)), Action::Nothing, "a lower ordinal is unhealthy");
         assert_eq!(
-            set.sync(but(3, STARTING)),
+            set.sync(healthy_except(3, STARTING)),
             Action::Delete(vec![PodId(3)]),
             "the unhealthy pod is the one to delete"
         );
@@ -331,10 +335,10 @@ mod tests {
             set.loses(PodId(2));
             assert_eq!(set.sync(|_| HEALTHY), Action::Create(1));
             set.gains(2, PodId(7));
-            let new = |is_ready| Member { is_ready, is_terminating: false, revision: 1 };
-            assert_eq!(set.sync(but(7, new(false))), Action::Nothing, "the new one is not Ready yet");
-            assert_eq!(set.sync(but(7, new(true))), Action::Delete(vec![PodId(1)]));
-            assert_eq!(set.rollout_ends(but(7, new(true))), None);
+            let new = |is_ready| StatefulPod { is_ready, is_terminating: false, revision: 1 };
+            assert_eq!(set.sync(healthy_except(7, new(false))), Action::Nothing, "the new one is not Ready yet");
+            assert_eq!(set.sync(healthy_except(7, new(true))), Action::Delete(vec![PodId(1)]));
+            assert_eq!(set.rollout_ends(healthy_except(7, new(true))), None);
             assert_eq!(set.rollout_ends(|_| new(true)), Some(SimTime::ZERO));
             assert_eq!(set.rollout_ends(|_| new(true)), None, "the end is reported once");
         }
@@ -366,21 +370,21 @@ mod tests {
     #[test]
     fn max_unavailable_stops_at_the_partition_but_counts_the_pods_below_it() {
         assert_eq!(updating(Amount::Pods(3), 4, false).sync(|_| HEALTHY), delete(&[5, 4]));
-        assert_eq!(updating(Amount::Pods(2), 2, true).sync(but(0, STARTING)), delete(&[5]));
-        assert_eq!(updating(Amount::Pods(1), 2, true).sync(but(0, STARTING)), Action::Nothing);
+        assert_eq!(updating(Amount::Pods(2), 2, true).sync(healthy_except(0, STARTING)), delete(&[5]));
+        assert_eq!(updating(Amount::Pods(1), 2, true).sync(healthy_except(0, STARTING)), Action::Nothing);
     }
 
     #[test]
     fn ordered_ready_waits_for_the_whole_batch_and_parallel_does_not() {
-        for unavailable in [Member { revision: 1, ..STARTING }, TERMINATING] {
-            assert_eq!(updating(Amount::Pods(3), 0, false).sync(but(5, unavailable)), Action::Nothing);
-            assert_eq!(updating(Amount::Pods(3), 0, true).sync(but(5, unavailable)), delete(&[4, 3]));
+        for unavailable in [StatefulPod { revision: 1, ..STARTING }, TERMINATING] {
+            assert_eq!(updating(Amount::Pods(3), 0, false).sync(healthy_except(5, unavailable)), Action::Nothing);
+            assert_eq!(updating(Amount::Pods(3), 0, true).sync(healthy_except(5, unavailable)), delete(&[4, 3]));
         }
     }
 
     #[test]
     fn parallel_update_replaces_unavailable_old_pods_first() {
-        assert_eq!(updating(Amount::Pods(2), 0, true).sync(but(1, STARTING)), delete(&[1, 5]));
+        assert_eq!(updating(Amount::Pods(2), 0, true).sync(healthy_except(1, STARTING)), delete(&[1, 5]));
         assert_eq!(updating(Amount::Pods(1), 0, true).sync(|_| STARTING), delete(&[5, 4, 3, 2, 1, 0]));
     }
 }

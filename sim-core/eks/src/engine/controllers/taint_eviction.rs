@@ -12,9 +12,9 @@ use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub(crate) const NOT_READY: &str = "node.kubernetes.io/not-ready";
-pub(crate) const UNREACHABLE: &str = "node.kubernetes.io/unreachable";
-pub(crate) const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";
+pub(super) const NOT_READY: &str = "node.kubernetes.io/not-ready";
+pub(super) const UNREACHABLE: &str = "node.kubernetes.io/unreachable";
+pub(super) const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";
 
 /// A toleration with its `tolerationSeconds`, or `None` for no time limit.
 type PodToleration = (Toleration, Option<SimDuration>);
@@ -45,23 +45,23 @@ pub(crate) struct TaintEviction {
 }
 
 impl TaintEviction {
-    pub(crate) fn new(model: &Model) -> Self {
+    pub(super) fn new(model: &Model) -> Self {
         let tolerations = Spec::of(model).workloads().map(|workload| workload.admitted_tolerations()).collect();
         TaintEviction { tolerations, taints: BTreeMap::new(), due: BTreeMap::new() }
     }
 
     /// Adds a custom taint. One that is added twice has to be removed twice.
-    pub(crate) fn add(&mut self, node: NodeId, taint: Taint, cause: Cause) {
+    pub(super) fn add(&mut self, node: NodeId, taint: Taint, cause: Cause) {
         if taint.effect == TaintEffect::NoExecute {
             self.taints.entry(node).or_default().push((taint, Origin::Custom(cause)));
         }
     }
 
-    pub(crate) fn add_built_in(&mut self, node: NodeId, key: &str) {
+    pub(super) fn add_built_in(&mut self, node: NodeId, key: &str) {
         self.taints.entry(node).or_default().push((built_in_taint(key), Origin::BuiltIn));
     }
 
-    pub(crate) fn remove(&mut self, node: NodeId, taint: &Taint) {
+    pub(super) fn remove(&mut self, node: NodeId, taint: &Taint) {
         let Some(taints) = self.taints.get_mut(&node) else { return };
         if let Some(at) = taints.iter().position(|(existing, origin)| existing == taint && *origin != Origin::BuiltIn) {
             taints.remove(at);
@@ -69,19 +69,19 @@ impl TaintEviction {
     }
 
     /// Removes a taint that Kubernetes itself has set, but not a custom one with the same key.
-    pub(crate) fn remove_built_in(&mut self, node: NodeId, key: &str) {
+    pub(super) fn remove_built_in(&mut self, node: NodeId, key: &str) {
         if let Some(taints) = self.taints.get_mut(&node) {
             taints.retain(|(taint, origin)| taint.key != key || *origin != Origin::BuiltIn);
         }
     }
 
     /// Returns the taints that were added to a node during the run.
-    pub(crate) fn taints_of(&self, node: NodeId) -> impl Iterator<Item = &Taint> {
+    fn taints_of(&self, node: NodeId) -> impl Iterator<Item = &Taint> {
         self.taints.get(&node).into_iter().flatten().map(|(taint, _)| taint)
     }
 
     /// The event that set the latest custom taint of a node.
-    pub(crate) fn cause_on(&self, node: NodeId) -> Cause {
+    pub(super) fn cause_on(&self, node: NodeId) -> Cause {
         self.taints.get(&node)?.iter().rev().find_map(|(_, origin)| match origin {
             Origin::Custom(cause) => *cause,
             Origin::BuiltIn => None,
@@ -89,12 +89,12 @@ impl TaintEviction {
     }
 
     /// Returns how long a workload's pods stay on a node with these taints, or `None` if they are never evicted.
-    pub(crate) fn tolerated_for(&self, workload: WorkloadId, taints: &[Taint]) -> Option<SimDuration> {
+    pub(super) fn tolerated_for(&self, workload: WorkloadId, taints: &[Taint]) -> Option<SimDuration> {
         tolerated_for(&self.tolerations[workload.index()], taints)
     }
 
     /// The shortest and longest time for which any workload tolerates a built-in taint, among those with a time limit.
-    pub(crate) fn toleration_range(&self, key: &str) -> Option<(SimDuration, SimDuration)> {
+    fn toleration_range(&self, key: &str) -> Option<(SimDuration, SimDuration)> {
         let taints = [built_in_taint(key)];
         let workloads = (0..self.tolerations.len() as u32).map(WorkloadId);
         let durations = workloads.filter_map(|workload| self.tolerated_for(workload, &taints));
@@ -103,7 +103,7 @@ impl TaintEviction {
 
     /// Schedules the deletion of a pod, unless it is already scheduled: upstream keeps the first time, even if a later
     /// taint is tolerated for less. Returns whether the time is new.
-    pub(crate) fn schedule(&mut self, now: SimTime, node: NodeId, pod: PodId, at: SimTime) -> bool {
+    pub(super) fn schedule(&mut self, now: SimTime, node: NodeId, pod: PodId, at: SimTime) -> bool {
         let timer = Timer { created: now, fires: at };
         let is_new = self.due.get(&(node, pod)).is_none_or(|earlier| earlier.created == now && *earlier != timer);
         if is_new {
@@ -112,19 +112,19 @@ impl TaintEviction {
         is_new
     }
 
-    pub(crate) fn cancel(&mut self, node: NodeId, pod: PodId) {
+    pub(super) fn cancel(&mut self, node: NodeId, pod: PodId) {
         self.due.remove(&(node, pod));
     }
 
     /// Cancels all deletions on a node.
-    pub(crate) fn cancel_on(&mut self, node: NodeId) {
+    pub(super) fn cancel_on(&mut self, node: NodeId) {
         while let Some((&key, _)) = self.due.range((node, PodId(0))..=(node, PodId(u32::MAX))).next() {
             self.due.remove(&key);
         }
     }
 
     /// Removes and returns the pods of a node whose deletion is due.
-    pub(crate) fn take_due(&mut self, now: SimTime, node: NodeId) -> Vec<PodId> {
+    pub(super) fn take_due(&mut self, now: SimTime, node: NodeId) -> Vec<PodId> {
         let on_node = self.due.range((node, PodId(0))..=(node, PodId(u32::MAX)));
         let pods: Vec<PodId> = on_node.filter(|(_, timer)| timer.fires <= now).map(|((_, pod), _)| *pod).collect();
         pods.iter().for_each(|pod| self.cancel(node, *pod));
@@ -132,7 +132,7 @@ impl TaintEviction {
     }
 
     /// Returns all NoExecute taints of a node: its group's, those of a cluster dump, and those added during the run.
-    pub(crate) fn no_execute_taints(&self, model: &Model, cluster: &ClusterState, node: NodeId) -> Vec<Taint> {
+    pub(super) fn no_execute_taints(&self, model: &Model, cluster: &ClusterState, node: NodeId) -> Vec<Taint> {
         let group = model.cluster.node_groups.get(cluster.nodes[node.index()].group.index());
         let of_group = group.into_iter().flat_map(|group| &group.taints);
         let observed = cluster.observed_index(node).into_iter().flat_map(|index| &model.objects.nodes[index].taints);
@@ -141,7 +141,7 @@ impl TaintEviction {
     }
 
     /// Describes when pods are evicted for a built-in taint: after `5m`, or `30s to 5m` if workloads differ.
-    pub(crate) fn describe_evictions(&self, key: &str) -> String {
+    pub(super) fn describe_evictions(&self, key: &str) -> String {
         match self.toleration_range(key) {
             Some((shortest, longest)) if shortest == longest => format!("its pods are evicted after {shortest}"),
             Some((shortest, longest)) => format!("its pods are evicted after {shortest} to {longest}"),

@@ -49,7 +49,7 @@ pub enum Reconciliation {
 
 /// The node state that the attach-detach controller reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Host {
+pub struct NodeHealth {
     /// Whether the Node exists and is Ready.
     pub is_ready: bool,
     /// Whether the node is tainted out-of-service.
@@ -89,7 +89,7 @@ pub struct Volume {
     pub story: Cause,
     /// The time at which the controller first tried to detach the volume.
     detach_since: Option<SimTime>,
-    life: u32,
+    generation: u32,
     draws: u32,
 }
 
@@ -111,7 +111,7 @@ impl Volume {
             in_use: Vec::new(),
             story: None,
             detach_since: None,
-            life: 0,
+            generation: 0,
             draws: 0,
         }
     }
@@ -124,18 +124,18 @@ impl Volume {
     }
 
     /// Returns the pods that claim the volume, oldest first.
-    pub(crate) fn pods(&self) -> &[PodId] {
+    pub(super) fn pods(&self) -> &[PodId] {
         &self.pods
     }
 
     /// Returns the size in GiB, if the volume belongs to a named claim.
-    pub(crate) fn shared_gib(&self) -> Option<u64> {
+    pub(super) fn shared_gib(&self) -> Option<u64> {
         self.shared_gib
     }
 
     /// Returns the generation of the mount. Events of earlier generations are stale.
     pub fn life(&self) -> u32 {
-        self.life
+        self.generation
     }
 
     /// Returns the ordinal of the volume's next random draw.
@@ -161,7 +161,7 @@ impl Volume {
         &mut self,
         now: SimTime,
         desired: Option<NodeId>,
-        host: impl Fn(NodeId) -> Host,
+        host: impl Fn(NodeId) -> NodeHealth,
         max_unmount_wait: SimDuration,
     ) -> Reconciliation {
         match (self.attachment, desired) {
@@ -195,12 +195,12 @@ impl Volume {
     }
 
     /// Returns the pods on a node that claim the volume.
-    pub(crate) fn pods_on(&self, pods: &Pods, node: NodeId) -> Vec<PodId> {
+    pub(super) fn pods_on(&self, pods: &Pods, node: NodeId) -> Vec<PodId> {
         self.bound_pods(pods).filter(|(_, at)| *at == node).map(|(pod, _)| pod).collect()
     }
 
     /// Returns the node that the volume should be attached to. It stays on its node while a pod there claims it.
-    pub(crate) fn desired_node(&self, pods: &Pods) -> Option<NodeId> {
+    pub(super) fn desired_node(&self, pods: &Pods) -> Option<NodeId> {
         let current = match self.attachment {
             Attachment::Attaching(node) | Attachment::Attached(node) => Some(node),
             Attachment::Detached | Attachment::Detaching(_) => None,
@@ -210,7 +210,7 @@ impl Volume {
     }
 
     /// Returns the name of the claiming workload or StatefulSet pod, for messages.
-    pub(crate) fn name(&self, model: &Model) -> String {
+    pub(super) fn name(&self, model: &Model) -> String {
         let workload = model.workload_name(self.deployment.index());
         if self.shared_gib().is_some() { workload.to_owned() } else { format!("{workload}-{}", self.ordinal) }
     }
@@ -220,12 +220,12 @@ impl Volume {
 #[derive(Clone, Debug, Default)]
 pub struct Volumes {
     table: Vec<Volume>,
-    of_pods: BTreeMap<PodId, VolumeId>,
-    of_claims: BTreeMap<(WorkloadId, u32), VolumeId>,
+    by_pod: BTreeMap<PodId, VolumeId>,
+    by_ordinal: BTreeMap<(WorkloadId, u32), VolumeId>,
     /// The volume that all pods of a workload share.
-    of_workloads: BTreeMap<WorkloadId, VolumeId>,
+    by_workload: BTreeMap<WorkloadId, VolumeId>,
     /// Changes of `volumesInUse` that kubelets have not reported yet.
-    untold: BTreeSet<(NodeId, VolumeId)>,
+    unreported: BTreeSet<(NodeId, VolumeId)>,
 }
 
 impl Volumes {
@@ -251,7 +251,7 @@ impl Volumes {
 
     /// Returns the volume that a pod claims.
     pub fn of(&self, pod: PodId) -> Option<VolumeId> {
-        if self.is_empty() { None } else { self.of_pods.get(&pod).copied() }
+        if self.is_empty() { None } else { self.by_pod.get(&pod).copied() }
     }
 
     /// Assigns a new StatefulSet pod the volume of its ordinal, which is added if there is none yet.
@@ -263,13 +263,13 @@ impl Volumes {
 
     /// Assigns a new pod the volume that its workload shares, unless the pod has its own.
     pub(crate) fn claim_shared(&mut self, workload: WorkloadId, pod: PodId) {
-        if let Some(id) = self.of_workloads.get(&workload).copied().filter(|_| self.of(pod).is_none()) {
+        if let Some(id) = self.by_workload.get(&workload).copied().filter(|_| self.of(pod).is_none()) {
             self.add_pod(id, pod);
         }
     }
 
     fn of_ordinal(&mut self, deployment: WorkloadId, ordinal: u32) -> VolumeId {
-        *self.of_claims.entry((deployment, ordinal)).or_insert_with(|| {
+        *self.by_ordinal.entry((deployment, ordinal)).or_insert_with(|| {
             self.table.push(Volume::new(deployment, ordinal));
             VolumeId(self.table.len() as u32 - 1)
         })
@@ -279,12 +279,12 @@ impl Volumes {
         let volume = &mut self.table[id.index()];
         volume.pod = Some(pod);
         volume.pods.push(pod);
-        self.of_pods.insert(pod, id);
+        self.by_pod.insert(pod, id);
     }
 
     /// Releases the claim of a removed pod, and returns its volume.
     pub fn is_released(&mut self, pod: PodId) -> Option<VolumeId> {
-        let id = self.of_pods.remove(&pod)?;
+        let id = self.by_pod.remove(&pod)?;
         let volume = &mut self.table[id.index()];
         volume.pods.retain(|other| *other != pod);
         volume.pod = volume.pods.last().copied();
@@ -300,7 +300,7 @@ impl Volumes {
     pub fn is_wanted(&mut self, id: VolumeId, node: NodeId) -> bool {
         let is_new = self.table[id.index()].kubelet.replace(node) != Some(node);
         if is_new {
-            self.untold.insert((node, id));
+            self.unreported.insert((node, id));
         }
         is_new
     }
@@ -310,9 +310,9 @@ impl Volumes {
     pub fn is_let_go(&mut self, id: VolumeId) {
         let volume = &mut self.table[id.index()];
         (volume.is_mounted, volume.turns) = (false, false);
-        volume.life += 1;
+        volume.generation += 1;
         if let Some(node) = volume.kubelet.take() {
-            self.untold.insert((node, id));
+            self.unreported.insert((node, id));
         }
     }
 
@@ -329,9 +329,9 @@ impl Volumes {
     /// Applies the `volumesInUse` of a committed node status, and returns the volumes whose entry changed.
     pub fn are_told(&mut self, node: NodeId) -> Vec<VolumeId> {
         let all = (node, VolumeId(0))..=(node, VolumeId(u32::MAX));
-        let changed: Vec<VolumeId> = self.untold.range(all).map(|(_, id)| *id).collect();
+        let changed: Vec<VolumeId> = self.unreported.range(all).map(|(_, id)| *id).collect();
         for id in &changed {
-            self.untold.remove(&(node, *id));
+            self.unreported.remove(&(node, *id));
             let volume = &mut self.table[id.index()];
             volume.in_use.retain(|other| *other != node);
             if volume.kubelet == Some(node) {
@@ -358,29 +358,29 @@ impl Volumes {
 mod tests {
     use super::*;
 
-    const PATIENCE: SimDuration = SimDuration::from_secs(360);
-    const READY: Host = Host { is_ready: true, is_out_of_service: false };
-    const DEAD: Host = Host { is_ready: false, is_out_of_service: false };
-    const OUT: Host = Host { is_ready: false, is_out_of_service: true };
+    const MAX_UNMOUNT_WAIT: SimDuration = SimDuration::from_secs(360);
+    const READY: NodeHealth = NodeHealth { is_ready: true, is_out_of_service: false };
+    const DEAD: NodeHealth = NodeHealth { is_ready: false, is_out_of_service: false };
+    const OUT_OF_SERVICE: NodeHealth = NodeHealth { is_ready: false, is_out_of_service: true };
 
     fn at(seconds: u64) -> SimTime {
         SimTime::ZERO + SimDuration::from_secs(seconds)
     }
 
-    fn used() -> (Volumes, VolumeId) {
+    fn volume_in_use() -> (Volumes, VolumeId) {
         let mut volumes = Volumes::default();
         let id = volumes.is_claimed(WorkloadId(0), 0, PodId(5));
         volumes.at_mut(id).is_used_from_the_start(NodeId(1), ZoneId(0));
         (volumes, id)
     }
 
-    fn reconcile(volumes: &mut Volumes, id: VolumeId, seconds: u64, host: Host) -> Reconciliation {
-        volumes.at_mut(id).reconcile(at(seconds), None, |_| host, PATIENCE)
+    fn reconcile(volumes: &mut Volumes, id: VolumeId, seconds: u64, host: NodeHealth) -> Reconciliation {
+        volumes.at_mut(id).reconcile(at(seconds), None, |_| host, MAX_UNMOUNT_WAIT)
     }
 
     #[test]
     fn volume_is_detached_once_its_node_reports_the_unmount() {
-        let (mut volumes, id) = used();
+        let (mut volumes, id) = volume_in_use();
         assert_eq!(reconcile(&mut volumes, id, 10, READY), Reconciliation::Wait(NodeId(1), at(370)));
         assert_eq!(
             reconcile(&mut volumes, id, 900, READY),
@@ -399,12 +399,12 @@ mod tests {
 
     #[test]
     fn force_detach_waits_for_a_dead_node_unless_it_is_out_of_service() {
-        let (mut volumes, id) = used();
+        let (mut volumes, id) = volume_in_use();
         volumes.is_let_go(id); // The node is dead and cannot report this.
         assert_eq!(reconcile(&mut volumes, id, 10, DEAD), Reconciliation::Wait(NodeId(1), at(370)));
         assert_eq!(reconcile(&mut volumes, id, 369, DEAD), Reconciliation::Wait(NodeId(1), at(370)));
         assert_eq!(reconcile(&mut volumes, id, 370, DEAD), Reconciliation::Detach(NodeId(1), true));
-        assert_eq!(reconcile(&mut volumes, id, 11, OUT), Reconciliation::Detach(NodeId(1), true));
+        assert_eq!(reconcile(&mut volumes, id, 11, OUT_OF_SERVICE), Reconciliation::Detach(NodeId(1), true));
         volumes.is_wanted(id, NodeId(2));
         volumes.are_told(NodeId(2));
         assert_eq!(
@@ -418,16 +418,16 @@ mod tests {
 
     #[test]
     fn pod_on_the_same_node_cancels_the_detach_timer() {
-        let (mut volumes, id) = used();
+        let (mut volumes, id) = volume_in_use();
         reconcile(&mut volumes, id, 10, DEAD);
-        let back = volumes.at_mut(id).reconcile(at(20), Some(NodeId(1)), |_| READY, PATIENCE);
+        let back = volumes.at_mut(id).reconcile(at(20), Some(NodeId(1)), |_| READY, MAX_UNMOUNT_WAIT);
         assert_eq!(back, Reconciliation::Content);
         assert_eq!(reconcile(&mut volumes, id, 30, DEAD), Reconciliation::Wait(NodeId(1), at(390)));
     }
 
     #[test]
     fn replacement_pod_gets_the_volume_of_its_ordinal() {
-        let (mut volumes, id) = used();
+        let (mut volumes, id) = volume_in_use();
         assert_eq!(volumes.is_released(PodId(5)), Some(id));
         assert_eq!((volumes.of(PodId(5)), volumes.at(id).pod), (None, None));
         assert_eq!(volumes.is_claimed(WorkloadId(0), 0, PodId(8)), id);
@@ -440,7 +440,8 @@ mod tests {
     fn mount_requires_node_status_to_list_the_volume_as_attached_and_in_use() {
         let mut volumes = Volumes::default();
         let id = volumes.is_claimed(WorkloadId(0), 0, PodId(5));
-        let attach = |volumes: &mut Volumes| volumes.at_mut(id).reconcile(at(0), Some(NodeId(1)), |_| READY, PATIENCE);
+        let attach =
+            |volumes: &mut Volumes| volumes.at_mut(id).reconcile(at(0), Some(NodeId(1)), |_| READY, MAX_UNMOUNT_WAIT);
         assert_eq!(attach(&mut volumes), Reconciliation::Content);
         volumes.at_mut(id).exists = true;
         assert_eq!(attach(&mut volumes), Reconciliation::Attach(NodeId(1)));

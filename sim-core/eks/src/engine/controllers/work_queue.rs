@@ -17,16 +17,16 @@ enum Phase {
     /// The key waits for a worker.
     Queued,
     /// A worker is syncing the key.
-    Synced,
+    Processing,
     /// A worker is syncing the key, and it has been added again since.
-    SyncedDirty,
+    ProcessingDirty,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Key {
     phase: Phase,
     /// Whether a watch event for the key is in flight.
-    is_announced: bool,
+    has_event_in_flight: bool,
     failures: u8,
     draws: u32,
 }
@@ -54,7 +54,7 @@ impl WorkQueue {
 
     /// Marks a watch event for a key as in flight. Returns `false` if one already is.
     pub fn announce(&mut self, key: u32) -> bool {
-        !std::mem::replace(&mut self.key(key).is_announced, true)
+        !std::mem::replace(&mut self.key(key).has_event_in_flight, true)
     }
 
     /// Returns the ordinal of a key's next random draw.
@@ -67,11 +67,11 @@ impl WorkQueue {
     /// Adds a key.
     pub fn add(&mut self, key: u32) {
         let state = self.key(key);
-        state.is_announced = false;
+        state.has_event_in_flight = false;
         match state.phase {
             Phase::Idle => self.enqueue(key),
-            Phase::Synced => state.phase = Phase::SyncedDirty,
-            Phase::Queued | Phase::SyncedDirty => {}
+            Phase::Processing => state.phase = Phase::ProcessingDirty,
+            Phase::Queued | Phase::ProcessingDirty => {}
         }
     }
 
@@ -83,7 +83,7 @@ impl WorkQueue {
         let key = self.waiting.pop_front()?;
         self.busy += 1;
         self.synced += 1;
-        self.key(key).phase = Phase::Synced;
+        self.key(key).phase = Phase::Processing;
         Some(key)
     }
 
@@ -92,7 +92,7 @@ impl WorkQueue {
         self.busy -= 1;
         let (base, max) = (self.base, self.max);
         let state = self.key(key);
-        let is_dirty = state.phase == Phase::SyncedDirty;
+        let is_dirty = state.phase == Phase::ProcessingDirty;
         state.phase = Phase::Idle;
         let failures = state.failures;
         state.failures = if succeeded { 0 } else { failures.saturating_add(1) };

@@ -14,7 +14,7 @@ use crate::engine::cluster::node::Ready;
 use crate::engine::cluster::pod::{Object, Pod};
 use crate::engine::creation::handlers::task_runner::{TaskRunner, tasks_of, work_of};
 use crate::engine::creation::listing::Kubectl;
-use crate::engine::creation::tasks::{Creation, Remote};
+use crate::engine::creation::tasks::{Creation, ResourceStatus};
 use crate::engine::event::Calendar;
 use crate::engine::event::steps::CreationStep;
 use crate::engine::world::World;
@@ -30,7 +30,7 @@ const SYSTEM_NAMESPACE: &str = "kube-system";
 
 impl World {
     /// Starts eksctl, if the cluster is created in the run.
-    pub(crate) fn creation_begins(&mut self, calendar: &mut Calendar) {
+    pub(crate) fn start_cluster_creation(&mut self, calendar: &mut Calendar) {
         self.start_ready_tasks(SimTime::ZERO, calendar);
     }
 
@@ -50,7 +50,7 @@ impl World {
             self.task_runner(now, task, calendar).start(&work);
             if matches!(work, Work::DisablePublicAccess) {
                 let before = self.vpc.network().access.clone();
-                self.access_changes(now, &EndpointAccess { public: false, private: true, ..before }, calendar);
+                self.update_endpoint_access(now, &EndpointAccess { public: false, private: true, ..before }, calendar);
             }
             self.task_runner(now, task, calendar).start_waiting(&work);
         }
@@ -90,7 +90,13 @@ impl World {
 
     /// Handles a step of a creation task. Polls and timeouts of a finished task are ignored.
     #[inline(never)]
-    pub(crate) fn creation(&mut self, now: SimTime, task: u16, step: CreationStep, calendar: &mut Calendar) {
+    pub(crate) fn handle_creation_event(
+        &mut self,
+        now: SimTime,
+        task: u16,
+        step: CreationStep,
+        calendar: &mut Calendar,
+    ) {
         let (task, work) = (usize::from(task), work_of(&self.model, usize::from(task)).clone());
         let is_running = self.creation_mut().is_running(task);
         match step {
@@ -110,7 +116,7 @@ impl World {
     }
 
     fn finish_task(&mut self, now: SimTime, task: usize, result: Result<(), String>, calendar: &mut Calendar) {
-        if self.creation_mut().remote(task) == Remote::Complete || result.is_ok() {
+        if self.creation_mut().remote(task) == ResourceStatus::Complete || result.is_ok() {
             self.creation_mut().phase_ends(task, now);
         }
         self.creation_mut().ends(task, now, result);
@@ -161,7 +167,7 @@ impl World {
         let sets = &self.model.cluster.daemon_sets;
         let set = sets.iter().position(|set| set.name == name && set.created.is_none());
         if let Some(index) = set.filter(|index| !self.cluster.daemon_sets[*index].exists) {
-            self.daemon_set_is_created(now, self.cluster.daemon_set_id(index), calendar);
+            self.create_daemon_set(now, self.cluster.daemon_set_id(index), calendar);
         }
         let model = self.model.clone();
         let is_match = |config: &crate::plan::Deployment| config.namespace == SYSTEM_NAMESPACE && config.name == name;
@@ -177,7 +183,7 @@ impl World {
         let note = || format!("the Auto Scaling group for {name} launches {}", counted(desired as usize, "instance"));
         let event = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::CreationLaunches, id, note);
         self.cluster.groups[group].is_made(desired, event);
-        self.node_group(now, id, calendar);
+        self.reconcile_node_group(now, id, calendar);
         if managed {
             self.creation_mut().phase(task, now, "instances boot, join the cluster and become Ready".to_owned());
             self.task_runner(now, task, calendar).schedule_node_check(0);
@@ -208,7 +214,7 @@ impl World {
         };
         self.task_runner(now, task, calendar).roll_back(reason);
         self.cluster.groups[group].is_unmade();
-        self.node_group(now, GroupId(group as u16), calendar);
+        self.reconcile_node_group(now, GroupId(group as u16), calendar);
     }
 
     /// Handles the successful creation of a task's resource.
@@ -252,9 +258,9 @@ impl World {
             Work::DisablePublicAccess => self.vpc.update().is_none(),
             Work::AfterProfiles { .. } => is_coredns_on_fargate(&self.model, &self.cluster),
             _ => match self.creation_mut().remote(task) {
-                Remote::InProgress => false,
-                Remote::Complete => true,
-                Remote::Failed => {
+                ResourceStatus::InProgress => false,
+                ResourceStatus::Complete => true,
+                ResourceStatus::Failed => {
                     let reason = self.creation_mut().why(task).to_owned();
                     return self.finish_task(now, task, Err(format!("ROLLBACK_IN_PROGRESS: {reason}")), calendar);
                 }
@@ -282,14 +288,14 @@ impl World {
     }
 
     /// Records when a node registered, for its age in the listing.
-    pub(crate) fn creation_sees_join(&mut self, now: SimTime, node: NodeId) {
+    pub(crate) fn record_node_join_time(&mut self, now: SimTime, node: NodeId) {
         if self.creation.is_some() && !self.model.modes.probes_off {
             self.metrics.creation.joined.push((node, now));
         }
     }
 
     /// Notifies eksctl that a node is Ready, in case it is waiting for nodes.
-    pub(crate) fn creation_hears(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(crate) fn notify_eksctl_of_ready_node(&mut self, now: SimTime, calendar: &mut Calendar) {
         if self.creation.is_some() {
             self.task_runner(now, 0, calendar).deliver_node_event();
         }

@@ -21,18 +21,18 @@ const KUBE_DNS_HOST: u32 = 10;
 
 /// A read-only view of the cluster that lists its objects.
 pub(crate) struct Kubectl<'a> {
-    pub(crate) model: &'a Model,
-    pub(crate) key: RunKey,
-    pub(crate) cluster: &'a ClusterState,
+    pub(super) model: &'a Model,
+    pub(super) key: RunKey,
+    pub(super) cluster: &'a ClusterState,
     /// The registration time of each node.
-    pub(crate) joined: &'a [(NodeId, SimTime)],
+    pub(super) joined: &'a [(NodeId, SimTime)],
     /// Says whether a DaemonSet should run a pod on a node.
-    pub(crate) should_run_daemon: &'a dyn Fn(WorkloadId, NodeId) -> bool,
+    pub(super) should_run_daemon: &'a dyn Fn(WorkloadId, NodeId) -> bool,
 }
 
 impl Kubectl<'_> {
     /// Returns the nodes, DaemonSets, pods and Services at `now`.
-    pub(crate) fn listing(&self, now: SimTime) -> Listing {
+    pub(super) fn listing(&self, now: SimTime) -> Listing {
         let mut services = vec![ServiceLine {
             namespace: "default".to_owned(),
             name: "kubernetes".to_owned(),

@@ -7,7 +7,7 @@ use sim_kernel::SimTime;
 
 impl Creation {
     /// Returns the record of the creation. `at_end` has the time when eksctl ended and the cluster's objects then.
-    pub(crate) fn record(&self, model: &Model, at_end: Option<(SimTime, Listing)>) -> Option<CreationRecord> {
+    pub(super) fn record(&self, model: &Model, at_end: Option<(SimTime, Listing)>) -> Option<CreationRecord> {
         let plan = model.creation.as_ref()?;
         let task = |(index, task): (usize, &crate::plan::CreationTask)| {
             let (begun, ended) = self.times(index);

@@ -20,7 +20,7 @@ pub enum State {
 
 /// The status of the AWS resource that a task requested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Remote {
+pub enum ResourceStatus {
     /// The resource is being created.
     InProgress,
     /// The resource is created.
@@ -45,13 +45,13 @@ pub struct Phase {
 pub struct Task {
     after: Vec<usize>,
     state: State,
-    remote: Remote,
-    asked: u32,
-    answered: u32,
+    remote: ResourceStatus,
+    polls: u32,
+    responses: u32,
     begun: Option<SimTime>,
     ended: Option<SimTime>,
     phases: Vec<Phase>,
-    why: String,
+    failure: String,
 }
 
 /// The progress of all tasks of a cluster creation.
@@ -66,13 +66,13 @@ impl Creation {
         let task = |after| Task {
             after,
             state: State::Waiting,
-            remote: Remote::InProgress,
-            asked: 0,
-            answered: 0,
+            remote: ResourceStatus::InProgress,
+            polls: 0,
+            responses: 0,
             begun: None,
             ended: None,
             phases: Vec::new(),
-            why: String::new(),
+            failure: String::new(),
         };
         Creation { tasks: dependencies.map(task).collect() }
     }
@@ -96,33 +96,33 @@ impl Creation {
     pub fn ends(&mut self, task: usize, now: SimTime, result: Result<(), String>) {
         let task = &mut self.tasks[task];
         (task.state, task.ended) = (if result.is_ok() { State::Done } else { State::Failed }, Some(now));
-        task.why = result.err().unwrap_or_default();
+        task.failure = result.err().unwrap_or_default();
     }
 
     /// Sets the result of a task's AWS resource. Only the first result counts.
     pub fn turns_out(&mut self, task: usize, result: Result<(), String>) {
         let task = &mut self.tasks[task];
-        if task.remote == Remote::InProgress {
-            task.remote = if result.is_ok() { Remote::Complete } else { Remote::Failed };
-            task.why = result.err().unwrap_or_default();
+        if task.remote == ResourceStatus::InProgress {
+            task.remote = if result.is_ok() { ResourceStatus::Complete } else { ResourceStatus::Failed };
+            task.failure = result.err().unwrap_or_default();
         }
     }
 
     /// Returns the status of a task's AWS resource.
-    pub fn remote(&self, task: usize) -> Remote {
+    pub fn remote(&self, task: usize) -> ResourceStatus {
         self.tasks[task].remote
     }
 
     /// Counts another poll for a task and returns its number, starting at 1.
     pub fn asks(&mut self, task: usize) -> u32 {
-        self.tasks[task].asked += 1;
-        self.tasks[task].asked
+        self.tasks[task].polls += 1;
+        self.tasks[task].polls
     }
 
     /// Counts another response for a task and returns its number, starting at 1.
     pub fn is_answered(&mut self, task: usize) -> u32 {
-        self.tasks[task].answered += 1;
-        self.tasks[task].answered
+        self.tasks[task].responses += 1;
+        self.tasks[task].responses
     }
 
     /// Starts a new phase of a task and ends the previous one.
@@ -165,13 +165,13 @@ impl Creation {
 
     /// Returns why a task or its resource failed, or an empty string.
     pub fn why(&self, task: usize) -> &str {
-        &self.tasks[task].why
+        &self.tasks[task].failure
     }
 }
 
 /// A strategy for spacing polls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Asking {
+pub enum PollingStrategy {
     /// Polls twice at the short interval, then at the long one. eksctl does this for the cluster stack.
     TwiceThenSlower,
     /// Polls immediately, then with capped exponential backoff and jitter, like the AWS SDK's waiters.
@@ -182,17 +182,17 @@ pub enum Asking {
     Steady,
 }
 
-impl Asking {
+impl PollingStrategy {
     /// Returns the delay before poll number `poll`, counted from 1. The result and the cap `longest` are multiples of
     /// the shortest interval. `uniform` is a random number from 0 to 1.
     pub fn pause(self, poll: u32, longest: f64, uniform: f64) -> f64 {
         let doubled = |times: u32| 2f64.powi(times.min(30) as i32);
         match (self, poll) {
-            (Asking::TwiceThenSlower, 1 | 2) | (Asking::Steady, _) => 1.0,
-            (Asking::TwiceThenSlower, _) => longest,
-            (Asking::Jittered | Asking::Doubling, 1) => 0.0,
-            (Asking::Jittered, _) => 1.0 + uniform * (doubled(poll - 2).min(longest) - 1.0),
-            (Asking::Doubling, _) => doubled(poll - 2),
+            (PollingStrategy::TwiceThenSlower, 1 | 2) | (PollingStrategy::Steady, _) => 1.0,
+            (PollingStrategy::TwiceThenSlower, _) => longest,
+            (PollingStrategy::Jittered | PollingStrategy::Doubling, 1) => 0.0,
+            (PollingStrategy::Jittered, _) => 1.0 + uniform * (doubled(poll - 2).min(longest) - 1.0),
+            (PollingStrategy::Doubling, _) => doubled(poll - 2),
         }
     }
 }
@@ -236,17 +236,17 @@ mod tests {
         let mut creation = creation();
         creation.turns_out(0, Err("too late".to_owned()));
         creation.turns_out(0, Ok(()));
-        assert_eq!(creation.remote(0), Remote::Failed);
+        assert_eq!(creation.remote(0), ResourceStatus::Failed);
     }
 
     /// 30 s, 30 s, then a minute each; 1, 2, 4 s; from 30 s to 30, 60, 120 s.
     #[test]
     fn polling_intervals_match_eksctl_and_the_aws_sdk() {
-        let pauses = |strategy: Asking, uniform| [1, 2, 3, 4, 5].map(|n| strategy.pause(n, 4.0, uniform));
-        assert_eq!(pauses(Asking::TwiceThenSlower, 0.5), [1.0, 1.0, 4.0, 4.0, 4.0]);
-        assert_eq!(pauses(Asking::Doubling, 0.5), [0.0, 1.0, 2.0, 4.0, 8.0]);
-        assert_eq!(pauses(Asking::Jittered, 0.0), [0.0, 1.0, 1.0, 1.0, 1.0]);
-        assert_eq!(pauses(Asking::Jittered, 1.0), [0.0, 1.0, 2.0, 4.0, 4.0]);
-        assert_eq!(pauses(Asking::Steady, 0.5), [1.0; 5]);
+        let pauses = |strategy: PollingStrategy, uniform| [1, 2, 3, 4, 5].map(|n| strategy.pause(n, 4.0, uniform));
+        assert_eq!(pauses(PollingStrategy::TwiceThenSlower, 0.5), [1.0, 1.0, 4.0, 4.0, 4.0]);
+        assert_eq!(pauses(PollingStrategy::Doubling, 0.5), [0.0, 1.0, 2.0, 4.0, 8.0]);
+        assert_eq!(pauses(PollingStrategy::Jittered, 0.0), [0.0, 1.0, 1.0, 1.0, 1.0]);
+        assert_eq!(pauses(PollingStrategy::Jittered, 1.0), [0.0, 1.0, 2.0, 4.0, 4.0]);
+        assert_eq!(pauses(PollingStrategy::Steady, 0.5), [1.0; 5]);
     }
 }

@@ -89,9 +89,9 @@ pub(crate) struct DependencyState {
     dns_expires: Option<SimTime>,
     connections: Connections,
     /// Whether a fault keeps all instances from responding.
-    pub is_held_down: bool,
+    pub(super) is_held_down: bool,
     /// The last reported state: whether the service accepted writes, and what clients waited for.
-    took_writes: bool,
+    accepted_writes: bool,
     wait: Option<ClientWait>,
     was_usable: bool,
     /// The entity and ordinal of the random draws.
@@ -107,7 +107,7 @@ impl Instance {
 
 impl DependencyState {
     /// Creates a healthy dependency. Its draws are keyed by its name, so that other dependencies do not affect them.
-    pub fn new(spec: &Dependency, cluster_zones: &[ZoneId], key: RunKey) -> Self {
+    pub(super) fn new(spec: &Dependency, cluster_zones: &[ZoneId], key: RunKey) -> Self {
         let entity = spec.name.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
             (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3) // FNV-1a
         });
@@ -125,7 +125,7 @@ impl DependencyState {
             dns_expires: None,
             connections: Connections::Open(0),
             is_held_down: false,
-            took_writes: true,
+            accepted_writes: true,
             wait: None,
             was_usable: true,
             entity,
@@ -134,7 +134,13 @@ impl DependencyState {
     }
 
     /// Updates the state of each instance's zone. [`DependencyState::advance`] must follow.
-    pub fn observe(&mut self, now: SimTime, spec: &Dependency, key: RunKey, state_of: impl Fn(ZoneId) -> ZoneState) {
+    pub(super) fn observe(
+        &mut self,
+        now: SimTime,
+        spec: &Dependency,
+        key: RunKey,
+        state_of: impl Fn(ZoneId) -> ZoneState,
+    ) {
         for index in 0..self.instances.len() {
             let zone = self.instances[index].zone.as_ref().and_then(InstanceZone::planned);
             let (before, state) = (self.instances[index].state, zone.map_or(ZoneState::Healthy, &state_of));
@@ -153,7 +159,7 @@ impl DependencyState {
 
     /// Closes the primary's connections and restarts it, as a forced failover does. [`DependencyState::advance`] must
     /// follow.
-    pub fn fail_primary(&mut self, now: SimTime, spec: &Dependency, key: RunKey) {
+    pub(super) fn fail_primary(&mut self, now: SimTime, spec: &Dependency, key: RunKey) {
         if self.failover_ends.is_none() && self.instances[self.primary].state != ZoneState::Down {
             self.instances[self.primary].ready_at = Some(now + self.draw(&spec.restart_time, RESTART, key));
             self.has_failed = true;
@@ -161,31 +167,31 @@ impl DependencyState {
     }
 
     /// Applies the changes that are due, and returns the transitions.
-    pub fn advance(&mut self, now: SimTime, spec: &Dependency, key: RunKey) -> Vec<Transition> {
+    pub(super) fn advance(&mut self, now: SimTime, spec: &Dependency, key: RunKey) -> Vec<Transition> {
         let mut transitions = Vec::new();
         for instance in &mut self.instances {
             instance.ready_at.take_if(|at| *at <= now);
         }
         let begins = self.begin_failover(now, spec, key);
         // A zero-length failover is still an outage: connections break, and the DNS record changes.
-        if !self.takes_writes() && std::mem::take(&mut self.took_writes) {
+        if !self.accepts_writes() && std::mem::take(&mut self.accepted_writes) {
             self.was_usable = false;
             transitions.push(Transition::Lost);
         }
         transitions.extend(begins.then_some(Transition::FailoverBegins));
-        self.follow_connections(now, spec);
+        self.update_connections(now, spec);
         let promoted = self.finish_failover(now, spec);
         transitions.extend(promoted.map(Transition::Promoted));
-        if self.takes_writes() && !std::mem::replace(&mut self.took_writes, true) && promoted.is_none() {
+        if self.accepts_writes() && !std::mem::replace(&mut self.accepted_writes, true) && promoted.is_none() {
             transitions.push(Transition::Restored);
         }
         if self.dns_expires.take_if(|at| *at <= now).is_some() {
             self.resolved = self.primary;
         }
-        self.follow_connections(now, spec);
+        self.update_connections(now, spec);
         let waited_for = self.wait;
         self.wait = self.client_wait();
-        if self.takes_writes() && self.wait.is_none() {
+        if self.accepts_writes() && self.wait.is_none() {
             self.connections = Connections::Open(self.primary);
             let is_new = !std::mem::replace(&mut self.was_usable, true);
             transitions.extend(is_new.then_some(Transition::Usable(waited_for)));
@@ -194,7 +200,7 @@ impl DependencyState {
     }
 
     /// Returns when [`DependencyState::advance`] must next be called.
-    pub fn next_timer(&self, now: SimTime, spec: &Dependency) -> Option<SimTime> {
+    pub(super) fn next_timer(&self, now: SimTime, spec: &Dependency) -> Option<SimTime> {
         let primary = &self.instances[self.primary];
         let detected = (primary.state == ZoneState::CutOff).then(|| primary.since + spec.detection_time);
         let abandoned = if let Connections::Dead(_, until) = self.connections { Some(until) } else { None };
@@ -204,7 +210,7 @@ impl DependencyState {
     }
 
     /// Returns whether the primary accepts writes from clients in other zones.
-    pub fn takes_writes(&self) -> bool {
+    pub fn accepts_writes(&self) -> bool {
         self.instances[self.primary].is_healthy() && self.failover_ends.is_none() && !self.is_held_down
     }
 
@@ -214,7 +220,7 @@ impl DependencyState {
         let resolves = self.dns_expires.filter(|_| self.resolved != self.primary);
         // The wait that ends later is reported.
         let wait = if abandoned > resolves { ClientWait::DeadConnections } else { ClientWait::Dns };
-        (self.takes_writes() && abandoned.or(resolves).is_some()).then_some(wait)
+        (self.accepts_writes() && abandoned.or(resolves).is_some()).then_some(wait)
     }
 
     /// Returns whether a standby is being promoted.
@@ -223,7 +229,7 @@ impl DependencyState {
     }
 
     /// Returns whether a healthy standby is available for promotion.
-    pub fn has_standby(&self) -> bool {
+    pub(super) fn has_standby(&self) -> bool {
         self.standby().is_some()
     }
 
@@ -269,7 +275,7 @@ impl DependencyState {
         Some(self.primary)
     }
 
-    fn follow_connections(&mut self, now: SimTime, spec: &Dependency) {
+    fn update_connections(&mut self, now: SimTime, spec: &Dependency) {
         let is_silent =
             |index: usize| self.response(index) == Response::Silent || self.instances[index].state == ZoneState::CutOff;
         let connections = match self.connections {

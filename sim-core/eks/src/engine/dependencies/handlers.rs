@@ -17,12 +17,12 @@ use sim_kernel::SimTime;
 
 impl World {
     /// Updates each dependency from the zones and the active faults, after a fault has begun or ended.
-    pub(crate) fn dependencies_follow_faults(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn sync_dependencies(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
         if self.dependencies.is_empty() {
             return;
         }
         // An instance can reset its old connections only once the stream knows that its zone is back.
-        self.traffic_follows_surroundings(now);
+        self.sync_traffic_environment(now);
         for index in 0..self.dependencies.len() {
             let (spec, zones) = (&self.model.objects.dependencies[index], &self.zones);
             let (tracked, outage) = (&mut self.dependencies[index], self.faults.dependency_outage(&spec.name));
@@ -36,7 +36,13 @@ impl World {
     }
 
     /// Applies the fault `dependency.failover`.
-    pub(crate) fn dependency_fails_over(&mut self, now: SimTime, name: &str, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn force_dependency_failover(
+        &mut self,
+        now: SimTime,
+        name: &str,
+        cause: Cause,
+        calendar: &mut Calendar,
+    ) {
         let all = &self.model.objects.dependencies;
         let Some(index) = all.iter().position(|spec| spec.name == name) else { return };
         self.dependencies[index].latest = cause;
@@ -45,7 +51,7 @@ impl World {
     }
 
     /// Returns the latest timeline event of the dependency that a traffic server represents.
-    pub(crate) fn latest_of_dependency(&self, server: usize) -> Cause {
+    pub(crate) fn dependency_cause(&self, server: usize) -> Cause {
         self.dependencies.get(server.checked_sub(self.model.traffic.servers.len())?)?.latest
     }
 
@@ -75,7 +81,7 @@ impl World {
         for transition in self.dependencies[index].state.advance(now, spec, self.key) {
             self.record_transition(now, index, primary, transition);
         }
-        self.traffic_follows_dependency(now, index);
+        self.sync_dependency_traffic(now, index);
         let tracked = &mut self.dependencies[index];
         if let Some(at) = tracked.state.next_timer(now, spec).filter(|at| tracked.timer != Some(*at)) {
             tracked.timer = Some(at);
@@ -106,7 +112,7 @@ impl World {
             Transition::Promoted(_) => {
                 let text = format!("the {name} standby in {} is promoted", promoted.as_deref().unwrap_or("?"));
                 tracked.failovers += 1;
-                (outage.restored, outage.promoted) = (tracked.state.takes_writes().then_some(now), promoted);
+                (outage.restored, outage.promoted) = (tracked.state.accepts_writes().then_some(now), promoted);
                 (EventKind::DependencyPromoted, Weight::Turn, text)
             }
             Transition::Restored => {
@@ -134,7 +140,7 @@ impl World {
             _ => OutageCause::PrimaryFailed,
         };
         if let (Some(zone), OutageCause::ZoneDown | OutageCause::ZoneCutOff) = (zone, cause) {
-            tracked.latest = self.faults.stories[zone.index()];
+            tracked.latest = self.faults.zone_causes[zone.index()];
         }
         if tracked.outages.last().is_none_or(|last| last.until.is_some()) {
             tracked.outages.push(DependencyOutage { cause, zone: zone_name, from: now, ..DependencyOutage::default() });

@@ -9,14 +9,14 @@ use sim_kernel::{RunKey, SimTime};
 
 /// One dependency of a run.
 #[derive(Clone)]
-pub(crate) struct Tracked {
+pub(crate) struct TrackedDependency {
     pub state: DependencyState,
-    pub outages: Vec<DependencyOutage>,
-    pub failovers: u64,
+    pub(super) outages: Vec<DependencyOutage>,
+    pub(super) failovers: u64,
     /// The dependency's latest timeline event, or the fault that is about to cause one.
-    pub latest: Cause,
+    pub(super) latest: Cause,
     /// The last timer that was set.
-    pub timer: Option<SimTime>,
+    pub(super) timer: Option<SimTime>,
     /// The servers that represent the instances in the request stream.
     pub stand_ins: Vec<StandIn>,
 }
@@ -32,10 +32,10 @@ pub(crate) struct StandIn {
 }
 
 /// Creates the dependencies of a model, healthy and placed in their zones.
-pub(crate) fn of(model: &Model, key: RunKey) -> Vec<Tracked> {
+pub(crate) fn of(model: &Model, key: RunKey) -> Vec<TrackedDependency> {
     let zones = (0..).map(ZoneId).zip(&model.cluster.zones).filter(|(_, zone)| zone.in_cluster);
     let zones: Vec<ZoneId> = zones.map(|(id, _)| id).collect();
-    let tracked = |spec| Tracked {
+    let tracked = |spec| TrackedDependency {
         state: DependencyState::new(spec, &zones, key),
         outages: Vec::new(),
         failovers: 0,

@@ -37,10 +37,10 @@ pub struct AtRisk {
 
 /// The instances of a group in one zone.
 #[derive(Clone, Copy, Debug)]
-struct InZone {
+struct ZoneInstances {
     zone: ZoneId,
     /// The number of instances that are neither terminated nor being terminated, including undetected failed ones.
-    staying: u32,
+    instances: u32,
 }
 
 /// The state of a node group.
@@ -54,22 +54,22 @@ pub struct NodeGroup {
     pub limit: Option<Limit>,
     min: u32,
     max: u32,
-    wanted: u32,
+    desired: u32,
     /// In the order of the group's subnets.
-    zones: Vec<InZone>,
+    zones: Vec<ZoneInstances>,
     /// The instances launched for rebalancing, beyond the desired size.
     moving: u32,
     /// Whether a rebalance check is scheduled.
-    will_look: bool,
+    is_rebalance_check_scheduled: bool,
     /// The number of rebalance checks scheduled so far.
-    looks: u32,
+    rebalance_checks: u32,
     /// For each lost instance that is not replaced yet, the timeline event of its loss.
     to_replace: VecDeque<Cause>,
-    retries: bool,
+    is_retry_scheduled: bool,
     /// The time of the last failed launch.
     failed_launch: Option<SimTime>,
     launches: u64,
-    leavings: u64,
+    terminations: u64,
     /// The highest number of instances so far.
     peak: u32,
 }
@@ -77,57 +77,57 @@ pub struct NodeGroup {
 impl NodeGroup {
     /// Creates a group without instances.
     pub fn new(plan: &crate::plan::NodeGroup, kubelet: u32) -> Self {
-        let zones = plan.zones.iter().map(|&zone| InZone { zone, staying: 0 }).collect();
+        let zones = plan.zones.iter().map(|&zone| ZoneInstances { zone, instances: 0 }).collect();
         NodeGroup {
             min: plan.min,
             max: plan.max,
-            wanted: plan.desired,
+            desired: plan.desired,
             zones,
             moving: 0,
-            will_look: false,
-            looks: 0,
+            is_rebalance_check_scheduled: false,
+            rebalance_checks: 0,
             to_replace: VecDeque::new(),
-            retries: false,
+            is_retry_scheduled: false,
             failed_launch: None,
             limit: None,
             story: None,
             kubelet,
             launches: 0,
-            leavings: 0,
+            terminations: 0,
             peak: 0,
         }
     }
 
     /// Creates a group that does not exist in AWS yet. Its desired size is 0, whatever its minimum size.
     pub fn unmade(plan: &crate::plan::NodeGroup, kubelet: u32) -> Self {
-        NodeGroup { wanted: 0, ..Self::new(plan, kubelet) }
+        NodeGroup { desired: 0, ..Self::new(plan, kubelet) }
     }
 
     /// Sets the initial desired size when the group is created.
     pub fn is_made(&mut self, desired: u32, cause: Cause) {
-        (self.wanted, self.story) = (desired, cause);
+        (self.desired, self.story) = (desired, cause);
     }
 
     /// Sets the desired size to 0 when the group is deleted.
     pub fn is_unmade(&mut self) {
-        self.wanted = 0;
+        self.desired = 0;
     }
 
     /// Temporarily raises the desired and the maximum size by `extra`.
     pub fn surges(&mut self, extra: u32, cause: Cause) {
-        (self.wanted, self.max, self.story) = (self.wanted + extra, self.max + extra, cause);
+        (self.desired, self.max, self.story) = (self.desired + extra, self.max + extra, cause);
     }
 
     /// Takes back one instance of a surge. The desired size is not lowered below `floor`, in case the group was scaled
     /// down in the meantime.
     pub fn gives_one_back(&mut self, floor: u32, cause: Cause) {
         self.max -= 1;
-        self.wanted = if self.wanted > floor { self.wanted - 1 } else { self.wanted }.min(self.max);
+        self.desired = if self.desired > floor { self.desired - 1 } else { self.desired }.min(self.max);
         self.story = cause;
     }
 
     /// Takes back the extra instance for a rebalance recommendation, which replaces the at-risk one.
-    pub(crate) fn end_spot_surge(&mut self) {
+    pub(super) fn end_spot_surge(&mut self) {
         self.gives_one_back(0, self.story);
     }
 
@@ -153,17 +153,17 @@ impl NodeGroup {
 
     /// Returns the desired size.
     pub fn wanted(&self) -> u32 {
-        self.wanted
+        self.desired
     }
 
     /// Returns the desired size plus the instances launched for rebalancing.
     pub fn size(&self) -> u32 {
-        self.wanted + self.moving
+        self.desired + self.moving
     }
 
     /// Returns whether one zone has at least two instances fewer than another.
     pub fn is_uneven(&self) -> bool {
-        let counts = || self.zones.iter().map(|entry| entry.staying);
+        let counts = || self.zones.iter().map(|entry| entry.instances);
         counts().max() >= counts().min().map(|fewest| fewest + 2)
     }
 
@@ -171,7 +171,7 @@ impl NodeGroup {
     /// instance moves to a zone for which `lacks_capacity` is true.
     pub fn moves(&self, lacks_capacity: impl Fn(ZoneId) -> bool) -> u32 {
         let mut counts: Vec<(u32, bool)> =
-            self.zones.iter().map(|entry| (entry.staying, lacks_capacity(entry.zone))).collect();
+            self.zones.iter().map(|entry| (entry.instances, lacks_capacity(entry.zone))).collect();
         let allowed_excess = (self.max + (self.max / 10).max(1)).saturating_sub(self.has());
         let move_one = |_: &u32| {
             let to = (0..counts.len()).filter(|at| !counts[*at].1).min_by_key(|at| counts[*at].0);
@@ -203,31 +203,31 @@ impl NodeGroup {
 
     /// Requests a rebalance check and returns its number, or `None` if one is already scheduled.
     pub fn must_look(&mut self) -> Option<u32> {
-        let was_scheduled = std::mem::replace(&mut self.will_look, true);
-        self.looks += u32::from(!was_scheduled);
-        (!was_scheduled).then_some(self.looks)
+        let was_scheduled = std::mem::replace(&mut self.is_rebalance_check_scheduled, true);
+        self.rebalance_checks += u32::from(!was_scheduled);
+        (!was_scheduled).then_some(self.rebalance_checks)
     }
 
     /// Marks the scheduled rebalance check as done.
     pub fn looks_at_zones(&mut self) {
-        self.will_look = false;
+        self.is_rebalance_check_scheduled = false;
     }
 
     /// Sets the desired size, clamped to the minimum and the maximum size.
     pub fn want(&mut self, desired: u32) {
-        self.wanted = desired.clamp(self.min, self.max);
+        self.desired = desired.clamp(self.min, self.max);
     }
 
     /// Returns the number of instances that are neither terminated nor being terminated, including undetected failed
     /// ones.
     pub fn has(&self) -> u32 {
-        self.zones.iter().map(|zone| zone.staying).sum()
+        self.zones.iter().map(|zone| zone.instances).sum()
     }
 
     /// Counts an instance launched in a zone.
     pub fn launched(&mut self, zone: ZoneId) {
         self.launches += 1;
-        *self.staying(zone) += 1;
+        *self.instances_in_mut(zone) += 1;
         self.peak = self.peak.max(self.has());
     }
 
@@ -238,8 +238,8 @@ impl NodeGroup {
 
     /// Stops counting an instance in a zone, because it is terminated or being terminated.
     pub fn leaves(&mut self, zone: ZoneId) {
-        self.leavings += 1;
-        *self.staying(zone) -= 1;
+        self.terminations += 1;
+        *self.instances_in_mut(zone) -= 1;
     }
 
     /// Records a lost instance, so that a later launch counts as its replacement.
@@ -256,13 +256,13 @@ impl NodeGroup {
     /// of them on a tie. Returns `None` if no zone has capacity.
     pub fn zone_to_grow(&self, lacks_capacity: impl Fn(ZoneId) -> bool) -> Option<ZoneId> {
         let with_capacity = self.zones.iter().filter(|entry| !lacks_capacity(entry.zone));
-        with_capacity.min_by_key(|entry| entry.staying).map(|entry| entry.zone)
+        with_capacity.min_by_key(|entry| entry.instances).map(|entry| entry.zone)
     }
 
     /// Returns the zone for the next termination: the one with the most instances, or the first of them on a tie.
     pub fn zone_to_shrink(&self) -> ZoneId {
-        let most = self.zones.iter().map(|entry| entry.staying).max();
-        self.zones.iter().find(|entry| Some(entry.staying) == most).expect("a group has a zone").zone
+        let most = self.zones.iter().map(|entry| entry.instances).max();
+        self.zones.iter().find(|entry| Some(entry.instances) == most).expect("a group has a zone").zone
     }
 
     /// Records a failed launch in the group's scaling activities.
@@ -277,23 +277,23 @@ impl NodeGroup {
 
     /// Requests a retry of a failed launch. Returns whether the caller must schedule it, because none is pending.
     pub fn must_retry(&mut self) -> bool {
-        !std::mem::replace(&mut self.retries, true)
+        !std::mem::replace(&mut self.is_retry_scheduled, true)
     }
 
     /// Marks the pending retry as done.
     pub fn looks(&mut self) {
-        self.retries = false;
+        self.is_retry_scheduled = false;
     }
 
     /// Returns the conservation check for the group's instances.
     pub fn balance(&self, station: String) -> Balance {
-        let (arrived, left, inside) = (self.launches, self.leavings, u64::from(self.has()));
+        let (arrived, left, inside) = (self.launches, self.terminations, u64::from(self.has()));
         Balance { station, arrived, left, refused: 0, lost: 0, inside }
     }
 
-    fn staying(&mut self, zone: ZoneId) -> &mut u32 {
+    fn instances_in_mut(&mut self, zone: ZoneId) -> &mut u32 {
         let entry = self.zones.iter_mut().find(|entry| entry.zone == zone);
-        &mut entry.expect("an instance is in a zone of its group").staying
+        &mut entry.expect("an instance is in a zone of its group").instances
     }
 }
 
@@ -302,24 +302,25 @@ mod tests {
     use super::*;
 
     fn group(counts: [u32; 3]) -> NodeGroup {
-        let zones = (0..).zip(counts).map(|(zone, staying)| InZone { zone: ZoneId(zone), staying }).collect();
+        let zones =
+            (0..).zip(counts).map(|(zone, instances)| ZoneInstances { zone: ZoneId(zone), instances }).collect();
         NodeGroup {
             story: None,
             kubelet: 35,
             min: 0,
             max: 9,
-            wanted: counts.iter().sum(),
+            desired: counts.iter().sum(),
             zones,
             moving: 0,
-            will_look: false,
-            looks: 0,
+            is_rebalance_check_scheduled: false,
+            rebalance_checks: 0,
             peak: 0,
             to_replace: VecDeque::new(),
-            retries: false,
+            is_retry_scheduled: false,
             failed_launch: None,
             limit: None,
             launches: 0,
-            leavings: 0,
+            terminations: 0,
         }
     }
 

@@ -17,16 +17,16 @@ use crate::record::SUBNET_IS_FULL;
 /// A read-only view of everything that decides whether a launch succeeds.
 #[derive(Clone, Copy)]
 pub(crate) struct Ec2Capacity<'a> {
-    pub(crate) model: &'a Model,
-    pub(crate) cluster: &'a ClusterState,
-    pub(crate) zones: &'a Zones,
-    pub(crate) network: &'a Network,
-    pub(crate) faults: &'a Faults,
+    pub(super) model: &'a Model,
+    pub(super) cluster: &'a ClusterState,
+    pub(super) zones: &'a Zones,
+    pub(super) network: &'a Network,
+    pub(super) faults: &'a Faults,
 }
 
 impl Ec2Capacity<'_> {
     /// Returns whether a group can launch none of its offerings in a zone.
-    pub(crate) fn lacks_capacity(&self, group: GroupId, zone: ZoneId) -> bool {
+    pub(super) fn lacks_capacity(&self, group: GroupId, zone: ZoneId) -> bool {
         self.next_offering(group, zone).is_none()
     }
 
@@ -38,14 +38,14 @@ impl Ec2Capacity<'_> {
             || self.faults.find(Target::AwsApi(AwsService::Ec2), Effect::OUTAGE).is_some()
             || self
                 .shortages()
-                .any(|(shortage, _)| shortage.include(group, zone, self.model.cluster.offering(offering)))
+                .any(|(shortage, _)| shortage.matches(group, zone, self.model.cluster.offering(offering)))
             || self.exceeded_quota(self.model.cluster.offering(offering)).is_some()
             || !self.has_free_address(group.index(), zone)
     }
 
     /// Returns the first of a group's offerings that is available in a zone. With a mixed instances policy, considers
     /// only the capacity type that is below its target.
-    pub(crate) fn next_offering(&self, group: GroupId, zone: ZoneId) -> Option<OfferingId> {
+    pub(super) fn next_offering(&self, group: GroupId, zone: ZoneId) -> Option<OfferingId> {
         let (cluster, config) = (&self.model.cluster, &self.model.cluster.node_groups[group.index()]);
         let needs_spot = config.mix.map(|mix| {
             let is_in_service =
@@ -68,7 +68,9 @@ impl Ec2Capacity<'_> {
         if let Some(quota) = offerings.find_map(|offering| self.exceeded_quota(offering)) {
             return (quota.cause, "vCPU quota left");
         }
-        let shortage = self.shortages().find(|(shortage, _)| zones.iter().any(|zone| shortage.concern(group, *zone)));
+        let shortage = self
+            .shortages()
+            .find(|(shortage, _)| zones.iter().any(|zone| shortage.matches_group_and_zone(group, *zone)));
         let power_loss = zones.iter().find_map(|zone| self.zones.dark_since(*zone)).and_then(|(_, cause)| cause);
         let has_power = zones.iter().any(|zone| self.zones.has_power(*zone));
         match shortage.filter(|_| !self.lacks_only_addresses(group, zones)) {
@@ -85,7 +87,7 @@ impl Ec2Capacity<'_> {
     }
 
     /// Returns the zone that a managed group avoids during a zonal shift. EKS also suspends its rebalancing.
-    pub(crate) fn avoided_zone(&self, group: GroupId) -> Option<ZoneId> {
+    pub(super) fn avoided_zone(&self, group: GroupId) -> Option<ZoneId> {
         self.cluster.shift.away().filter(|_| self.model.cluster.node_groups[group.index()].managed)
     }
 
@@ -100,7 +102,7 @@ impl Ec2Capacity<'_> {
         let offerings = &self.model.cluster.node_groups[group.index()].offerings;
         zones.iter().copied().filter(|zone| self.zones.has_power(*zone)).any(|zone| {
             let is_available =
-                |offering| !self.shortages().any(|(shortage, _)| shortage.include(group, zone, offering));
+                |offering| !self.shortages().any(|(shortage, _)| shortage.matches(group, zone, offering));
             !self.has_free_address(group.index(), zone) && offerings.iter().any(is_available)
         })
     }

@@ -39,8 +39,8 @@ pub struct GroupUpdate {
     /// The old nodes that are not being drained yet, in replacement order.
     old: Vec<NodeId>,
     draining: Vec<NodeId>,
-    leaving: Vec<NodeId>,
-    looks: u32,
+    terminating: Vec<NodeId>,
+    polls: u32,
 }
 
 impl GroupUpdate {
@@ -57,8 +57,8 @@ impl GroupUpdate {
             phase: Phase::SetUp,
             old,
             draining: Vec::new(),
-            leaving: Vec::new(),
-            looks: 0,
+            terminating: Vec::new(),
+            polls: 0,
         }
     }
 
@@ -82,8 +82,8 @@ impl GroupUpdate {
 
     /// Counts another poll by EKS and returns its number.
     pub fn looks(&mut self) -> u32 {
-        self.looks += 1;
-        self.looks
+        self.polls += 1;
+        self.polls
     }
 
     /// Returns the old nodes that are not being drained yet.
@@ -93,13 +93,13 @@ impl GroupUpdate {
 
     /// Returns whether the update has yet to replace a node.
     pub fn replaces(&self, node: NodeId) -> bool {
-        [&self.old, &self.draining, &self.leaving].iter().any(|nodes| nodes.contains(&node))
+        [&self.old, &self.draining, &self.terminating].iter().any(|nodes| nodes.contains(&node))
     }
 
     /// Starts draining the next old node and returns it, unless `maxUnavailable` nodes are already draining or
     /// terminating.
     pub fn next_to_go(&mut self) -> Option<NodeId> {
-        let unavailable = self.draining.len() + self.leaving.len();
+        let unavailable = self.draining.len() + self.terminating.len();
         if self.phase != Phase::Upgrade || self.old.is_empty() || unavailable >= self.max_unavailable as usize {
             return None;
         }
@@ -118,25 +118,25 @@ impl GroupUpdate {
         let was_draining = self.drains(node);
         if was_draining {
             self.draining.retain(|known| *known != node);
-            self.leaving.push(node);
+            self.terminating.push(node);
         }
         was_draining
     }
 
     /// Forgets a terminated node.
     pub fn is_gone(&mut self, node: NodeId) {
-        for nodes in [&mut self.old, &mut self.draining, &mut self.leaving] {
+        for nodes in [&mut self.old, &mut self.draining, &mut self.terminating] {
             nodes.retain(|known| *known != node);
         }
     }
 
     /// Returns whether all old nodes are terminated.
     pub fn has_replaced_all(&self) -> bool {
-        self.old.is_empty() && self.draining.is_empty() && self.leaving.is_empty()
+        self.old.is_empty() && self.draining.is_empty() && self.terminating.is_empty()
     }
 
     /// Draws the delay until the next poll of the update with this `index`.
-    pub(crate) fn draw_poll_delay(
+    pub(super) fn draw_poll_delay(
         &mut self,
         key: RunKey,
         index: u16,

@@ -7,12 +7,12 @@ use crate::model::Model;
 use crate::plan::ZoneId;
 
 /// Returns whether an instance counts toward its group's size: it is neither terminated nor being removed.
-pub(crate) fn is_in_service(node: &Node) -> bool {
+pub(super) fn is_in_service(node: &Node) -> bool {
     node.instance() != Instance::Terminated && !node.is_cordoned()
 }
 
 /// Chooses the instance that a group removes to scale in.
-pub(crate) fn choose_instance_to_remove(model: &Model, cluster: &ClusterState, group: GroupId) -> NodeId {
+pub(super) fn choose_instance_to_remove(model: &Model, cluster: &ClusterState, group: GroupId) -> NodeId {
     let is_member = |node: &Node| node.group == group && is_in_service(node);
     let (zone, spot) = choose_zone_and_capacity_type(model, cluster, group, is_member);
     let is_match = |node: &Node| {
@@ -45,7 +45,7 @@ fn choose_zone_and_capacity_type(
 }
 
 /// Returns whether so many of a group's nodes are NotReady that the cause is probably not the nodes themselves.
-pub(crate) fn has_too_many_unhealthy_nodes(model: &Model, cluster: &ClusterState, group: GroupId) -> bool {
+pub(super) fn has_too_many_unhealthy_nodes(model: &Model, cluster: &ClusterState, group: GroupId) -> bool {
     let parameters = &model.parameters.node_group;
     let is_member = |node: &&Node| node.group == group && node.ready().is_some() && !node.is_cordoned();
     let nodes = || cluster.nodes.iter().filter(is_member);

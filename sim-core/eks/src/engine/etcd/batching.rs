@@ -5,7 +5,7 @@ use sim_kernel::{SimDuration, SimTime};
 
 /// A sequence of batches. Work that arrives during one batch joins the next.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Rounds {
+pub struct Batches {
     /// The start of the most recently joined batch.
     begins: SimTime,
     running_until: SimTime,
@@ -14,10 +14,10 @@ pub struct Rounds {
     latest: SimTime,
 }
 
-impl Rounds {
+impl Batches {
     /// Adds work that arrives at `now` and returns the end of its batch. If a new batch must start, `length` gives its
     /// duration from its start time.
-    pub fn join(&mut self, now: SimTime, length: impl FnOnce(SimTime) -> SimDuration) -> SimTime {
+    pub(super) fn join(&mut self, now: SimTime, length: impl FnOnce(SimTime) -> SimDuration) -> SimTime {
         let now = now.max(self.latest);
         self.latest = now;
         if now >= self.next_until {
@@ -37,12 +37,12 @@ impl Rounds {
     }
 
     /// Returns the start of the most recently joined batch.
-    pub fn begins(&self) -> SimTime {
+    pub(super) fn begins(&self) -> SimTime {
         self.begins
     }
 
     /// Returns the end of the batch that is running at `at`, or `at` if none is.
-    pub fn free_at(&self, at: SimTime) -> SimTime {
+    pub(super) fn free_at(&self, at: SimTime) -> SimTime {
         match at {
             _ if at < self.running_until => self.running_until,
             _ if at < self.next_until => self.next_until,
@@ -51,7 +51,7 @@ impl Rounds {
     }
 
     /// Extends the most recently joined batch and returns its new end.
-    pub fn lengthen(&mut self, by: SimDuration) -> SimTime {
+    pub(super) fn extend(&mut self, by: SimDuration) -> SimTime {
         let runs = self.running_until == self.next_until;
         self.next_until += by;
         if runs {
@@ -61,12 +61,12 @@ impl Rounds {
     }
 
     /// Returns the end of the last batch.
-    pub fn ends(&self) -> SimTime {
+    pub(super) fn ends(&self) -> SimTime {
         self.next_until
     }
 
     /// Cancels all work that would end after `until`.
-    pub fn forget_after(&mut self, until: SimTime) {
+    pub(super) fn cancel_after(&mut self, until: SimTime) {
         self.running_until = self.running_until.min(until);
         self.next_until = self.next_until.min(until);
         self.latest = self.latest.min(until);
@@ -81,7 +81,7 @@ mod tests {
 
     #[test]
     fn arrivals_during_a_batch_share_the_next_batch() {
-        let mut batches = Rounds::default();
+        let mut batches = Batches::default();
         let at = |ms: u64| SimTime::ZERO + MS * ms;
         let ends = [0, 1, 5, 11, 12].map(|ms| batches.join(at(ms), |_| MS * 10));
         assert_eq!(ends, [at(10), at(20), at(20), at(30), at(30)]);
@@ -92,11 +92,11 @@ mod tests {
 
     #[test]
     fn cancelled_work_delays_nothing() {
-        let mut batches = Rounds::default();
+        let mut batches = Batches::default();
         let at = |ms: u64| SimTime::ZERO + MS * ms;
         batches.join(at(0), |_| MS * 10);
         batches.join(at(5), |_| MS * 100);
-        batches.forget_after(at(10));
+        batches.cancel_after(at(10));
         assert_eq!(batches.join(at(12), |_| MS), at(13));
     }
 }

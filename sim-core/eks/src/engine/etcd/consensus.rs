@@ -4,7 +4,7 @@
 //! entry, and tracks periods without a leader. etcd leases are not modelled.
 
 use super::raft::Raft;
-pub use super::raft::{Fate, Ground, Index, MemberChange, Proposed, Term, Turn, View};
+pub use super::raft::{EntryStatus, Index, MemberChange, Proposed, RaftContext, RaftEnvironment, Term, View};
 use crate::cause::Cause;
 use crate::engine::event::steps::EtcdStep;
 use crate::ids::{MemberId, RequestRef};
@@ -33,9 +33,9 @@ pub struct Etcd {
     /// The writes whose receiving member does not yet know that their entries are committed.
     held: Vec<RequestRef>,
     /// The writes that a follower forwarded to its leader over a partitioned connection.
-    on_the_way: Vec<(MemberId, MemberId, RequestRef)>,
+    forwarded: Vec<(MemberId, MemberId, RequestRef)>,
     /// The time since which no leader has had a quorum, and the cause.
-    vacant: Option<(SimTime, Cause)>,
+    leaderless_since: Option<(SimTime, Cause)>,
     /// The last leader that had a quorum.
     last_leader: MemberId,
 }
@@ -72,8 +72,8 @@ impl Etcd {
             down: vec![None; members.into()],
             waiting: vec![Vec::new(); members.into()],
             held: Vec::new(),
-            on_the_way: Vec::new(),
-            vacant: None,
+            forwarded: Vec::new(),
+            leaderless_since: None,
             last_leader: leader,
         }
     }
@@ -85,7 +85,7 @@ impl Etcd {
 
     /// Returns the time since which no leader has had a quorum, and the cause.
     pub fn vacant_since(&self) -> Option<(SimTime, Cause)> {
-        self.vacant
+        self.leaderless_since
     }
 
     /// Returns the time at which a member became leader, or [`SimTime::MAX`] if it is not a leader.
@@ -120,18 +120,23 @@ impl Etcd {
 
     /// Proposes a membership change and returns its expected commit time. Returns `None` if no leader has a quorum or
     /// another change is pending.
-    pub fn propose_change<G: Ground>(&mut self, now: SimTime, change: MemberChange, ground: &G) -> Option<SimTime> {
-        let leader = self.raft.leader_of_a_quorum()?;
+    pub fn propose_change<G: RaftEnvironment>(
+        &mut self,
+        now: SimTime,
+        change: MemberChange,
+        ground: &G,
+    ) -> Option<SimTime> {
+        let leader = self.raft.leader_with_quorum()?;
         self.raft.propose_change(now, leader, change, ground)?.commit
     }
 
     /// Returns the pending membership change and the status of its entry.
-    pub fn change_under_way(&mut self, now: SimTime) -> Option<(MemberChange, Fate)> {
-        self.raft.change_under_way(now)
+    pub fn change_under_way(&mut self, now: SimTime) -> Option<(MemberChange, EntryStatus)> {
+        self.raft.pending_change_status(now)
     }
 
     /// Applies the pending membership change if it is committed, or discards it if its entry is lost.
-    pub fn settle_change<G: Ground>(&mut self, turn: &mut Turn<'_, G>) {
+    pub fn settle_change<G: RaftEnvironment>(&mut self, turn: &mut RaftContext<'_, G>) {
         self.raft.settle_change(turn);
     }
 
@@ -147,7 +152,7 @@ impl Etcd {
 
     /// Returns a member's generation, which increases with each failure.
     pub fn life(&self, member: MemberId) -> u32 {
-        self.raft.life(member)
+        self.raft.generation(member)
     }
 
     /// Returns a member's current term.
@@ -172,19 +177,19 @@ impl Etcd {
 
     /// Returns the earliest time from `at` on at which a member can send. Its Raft loop blocks during an fsync.
     pub fn sends(&self, member: MemberId, at: SimTime) -> SimTime {
-        self.raft.sends(member, at)
+        self.raft.next_send_time(member, at)
     }
 
     /// Queues a forwarded write on a partitioned connection. Returns whether it is the first write on that connection.
     pub fn keep_on_the_way(&mut self, from: MemberId, to: MemberId, request: RequestRef) -> bool {
-        let is_first = !self.on_the_way.iter().any(|(a, b, _)| is_pair((*a, *b), (from, to)));
-        self.on_the_way.push((from, to, request));
+        let is_first = !self.forwarded.iter().any(|(a, b, _)| is_pair((*a, *b), (from, to)));
+        self.forwarded.push((from, to, request));
         is_first
     }
 
     /// Removes and returns the writes queued on the connection between two members.
     pub fn were_on_the_way(&mut self, a: MemberId, b: MemberId) -> Vec<RequestRef> {
-        let queued = self.on_the_way.extract_if(.., |(from, to, _)| is_pair((*from, *to), (a, b)));
+        let queued = self.forwarded.extract_if(.., |(from, to, _)| is_pair((*from, *to), (a, b)));
         queued.map(|(.., request)| request).collect()
     }
 
@@ -197,43 +202,49 @@ impl Etcd {
     /// Returns whether a leader has a quorum, no membership change is pending, and all replication finishes before
     /// `by`.
     pub(crate) fn is_settled(&self, by: SimTime) -> bool {
-        self.vacant.is_none() && self.raft.is_settled(by)
+        self.leaderless_since.is_none() && self.raft.is_settled(by)
     }
 
     /// Returns whether a member is the leader or receives entries as they are proposed.
-    pub(crate) fn is_in_step(&self, member: MemberId) -> bool {
-        self.raft.is_in_step(member)
+    pub(crate) fn is_replicating(&self, member: MemberId) -> bool {
+        self.raft.is_replicating(member)
     }
 
     /// Adds entries to a leader's log that are replicated with the one that it is about to propose.
-    pub(crate) fn append_unlogged(&mut self, leader: MemberId, count: u64) {
+    pub(super) fn append_unlogged(&mut self, leader: MemberId, count: u64) {
         self.raft.append_unlogged(leader, count);
     }
 
     /// Proposes a write at the leader. Its entry can be logged and sent at `ready`, which is not before `now`.
-    pub fn replicate<G: Ground>(&mut self, now: SimTime, ready: SimTime, leader: MemberId, ground: &G) -> Proposed {
+    pub fn replicate<G: RaftEnvironment>(
+        &mut self,
+        now: SimTime,
+        ready: SimTime,
+        leader: MemberId,
+        ground: &G,
+    ) -> Proposed {
         self.raft.propose(now, ready, leader, ground)
     }
 
     /// Returns the time at which a member has an entry and knows that it is committed. `delay` is the delay from the
     /// leader.
     pub fn learns(&self, member: MemberId, now: SimTime, index: Index, delay: SimDuration) -> Option<SimTime> {
-        self.raft.learns(member, now, index, delay)
+        self.raft.commit_known_at(member, now, index, delay)
     }
 
     /// Returns a member's applied index, which a serializable read sees. It is stale on a partitioned member.
-    pub fn applied<G: Ground>(&self, now: SimTime, member: MemberId, ground: &G) -> Index {
+    pub fn applied<G: RaftEnvironment>(&self, now: SimTime, member: MemberId, ground: &G) -> Index {
         self.raft.applied(now, member, ground)
     }
 
     /// Returns the status of a log entry.
-    pub fn fate(&mut self, now: SimTime, term: Term, index: Index) -> Fate {
-        self.raft.fate(now, term, index)
+    pub fn fate(&mut self, now: SimTime, term: Term, index: Index) -> EntryStatus {
+        self.raft.entry_status(now, term, index)
     }
 
     /// Returns the time at which a quorum confirms the leader for a linearizable read. Returns `None` if the member is
     /// not the leader or has no quorum.
-    pub fn confirm<G: Ground>(&self, asked: SimTime, leader: MemberId, ground: &G) -> Option<SimTime> {
+    pub fn confirm<G: RaftEnvironment>(&self, asked: SimTime, leader: MemberId, ground: &G) -> Option<SimTime> {
         if self.view(leader) == View::Leads { self.raft.confirm(asked, leader, ground) } else { None }
     }
 
@@ -250,7 +261,7 @@ impl Etcd {
         from: SimTime,
         (confirmed, notified): (SimTime, SimTime),
     ) -> bool {
-        self.raft.was_heard(leader, from, confirmed) && self.raft.has_heard(member, leader, from, notified)
+        self.raft.had_quorum(leader, from, confirmed) && self.raft.was_in_contact(member, leader, from, notified)
     }
 
     /// Queues a request at a member until it knows a leader.
@@ -279,52 +290,56 @@ impl Etcd {
     }
 
     /// Schedules the first timers of a run.
-    pub fn begin<G: Ground>(&mut self, turn: &mut Turn<'_, G>) {
+    pub fn begin<G: RaftEnvironment>(&mut self, turn: &mut RaftContext<'_, G>) {
         self.raft.begin(turn);
     }
 
     /// Handles a Raft message or timer.
-    pub fn step<G: Ground>(&mut self, turn: &mut Turn<'_, G>, step: EtcdStep) {
+    pub fn step<G: RaftEnvironment>(&mut self, turn: &mut RaftContext<'_, G>, step: EtcdStep) {
         match step {
             EtcdStep::Message(message) => self.raft.deliver(turn, message),
-            EtcdStep::PatienceEnds(member, clock) => self.raft.patience_ends(turn, member, clock),
+            EtcdStep::PatienceEnds(member, clock) => self.raft.on_election_timeout(turn, member, clock),
             EtcdStep::CheckQuorum(leader, check) => self.raft.check_quorum(turn, leader, check),
-            EtcdStep::Hangs(leader) => self.raft.hangs(turn, leader),
-            EtcdStep::Meet(a, b, turns) => self.raft.meet(turn, a, b, turns),
+            EtcdStep::Hangs(leader) => self.raft.on_long_fsync(turn, leader),
+            EtcdStep::Meet(a, b, turns) => self.raft.reconnect(turn, a, b, turns),
             EtcdStep::StreamClosed(..) => {} // affects only the forwarded writes, which the handler drops
-            EtcdStep::Decided => self.raft.decides(),
-            EtcdStep::Heartbeat(leader, term) => self.raft.beat(turn, leader, term),
+            EtcdStep::Decided => self.raft.on_noop_committed(),
+            EtcdStep::Heartbeat(leader, term) => self.raft.send_heartbeats(turn, leader, term),
         }
     }
 
     /// Crashes a member and drops the requests that wait there for a leader.
-    pub fn die<G: Ground>(&mut self, turn: &mut Turn<'_, G>, member: MemberId, cause: Cause) {
+    pub fn die<G: RaftEnvironment>(&mut self, turn: &mut RaftContext<'_, G>, member: MemberId, cause: Cause) {
         self.down[member.index()] = Some((turn.now, cause));
         self.waiting[member.index()].clear();
-        self.raft.die(turn, member);
+        self.raft.crash(turn, member);
     }
 
     /// Restarts a failed member.
-    pub fn start<G: Ground>(&mut self, turn: &mut Turn<'_, G>, member: MemberId) {
+    pub fn start<G: RaftEnvironment>(&mut self, turn: &mut RaftContext<'_, G>, member: MemberId) {
         self.down[member.index()] = None;
         self.raft.start(turn, member);
     }
 
     /// Updates the connectivity between members. A pair is connected if `reaches` holds in both directions.
-    pub fn ways<G: Ground>(&mut self, turn: &mut Turn<'_, G>, reaches: impl Fn(MemberId, MemberId) -> bool) {
-        self.raft.ways(turn, reaches);
+    pub fn ways<G: RaftEnvironment>(
+        &mut self,
+        turn: &mut RaftContext<'_, G>,
+        reaches: impl Fn(MemberId, MemberId) -> bool,
+    ) {
+        self.raft.set_connectivity(turn, reaches);
     }
 
     /// Returns the change of leadership since the last call, if any. `cause` is recorded if the leader was lost.
     pub fn leadership(&mut self, now: SimTime, cause: Cause) -> Option<Leadership> {
-        match (self.raft.leader_of_a_quorum(), self.vacant) {
+        match (self.raft.leader_with_quorum(), self.leaderless_since) {
             (None, None) => {
-                self.vacant = Some((now, cause));
+                self.leaderless_since = Some((now, cause));
                 Some(Leadership::Vacated)
             }
             (Some(by), Some((since, cause))) => {
                 let again = by == self.last_leader && self.raft.leads_since(by) <= since;
-                self.vacant = None;
+                self.leaderless_since = None;
                 self.last_leader = by;
                 Some(Leadership::Taken { by, again, since, cause })
             }

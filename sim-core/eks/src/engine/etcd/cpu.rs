@@ -17,7 +17,7 @@
 //!
 //! Memory and a follower's CPU time for appends are not modelled.
 
-use super::batching::Rounds;
+use super::batching::Batches;
 use crate::ids::MemberId;
 use crate::parameters::EtcdParameters;
 use sim_kernel::{Draw, Law, SimDuration, SimTime};
@@ -105,7 +105,7 @@ impl ObjectTimes {
 
 /// The completion times of an etcd request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Done {
+pub struct Completion {
     /// The time at which the write is committed, or a quorum has confirmed the leader for a read.
     pub decided: SimTime,
     /// The time at which the receiving member responds.
@@ -116,7 +116,7 @@ pub struct Done {
 struct Machine {
     cores: FifoCores,
     /// The batches of ReadIndex requests to the leader.
-    questions: Rounds,
+    read_index_batches: Batches,
     /// The time at which the last entry reaches the store.
     reached: SimTime,
     applied: SimTime,
@@ -134,7 +134,7 @@ impl Machine {
     fn new(parameters: &EtcdParameters) -> Self {
         Machine {
             cores: FifoCores::new(parameters.cores.saturating_sub(1)),
-            questions: Rounds::default(),
+            read_index_batches: Batches::default(),
             reached: SimTime::ZERO,
             applied: SimTime::ZERO,
             blocked_until: SimTime::ZERO,
@@ -146,7 +146,7 @@ impl Machine {
 
     /// Accounts for `work` between two instants. Waking an idle process also costs one loop iteration (`turn`) and the
     /// time that its threads spun before sleeping.
-    fn works(&mut self, (from, until): (SimTime, SimTime), work: SimDuration, turn: SimDuration) {
+    fn account(&mut self, (from, until): (SimTime, SimTime), work: SimDuration, turn: SimDuration) {
         self.cpu_time += work;
         if from > self.works_until {
             self.cpu_time += turn + from.saturating_since(self.works_until).min(self.spin);
@@ -186,7 +186,7 @@ impl EtcdMachines {
     fn compute(&mut self, member: MemberId, now: SimTime, work: SimDuration, turn: SimDuration) -> SimTime {
         let machine = &mut self.machines[member.index()];
         let done = machine.cores.serve(now, work);
-        machine.works((now, done + turn), work, turn);
+        machine.account((now, done + turn), work, turn);
         done
     }
 
@@ -201,12 +201,12 @@ impl EtcdMachines {
         (now, pace): (SimTime, Pace),
         delay: impl Fn(MemberId, MemberId) -> SimDuration,
         commit: impl FnOnce(SimTime) -> Option<SimTime>,
-    ) -> Option<Done> {
+    ) -> Option<Completion> {
         let work = if member == leader { self.request + self.proposal } else { self.proposal };
         let ready = self.compute(leader, now, pace.of(work) + pace.copying, self.turn) + pace.overhead;
         let decided = commit(ready)?;
         self.apply(leader, decided, delay);
-        Some(Done { decided, answered: self.machines[member.index()].applied })
+        Some(Completion { decided, answered: self.machines[member.index()].applied })
     }
 
     /// Prepares a write for the journal and returns when it is ready.
@@ -217,7 +217,7 @@ impl EtcdMachines {
 
     /// Reads the journal's latest position for a batch of reads, which takes `length`. Returns the completion time.
     pub fn ask_for_end(&mut self, member: MemberId, handled: SimTime, length: SimDuration) -> SimTime {
-        self.machines[member.index()].questions.join(handled, |_| length)
+        self.machines[member.index()].read_index_batches.join(handled, |_| length)
     }
 
     /// Returns the time of a response that is ready at `ready`. Defragmentation delays it.
@@ -241,7 +241,7 @@ impl EtcdMachines {
         let there = handled + delay(member, leader) + pace.overhead;
         let confirmed = confirm(there + self.turn).map_or(there, |at| at);
         let length = (confirmed + delay(leader, member)).saturating_since(handled);
-        let ends = self.machines[member.index()].questions.join(handled, |_| length);
+        let ends = self.machines[member.index()].read_index_batches.join(handled, |_| length);
         // The joined batch may have started under other conditions, so its length can differ.
         handled.max(SimTime::ZERO + ends.saturating_since(SimTime::ZERO + length))
     }
@@ -256,17 +256,17 @@ impl EtcdMachines {
         (now, pace): (SimTime, Pace),
         delay: impl Fn(MemberId, MemberId) -> SimDuration,
         confirm: impl FnOnce(SimTime) -> Option<SimTime>,
-    ) -> Option<Done> {
+    ) -> Option<Completion> {
         if member != leader {
             let decided = confirm(now + pace.overhead + self.turn)?;
             let known = decided + delay(leader, member) + pace.overhead;
-            return Some(Done { decided, answered: self.caught_up(member, known) });
+            return Some(Completion { decided, answered: self.caught_up(member, known) });
         }
         let handled = self.handle(leader, now, pace);
-        self.machines[leader.index()].works((handled, handled + self.turn), self.turn, SimDuration::ZERO);
+        self.machines[leader.index()].account((handled, handled + self.turn), self.turn, SimDuration::ZERO);
         let length = confirm(handled + self.turn)?.saturating_since(handled);
-        let decided = self.machines[leader.index()].questions.join(handled, |_| length);
-        Some(Done { decided, answered: self.caught_up(leader, decided) })
+        let decided = self.machines[leader.index()].read_index_batches.join(handled, |_| length);
+        Some(Completion { decided, answered: self.caught_up(leader, decided) })
     }
 
     /// Returns the CPU time that a write or linearizable read costs the receiving member and the leader.
@@ -284,7 +284,7 @@ impl EtcdMachines {
     }
 
     /// Accounts for work that ran on an idle core and delayed nothing else.
-    pub(crate) fn book(&mut self, member: MemberId, cpu: SimDuration) {
+    pub(crate) fn record_idle_work(&mut self, member: MemberId, cpu: SimDuration) {
         let machine = &mut self.machines[member.index()];
         machine.cores.busy += cpu;
         machine.cpu_time += cpu;
@@ -313,7 +313,7 @@ impl EtcdMachines {
             let reached = if id == leader { notified } else { notified + delay(leader, id) + self.turn };
             machine.reached = machine.reached.max(reached);
             machine.applied = machine.applied.max(reached) + self.apply;
-            machine.works((reached, machine.applied), self.apply, self.turn);
+            machine.account((reached, machine.applied), self.apply, self.turn);
         }
     }
 

@@ -3,44 +3,49 @@
 //! The Raft loop blocks on each fsync. A leader sends its messages before the fsync and a follower after it
 //! (`raftNode.start` in etcd-io/etcd, server/etcdserver/raft.go).
 
-use super::batching::Rounds;
+use super::batching::Batches;
 use sim_kernel::{SimDuration, SimTime};
 
 /// A member's disk. It runs one WAL fsync at a time, and entries that arrive meanwhile share the next.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Disk {
-    fsyncs: Rounds,
+    fsyncs: Batches,
     /// The database write time that was outstanding when the last fsync began.
-    owed: SimDuration,
+    backlog: SimDuration,
 }
 
 impl Disk {
     /// Writes an entry that arrives at `now` and returns when it is durable. `bytes` is its write time. `fsync` gives
     /// the duration of a new fsync from its start time. That fsync first waits for outstanding database writes.
-    pub fn sync(&mut self, now: SimTime, bytes: SimDuration, fsync: impl FnOnce(SimTime) -> SimDuration) -> SimTime {
-        let backlog = self.owed - self.owed.min(now.saturating_since(self.fsyncs.ends()));
+    pub(super) fn sync(
+        &mut self,
+        now: SimTime,
+        bytes: SimDuration,
+        fsync: impl FnOnce(SimTime) -> SimDuration,
+    ) -> SimTime {
+        let backlog = self.backlog - self.backlog.min(now.saturating_since(self.fsyncs.ends()));
         let mut begins = false;
         self.fsyncs.join(now, |at| {
             begins = true;
             backlog + fsync(at + backlog)
         });
-        self.owed = bytes + if begins { SimDuration::ZERO } else { self.owed };
-        self.fsyncs.lengthen(bytes)
+        self.backlog = bytes + if begins { SimDuration::ZERO } else { self.backlog };
+        self.fsyncs.extend(bytes)
     }
 
     /// Returns the start of the fsync that includes the last entry. A leader sends the entry to its followers then.
-    pub fn begins(&self) -> SimTime {
+    pub(super) fn begins(&self) -> SimTime {
         self.fsyncs.begins()
     }
 
     /// Returns the earliest time from `at` on at which the Raft loop is not blocked in an fsync.
-    pub fn free_at(&self, at: SimTime) -> SimTime {
+    pub(super) fn free_at(&self, at: SimTime) -> SimTime {
         self.fsyncs.free_at(at)
     }
 
     /// Cancels the writes that would complete after `until`.
-    pub fn forget_after(&mut self, until: SimTime) {
-        self.fsyncs.forget_after(until);
+    pub(super) fn cancel_after(&mut self, until: SimTime) {
+        self.fsyncs.cancel_after(until);
     }
 }
 

@@ -3,7 +3,7 @@
 //! An fsync's duration is keyed by the write that starts it, not by a counter of the disk. So an additional write
 //! changes no other write's draws.
 
-use crate::engine::etcd::raft::Ground;
+use crate::engine::etcd::raft::RaftEnvironment;
 use crate::engine::etcd::volume::LogVolumes;
 use crate::engine::network::zones::Zones;
 use crate::ids::MemberId;
@@ -17,31 +17,31 @@ const REPEATED: Purpose = Purpose::new("etcd/repeated");
 const FIRST_LOST: Purpose = Purpose::new("etcd/first-lost");
 
 /// The network and disk latencies of a run, as the Raft model sees them.
-pub(crate) struct Surroundings<'a> {
-    pub zones: &'a Zones,
+pub(crate) struct ClusterEnvironment<'a> {
+    pub(super) zones: &'a Zones,
     /// The zone of each member.
-    pub places: &'a [ZoneId],
-    pub volumes: &'a LogVolumes,
-    pub key: RunKey,
+    pub(super) member_zones: &'a [ZoneId],
+    pub(super) volumes: &'a LogVolumes,
+    pub(super) key: RunKey,
     /// The duration of one Raft loop iteration, which precedes each fsync.
-    pub turn: SimDuration,
+    pub(super) turn: SimDuration,
     /// The entity and ordinal of the client write that is being logged, if any. They key the fsync draw.
-    pub write: (u64, u64),
+    pub(super) write: (u64, u64),
     /// The time that the entry's size adds to its fsync.
-    pub bytes: SimDuration,
+    pub(super) bytes: SimDuration,
     /// The latency that each message of a client request adds at its receiver, apart from CPU time.
-    pub overhead: SimDuration,
-    pub parameters: &'a Parameters,
+    pub(super) overhead: SimDuration,
+    pub(super) parameters: &'a Parameters,
     /// The database size in bytes.
-    pub database: u64,
+    pub(super) database: u64,
 }
 
 /// Builds the environment. This is a macro so that it borrows single fields and leaves the Raft state free to change.
-macro_rules! surroundings {
+macro_rules! etcd_environment {
     ($world:ident, $write:expr) => {
-        Surroundings {
+        ClusterEnvironment {
             zones: &$world.zones,
-            places: &$world.etcd.places,
+            member_zones: &$world.etcd.member_zones,
             volumes: &$world.etcd.volumes,
             key: $world.key,
             turn: $world.etcd.machines.turn(),
@@ -53,16 +53,16 @@ macro_rules! surroundings {
         }
     };
 }
-pub(crate) use surroundings;
+pub(crate) use etcd_environment;
 
-impl Ground for Surroundings<'_> {
+impl RaftEnvironment for ClusterEnvironment<'_> {
     fn delay(&self, from: MemberId, to: MemberId) -> SimDuration {
-        self.zones.present_mean(self.places[from.index()], self.places[to.index()])
+        self.zones.present_mean(self.member_zones[from.index()], self.member_zones[to.index()])
     }
 
     fn way(&self, from: MemberId, to: MemberId, number: u64) -> SimDuration {
         let delay = self.delay(from, to) + self.overhead;
-        let (from_zone, to_zone) = (self.places[from.index()], self.places[to.index()]);
+        let (from_zone, to_zone) = (self.member_zones[from.index()], self.member_zones[to.index()]);
         if !self.zones.is_impaired() || from_zone == to_zone {
             return delay;
         }
@@ -92,7 +92,7 @@ impl Ground for Surroundings<'_> {
     /// connection and redial until a SYN gets through (etcd-io/etcd, server/etcdserver/api/rafthttp).
     fn carries_on(&self, a: MemberId, b: MemberId, cut: SimTime, now: SimTime) -> SimTime {
         let (etcd, delay) = (&self.parameters.etcd, self.delay(a, b));
-        let sent = first_lost(self.key, (a, b), cut, etcd.heartbeat_interval);
+        let sent = first_lost_at(self.key, (a, b), cut, etcd.heartbeat_interval);
         let (retransmitted, closed) = (self.zones.next_repeat(sent, delay, now), sent + etcd.peer_timeout);
         if retransmitted < closed {
             return retransmitted + delay;
@@ -105,7 +105,7 @@ impl Ground for Surroundings<'_> {
 
 /// Returns the send time of the first message lost in a partition between two members, which is at latest the next
 /// heartbeat.
-pub(super) fn first_lost(key: RunKey, (a, b): (MemberId, MemberId), cut: SimTime, interval: SimDuration) -> SimTime {
+pub(super) fn first_lost_at(key: RunKey, (a, b): (MemberId, MemberId), cut: SimTime, interval: SimDuration) -> SimTime {
     let pair = u64::from(a.0.min(b.0)) << 8 | u64::from(a.0.max(b.0));
     cut + key.draw(FIRST_LOST, pair, cut.as_nanos()).part_of(interval)
 }

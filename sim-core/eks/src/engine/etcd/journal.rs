@@ -9,11 +9,11 @@ use sim_kernel::{SimDuration, SimTime};
 /// The journal, with one ordered log per key space partition.
 #[derive(Clone, Debug)]
 pub struct Journal {
-    parts: Vec<Part>,
+    parts: Vec<Partition>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-struct Part {
+struct Partition {
     acknowledged: SimTime,
     applied: SimTime,
 }
@@ -21,7 +21,7 @@ struct Part {
 impl Journal {
     /// Creates a journal with `parts` partitions, and at least one.
     pub fn new(parts: u64) -> Self {
-        Journal { parts: vec![Part::default(); parts.max(1) as usize] }
+        Journal { parts: vec![Partition::default(); parts.max(1) as usize] }
     }
 
     /// Returns the partition that holds a client's keys.

@@ -28,10 +28,10 @@ mod replication;
 use super::disk::Disk;
 use crate::ids::MemberId;
 use crate::parameters::EtcdParameters;
-use link::End;
+use link::ContactLoss;
 pub use log::{Index, Log, Term};
 pub use membership::MemberChange;
-use membership::UnderWay;
+use membership::PendingChange;
 use messages::Messages;
 use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
 use std::collections::VecDeque;
@@ -40,7 +40,7 @@ const TICK_PHASE: Purpose = Purpose::new("etcd/tick-phase");
 const LOG_LENGTH: Purpose = Purpose::new("etcd/log-length");
 
 /// The network and disk latencies that the members experience.
-pub trait Ground {
+pub trait RaftEnvironment {
     /// Returns the one-way delay between two members.
     fn delay(&self, from: MemberId, to: MemberId) -> SimDuration;
     /// Returns the delay of one message, including retransmissions. `number` distinguishes messages between the same
@@ -64,7 +64,7 @@ pub trait Ground {
 }
 
 /// The context of one Raft step: its time, its environment and its output.
-pub struct Turn<'a, G> {
+pub struct RaftContext<'a, G> {
     /// The current time.
     pub now: SimTime,
     /// The network and disk latencies.
@@ -100,12 +100,12 @@ pub enum Effect {
 
 /// The Raft configuration of all members.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Rules {
+pub(crate) struct Config {
     /// Whether commits and elections need a majority. Only tests turn this off.
     majority: bool,
     tick: SimDuration,
     /// The base election timeout in ticks. A member's randomized timeout is one to two times this.
-    patience_ticks: u64,
+    election_ticks: u64,
     /// The range of the random part of the election timeout, in ticks.
     spread_ticks: u64,
     pre_vote: bool,
@@ -125,12 +125,12 @@ pub struct Raft {
     /// The symmetric matrix of links, in row-major order.
     links: Vec<Link>,
     messages: Messages,
-    rules: Rules,
+    config: Config,
     key: RunKey,
     /// The bit set of voters.
     voters: u32,
     /// The pending membership change.
-    under_way: Option<UnderWay>,
+    pending_change: Option<PendingChange>,
     /// The committed log, as a global observer sees it.
     committed: Log,
     /// The number of times that precomputed results were invalidated.
@@ -144,11 +144,11 @@ struct Link {
     up: bool,
     generation: u32,
     /// Whether the network path is up. After a partition the connection itself resumes later.
-    passes: bool,
+    is_path_up: bool,
     /// The start of the latest partition.
-    cut: SimTime,
+    partitioned_at: SimTime,
     /// The number of times that a partition began or ended.
-    turns: u32,
+    transitions: u32,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -162,7 +162,7 @@ enum Role {
 #[derive(Clone, Debug)]
 struct Member {
     up: bool,
-    lives: u32,
+    generation: u32,
     term: Term,
     vote: Option<MemberId>,
     /// Terms and votes, each with the time at which it is durable. The first is already durable.
@@ -171,16 +171,16 @@ struct Member {
     /// The leader that this member knows. A failed leader stays here until the election timeout.
     leader: Option<MemberId>,
     /// The current uninterrupted contact with that leader.
-    hears: Option<Hearing>,
+    contact: Option<LeaderContact>,
     /// The previous period of contact, and its end.
-    heard_before: Option<(Hearing, SimTime)>,
+    previous_contact: Option<(LeaderContact, SimTime)>,
     /// The time of the last leader contact or granted vote. Used while there is no contact.
-    heard: SimTime,
+    last_contact: SimTime,
     /// The arrival time of the last explicit heartbeat.
-    beat: SimTime,
+    last_heartbeat: SimTime,
     granted: u32,
     refused: u32,
-    clock: u32,
+    timer_generation: u32,
     tick_phase: SimDuration,
     disk: Disk,
     /// The number of fsyncs that were not caused by client writes.
@@ -190,12 +190,12 @@ struct Member {
     unsynced: Vec<(SimTime, Index)>,
     /// The commit index. Used while the member neither leads nor has contact with a leader.
     commit: Index,
-    lead: Option<Box<Lead>>,
+    leader_state: Option<Box<LeaderState>>,
 }
 
 /// A period in which a follower is in contact with its leader, so that their messages are precomputed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Hearing {
+struct LeaderContact {
     leader: MemberId,
     term: Term,
     since: SimTime,
@@ -203,7 +203,7 @@ struct Hearing {
 
 /// The state that only a leader has.
 #[derive(Clone, Debug)]
-struct Lead {
+struct LeaderState {
     term: Term,
     since: SimTime,
     /// The index of the leader's no-op entry.
@@ -217,13 +217,13 @@ struct Lead {
     /// The highest index that all connected followers know to be committed.
     settled: Index,
     /// The longest one-way delay to a follower.
-    longest_way: SimDuration,
+    longest_delay: SimDuration,
     check: u32,
     check_due: Option<SimTime>,
     /// The end of an fsync that blocks the leader long enough for followers to notice.
-    hangs_until: Option<SimTime>,
+    blocked_until: Option<SimTime>,
     /// The send time of the last explicit heartbeats.
-    last_beat: Option<SimTime>,
+    last_heartbeat: Option<SimTime>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -238,20 +238,20 @@ struct Unsettled {
 /// The leader's view of a follower, like `tracker.Progress` in etcd-io/raft.
 #[derive(Clone, Debug)]
 struct Progress {
-    state: Contact,
+    state: ProgressState,
     /// The highest index that is durable on the follower.
     matched: Index,
-    flights: VecDeque<Flight>,
+    inflights: VecDeque<Inflight>,
     /// The arrival time of the last entry that is no longer in flight.
     arrived: SimTime,
     /// The arrival time of the last acknowledgement.
     acked: SimTime,
     /// The arrival time of the last response to an explicit heartbeat.
-    beat: SimTime,
+    heartbeat_acked: SimTime,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Contact {
+enum ProgressState {
     /// The leader has no contact with the follower.
     None,
     /// The first append after a loss of contact is in flight.
@@ -262,7 +262,7 @@ enum Contact {
 
 /// An in-flight append of the entries up to `index`, with its acknowledgement.
 #[derive(Clone, Copy, Debug)]
-struct Flight {
+struct Inflight {
     index: Index,
     sent: SimTime,
     arrives: SimTime,
@@ -285,7 +285,7 @@ pub struct Proposed {
 
 /// The status of a log entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
+pub enum EntryStatus {
     /// The entry is committed.
     Committed,
     /// The entry commits at this time, unless a failure occurs first.
@@ -309,22 +309,22 @@ pub enum View {
     Leaderless,
 }
 
-impl Rules {
+impl Config {
     fn new(parameters: &EtcdParameters, explicit_heartbeats: bool) -> Self {
         let tick = parameters.heartbeat_interval;
         let kib_per_second = parameters.catch_up_rate * 1024.0;
-        let patience_ticks = (parameters.election_timeout.as_nanos() / tick.as_nanos()).max(1);
-        Rules {
+        let election_ticks = (parameters.election_timeout.as_nanos() / tick.as_nanos()).max(1);
+        Config {
             majority: true,
             tick,
-            patience_ticks,
-            spread_ticks: ((patience_ticks as f64 * parameters.election_spread).round() as u64).max(1),
+            election_ticks,
+            spread_ticks: ((election_ticks as f64 * parameters.election_spread).round() as u64).max(1),
             pre_vote: parameters.pre_vote,
             check_quorum: parameters.check_quorum,
             snapshot_count: parameters.snapshot_count,
             entries_kept: parameters.snapshot_entries_kept,
             entry_time: SimDuration::from_secs_f64(parameters.entry_kib / kib_per_second),
-            long_fsync: tick * (patience_ticks - 1).max(1),
+            long_fsync: tick * (election_ticks - 1).max(1),
             explicit_heartbeats,
         }
     }
@@ -332,31 +332,40 @@ impl Rules {
 
 impl Raft {
     /// Creates a healthy cluster in which all members follow `leader` and have its log.
-    pub fn new(
+    pub(super) fn new(
         members: u8,
         leader: MemberId,
         parameters: &EtcdParameters,
         explicit_heartbeats: bool,
         key: RunKey,
     ) -> Self {
-        let rules = Rules::new(parameters, explicit_heartbeats);
+        let config = Config::new(parameters, explicit_heartbeats);
         // Start at a random point between two snapshots, after the first.
-        let length = rules.snapshot_count + key.draw(LOG_LENGTH, 0, 0).below(rules.snapshot_count) + 1;
+        let length = config.snapshot_count + key.draw(LOG_LENGTH, 0, 0).below(config.snapshot_count) + 1;
         let log = Log::of(1, length);
-        let member = |id: u8| Member::new(id, leader, &log, rules.tick, key);
+        let member = |id: u8| Member::new(id, leader, &log, config.tick, key);
         let mut members: Vec<Member> = (0..members).map(member).collect();
         let count = members.len();
         members[leader.index()].role = Role::Leader;
-        members[leader.index()].hears = None;
-        members[leader.index()].lead = Some(Box::new(Lead::in_calm(count, leader, length)));
+        members[leader.index()].contact = None;
+        members[leader.index()].leader_state = Some(Box::new(LeaderState::initial(count, leader, length)));
         Raft {
-            links: vec![Link { up: true, generation: 0, passes: true, cut: SimTime::ZERO, turns: 0 }; count * count],
+            links: vec![
+                Link {
+                    up: true,
+                    generation: 0,
+                    is_path_up: true,
+                    partitioned_at: SimTime::ZERO,
+                    transitions: 0
+                };
+                count * count
+            ],
             members,
             messages: Messages::default(),
-            rules,
+            config,
             key,
             voters: (1 << count) - 1,
-            under_way: None,
+            pending_change: None,
             committed: log,
             breaks: 0,
             news: 0,
@@ -364,70 +373,70 @@ impl Raft {
     }
 
     /// Schedules the first heartbeats, if they are explicit.
-    pub fn begin<G: Ground>(&mut self, turn: &mut Turn<'_, G>) {
+    pub(super) fn begin<G: RaftEnvironment>(&mut self, turn: &mut RaftContext<'_, G>) {
         if let Some(leader) = self.ids().find(|id| self.leads(*id)) {
-            self.await_beat(turn, leader);
+            self.schedule_heartbeat(turn, leader);
         }
     }
 
-    pub fn ids(&self) -> impl Iterator<Item = MemberId> + use<> {
+    pub(super) fn ids(&self) -> impl Iterator<Item = MemberId> + use<> {
         (0..self.members.len() as u8).map(MemberId)
     }
 
-    pub fn is_up(&self, member: MemberId) -> bool {
+    pub(super) fn is_up(&self, member: MemberId) -> bool {
         self.at(member).up
     }
 
     /// Returns a member's generation, which increases with each failure.
-    pub fn life(&self, member: MemberId) -> u32 {
-        self.at(member).lives
+    pub(super) fn generation(&self, member: MemberId) -> u32 {
+        self.at(member).generation
     }
 
-    pub fn term(&self, member: MemberId) -> Term {
+    pub(super) fn term(&self, member: MemberId) -> Term {
         self.at(member).term
     }
 
     /// Returns the number of times that precomputed results were invalidated.
-    pub fn breaks(&self) -> u32 {
+    pub(super) fn breaks(&self) -> u32 {
         self.breaks
     }
 
     /// Returns the number of state changes that may have decided an election or an entry.
-    pub fn news(&self) -> u32 {
+    pub(super) fn news(&self) -> u32 {
         self.news
     }
 
     /// Notes the commit of a leader's no-op entry, which decides all older entries.
-    pub fn decides(&mut self) {
+    pub(super) fn on_noop_committed(&mut self) {
         self.news += 1;
     }
 
     /// Returns whether a member was in continuous contact with `leader` from `from` to `until`. A leader always is.
-    pub fn has_heard(&self, member: MemberId, leader: MemberId, from: SimTime, until: SimTime) -> bool {
-        let covers = |hearing: &Hearing| hearing.leader == leader && hearing.since <= from;
+    pub(super) fn was_in_contact(&self, member: MemberId, leader: MemberId, from: SimTime, until: SimTime) -> bool {
+        let covers = |hearing: &LeaderContact| hearing.leader == leader && hearing.since <= from;
         let state = self.at(member);
         member == leader
-            || state.hears.as_ref().is_some_and(covers)
-            || state.heard_before.is_some_and(|(hearing, ended)| covers(&hearing) && ended >= until)
+            || state.contact.as_ref().is_some_and(covers)
+            || state.previous_contact.is_some_and(|(hearing, ended)| covers(&hearing) && ended >= until)
     }
 
     /// Returns whether two members are connected.
-    pub fn is_linked(&self, a: MemberId, b: MemberId) -> bool {
+    pub(super) fn is_linked(&self, a: MemberId, b: MemberId) -> bool {
         a == b || self.links[a.index() * self.members.len() + b.index()].up
     }
 
     /// Returns the start of the partition between two members.
-    pub fn cut_since(&self, a: MemberId, b: MemberId) -> SimTime {
-        self.links[a.index() * self.members.len() + b.index()].cut
+    pub(super) fn cut_since(&self, a: MemberId, b: MemberId) -> SimTime {
+        self.links[a.index() * self.members.len() + b.index()].partitioned_at
     }
 
     /// Returns the earliest time from `at` on at which a member can send. Its Raft loop blocks during an fsync.
-    pub fn sends(&self, member: MemberId, at: SimTime) -> SimTime {
+    pub(super) fn next_send_time(&self, member: MemberId, at: SimTime) -> SimTime {
         self.at(member).disk.free_at(at)
     }
 
     /// Returns the member's state as it affects a new request.
-    pub fn view(&self, member: MemberId) -> View {
+    pub(super) fn view(&self, member: MemberId) -> View {
         let state = self.at(member);
         match state.leader {
             _ if !state.up => View::Down,
@@ -438,22 +447,22 @@ impl Raft {
     }
 
     /// Returns the running leader with the highest term.
-    pub fn leader(&self) -> Option<MemberId> {
+    pub(super) fn leader(&self) -> Option<MemberId> {
         self.ids().filter(|id| self.leads(*id)).max_by_key(|id| self.at(*id).term)
     }
 
     /// Returns the leader, if it is in contact with a quorum.
-    pub fn leader_of_a_quorum(&self) -> Option<MemberId> {
-        self.leader().filter(|leader| self.is_heard_by_a_quorum(*leader))
+    pub(super) fn leader_with_quorum(&self) -> Option<MemberId> {
+        self.leader().filter(|leader| self.has_quorum(*leader))
     }
 
     /// Returns the time at which a member became leader, or [`SimTime::MAX`] if it is not a leader.
-    pub fn leads_since(&self, member: MemberId) -> SimTime {
-        self.at(member).lead.as_ref().map_or(SimTime::MAX, |leader_state| leader_state.since)
+    pub(super) fn leads_since(&self, member: MemberId) -> SimTime {
+        self.at(member).leader_state.as_ref().map_or(SimTime::MAX, |leader_state| leader_state.since)
     }
 
     fn leads(&self, member: MemberId) -> bool {
-        self.at(member).lead.is_some()
+        self.at(member).leader_state.is_some()
     }
 
     fn at(&self, member: MemberId) -> &Member {
@@ -465,44 +474,50 @@ impl Raft {
     }
 
     /// Returns whether a follower is in contact with a leader in that leader's current term.
-    fn hears(&self, follower: MemberId, leader: MemberId) -> bool {
-        let Some(leader_state) = &self.at(leader).lead else { return false };
-        self.at(follower).hears.is_some_and(|hearing| hearing.leader == leader && hearing.term == leader_state.term)
+    fn is_in_contact(&self, follower: MemberId, leader: MemberId) -> bool {
+        let Some(leader_state) = &self.at(leader).leader_state else { return false };
+        self.at(follower).contact.is_some_and(|hearing| hearing.leader == leader && hearing.term == leader_state.term)
     }
 
-    fn is_heard_by_a_quorum(&self, leader: MemberId) -> bool {
-        1 + self.ids().filter(|id| self.is_voter(*id) && self.hears(*id, leader)).count() >= self.quorum()
+    fn has_quorum(&self, leader: MemberId) -> bool {
+        1 + self.ids().filter(|id| self.is_voter(*id) && self.is_in_contact(*id, leader)).count() >= self.quorum()
     }
 
     /// Returns the status of an entry at `now`.
-    pub fn fate(&mut self, now: SimTime, term: Term, index: Index) -> Fate {
+    pub(super) fn entry_status(&mut self, now: SimTime, term: Term, index: Index) -> EntryStatus {
         self.note_commits(now);
         match self.committed.term_at(index) {
-            Some(found) if found == term => return Fate::Committed,
-            Some(_) => return Fate::Lost,
-            None if self.committed.last_term() > term => return Fate::Lost,
+            Some(found) if found == term => return EntryStatus::Committed,
+            Some(_) => return EntryStatus::Lost,
+            None if self.committed.last_term() > term => return EntryStatus::Lost,
             None => {}
         }
         let holds = |member: &&Member| member.log.term_at(index) == Some(term);
-        let leads = self.members.iter().filter(holds).filter_map(|member| member.lead.as_deref());
+        let leads = self.members.iter().filter(holds).filter_map(|member| member.leader_state.as_deref());
         let due = leads.map(|leader_state| leader_state.commit_time(index)).min().filter(|at| *at < SimTime::MAX);
-        due.map_or(Fate::Open, Fate::Due)
+        due.map_or(EntryStatus::Open, EntryStatus::Due)
     }
 
     /// Returns the time at which a member has an entry and knows that it is committed, if that is predictable.
-    pub fn learns(&self, member: MemberId, now: SimTime, index: Index, delay: SimDuration) -> Option<SimTime> {
+    pub(super) fn commit_known_at(
+        &self,
+        member: MemberId,
+        now: SimTime,
+        index: Index,
+        delay: SimDuration,
+    ) -> Option<SimTime> {
         let state = self.at(member);
         if !state.up {
             return None;
         }
-        if state.commit >= index && state.lead.is_none() {
+        if state.commit >= index && state.leader_state.is_none() {
             return Some(now);
         }
-        let at = if let Some(leader_state) = &state.lead {
+        let at = if let Some(leader_state) = &state.leader_state {
             leader_state.commit_time(index)
         } else {
-            let leader = state.hears.filter(|hearing| self.hears(member, hearing.leader))?.leader;
-            let leader_state = self.at(leader).lead.as_deref()?;
+            let leader = state.contact.filter(|hearing| self.is_in_contact(member, hearing.leader))?.leader;
+            let leader_state = self.at(leader).leader_state.as_deref()?;
             let commit = leader_state.commit_time(index);
             let durable = leader_state.progress[member.index()].durable(index)?;
             if commit == SimTime::MAX { commit } else { durable.max(commit + delay) }
@@ -513,7 +528,7 @@ impl Raft {
     /// Adds the entries that leaders have committed by `now` to the global log.
     fn note_commits(&mut self, now: SimTime) {
         for member in &self.members {
-            let Some(leader_state) = &member.lead else { continue };
+            let Some(leader_state) = &member.leader_state else { continue };
             let upto = leader_state.committed_by(now);
             if upto > self.committed.last() {
                 self.committed.adopt(&member.log, upto);
@@ -524,48 +539,48 @@ impl Raft {
 
 impl Member {
     fn new(id: u8, leader: MemberId, log: &Log, tick: SimDuration, key: RunKey) -> Self {
-        let contact = Hearing { leader, term: 1, since: SimTime::ZERO };
+        let contact = LeaderContact { leader, term: 1, since: SimTime::ZERO };
         Member {
             up: true,
-            lives: 0,
+            generation: 0,
             term: 1,
             vote: Some(leader),
             saved: VecDeque::from([(SimTime::ZERO, 1, Some(leader))]),
             role: Role::Follower,
             leader: Some(leader),
-            hears: Some(contact),
-            heard_before: None,
-            heard: SimTime::ZERO,
-            beat: SimTime::ZERO,
+            contact: Some(contact),
+            previous_contact: None,
+            last_contact: SimTime::ZERO,
+            last_heartbeat: SimTime::ZERO,
             granted: 0,
             refused: 0,
-            clock: 0,
+            timer_generation: 0,
             tick_phase: tick.scaled(key.draw(TICK_PHASE, u64::from(id), 0).uniform()),
             disk: Disk::default(),
             fsyncs: 0,
             log: log.clone(),
             unsynced: Vec::new(),
             commit: log.last(),
-            lead: None,
+            leader_state: None,
         }
     }
 }
 
-impl Lead {
+impl LeaderState {
     /// Returns the state of a leader at the start of the run, with nothing in flight.
-    fn in_calm(members: usize, leader: MemberId, length: Index) -> Self {
-        let mut leader_state = Lead::new(members, 1, SimTime::ZERO, length, length);
+    fn initial(members: usize, leader: MemberId, length: Index) -> Self {
+        let mut leader_state = LeaderState::new(members, 1, SimTime::ZERO, length, length);
         leader_state.first_commit = SimTime::ZERO;
         for progress in &mut leader_state.progress {
-            progress.state = Contact::Streaming;
+            progress.state = ProgressState::Streaming;
             progress.matched = length;
         }
-        leader_state.progress[leader.index()].state = Contact::None; // the leader's own disk is counted separately
+        leader_state.progress[leader.index()].state = ProgressState::None; // the leader's own disk is counted separately
         leader_state
     }
 
     fn new(members: usize, term: Term, since: SimTime, first: Index, settled: Index) -> Self {
-        Lead {
+        LeaderState {
             term,
             since,
             first,
@@ -573,11 +588,11 @@ impl Lead {
             progress: vec![Progress::unknown(); members],
             window: VecDeque::new(),
             settled,
-            longest_way: SimDuration::ZERO,
+            longest_delay: SimDuration::ZERO,
             check: 0,
             check_due: None,
-            hangs_until: None,
-            last_beat: None,
+            blocked_until: None,
+            last_heartbeat: None,
         }
     }
 
@@ -606,14 +621,14 @@ impl Lead {
 impl Progress {
     /// Returns the time at which the entries up to `index` are durable on the follower, if they have been sent.
     fn durable(&self, index: Index) -> Option<SimTime> {
-        if self.state != Contact::Streaming {
+        if self.state != ProgressState::Streaming {
             return None;
         }
         if self.matched >= index {
             return Some(SimTime::ZERO);
         }
-        let at = self.flights.partition_point(|flight| flight.index < index);
-        self.flights.get(at).map(|flight| flight.durable)
+        let at = self.inflights.partition_point(|flight| flight.index < index);
+        self.inflights.get(at).map(|flight| flight.durable)
     }
 }
 

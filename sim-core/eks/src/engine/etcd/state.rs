@@ -9,9 +9,9 @@ use crate::engine::clients::runaway::Runaway;
 use crate::engine::etcd::consensus::Etcd;
 use crate::engine::etcd::consensus::MemberReplacement;
 use crate::engine::etcd::cpu::EtcdMachines;
-use crate::engine::etcd::environment::first_lost;
+use crate::engine::etcd::environment::first_lost_at;
 use crate::engine::etcd::journal::Journal;
-use crate::engine::etcd::raft::Fate;
+use crate::engine::etcd::raft::EntryStatus;
 use crate::engine::etcd::revisions::Revisions;
 use crate::engine::etcd::storage::Database;
 use crate::engine::etcd::volume::LogVolumes;
@@ -45,20 +45,20 @@ pub(crate) struct EtcdCluster {
     /// The Raft state and the requests that wait for it.
     pub raft: Etcd,
     /// The journal, used instead of Raft if that backend is selected.
-    pub journal: Journal,
+    pub(super) journal: Journal,
     /// The members' CPUs.
     pub machines: EtcdMachines,
     /// The members' WAL volumes.
     pub volumes: LogVolumes,
     /// The zone of each member.
-    pub places: Vec<ZoneId>,
+    pub member_zones: Vec<ZoneId>,
 
     /// The phase of each member's replacement, if one is in progress.
     pub replacements: Vec<Option<MemberReplacement>>,
     /// The member behind each API server's connection, if they connect through a load balancer.
     pub routes: Vec<MemberId>,
     /// The timeline event of the latest change in connectivity between members.
-    pub story: Cause,
+    pub(super) connectivity_cause: Cause,
     /// The lag of the API servers' watch caches.
     pub revisions: Revisions,
     /// The database size and alarm.
@@ -68,7 +68,7 @@ pub(crate) struct EtcdCluster {
     /// The runaway clients that fill the database.
     pub runaways: Vec<Runaway>,
     /// The timeline event that reports the runaway clients.
-    pub fill_cause: Cause,
+    pub(super) fill_cause: Cause,
     /// The repair in progress: its timeline event and the members still to be defragmented.
     pub repairing: Option<(Cause, Vec<MemberId>)>,
     /// The longest period without a leader.
@@ -76,7 +76,7 @@ pub(crate) struct EtcdCluster {
     /// The number of writes lost to leader failures and partitions.
     pub writes_lost: u64,
     /// The number of objects that agents and operators have created.
-    pub created: u64,
+    pub(super) created: u64,
     backend: Backend,
     access: Access,
 }
@@ -91,10 +91,10 @@ impl EtcdCluster {
             journal: Journal::new(parameters.journal_partitions),
             machines: EtcdMachines::new(members, parameters),
             volumes: LogVolumes::new(members, parameters),
-            places: (0..members).map(ZoneId).collect(),
+            member_zones: (0..members).map(ZoneId).collect(),
             replacements: vec![None; members.into()],
             routes: first_routes(placement.api_servers.len(), members, key),
-            story: None,
+            connectivity_cause: None,
             revisions: Revisions::default(),
             database: Database::new(members, 0, 0),
             database_gauge: Gauge::new(0.0, plan.window(), SimTime::ZERO + plan.warm_up),
@@ -111,7 +111,7 @@ impl EtcdCluster {
 
     /// Returns the zone of a member.
     pub(crate) fn zone_of(&self, member: MemberId) -> ZoneId {
-        self.places[member.index()]
+        self.member_zones[member.index()]
     }
 
     /// Returns the members in a zone.
@@ -142,10 +142,10 @@ impl EtcdCluster {
 
     /// Returns the cause of the current lack of a leader, or else of the latest change in connectivity.
     pub(crate) fn failure_cause(&self) -> Cause {
-        self.raft.vacant_since().and_then(|(_, cause)| cause).or(self.story)
+        self.raft.vacant_since().and_then(|(_, cause)| cause).or(self.connectivity_cause)
     }
 
-    pub(crate) fn runaway_of(&self, caller: Caller) -> Option<usize> {
+    pub(super) fn runaway_of(&self, caller: Caller) -> Option<usize> {
         let Caller::External(client) = caller else { return None };
         self.runaways.iter().position(|runaway| runaway.client == client)
     }
@@ -201,7 +201,7 @@ impl EtcdCluster {
 
     /// Selects the member for an API server's call. Returns `None` if the server has no connection.
     #[inline]
-    pub(crate) fn route(&self, now: SimTime, server: usize, from: &ApiServer, draw: &mut Draw) -> Option<MemberId> {
+    pub(super) fn route(&self, now: SimTime, server: usize, from: &ApiServer, draw: &mut Draw) -> Option<MemberId> {
         if !self.is_load_balanced() {
             return from.choose_member(now, draw);
         }
@@ -210,12 +210,12 @@ impl EtcdCluster {
     }
 
     /// Returns the time at which two partitioned members close their connection.
-    pub(crate) fn peer_timeout_at(&self, key: RunKey, etcd: &EtcdParameters, a: MemberId, b: MemberId) -> SimTime {
-        first_lost(key, (a, b), self.raft.cut_since(a, b), etcd.heartbeat_interval) + etcd.peer_timeout
+    pub(super) fn peer_timeout_at(&self, key: RunKey, etcd: &EtcdParameters, a: MemberId, b: MemberId) -> SimTime {
+        first_lost_at(key, (a, b), self.raft.cut_since(a, b), etcd.heartbeat_interval) + etcd.peer_timeout
     }
 
     /// Selects a zone with power and the fewest running members.
-    pub(crate) fn replacement_zone(&self, key: RunKey, zones: &Zones, member: MemberId) -> Option<ZoneId> {
+    pub(super) fn replacement_zone(&self, key: RunKey, zones: &Zones, member: MemberId) -> Option<ZoneId> {
         let running_in = |zone: &ZoneId| self.members_in(*zone).iter().filter(|other| self.raft.is_up(**other)).count();
         let powered = || (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| zones.has_power(*zone));
         let fewest = powered().map(|zone| running_in(&zone)).min()?;
@@ -225,19 +225,19 @@ impl EtcdCluster {
     }
 
     /// Returns whether a failed member's instance is restarting on its own because its zone has power again.
-    pub(crate) fn is_rebooting(&self, zones: &Zones, faults: &Faults, member: MemberId) -> bool {
-        zones.has_power(self.zone_of(member)) && !faults.hold_down(Part::EtcdMember(member))
+    pub(super) fn is_rebooting(&self, zones: &Zones, faults: &Faults, member: MemberId) -> bool {
+        zones.has_power(self.zone_of(member)) && !faults.is_part_held_down(Part::EtcdMember(member))
     }
 
     /// Returns whether no failure has invalidated a request's precomputed response.
     #[inline]
-    pub(crate) fn is_precomputed_valid(&self, request: &Request) -> bool {
+    pub(super) fn is_precomputed_valid(&self, request: &Request) -> bool {
         request.breaks == self.raft.breaks() || self.has_journal()
     }
 
     /// Returns whether the receiving member can respond by now, although a failure invalidated the precomputed
     /// response.
-    pub(crate) fn can_respond(&self, now: SimTime, request: &Request, zones: &Zones) -> bool {
+    pub(super) fn can_respond(&self, now: SimTime, request: &Request, zones: &Zones) -> bool {
         let (member, leader) = (request.member, request.leader);
         let back = if member == leader {
             SimDuration::ZERO
@@ -252,13 +252,13 @@ impl EtcdCluster {
     }
 
     /// Returns the current status of a write's log entry.
-    pub(crate) fn entry_fate(&mut self, now: SimTime, request: &Request) -> Fate {
+    pub(super) fn entry_status(&mut self, now: SimTime, request: &Request) -> EntryStatus {
         self.raft.fate(now, request.term, request.index)
     }
 
     /// Returns the error with which a member rejects a request before proposing it, if any.
     #[inline]
-    pub(crate) fn rejection(&self, request: &Request, parameters: &Parameters) -> Option<Rejection> {
+    pub(super) fn rejection(&self, request: &Request, parameters: &Parameters) -> Option<Rejection> {
         if request.asks != Work::Write {
             return None;
         }

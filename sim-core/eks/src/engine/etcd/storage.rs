@@ -81,7 +81,7 @@ impl Database {
     /// Removes the revisions that were superseded before the previous compaction. `live` is the size of the current
     /// revisions.
     pub fn compact(&mut self, live: u64) {
-        self.settle_files();
+        self.update_file_sizes();
         self.compacted = self.marked;
         self.marked = self.superseded(live).max(self.compacted);
     }
@@ -96,7 +96,7 @@ impl Database {
         (self.base + self.written).saturating_sub(live)
     }
 
-    fn settle_files(&mut self) {
+    fn update_file_sizes(&mut self) {
         let used = self.used();
         for file in &mut self.files {
             *file = used.max(*file);
@@ -106,13 +106,13 @@ impl Database {
 
     /// Rewrites a member's file without its free pages.
     pub fn defragment(&mut self, member: MemberId) {
-        self.settle_files();
+        self.update_file_sizes();
         self.files[member.index()] = 0;
     }
 
     /// Sends a snapshot to a member, which gets the largest file, including its free pages.
     pub fn copy_to(&mut self, member: MemberId) {
-        self.settle_files();
+        self.update_file_sizes();
         self.files[member.index()] = self.largest_file();
     }
 

@@ -14,43 +14,43 @@ pub struct LogVolumes {
 
 #[derive(Clone, Debug)]
 struct LogVolume {
-    law: Law,
+    fsync_time: Law,
     /// The multiplier for the fsync time.
-    times: u32,
+    multiplier: u32,
     stalled_until: SimTime,
-    trouble: Cause,
+    cause: Cause,
 }
 
 impl LogVolume {
-    fn sound(member: MemberId, parameters: &EtcdParameters) -> Self {
+    fn healthy(member: MemberId, parameters: &EtcdParameters) -> Self {
         let distribution = match parameters.volumes.of(member.index()) {
             Volume::GeneralPurpose => &parameters.fsync,
             Volume::Io2 => &parameters.fsync_io2,
             Volume::Gp2 => &parameters.fsync_gp2,
         };
-        LogVolume { law: distribution.clone(), times: 1, stalled_until: SimTime::ZERO, trouble: None }
+        LogVolume { fsync_time: distribution.clone(), multiplier: 1, stalled_until: SimTime::ZERO, cause: None }
     }
 
     fn median(&self) -> SimDuration {
-        SimDuration::from_secs_f64(self.law.median()) * u64::from(self.times)
+        SimDuration::from_secs_f64(self.fsync_time.median()) * u64::from(self.multiplier)
     }
 }
 
 impl LogVolumes {
     /// Creates healthy volumes for `members` members.
     pub fn new(members: u8, parameters: &EtcdParameters) -> Self {
-        LogVolumes { volumes: (0..members).map(|member| LogVolume::sound(MemberId(member), parameters)).collect() }
+        LogVolumes { volumes: (0..members).map(|member| LogVolume::healthy(MemberId(member), parameters)).collect() }
     }
 
     /// Draws the duration of an fsync that a member starts at `now`.
     pub fn fsync(&self, member: MemberId, now: SimTime, draw: &mut Draw) -> SimDuration {
         let volume = &self.volumes[member.index()];
-        volume.law.duration(draw) * u64::from(volume.times) + volume.stalled_until.saturating_since(now)
+        volume.fsync_time.duration(draw) * u64::from(volume.multiplier) + volume.stalled_until.saturating_since(now)
     }
 
     /// Returns the distribution of a member's fsync time, without slowdowns and stalls.
-    pub(crate) fn law(&self, member: MemberId) -> &Law {
-        &self.volumes[member.index()].law
+    pub(crate) fn fsync_distribution(&self, member: MemberId) -> &Law {
+        &self.volumes[member.index()].fsync_time
     }
 
     /// Returns a member's median fsync time.
@@ -62,8 +62,8 @@ impl LogVolumes {
     pub fn slow_down(&mut self, member: MemberId, slowdowns: &[(Option<Law>, u32)]) {
         let volume = &mut self.volumes[member.index()];
         let slowed = |(distribution, times): &(Option<Law>, u32)| LogVolume {
-            law: distribution.clone().unwrap_or_else(|| volume.law.clone()),
-            times: *times,
+            fsync_time: distribution.clone().unwrap_or_else(|| volume.fsync_time.clone()),
+            multiplier: *times,
             ..volume.clone()
         };
         if let Some(slowest) = slowdowns.iter().map(slowed).max_by_key(LogVolume::median) {
@@ -78,17 +78,17 @@ impl LogVolumes {
 
     /// Sets the timeline event that reports a member's disk fault.
     pub fn blame(&mut self, member: MemberId, cause: Cause) {
-        self.volumes[member.index()].trouble = cause;
+        self.volumes[member.index()].cause = cause;
     }
 
     /// Returns the timeline event that reports a member's disk fault, if it has one.
     pub fn trouble(&self, member: MemberId) -> Cause {
-        self.volumes[member.index()].trouble
+        self.volumes[member.index()].cause
     }
 
     /// Removes all faults from a member's volume.
     pub fn heal(&mut self, member: MemberId, parameters: &EtcdParameters) {
-        self.volumes[member.index()] = LogVolume::sound(member, parameters);
+        self.volumes[member.index()] = LogVolume::healthy(member, parameters);
     }
 }
 

@@ -23,7 +23,7 @@ const MILLI: u64 = 1000;
 
 /// The Fargate profiles and the pod size of a workload.
 #[derive(Clone, Debug)]
-struct Wish {
+struct Selection {
     /// The profiles that select the pods, in order of precedence.
     profiles: Vec<usize>,
     /// The size of the micro-VMs, or `None` if Fargate cannot run the pods.
@@ -32,7 +32,7 @@ struct Wish {
 
 /// The micro-VMs of a profile in one zone.
 #[derive(Clone, Copy, Debug)]
-struct InZone {
+struct ZoneUsage {
     zone: ZoneId,
     running: u32,
 }
@@ -44,12 +44,12 @@ struct MicroVm {
     profile: usize,
     zone: ZoneId,
     size: Resources,
-    is_over: bool,
+    is_terminated: bool,
 }
 
 /// The result of polling the launch queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Turn {
+pub enum NextLaunch {
     /// A pod to launch now, and the time that it waited in the queue.
     Launch(PodId, SimDuration),
     /// The rate limit allows the next launch at this time.
@@ -62,18 +62,18 @@ pub enum Turn {
 #[derive(Clone, Debug)]
 pub struct Fargate {
     /// Indexed by workload.
-    wishes: Vec<Option<Wish>>,
+    selections: Vec<Option<Selection>>,
     /// Indexed by profile.
-    profiles: Vec<Vec<InZone>>,
+    profiles: Vec<Vec<ZoneUsage>>,
     /// Whether each profile exists.
     active: Vec<bool>,
-    /// The account's launch rate limit. `of_cluster` is the cluster's.
+    /// The account's launch rate limit. `cluster_launches` is the cluster's.
     launches: TokenBucket,
-    of_cluster: TokenBucket,
+    cluster_launches: TokenBucket,
     /// The vCPU quota in millicores, followed by its current and its peak usage.
     quota: u64,
     used: u64,
-    used_most: u64,
+    peak_used: u64,
     /// The pods waiting for the rate limit, with the time when each was queued.
     queue: VecDeque<(PodId, SimTime)>,
     /// The pods whose launch failed. They are retried together.
@@ -108,28 +108,33 @@ impl Fargate {
             let profiles = Some(plan.cluster.fargate_profiles_of(deployment)).filter(|found| !found.is_empty())?;
             let is_unsupported = workload.gpus() > 0 || workload.has_volume();
             let size = fargate_size(deployment.requests, &plan.parameters.cost).filter(|_| !is_unsupported);
-            Some(Wish { profiles, size })
+            Some(Selection { profiles, size })
         };
         let profiles = plan.cluster.fargate_profiles.iter();
-        let zones =
-            profiles.map(|profile| profile.zones.iter().map(|&zone| InZone { zone, running: 0 }).collect()).collect();
-        Self::of(
+        let zones = profiles
+            .map(|profile| profile.zones.iter().map(|&zone| ZoneUsage { zone, running: 0 }).collect())
+            .collect();
+        Self::with_selections(
             plan.deployments.iter().zip(spec.workloads()).map(selection).collect(),
             zones,
             &plan.parameters.fargate,
         )
     }
 
-    fn of(selections: Vec<Option<Wish>>, profiles: Vec<Vec<InZone>>, parameters: &FargateParameters) -> Self {
+    fn with_selections(
+        selections: Vec<Option<Selection>>,
+        profiles: Vec<Vec<ZoneUsage>>,
+        parameters: &FargateParameters,
+    ) -> Self {
         Fargate {
-            wishes: selections,
+            selections,
             active: vec![true; profiles.len()],
             profiles,
             launches: TokenBucket::per_second(parameters.launch_rate, parameters.launch_burst),
-            of_cluster: TokenBucket::per_second(parameters.cluster_rate, parameters.cluster_burst),
+            cluster_launches: TokenBucket::per_second(parameters.cluster_rate, parameters.cluster_burst),
             quota: parameters.vcpus * MILLI,
             used: 0,
-            used_most: 0,
+            peak_used: 0,
             queue: VecDeque::new(),
             refused: Vec::new(),
             alarm: None,
@@ -147,7 +152,7 @@ impl Fargate {
 
     /// Returns the profile for a workload's new pods: the first existing one that selects them.
     pub fn profile_of(&self, workload: WorkloadId) -> Option<usize> {
-        self.wish_of(workload)?.profiles.iter().copied().find(|profile| self.active[*profile])
+        self.selection_of(workload)?.profiles.iter().copied().find(|profile| self.active[*profile])
     }
 
     /// Marks all profiles as not created yet.
@@ -175,11 +180,11 @@ impl Fargate {
 
     /// Returns the size of the micro-VMs for a workload's pods.
     pub fn size_of(&self, workload: WorkloadId) -> Option<Resources> {
-        self.wish_of(workload)?.size
+        self.selection_of(workload)?.size
     }
 
-    fn wish_of(&self, workload: WorkloadId) -> Option<&Wish> {
-        self.wishes.get(workload.index())?.as_ref()
+    fn selection_of(&self, workload: WorkloadId) -> Option<&Selection> {
+        self.selections.get(workload.index())?.as_ref()
     }
 
     /// Clears the launch queue for a new leader.
@@ -192,34 +197,34 @@ impl Fargate {
     /// Queues the launch for a pod. Returns whether it is throttled.
     pub fn asks(&mut self, now: SimTime, pod: PodId) -> bool {
         self.queue.push_back((pod, now));
-        let is_throttled = self.launches.tokens(now).min(self.of_cluster.tokens(now)) < self.queue.len() as u64;
+        let is_throttled = self.launches.tokens(now).min(self.cluster_launches.tokens(now)) < self.queue.len() as u64;
         self.throttled += u64::from(is_throttled);
         is_throttled
     }
 
     /// Polls the launch queue, and drops the pods for which `is_pending` is false.
-    pub fn next(&mut self, now: SimTime, is_pending: impl Fn(PodId) -> bool) -> Turn {
+    pub fn next(&mut self, now: SimTime, is_pending: impl Fn(PodId) -> bool) -> NextLaunch {
         while let Some((pod, since)) = self.queue.front().copied() {
             if is_pending(pod) {
-                if let Err(at) = self.takes_turn(now) {
-                    return Turn::At(at);
+                if let Err(at) = self.take_launch_token(now) {
+                    return NextLaunch::At(at);
                 }
                 self.queue.pop_front();
                 let waited = now.saturating_since(since);
                 self.longest_wait = self.longest_wait.max(waited);
-                return Turn::Launch(pod, waited);
+                return NextLaunch::Launch(pod, waited);
             }
             self.queue.pop_front();
         }
-        Turn::Nobody
+        NextLaunch::Nobody
     }
 
     /// Takes a token from both rate limits, or returns when to retry.
-    fn takes_turn(&mut self, now: SimTime) -> Result<(), SimTime> {
-        if self.of_cluster.tokens(now) > 0 {
+    fn take_launch_token(&mut self, now: SimTime) -> Result<(), SimTime> {
+        if self.cluster_launches.tokens(now) > 0 {
             self.launches.take(now)?;
         }
-        self.of_cluster.take(now)
+        self.cluster_launches.take(now)
     }
 
     /// Returns whether the vCPU quota allows another micro-VM of this size.
@@ -259,19 +264,19 @@ impl Fargate {
         let size = self.size_of(workload).expect("Fargate has the size");
         self.in_zone(profile, zone).running += 1;
         self.used += size.milli_cpu;
-        self.used_most = self.used_most.max(self.used);
+        self.peak_used = self.peak_used.max(self.used);
         self.launched += 1;
-        self.micro_vms.push(MicroVm { node, pod, profile, zone, size, is_over: false });
+        self.micro_vms.push(MicroVm { node, pod, profile, zone, size, is_terminated: false });
     }
 
     /// Records the termination of a micro-VM and returns its pod, or `None` if the node is not a running micro-VM.
     pub fn ends(&mut self, node: NodeId) -> Option<PodId> {
-        let position = self.place_of(node)?;
-        let MicroVm { pod, profile, zone, size, is_over, .. } = self.micro_vms[position];
-        if is_over {
+        let position = self.position_of(node)?;
+        let MicroVm { pod, profile, zone, size, is_terminated, .. } = self.micro_vms[position];
+        if is_terminated {
             return None;
         }
-        self.micro_vms[position].is_over = true;
+        self.micro_vms[position].is_terminated = true;
         self.in_zone(profile, zone).running -= 1;
         self.used -= size.milli_cpu;
         self.ended += 1;
@@ -280,15 +285,15 @@ impl Fargate {
 
     /// Returns the pod of a micro-VM.
     pub fn pod_of(&self, node: NodeId) -> Option<PodId> {
-        self.place_of(node).map(|position| self.micro_vms[position].pod)
+        self.position_of(node).map(|position| self.micro_vms[position].pod)
     }
 
     /// Returns the size of a micro-VM.
     pub fn size_on(&self, node: NodeId) -> Option<Resources> {
-        self.place_of(node).map(|position| self.micro_vms[position].size)
+        self.position_of(node).map(|position| self.micro_vms[position].size)
     }
 
-    fn place_of(&self, node: NodeId) -> Option<usize> {
+    fn position_of(&self, node: NodeId) -> Option<usize> {
         self.micro_vms.binary_search_by_key(&node, |micro_vm| micro_vm.node).ok()
     }
 
@@ -297,7 +302,7 @@ impl Fargate {
         self.profiles[profile].iter().any(|entry| entry.running > 0)
     }
 
-    fn in_zone(&mut self, profile: usize, zone: ZoneId) -> &mut InZone {
+    fn in_zone(&mut self, profile: usize, zone: ZoneId) -> &mut ZoneUsage {
         let entry = self.profiles[profile].iter_mut().find(|entry| entry.zone == zone);
         entry.expect("a micro-VM is in a zone of its profile")
     }
@@ -319,7 +324,7 @@ impl Fargate {
 
     /// Returns the metrics of a run, in the order of [`crate::record::FARGATE_MEASURES`].
     pub fn measures(&self) -> Vec<Measure> {
-        let vcpus = self.used_most as f64 / MILLI as f64;
+        let vcpus = self.peak_used as f64 / MILLI as f64;
         vec![
             count("fargate.micro_vms", self.launched),
             measure("fargate.vcpus.max", Some(vcpus)),
@@ -340,7 +345,7 @@ impl Fargate {
 }
 
 /// Returns why Fargate cannot run a workload's pods.
-pub(crate) fn unsupported_reason(workload: WorkloadSpec<'_>) -> &'static str {
+pub(super) fn unsupported_reason(workload: WorkloadSpec<'_>) -> &'static str {
     if workload.gpus() > 0 {
         "it requests a GPU"
     } else if workload.has_volume() {
@@ -360,10 +365,10 @@ mod tests {
     /// Returns Fargate with three zones and a quota for ten micro-VMs of 0.5 vCPU.
     fn fargate() -> Fargate {
         let size = Some(Resources { milli_cpu: 500, memory_mib: 1024 });
-        let zones = (0..3).map(|zone| InZone { zone: ZoneId(zone), running: 0 }).collect();
+        let zones = (0..3).map(|zone| ZoneUsage { zone: ZoneId(zone), running: 0 }).collect();
         let parameters =
             FargateParameters { vcpus: 5, cluster_rate: 20.0, cluster_burst: 20, ..Parameters::default().fargate };
-        Fargate::of(vec![Some(Wish { profiles: vec![0], size }), None], vec![zones], &parameters)
+        Fargate::with_selections(vec![Some(Selection { profiles: vec![0], size }), None], vec![zones], &parameters)
     }
 
     fn launch(fargate: &mut Fargate, number: u32) -> Option<ZoneId> {
@@ -407,9 +412,9 @@ mod tests {
         let mut last = None;
         loop {
             match fargate.next(now, |pod| pod != PodId(3)) {
-                Turn::Launch(pod, _) => last = Some((pod, now)),
-                Turn::At(at) => now = at,
-                Turn::Nobody => break,
+                NextLaunch::Launch(pod, _) => last = Some((pod, now)),
+                NextLaunch::At(at) => now = at,
+                NextLaunch::Nobody => break,
             }
         }
         assert_eq!(last, Some((PodId(24), SimTime::ZERO + SimDuration::from_millis(200))));
@@ -418,12 +423,12 @@ mod tests {
     #[test]
     fn cluster_and_account_rate_limits_both_apply() {
         let launched_in = |parameters: FargateParameters| {
-            let mut fargate = Fargate::of(Vec::new(), Vec::new(), &parameters);
+            let mut fargate = Fargate::with_selections(Vec::new(), Vec::new(), &parameters);
             let throttled = (0..100).filter(|pod| fargate.asks(SimTime::ZERO, PodId(*pod))).count();
             assert_eq!(throttled as u64, 100 - parameters.launch_burst.min(parameters.cluster_burst));
             let mut now = SimTime::ZERO;
-            while let turn @ (Turn::Launch(..) | Turn::At(_)) = fargate.next(now, |_| true) {
-                if let Turn::At(at) = turn {
+            while let turn @ (NextLaunch::Launch(..) | NextLaunch::At(_)) = fargate.next(now, |_| true) {
+                if let NextLaunch::At(at) = turn {
                     now = at;
                 }
             }

@@ -10,11 +10,11 @@ pub struct FargatePatch {
     /// The timeline event of the start of the patching.
     pub story: Cause,
     /// The old micro-VMs of each remaining zone.
-    later: VecDeque<Vec<NodeId>>,
+    remaining_zones: VecDeque<Vec<NodeId>>,
     /// The old micro-VMs that still run in the current zone.
     current: Vec<NodeId>,
     /// The number of zones started so far in the run.
-    turns: u32,
+    rounds: u32,
     is_under_way: bool,
 }
 
@@ -22,7 +22,7 @@ impl FargatePatch {
     /// Starts patching. `zones` has the micro-VMs of each zone that has any.
     pub fn begins(&mut self, zones: Vec<Vec<NodeId>>, cause: Cause) {
         assert!(!self.is_under_way, "one patch at a time");
-        (self.later, self.story, self.is_under_way) = (zones.into(), cause, true);
+        (self.remaining_zones, self.story, self.is_under_way) = (zones.into(), cause, true);
     }
 
     /// Returns whether patching is in progress.
@@ -33,13 +33,13 @@ impl FargatePatch {
     /// Starts the next zone, and returns its sequence number and its micro-VMs. Returns `None` and ends the patching
     /// after the last zone.
     pub fn next_zone(&mut self) -> Option<(u32, Vec<NodeId>)> {
-        let Some(zone) = self.later.pop_front() else {
+        let Some(zone) = self.remaining_zones.pop_front() else {
             self.is_under_way = false;
             return None;
         };
-        self.turns += 1;
+        self.rounds += 1;
         self.current.clone_from(&zone);
-        Some((self.turns, zone))
+        Some((self.rounds, zone))
     }
 
     /// Returns whether the pod on a micro-VM is to be evicted now.
@@ -50,14 +50,14 @@ impl FargatePatch {
     /// Forgets a terminated micro-VM. Returns whether it was the last one in the current zone.
     pub fn is_gone(&mut self, node: NodeId) -> bool {
         let before = self.current.len();
-        self.later.iter_mut().chain([&mut self.current]).for_each(|zone| zone.retain(|other| *other != node));
+        self.remaining_zones.iter_mut().chain([&mut self.current]).for_each(|zone| zone.retain(|other| *other != node));
         self.current.len() < before && self.current.is_empty()
     }
 
     /// Times out the zone with the sequence number `round` and returns its remaining micro-VMs, unless a later zone has
     /// started.
     pub fn gives_up(&mut self, round: u32) -> Vec<NodeId> {
-        if round == self.turns { std::mem::take(&mut self.current) } else { Vec::new() }
+        if round == self.rounds { std::mem::take(&mut self.current) } else { Vec::new() }
     }
 }
 

@@ -14,14 +14,14 @@ pub(crate) struct Alarm {
 
 impl Alarm {
     /// Returns the success rate since the last call, from running totals, or `None` if no request has ended.
-    pub fn share_answered(&mut self, answered: u64, failed: u64) -> Option<f64> {
+    pub(super) fn success_rate(&mut self, answered: u64, failed: u64) -> Option<f64> {
         let answered = answered - std::mem::replace(&mut self.answered, answered);
         let failed = failed - std::mem::replace(&mut self.failed, failed);
         (answered + failed > 0).then(|| answered as f64 / (answered + failed) as f64)
     }
 
     /// Adds a data point and returns whether the alarm fires. A missing data point is ignored.
-    pub fn fires(&mut self, value: Option<f64>, condition: StopCondition) -> bool {
+    pub(super) fn fires(&mut self, value: Option<f64>, condition: StopCondition) -> bool {
         let Some(value) = value else { return false };
         let breaches = value < condition.below;
         self.breached_for = if breaches { self.breached_for + condition.period } else { SimDuration::ZERO };

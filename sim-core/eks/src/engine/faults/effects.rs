@@ -15,12 +15,12 @@ const SLOWDOWN_MAX: f64 = 1e6;
 
 impl Faults {
     /// Returns the active faults on a node's network, CPU, memory or disk.
-    pub(crate) fn on_node(&self, node: NodeId) -> impl Iterator<Item = &ActiveFault> {
+    pub(super) fn on_node(&self, node: NodeId) -> impl Iterator<Item = &ActiveFault> {
         self.active().filter(move |fault| fault.impairs(node))
     }
 
     /// Returns the active faults on a pod, its volume, or the resources of its node.
-    pub(crate) fn on_pod<'a>(&'a self, cluster: &'a ClusterState, pod: PodId) -> impl Iterator<Item = &'a ActiveFault> {
+    pub(super) fn on_pod<'a>(&'a self, cluster: &'a ClusterState, pod: PodId) -> impl Iterator<Item = &'a ActiveFault> {
         self.active().filter(move |fault| fault.touches(&cluster.pods[pod.index()], cluster.volumes.of(pod)))
     }
 
@@ -68,7 +68,7 @@ impl Faults {
 
 impl ActiveFault {
     /// Returns the bound pods that the fault affects.
-    pub(crate) fn affected_pods(&self, cluster: &ClusterState) -> Vec<PodId> {
+    pub(super) fn affected_pods(&self, cluster: &ClusterState) -> Vec<PodId> {
         let all = (0..).map(PodId).zip(cluster.pods.iter());
         let bound = all.filter(|(_, pod)| matches!(pod.object(), Object::Bound | Object::Terminating));
         bound.filter(|(id, pod)| self.touches(pod, cluster.volumes.of(*id))).map(|(id, _)| id).collect()

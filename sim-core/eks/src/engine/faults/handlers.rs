@@ -9,17 +9,17 @@
 //! [`World::apply_effect`] and [`World::revert_effect`] list the faults that make something happen when they begin or
 //! end. All others act only by being active: a delay of EBS, for example, is added to each operation that starts meanwhile.
 
-pub(crate) mod aws;
-pub(crate) mod control_plane;
-pub(crate) mod network;
-pub(crate) mod nodes;
-pub(crate) mod observed;
-pub(crate) mod pods;
-pub(crate) mod schedule;
-pub(crate) mod selection;
-pub(crate) mod stop_conditions;
+mod aws;
+mod control_plane;
+mod network;
+mod nodes;
+mod observed;
+mod pods;
+mod schedule;
+mod selection;
+mod stop_conditions;
 
-pub(crate) mod timeline;
+mod timeline;
 
 use crate::cause::Cause;
 use crate::engine::event::steps::Part;
@@ -68,16 +68,16 @@ macro_rules! any_effect {
 
 impl World {
     /// Begins the fault of a step. It ends when planned, even if it begins late.
-    pub(crate) fn begin_fault(&mut self, now: SimTime, step: u32, planned: &Fault, calendar: &mut Calendar) {
+    fn begin_fault(&mut self, now: SimTime, step: u32, planned: &Fault, calendar: &mut Calendar) {
         let until = planned.duration.map(|duration| self.faults.step(step).start + duration);
         let mut fault = ActiveFault::new(step, planned, now, until);
         let selected = self.select_targets(&mut fault);
-        fault.cause = self.record_beginning(now, &fault);
+        fault.cause = self.record_fault_start(now, &fault);
         if let Err(reason) = selected {
-            return self.no_target(now, step, reason);
+            return self.record_no_effect(now, step, reason);
         }
-        if self.finds_no_requests(&fault) {
-            self.no_target(now, step, selection::NO_TRAFFIC);
+        if self.lacks_traffic_for(&fault) {
+            self.record_no_effect(now, step, selection::NO_TRAFFIC);
         }
         if let Some(until) = until {
             self.expect_step(until, step);
@@ -86,68 +86,68 @@ impl World {
         if planned.lasts() {
             self.faults.activate(fault.clone());
         }
-        self.aws_may_notice(now, &fault, true, calendar);
+        self.schedule_autoshift(now, &fault, true, calendar);
         self.apply_effect(now, &fault, calendar);
         if planned.lasts() {
-            self.pods_follow_fault(now, &fault, calendar);
+            self.sync_affected_pods(now, &fault, calendar);
         }
-        self.dependencies_follow_faults(now, fault.cause, calendar);
+        self.sync_dependencies(now, fault.cause, calendar);
     }
 
     /// Ends the expired faults.
     pub(crate) fn end_faults(&mut self, now: SimTime, calendar: &mut Calendar) {
         while let Some(fault) = self.faults.take_expired(now) {
-            let cause = self.record_end(now, &fault);
-            self.aws_may_notice(now, &fault, false, calendar);
+            let cause = self.record_fault_end(now, &fault);
+            self.schedule_autoshift(now, &fault, false, calendar);
             self.revert_effect(now, &fault, cause, calendar);
-            self.pods_follow_fault(now, &fault, calendar);
-            self.dependencies_follow_faults(now, cause, calendar);
-            self.traffic_follows_surroundings(now);
+            self.sync_affected_pods(now, &fault, calendar);
+            self.sync_dependencies(now, cause, calendar);
+            self.sync_traffic_environment(now);
         }
     }
 
     fn apply_effect(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
         let (step, cause) = (fault.step, fault.cause);
         match (&fault.target, &fault.effect) {
-            (&Target::Zone(zone), Stop) => self.zone_loses_power(now, zone, cause, calendar),
-            (&Target::Zone(zone), Partition) => self.zone_cut_off(now, zone, true, cause, calendar),
-            (&Target::Zone(zone), PartitionFromZones) => self.zone_cut_off(now, zone, false, cause, calendar),
+            (&Target::Zone(zone), Stop) => self.power_off_zone(now, zone, cause, calendar),
+            (&Target::Zone(zone), Partition) => self.partition_zone(now, zone, true, cause, calendar),
+            (&Target::Zone(zone), PartitionFromZones) => self.partition_zone(now, zone, false, cause, calendar),
             (&Target::Zone(zone), ImpairBorder { latency, loss }) => {
                 self.zones.impair(Impairment { index: step, zone, latency: latency.clone(), loss: *loss });
             }
             (&Target::Zone(zone), ShiftEndpoint) => {
-                self.shift_zone(now, zone, true, calendar);
+                self.set_control_plane_zonal_shift(now, zone, true, calendar);
                 if self.api.nlb.shifted() != Some(zone) {
                     self.faults.discard(step); // rejected, because another zone is shifted
                 }
             }
-            (&Target::Zone(zone), ShiftCluster) => self.shift_cluster(now, step, zone, calendar),
-            (&Target::Zone(zone), OutOfService) => self.put_out_of_service(now, step, zone, true, calendar),
+            (&Target::Zone(zone), ShiftCluster) => self.start_zonal_shift(now, step, zone, calendar),
+            (&Target::Zone(zone), OutOfService) => self.set_zone_out_of_service(now, step, zone, true, calendar),
 
             (Target::ApiServer(_) | Target::EtcdMembers(_), Stop | Restart | Terminate { .. }) => {
-                fault.parts.iter().for_each(|part| self.strike_part(now, *part, fault, calendar));
+                fault.parts.iter().for_each(|part| self.apply_part_fault(now, *part, fault, calendar));
             }
-            (Target::EtcdMembers(_), Partition) => self.etcd_ways_change(now, cause, calendar),
+            (Target::EtcdMembers(_), Partition) => self.update_etcd_connectivity(now, cause, calendar),
             (Target::EtcdMembers(_), _) => {
                 fault.members().for_each(|member| self.etcd.apply_disk_faults(&self.model, &self.faults, member))
             }
-            (Target::EtcdDatabase, _) => self.runaway_begins(now, step, cause, calendar),
+            (Target::EtcdDatabase, _) => self.start_runaway_client(now, step, cause, calendar),
             (Target::Sts, _) => self.api.sts.sync_with_faults(&self.faults),
             (&Target::Webhook(webhook), _) => self.api.webhooks.sync_with_faults(&self.faults, webhook),
 
             (Target::NatGateways(_) | Target::Interfaces(_) | Target::VpcEndpoint(_), _) => {
-                self.vpc_part_fails(now, &fault.target, cause, calendar);
+                self.start_vpc_fault(now, &fault.target, cause, calendar);
             }
             // Callers that cannot reach a service name the latest network event as the cause.
-            (Target::UpstreamDns, _) | (Target::AwsApi(_), Errors(1.0..)) => self.network.vpc_story = cause,
+            (Target::UpstreamDns, _) | (Target::AwsApi(_), Errors(1.0..)) => self.network.vpc_change_cause = cause,
 
-            (Target::Nodes(_), Reclaim) => self.spot_is_reclaimed(now, fault, calendar),
-            (Target::Nodes(_) | Target::Kubelets(_), _) => self.strike_nodes(now, fault, calendar),
-            (Target::Pods(_) | Target::Volumes(_), _) => self.strike_pods(now, fault, calendar),
+            (Target::Nodes(_), Reclaim) => self.start_spot_reclaim(now, fault, calendar),
+            (Target::Nodes(_) | Target::Kubelets(_), _) => self.apply_node_fault(now, fault, calendar),
+            (Target::Pods(_) | Target::Volumes(_), _) => self.apply_pod_fault(now, fault, calendar),
             (&Target::Workload(workload), &Leak { mib_per_minute, up_to_mib }) => {
-                self.workload_leaks(now, step, WorkloadId(workload as u32), (mib_per_minute, up_to_mib), calendar);
+                self.start_memory_leak(now, step, WorkloadId(workload as u32), (mib_per_minute, up_to_mib), calendar);
             }
-            (Target::Dependency(name), Restart) => self.dependency_fails_over(now, name, cause, calendar),
+            (Target::Dependency(name), Restart) => self.force_dependency_failover(now, name, cause, calendar),
 
             // Components look up the other faults among the active ones when they need them.
             (
@@ -175,20 +175,20 @@ impl World {
         let step = fault.step;
         match (&fault.target, &fault.effect) {
             (Target::Zone(_), Stop | ShiftEndpoint | OutOfService) if self.faults.has_duplicate(fault) => {}
-            (&Target::Zone(zone), Stop) => self.zone_regains_power(now, zone, cause, calendar),
-            (&Target::Zone(zone), Partition) => self.zone_reached_again(now, zone, true, cause, calendar),
-            (&Target::Zone(zone), PartitionFromZones) => self.zone_reached_again(now, zone, false, cause, calendar),
+            (&Target::Zone(zone), Stop) => self.power_on_zone(now, zone, cause, calendar),
+            (&Target::Zone(zone), Partition) => self.heal_zone_partition(now, zone, true, cause, calendar),
+            (&Target::Zone(zone), PartitionFromZones) => self.heal_zone_partition(now, zone, false, cause, calendar),
             (Target::Zone(_), ImpairBorder { .. }) => _ = self.zones.clear(step),
-            (&Target::Zone(zone), ShiftEndpoint) => self.shift_zone(now, zone, false, calendar),
-            (Target::Zone(_), ShiftCluster) => self.cluster_shift_expires(now, step, calendar),
-            (&Target::Zone(zone), OutOfService) => self.put_out_of_service(now, step, zone, false, calendar),
+            (&Target::Zone(zone), ShiftEndpoint) => self.set_control_plane_zonal_shift(now, zone, false, calendar),
+            (Target::Zone(_), ShiftCluster) => self.end_zonal_shift(now, step, calendar),
+            (&Target::Zone(zone), OutOfService) => self.set_zone_out_of_service(now, step, zone, false, calendar),
 
             (Target::ApiServer(_) | Target::EtcdMembers(_), Stop) => {
-                fault.parts.iter().for_each(|part| self.release_part(now, *part, calendar));
+                fault.parts.iter().for_each(|part| self.revert_part_fault(now, *part, calendar));
             }
             (Target::EtcdMembers(_), Partition) => {
                 let other = self.faults.etcd_partitions().last().map(|other| other.cause);
-                self.etcd_ways_change(now, other.unwrap_or(cause), calendar);
+                self.update_etcd_connectivity(now, other.unwrap_or(cause), calendar);
             }
             (Target::EtcdMembers(_), _) => {
                 fault.members().for_each(|member| self.etcd.apply_disk_faults(&self.model, &self.faults, member))
@@ -198,11 +198,11 @@ impl World {
             (&Target::Webhook(webhook), _) => self.api.webhooks.sync_with_faults(&self.faults, webhook),
 
             (Target::NatGateways(_) | Target::Interfaces(_) | Target::VpcEndpoint(_), _) => {
-                self.vpc_part_recovers(now, &fault.target, fault.cause, calendar);
+                self.end_vpc_fault(now, &fault.target, fault.cause, calendar);
             }
 
-            (Target::Nodes(_), Reclaim) => self.spot_recommendation_ends(now, step, calendar),
-            (Target::Nodes(_) | Target::Kubelets(_), _) => self.release_nodes(now, fault, cause, calendar),
+            (Target::Nodes(_), Reclaim) => self.interrupt_at_risk_instances(now, step, calendar),
+            (Target::Nodes(_) | Target::Kubelets(_), _) => self.revert_node_fault(now, fault, cause, calendar),
 
             // The other faults end by leaving the active ones.
             (
@@ -228,42 +228,42 @@ impl World {
         }
     }
 
-    fn strike_part(&mut self, now: SimTime, part: Part, fault: &ActiveFault, calendar: &mut Calendar) {
+    fn apply_part_fault(&mut self, now: SimTime, part: Part, fault: &ActiveFault, calendar: &mut Calendar) {
         match (part, &fault.effect) {
-            (Part::EtcdMember(member), _) => self.member_dies(now, member, fault.cause, calendar),
-            (Part::ApiServer(server), Restart) => self.server_crashes(now, server, fault.cause, calendar),
+            (Part::EtcdMember(member), _) => self.crash_etcd_member(now, member, fault.cause, calendar),
+            (Part::ApiServer(server), Restart) => self.crash_api_server(now, server, fault.cause, calendar),
             (Part::ApiServer(server), Terminate { .. }) => {
-                self.server_is_terminated(now, server, fault.cause, calendar)
+                self.terminate_api_server(now, server, fault.cause, calendar)
             }
-            (Part::ApiServer(server), _) => self.server_dies(now, server, fault.cause, calendar),
+            (Part::ApiServer(server), _) => self.stop_api_server(now, server, fault.cause, calendar),
         }
     }
 
-    fn release_part(&mut self, now: SimTime, part: Part, calendar: &mut Calendar) {
-        if !self.faults.hold_down(part) {
-            self.start_later(now, part, calendar);
+    fn revert_part_fault(&mut self, now: SimTime, part: Part, calendar: &mut Calendar) {
+        if !self.faults.is_part_held_down(part) {
+            self.schedule_part_start(now, part, calendar);
         }
     }
 
     /// Applies the combined effect of all active faults to the pods of a fault that has begun or ended.
-    fn pods_follow_fault(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
+    fn sync_affected_pods(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
         if !fault.touches_pods() {
             return;
         }
         if fault.isolates_nodes() {
-            self.nodes_part_or_rejoin(now, fault, calendar);
+            self.on_node_partition_changed(now, fault, calendar);
         }
         if matches!(fault.effect, Effect::FillDisk(_)) {
-            fault.nodes.keys().for_each(|node| self.await_disk_look(now, *node, calendar));
+            fault.nodes.keys().for_each(|node| self.schedule_disk_check(now, *node, calendar));
         }
         let pods = fault.affected_pods(&self.cluster);
         for &pod in &pods {
-            self.change_pod(now, pod, |_| {});
-            self.server_follows_fault(now, pod, fault.cause);
+            self.update_pod(now, pod, |_| {});
+            self.on_server_fault_changed(now, pod, fault.cause);
         }
         if fault.effect.takes_memory() {
             let hosts = pods.iter().filter_map(|pod| self.cluster.pods[pod.index()].node).collect();
-            self.memory_use_changes(now, &hosts, calendar);
+            self.on_memory_stress_changed(now, &hosts, calendar);
         }
     }
 

@@ -16,10 +16,10 @@ pub(super) type Message = (EventKind, String);
 
 /// The state that the messages of faults refer to.
 pub(super) struct FaultMessages<'a> {
-    pub model: &'a Model,
-    pub faults: &'a Faults,
-    pub api: &'a Api,
-    pub etcd: &'a EtcdCluster,
+    pub(super) model: &'a Model,
+    pub(super) faults: &'a Faults,
+    pub(super) api: &'a Api,
+    pub(super) etcd: &'a EtcdCluster,
 }
 
 impl FaultMessages<'_> {

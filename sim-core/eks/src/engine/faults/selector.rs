@@ -37,9 +37,9 @@ pub(super) struct Candidate<Id> {
 
 /// The state from which a fault's nodes and pods are drawn.
 pub(super) struct Selector<'a> {
-    pub model: &'a Model,
-    pub key: RunKey,
-    pub cluster: &'a ClusterState,
+    pub(super) model: &'a Model,
+    pub(super) key: RunKey,
+    pub(super) cluster: &'a ClusterState,
 }
 
 impl Selector<'_> {

@@ -25,21 +25,21 @@ pub(crate) struct Faults {
     active: Vec<ActiveFault>,
 
     /// The start time of the first fault.
-    pub first: Option<SimTime>,
+    pub(super) first: Option<SimTime>,
     /// The first timeline event of the latest fault, change or traffic surge.
     pub latest: Cause,
     /// By zone: its latest major timeline event, which later failures name as their cause.
-    pub stories: Vec<Cause>,
+    pub zone_causes: Vec<Cause>,
     /// One for each stop condition of the plan.
-    pub alarms: Vec<Alarm>,
+    pub(super) alarms: Vec<Alarm>,
     /// Whether a stop condition has cancelled the faults.
-    pub are_stopped: bool,
+    pub(super) are_stopped: bool,
 
     // The remaining fields outlast the step that caused them.
     /// The API servers whose instances were terminated.
-    pub terminated: BTreeSet<ApiServerId>,
+    pub(super) terminated: BTreeSet<ApiServerId>,
     /// The nodes whose bootstrap has failed permanently.
-    pub unborn: BTreeSet<NodeId>,
+    pub(super) failed_bootstraps: BTreeSet<NodeId>,
     /// The kubelets' eviction state for the disks that faults have filled.
     pub disks: BTreeMap<NodeId, Watch>,
     /// The priority changes of workloads, in time order. Each applies to the pods created after it.
@@ -52,41 +52,41 @@ pub(crate) struct ActiveFault {
     pub step: u32,
     pub target: Target,
     pub effect: Effect,
-    pub since: SimTime,
+    pub(super) since: SimTime,
     pub until: Option<SimTime>,
     /// The timeline event of its beginning.
     pub cause: Cause,
     /// The target nodes, each with its instance generation when the fault began.
     pub nodes: BTreeMap<NodeId, u32>,
     /// The entities of the target pods, each with its container generation when the fault began.
-    pub pods: BTreeMap<u64, u32>,
-    pub volumes: BTreeSet<VolumeId>,
+    pub(super) pods: BTreeMap<u64, u32>,
+    pub(super) volumes: BTreeSet<VolumeId>,
     /// API servers or etcd members.
     pub parts: Vec<Part>,
 }
 
 impl ActiveFault {
     /// Creates a fault with no targets selected yet.
-    pub fn new(step: u32, fault: &Fault, since: SimTime, until: Option<SimTime>) -> Self {
+    pub(super) fn new(step: u32, fault: &Fault, since: SimTime, until: Option<SimTime>) -> Self {
         let (target, effect) = (fault.target.clone(), fault.effect.clone());
         let (nodes, pods, volumes, parts) = Default::default();
         ActiveFault { step, target, effect, since, until, cause: None, nodes, pods, volumes, parts }
     }
 
     /// Returns whether the fault affects a pod, its volume, or the resources of its node.
-    pub fn touches(&self, pod: &Pod, volume: Option<VolumeId>) -> bool {
+    pub(super) fn touches(&self, pod: &Pod, volume: Option<VolumeId>) -> bool {
         self.pods.contains_key(&pod.entity())
             || volume.is_some_and(|volume| self.volumes.contains(&volume))
             || pod.node.is_some_and(|node| self.impairs(node))
     }
 
     /// Returns whether the fault affects the network, CPU, memory or disk of a node.
-    pub fn impairs(&self, node: NodeId) -> bool {
+    pub(super) fn impairs(&self, node: NodeId) -> bool {
         self.impairs_nodes() && self.nodes.contains_key(&node)
     }
 
     /// Returns whether the fault can [affect](Self::touches) any pod.
-    pub fn touches_pods(&self) -> bool {
+    pub(super) fn touches_pods(&self) -> bool {
         !self.pods.is_empty() || !self.volumes.is_empty() || self.impairs_nodes()
     }
 
@@ -97,7 +97,7 @@ impl ActiveFault {
     }
 
     /// Returns whether the fault isolates its nodes from the network.
-    pub fn isolates_nodes(&self) -> bool {
+    pub(super) fn isolates_nodes(&self) -> bool {
         matches!((&self.target, &self.effect), (Target::Nodes(_), Effect::Partition))
     }
 
@@ -123,11 +123,11 @@ impl Faults {
             active: Vec::new(),
             first: None,
             latest: None,
-            stories: vec![None; model.cluster.zones.len()],
+            zone_causes: vec![None; model.cluster.zones.len()],
             alarms: vec![Alarm::default(); model.stop_conditions.len()],
             are_stopped: false,
             terminated: BTreeSet::new(),
-            unborn: BTreeSet::new(),
+            failed_bootstraps: BTreeSet::new(),
             disks: BTreeMap::new(),
             priorities: Vec::new(),
         }
@@ -138,34 +138,34 @@ impl Faults {
     }
 
     /// Returns the index of the step at `position` in time order.
-    pub fn due_at_position(&self, position: u32) -> Option<u32> {
+    pub(super) fn due_at_position(&self, position: u32) -> Option<u32> {
         self.order.get(position as usize).copied()
     }
 
     /// Adds a step that the model does not have, and returns its index.
-    pub fn add_step(&mut self, step: Step) -> u32 {
+    pub(super) fn add_step(&mut self, step: Step) -> u32 {
         Arc::make_mut(&mut self.steps).push(step);
         self.steps.len() as u32 - 1
     }
 
-    pub fn activate(&mut self, fault: ActiveFault) {
+    pub(super) fn activate(&mut self, fault: ActiveFault) {
         self.active.push(fault);
     }
 
     /// Removes the fault of a step that turned out to have no effect.
-    pub fn discard(&mut self, step: u32) {
+    pub(super) fn discard(&mut self, step: u32) {
         self.active.retain(|fault| fault.step != step);
     }
 
     /// Removes and returns the expired fault with the lowest step index.
-    pub fn take_expired(&mut self, now: SimTime) -> Option<ActiveFault> {
+    pub(super) fn take_expired(&mut self, now: SimTime) -> Option<ActiveFault> {
         let expired = self.active.iter().enumerate().filter(|(_, fault)| fault.until.is_some_and(|end| end <= now));
         let (position, _) = expired.min_by_key(|(_, fault)| fault.step)?;
         Some(self.active.remove(position))
     }
 
     /// Expires all reversible faults now. Mitigations and the crash loops of a cluster snapshot continue.
-    pub fn call_off(&mut self, now: SimTime) {
+    pub(super) fn cancel(&mut self, now: SimTime) {
         self.are_stopped = true;
         for fault in &mut self.active {
             if fault.effect.is_reversible() && self.steps.get(fault.step as usize).is_some_and(|step| step.is_fault) {
@@ -199,7 +199,7 @@ impl Faults {
     }
 
     /// Returns whether another active fault has the same target and effect as an ended one.
-    pub fn has_duplicate(&self, ended: &ActiveFault) -> bool {
+    pub(super) fn has_duplicate(&self, ended: &ActiveFault) -> bool {
         self.find(ended.target.clone(), ended.effect.clone()).is_some()
     }
 
@@ -216,23 +216,23 @@ impl Faults {
     }
 
     /// Returns whether any fault can affect a pod. This lets most runs skip the check of each pod.
-    pub fn touch_pods(&self) -> bool {
+    pub fn affects_pods(&self) -> bool {
         self.active.iter().any(ActiveFault::touches_pods)
     }
 
     /// Returns whether a fault keeps an API server or etcd member down.
-    pub fn hold_down(&self, part: Part) -> bool {
+    pub fn is_part_held_down(&self, part: Part) -> bool {
         matches!(part, Part::ApiServer(server) if self.terminated.contains(&server))
             || self.stops().any(|fault| fault.parts.contains(&part))
     }
 
     /// Returns whether a fault keeps an instance down.
-    pub fn hold_instance(&self, node: NodeId) -> bool {
+    pub fn is_instance_held_down(&self, node: NodeId) -> bool {
         self.stops().any(|fault| matches!(fault.target, Target::Nodes(_)) && fault.nodes.contains_key(&node))
     }
 
     /// Returns whether a fault keeps the kubelet stopped in this instance generation. A reboot restarts it.
-    pub fn hold_kubelet(&self, node: NodeId, life: u32) -> bool {
+    pub(super) fn is_kubelet_held_down(&self, node: NodeId, life: u32) -> bool {
         self.stops().any(|fault| matches!(fault.target, Target::Kubelets(_)) && fault.nodes.get(&node) == Some(&life))
     }
 

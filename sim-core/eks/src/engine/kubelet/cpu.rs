@@ -5,13 +5,13 @@
 //! modelled as a fluid that shares the remaining CPU.
 
 mod allocation;
-pub(crate) mod instance;
+mod instance;
 pub(crate) mod node;
-pub(crate) mod profile;
+pub(super) mod profile;
 mod samples;
-pub(crate) mod sharing;
+mod sharing;
 mod tenancy;
-pub(crate) mod tenant;
+mod tenant;
 pub(crate) mod usage;
 
 use crate::ids::{NodeId, PodId};
@@ -33,15 +33,15 @@ pub(crate) struct Cpu {
     pub samples: Samples,
     /// The usage totals of terminated containers, by pod entity.
     pub ended: BTreeMap<u64, PodUsage>,
-    pub syncs: Syncs,
+    pub(super) syncs: Syncs,
     /// Whether the division of each `load` among pods is up to date.
-    pub are_loads_spread: bool,
+    pub(super) are_loads_spread: bool,
     /// Whether nothing has changed since the last scrape.
-    pub are_samples_current: bool,
+    pub(super) are_samples_current: bool,
 }
 
 impl Cpu {
-    pub fn tenant(&self, pod: PodId, node: NodeId) -> Option<&Tenant> {
+    fn tenant(&self, pod: PodId, node: NodeId) -> Option<&Tenant> {
         self.nodes.get(&node)?.tenants.iter().find(|tenant| tenant.pod == pod)
     }
 
@@ -55,7 +55,7 @@ impl Cpu {
     }
 
     /// Returns when a pod's application began to start, and the time it has since lost to CPU shortage.
-    pub fn startup_delay(&self, now: SimTime, pod: PodId, node: NodeId) -> Option<(SimTime, SimDuration)> {
+    pub(super) fn startup_delay(&self, now: SimTime, pod: PodId, node: NodeId) -> Option<(SimTime, SimDuration)> {
         self.tenant(pod, node)?.startup.map(|startup| (startup.began, startup.delay(now)))
     }
 
@@ -73,7 +73,7 @@ impl Cpu {
     }
 
     /// Saves the totals of a terminated container.
-    pub fn retire(&mut self, tenant: Tenant) {
+    fn retire(&mut self, tenant: Tenant) {
         if tenant.usage.seconds > 0.0 {
             self.ended.entry(tenant.entity).and_modify(|sum| sum.add(&tenant.usage)).or_insert(tenant.usage);
         }

@@ -1,14 +1,14 @@
 //! Event handlers for node heartbeats, the pod lifecycle, image pulls, probes, CPU and node-pressure eviction.
 
-pub(crate) mod aws_services;
-pub(crate) mod cpu;
-pub(crate) mod disk_pressure;
-pub(crate) mod graceful_shutdown;
-pub(crate) mod heartbeat;
-pub(crate) mod image_pull;
-pub(crate) mod memory;
-pub(crate) mod pod_lifecycle;
-pub(crate) mod startup_probes;
+mod aws_services;
+mod cpu;
+mod disk_pressure;
+mod graceful_shutdown;
+mod heartbeat;
+mod image_pull;
+mod memory;
+mod pod_lifecycle;
+mod startup_probes;
 
 use crate::engine::kubelet::view::KubeletView;
 use crate::engine::world::World;

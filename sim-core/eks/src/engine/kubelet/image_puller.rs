@@ -16,15 +16,15 @@ const BACKOFF: Purpose = Purpose::new("image/back-off");
 
 /// The state that a pod's image pulls draw from and report to.
 pub(crate) struct ImagePuller<'a> {
-    pub model: &'a Model,
-    pub key: RunKey,
-    pub cluster: &'a mut ClusterState,
-    pub metrics: &'a mut Metrics,
+    pub(super) model: &'a Model,
+    pub(super) key: RunKey,
+    pub(super) cluster: &'a mut ClusterState,
+    pub(super) metrics: &'a mut Metrics,
 }
 
 impl ImagePuller<'_> {
     /// Draws the size of a pull. A slow pull is modelled as a larger one.
-    pub(crate) fn pull_size(&mut self, image: ImageId, pod: PodId) -> PullSize {
+    pub(super) fn pull_size(&mut self, image: ImageId, pod: PodId) -> PullSize {
         let state = &mut self.cluster.pods[pod.index()];
         let mut draw = self.key.draw(SPEED, state.entity(), state.next_draw());
         let parameters = &self.model.parameters.image;
@@ -37,7 +37,7 @@ impl ImagePuller<'_> {
 
     /// Returns the registry's response time. A pod's first request uses its start times, and later ones are drawn
     /// separately.
-    pub(crate) fn registry_latency(&mut self, pod: PodId) -> SimDuration {
+    pub(super) fn registry_latency(&mut self, pod: PodId) -> SimDuration {
         let progress = self.cluster.image_stores.progress_of(pod);
         if progress.failures == 0 && progress.inits == 0 {
             return PodStartup { model: self.model, key: self.key, pod: &self.cluster.pods[pod.index()] }
@@ -51,7 +51,7 @@ impl ImagePuller<'_> {
 
     /// Counts a failed pod start and returns the retry delay: whole pod syncs until the exponential backoff has
     /// expired.
-    pub(crate) fn back_off(&mut self, pod: PodId) -> SimDuration {
+    pub(super) fn back_off(&mut self, pod: PodId) -> SimDuration {
         let progress = self.cluster.image_stores.progress(pod);
         let doublings = u32::from(progress.failures).min(20);
         progress.failures = progress.failures.saturating_add(1);
@@ -71,7 +71,7 @@ impl ImagePuller<'_> {
     }
 
     /// Records a pull in the timeline, if the image has a configured size.
-    pub(crate) fn record_pull(&mut self, now: SimTime, pod: PodId, image: ImageId) {
+    pub(super) fn record_pull(&mut self, now: SimTime, pod: PodId, image: ImageId) {
         let details = self.cluster.images.image(image);
         let Some(size) = details.size_mib else { return };
         let state = &self.cluster.pods[pod.index()];

@@ -53,11 +53,11 @@ enum Phase {
     /// Waiting for earlier pulls.
     Queued,
     /// Waiting for the registry's response.
-    Asks { until: SimTime },
+    Requesting { until: SimTime },
     /// Downloading and unpacking, with the remaining bytes.
-    Moves { download: f64, unpack: f64 },
+    Transferring { download: f64, unpack: f64 },
     /// Unpacking the last layer, with the remaining bytes.
-    Last { unpack: f64 },
+    LastLayer { unpack: f64 },
 }
 
 #[derive(Clone, Debug)]
@@ -69,7 +69,7 @@ struct Pull {
 }
 
 /// The remaining bytes below which a transfer is complete.
-const NOTHING: f64 = 0.5;
+const EPSILON_BYTES: f64 = 0.5;
 
 /// The pulls of a node.
 #[derive(Clone, Debug)]
@@ -116,7 +116,7 @@ impl ImageStore {
     pub fn begins(&mut self, now: SimTime, image: ImageKey, until: SimTime) {
         self.advance(now);
         let pull = self.pulls.iter_mut().find(|pull| pull.image == image).expect("its turn has come");
-        pull.phase = Phase::Asks { until };
+        pull.phase = Phase::Requesting { until };
     }
 
     /// Removes a pull that failed to start, and returns its waiters.
@@ -128,7 +128,7 @@ impl ImageStore {
     /// Advances to `now`, and removes and returns one completed pull with its waiters. Call until it returns `None`.
     pub fn arrived(&mut self, now: SimTime) -> Option<(ImageKey, Vec<Waiter>)> {
         self.advance(now);
-        let is_done = |pull: &Pull| matches!(pull.phase, Phase::Last { unpack } if unpack < NOTHING);
+        let is_done = |pull: &Pull| matches!(pull.phase, Phase::LastLayer { unpack } if unpack < EPSILON_BYTES);
         let at = self.pulls.iter().position(is_done)?;
         let pull = self.pulls.remove(at);
         Some((pull.image, pull.waiters))
@@ -140,13 +140,13 @@ impl ImageStore {
         let (download, unpack) = self.rates();
         let due = self.pulls.iter().filter_map(|pull| match pull.phase {
             Phase::Queued => None,
-            Phase::Asks { until } => Some(until),
-            Phase::Moves { download: bytes, unpack: layers } => {
+            Phase::Requesting { until } => Some(until),
+            Phase::Transferring { download: bytes, unpack: layers } => {
                 let times = [(bytes, download), (layers, unpack)];
-                let open = times.into_iter().filter(|(bytes, _)| *bytes >= NOTHING);
-                open.map(|(bytes, rate)| self.changed + after(bytes, rate)).min()
+                let open = times.into_iter().filter(|(bytes, _)| *bytes >= EPSILON_BYTES);
+                open.map(|(bytes, rate)| self.changed + transfer_time(bytes, rate)).min()
             }
-            Phase::Last { unpack: bytes } => Some(self.changed + after(bytes, unpack)),
+            Phase::LastLayer { unpack: bytes } => Some(self.changed + transfer_time(bytes, unpack)),
         });
         Some((due.min()?, self.generation))
     }
@@ -160,9 +160,10 @@ impl ImageStore {
     fn rates(&self) -> (f64, f64) {
         let count =
             |matches: fn(&Phase) -> bool| self.pulls.iter().filter(|pull| matches(&pull.phase)).count().max(1) as f64;
-        let downloads = count(|phase| matches!(phase, Phase::Moves { download, .. } if *download >= NOTHING));
+        let downloads =
+            count(|phase| matches!(phase, Phase::Transferring { download, .. } if *download >= EPSILON_BYTES));
         let unpackings = count(|phase| match phase {
-            Phase::Moves { unpack, .. } | Phase::Last { unpack } => *unpack >= NOTHING,
+            Phase::Transferring { unpack, .. } | Phase::LastLayer { unpack } => *unpack >= EPSILON_BYTES,
             _ => false,
         });
         let (bandwidth, disk) = (self.settings.bandwidth / downloads, self.settings.unpack_rate / unpackings);
@@ -176,31 +177,32 @@ impl ImageStore {
         self.changed = now;
         for pull in &mut self.pulls {
             match &mut pull.phase {
-                Phase::Moves { download: bytes, unpack: layers } => {
+                Phase::Transferring { download: bytes, unpack: layers } => {
                     *bytes = (*bytes - download * elapsed).max(0.0);
                     *layers = (*layers - unpack * elapsed).max(0.0);
                 }
-                Phase::Last { unpack: bytes } => *bytes = (*bytes - unpack * elapsed).max(0.0),
-                Phase::Queued | Phase::Asks { .. } => {}
+                Phase::LastLayer { unpack: bytes } => *bytes = (*bytes - unpack * elapsed).max(0.0),
+                Phase::Queued | Phase::Requesting { .. } => {}
             }
-            pull.goes_on(now);
+            pull.advance_phase(now);
         }
     }
 }
 
 impl Pull {
-    fn goes_on(&mut self, now: SimTime) {
-        if matches!(self.phase, Phase::Asks { until } if until <= now) {
-            self.phase = Phase::Moves { download: self.size.download, unpack: self.size.unpack };
+    fn advance_phase(&mut self, now: SimTime) {
+        if matches!(self.phase, Phase::Requesting { until } if until <= now) {
+            self.phase = Phase::Transferring { download: self.size.download, unpack: self.size.unpack };
         }
-        if matches!(self.phase, Phase::Moves { download, unpack } if download < NOTHING && unpack < NOTHING) {
-            self.phase = Phase::Last { unpack: self.size.last };
+        if matches!(self.phase, Phase::Transferring { download, unpack } if download < EPSILON_BYTES && unpack < EPSILON_BYTES)
+        {
+            self.phase = Phase::LastLayer { unpack: self.size.last };
         }
     }
 }
 
 /// Returns the transfer time of `bytes`, rounded up.
-fn after(bytes: f64, rate: f64) -> SimDuration {
+fn transfer_time(bytes: f64, rate: f64) -> SimDuration {
     SimDuration::from_nanos((bytes / rate * 1e9).ceil() as u64 + 1)
 }
 

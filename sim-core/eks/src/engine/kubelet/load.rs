@@ -22,7 +22,7 @@ impl Load {
     }
 
     /// Returns the current demand in millicores.
-    pub(crate) fn current(&self) -> u64 {
+    pub(super) fn current(&self) -> u64 {
         self.steps.last().map_or(0, |(_, milli_cpu)| *milli_cpu)
     }
 

@@ -51,7 +51,7 @@ impl Usage {
         self.bytes.saturating_add(grown).min(self.most.max(self.bytes))
     }
 
-    fn pace(&self, now: SimTime) -> u64 {
+    fn growth_rate(&self, now: SimTime) -> u64 {
         if self.at(now) < self.most { self.per_second } else { 0 }
     }
 }
@@ -95,7 +95,7 @@ pub fn used(tenants: &[Tenant], now: SimTime) -> u64 {
 
 /// Returns when the total usage reaches `bytes` at the current growth rates. This is a lower bound, as growth may stop.
 pub fn reach(tenants: &[Tenant], now: SimTime, bytes: u64) -> Option<SimTime> {
-    let pace: u128 = tenants.iter().map(|tenant| u128::from(tenant.uses.pace(now))).sum();
+    let pace: u128 = tenants.iter().map(|tenant| u128::from(tenant.uses.growth_rate(now))).sum();
     let rounded_off = tenants.len() as u128; // a byte of each at most
     let missing = u128::from(bytes.saturating_sub(used(tenants, now))) + rounded_off;
     let nanos = u64::try_from((missing * NANOS).checked_div(pace)? + 1).ok()?;
@@ -144,7 +144,7 @@ pub struct Leak {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Watch {
     /// The generation of the valid timer.
-    turn: u32,
+    generation: u32,
     /// The generation of the node's instance.
     life: u32,
     /// The time of the next eviction check that can have an effect.
@@ -154,7 +154,7 @@ pub struct Watch {
     /// The last time the threshold was exceeded, while the pressure condition is true.
     pub last_short: Option<SimTime>,
     /// The pressure condition stored in the API.
-    is_told: bool,
+    is_reported: bool,
     /// The timeline event of the last change of the condition.
     pub story: Cause,
 }
@@ -163,7 +163,7 @@ pub struct Watch {
 #[derive(Clone, Copy, Debug)]
 struct Restart {
     at: SimTime,
-    next_pause: SimDuration,
+    next_backoff: SimDuration,
 }
 
 /// The memory state of all nodes. Pods that use exactly their request have no entry.
@@ -223,9 +223,9 @@ impl Memory {
     /// `max` without a crash.
     pub fn pause(&mut self, now: SimTime, pod: PodId, base: SimDuration, max: SimDuration) -> SimDuration {
         let last = self.restarts.get(&pod).filter(|last| now.saturating_since(last.at) <= max * 2);
-        let pause = last.map_or(SimDuration::ZERO, |last| last.next_pause);
-        let next_pause = (pause * 2).max(base).min(max);
-        self.restarts.insert(pod, Restart { at: now + pause, next_pause });
+        let pause = last.map_or(SimDuration::ZERO, |last| last.next_backoff);
+        let next_backoff = (pause * 2).max(base).min(max);
+        self.restarts.insert(pod, Restart { at: now + pause, next_backoff });
         pause
     }
 
@@ -233,7 +233,7 @@ impl Memory {
     pub fn node(&mut self, node: NodeId, life: u32) -> &mut Watch {
         let watch = self.nodes.entry(node).or_default();
         if watch.life != life {
-            *watch = Watch { life, turn: watch.turn, is_told: watch.is_told, ..Watch::default() };
+            *watch = Watch { life, generation: watch.generation, is_reported: watch.is_reported, ..Watch::default() };
         }
         watch
     }
@@ -243,19 +243,19 @@ impl Watch {
     /// Sets the time of the next check and returns a new timer generation, which invalidates earlier timers.
     pub fn awaits(&mut self, look: Option<SimTime>) -> u32 {
         self.look = look;
-        self.turn += 1;
-        self.turn
+        self.generation += 1;
+        self.generation
     }
 
     /// Returns whether the timer of this generation is still valid.
     pub fn rings(&self, turn: u32) -> bool {
-        self.turn == turn
+        self.generation == turn
     }
 
     /// Marks the node status as stored in the API. Returns the pressure condition if it has changed.
     pub fn tells(&mut self) -> Option<bool> {
         let is_short = self.last_short.is_some();
-        (std::mem::replace(&mut self.is_told, is_short) != is_short).then_some(is_short)
+        (std::mem::replace(&mut self.is_reported, is_short) != is_short).then_some(is_short)
     }
 
     /// Records the result of an eviction check. Returns the pressure condition if it has changed. The condition stays

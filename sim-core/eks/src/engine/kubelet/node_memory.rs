@@ -9,11 +9,11 @@ use sim_kernel::{Purpose, SimTime};
 const CHECK_PHASE: Purpose = Purpose::new("memory/look-phase");
 
 /// A mebibyte, in bytes.
-pub(crate) const MIB: u64 = 1 << 20;
+pub(super) const MIB: u64 = 1 << 20;
 
 impl KubeletView<'_> {
     /// Returns the time of a kubelet's first periodic eviction check at or after `from`.
-    pub(crate) fn next_eviction_check(&self, node: NodeId, from: SimTime) -> SimTime {
+    pub(super) fn next_eviction_check(&self, node: NodeId, from: SimTime) -> SimTime {
         let period = self.model.parameters.eviction.period;
         let phase = period.scaled(self.key.draw(CHECK_PHASE, u64::from(node.0), 0).uniform());
         let first = SimTime::ZERO + phase;
@@ -22,7 +22,7 @@ impl KubeletView<'_> {
 
     /// Returns the eviction threshold and the total memory for a node's pods, in bytes. On Fargate nothing is evicted,
     /// and the total is the pod's size minus the Kubernetes overhead.
-    pub(crate) fn memory_thresholds(&self, node: NodeId) -> [u64; 2] {
+    pub(super) fn memory_thresholds(&self, node: NodeId) -> [u64; 2] {
         if self.cluster.is_micro_vm(node) {
             let pod = self.cluster.nodes[node.index()].pods().first();
             let size = pod.and_then(|pod| self.cluster.fargate.size_of(self.cluster.pods[pod.index()].deployment));
@@ -36,29 +36,29 @@ impl KubeletView<'_> {
         [left, left + self.model.parameters.eviction.memory_mib].map(bytes)
     }
 
-    pub(crate) fn oom_victim(&self, now: SimTime, node: NodeId) -> Option<PodId> {
+    pub(super) fn oom_victim(&self, now: SimTime, node: NodeId) -> Option<PodId> {
         let tenants = self.memory_tenants(node);
         to_kill(&tenants, now, used(&tenants, now) >= self.memory_thresholds(node)[1])
     }
 
-    pub(crate) fn memory_limit(&self, workload: WorkloadId) -> Option<u64> {
+    pub(super) fn memory_limit(&self, workload: WorkloadId) -> Option<u64> {
         self.model.deployments.get(workload.index())?.control.memory.limit_mib.map(bytes)
     }
 
-    pub(crate) fn memory_usage(&self, pod: PodId) -> Usage {
+    pub(super) fn memory_usage(&self, pod: PodId) -> Usage {
         let request = self.cluster.placement.needs_of(self.cluster.pods[pod.index()].deployment)[1];
         let usage = self.cluster.memory.usage_of(pod).unwrap_or(Usage::steady(bytes(request.unsigned_abs())));
         usage.plus(bytes(self.faults.stress_in(self.cluster, pod, SimTime::MAX).memory_mib))
     }
 
     /// Returns the pods that a kubelet may evict. DaemonSet pods are excluded, because they would be recreated at once.
-    pub(crate) fn evictable(&self, node: NodeId) -> Vec<Tenant> {
+    pub(super) fn evictable(&self, node: NodeId) -> Vec<Tenant> {
         let stays = |tenant: &Tenant| tenant.is_critical() || self.cluster.pods[tenant.pod.index()].is_daemon();
         self.memory_tenants(node).into_iter().filter(|tenant| !tenant.is_leaving && !stays(tenant)).collect()
     }
 
     /// Returns the pods that use memory on a node.
-    pub(crate) fn memory_tenants(&self, node: NodeId) -> Vec<Tenant> {
+    pub(super) fn memory_tenants(&self, node: NodeId) -> Vec<Tenant> {
         let pods = self.cluster.nodes[node.index()].pods().iter().copied();
         let running = pods.filter(|pod| uses_memory(&self.cluster.pods[pod.index()]));
         let tenant = |pod: PodId| {
@@ -76,11 +76,11 @@ impl KubeletView<'_> {
     }
 }
 
-pub(crate) fn bytes(mib: u64) -> u64 {
+pub(super) fn bytes(mib: u64) -> u64 {
     mib.saturating_mul(MIB)
 }
 
 /// Returns whether a pod's containers are running, ready or not.
-pub(crate) fn uses_memory(pod: &Pod) -> bool {
+pub(super) fn uses_memory(pod: &Pod) -> bool {
     matches!(pod.containers(), Containers::Started | Containers::Running | Containers::Stopping)
 }

@@ -14,13 +14,13 @@ const LOAD_PROBE_PHASE: Purpose = Purpose::new("cpu/probe-phase");
 
 /// The durations of the phases of a pod start.
 pub(crate) struct StartTimes {
-    pub(crate) sandbox: SimDuration,
+    pub(super) sandbox: SimDuration,
     /// The registry's response time for the first image, if it is pulled.
-    pub(crate) registry: SimDuration,
+    pub(super) registry: SimDuration,
     /// The time to create and start the main container.
-    pub(crate) start: SimDuration,
+    pub(super) start: SimDuration,
     /// The time from the container's start to its first successful readiness probe.
-    pub(crate) probe: SimDuration,
+    pub(super) probe: SimDuration,
 }
 
 /// The start of a pod's current containers. Draws are keyed by the container generation, so repeated calls agree.
@@ -33,7 +33,7 @@ pub(crate) struct PodStartup<'a> {
 
 impl PodStartup<'_> {
     /// Draws the durations of a pod start, excluding image downloads.
-    pub(crate) fn times(&self) -> StartTimes {
+    pub(super) fn times(&self) -> StartTimes {
         let mut draw = self.key.draw(START, self.pod.entity(), u64::from(self.pod.life()));
         let parameters = &self.model.parameters.pod;
         let sandbox = parameters.sandbox_time.duration(&mut draw);
@@ -52,7 +52,7 @@ impl PodStartup<'_> {
     /// Returns the time from the start of the containers until they are ready or killed. `readiness` is when the
     /// readiness probe alone would first succeed; the kubelet runs it immediately after the startup probe succeeds.
     /// `delay` is the time lost to CPU shortage.
-    pub(crate) fn time_until_ready_or_killed(&self, readiness: SimDuration, delay: SimDuration) -> SimDuration {
+    pub(super) fn time_until_ready_or_killed(&self, readiness: SimDuration, delay: SimDuration) -> SimDuration {
         match (self.outcome(delay), self.delayed_readiness(delay)) {
             (StartOutcome::Killed(after, _), _) => after,
             (StartOutcome::Started(after), Some(probe)) if after >= probe.initial_delay.max(probe.answers_after) => {
@@ -62,7 +62,7 @@ impl PodStartup<'_> {
         }
     }
 
-    pub(crate) fn delayed_readiness(&self, delay: SimDuration) -> Option<Readiness> {
+    pub(super) fn delayed_readiness(&self, delay: SimDuration) -> Option<Readiness> {
         let probe = self.model.pod_start(self.pod.deployment).readiness?;
         Some(Readiness { answers_after: probe.answers_after + delay, ..probe })
     }
@@ -80,7 +80,7 @@ impl PodStartup<'_> {
 
     /// Returns the start's outcome, which is constant for one `delay` and container generation. An application without
     /// a configured start time responds immediately.
-    pub(crate) fn outcome(&self, delay: SimDuration) -> StartOutcome {
+    pub(super) fn outcome(&self, delay: SimDuration) -> StartOutcome {
         let readiness = self.delayed_readiness(delay);
         let answers_after = readiness.map_or(SimDuration::ZERO, |readiness| readiness.answers_after);
         let phase = self.key.draw(PHASE, self.pod.entity(), u64::from(self.pod.life())).uniform();
@@ -88,7 +88,7 @@ impl PodStartup<'_> {
     }
 
     /// Creates the readiness and liveness probe workers for a container that has started running.
-    pub(crate) fn load_probers(&self, now: SimTime, profile: &Profile) -> Option<[Prober; 2]> {
+    pub(super) fn load_probers(&self, now: SimTime, profile: &Profile) -> Option<[Prober; 2]> {
         profile.readiness_probe.or(profile.liveness_probe)?;
 
         let mut draw = self.key.draw(LOAD_PROBE_PHASE, self.pod.entity(), u64::from(self.pod.life()));

@@ -16,7 +16,7 @@ pub(crate) enum StartOutcome {
 
 /// Returns the outcome if the main container responds after `answers_after` and the others immediately. `phase`, from 0
 /// to 1, is the fraction of a period between the initial delay and the first probe.
-pub(crate) fn start_outcome(containers: &[Container], answers_after: SimDuration, phase: f64) -> StartOutcome {
+pub(super) fn start_outcome(containers: &[Container], answers_after: SimDuration, phase: f64) -> StartOutcome {
     let mut started = SimDuration::ZERO;
     for container in containers {
         let Some((probe, name)) = container.probe_at_start() else { continue };

@@ -14,19 +14,19 @@ const STATUS_PHASE: Purpose = Purpose::new("kubelet/status-phase");
 /// The pods, nodes and faults that a kubelet's decisions read.
 #[derive(Clone, Copy)]
 pub(crate) struct KubeletView<'a> {
-    pub model: &'a Model,
-    pub key: RunKey,
-    pub cluster: &'a ClusterState,
-    pub faults: &'a Faults,
+    pub(super) model: &'a Model,
+    pub(super) key: RunKey,
+    pub(super) cluster: &'a ClusterState,
+    pub(super) faults: &'a Faults,
 }
 
 impl<'a> KubeletView<'a> {
-    pub(crate) fn startup(&self, pod: PodId) -> PodStartup<'a> {
+    pub(super) fn startup(&self, pod: PodId) -> PodStartup<'a> {
         PodStartup { model: self.model, key: self.key, pod: &self.cluster.pods[pod.index()] }
     }
 
     /// Returns whether a pod needs no pull or init container, so that its container starts right after the sandbox.
-    pub(crate) fn has_all_images(&self, pod: PodId, node: NodeId) -> bool {
+    pub(super) fn has_all_images(&self, pod: PodId, node: NodeId) -> bool {
         let state = &self.cluster.pods[pod.index()];
         let start = self.model.pod_start(state.deployment);
         let main_image = (self.cluster.images.own(state.deployment), state.revision);
@@ -36,7 +36,7 @@ impl<'a> KubeletView<'a> {
     }
 
     /// Returns the image that a pod needs next, and whether its pull policy is `Always`.
-    pub(crate) fn next_image(&self, pod: PodId) -> (ImageKey, bool) {
+    pub(super) fn next_image(&self, pod: PodId) -> (ImageKey, bool) {
         let state = &self.cluster.pods[pod.index()];
         let (images, workload) = (&self.cluster.images, state.deployment);
         let init = self.cluster.image_stores.progress_of(pod).inits as usize;
@@ -48,7 +48,7 @@ impl<'a> KubeletView<'a> {
     }
 
     /// Returns the running pods of a node, except DaemonSet pods, which run until the node is gone.
-    pub(crate) fn pods_to_stop(&self, node: NodeId) -> Vec<PodId> {
+    pub(super) fn pods_to_stop(&self, node: NodeId) -> Vec<PodId> {
         let runs = |pod: &PodId| {
             let state = &self.cluster.pods[pod.index()];
             let is_over = matches!(state.containers(), Containers::Absent | Containers::Stopping | Containers::Stopped);
@@ -58,7 +58,7 @@ impl<'a> KubeletView<'a> {
     }
 
     /// Returns the time of the kubelet's first periodic status check after `now`.
-    pub(crate) fn next_status_check(&self, now: SimTime, node: NodeId) -> SimTime {
+    pub(super) fn next_status_check(&self, now: SimTime, node: NodeId) -> SimTime {
         let interval = self.model.parameters.kubelet.status_update_interval;
         let phase = interval.scaled(self.key.draw(STATUS_PHASE, u64::from(node.0), 0).uniform());
         let rounds = now.saturating_since(SimTime::ZERO + phase).as_nanos() / interval.as_nanos();

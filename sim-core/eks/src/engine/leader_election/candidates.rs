@@ -6,8 +6,8 @@ use crate::ids::{ApiServerId, Component};
 use crate::parameters::Parameters;
 use sim_kernel::{Purpose, RunKey, SimDuration};
 
-pub(crate) const PHASE: Purpose = Purpose::new("leadership/phase");
-const PAUSE: Purpose = Purpose::new("leadership/pause");
+pub(super) const PHASE: Purpose = Purpose::new("leadership/phase");
+const RETRY_JITTER: Purpose = Purpose::new("leadership/pause");
 
 impl Api {
     /// Returns a component's active leader and its term, or `None` while the lease is vacant or its holder is starting.
@@ -18,7 +18,7 @@ impl Api {
 
     /// Draws the initial phase of a standby whose holder renewed `renewed` ago, and returns the time until its next
     /// poll. The interval is length-biased, since time zero is more likely to fall in a long one.
-    pub(crate) fn start_standby(
+    pub(super) fn start_standby(
         &mut self,
         parameters: &Parameters,
         key: RunKey,
@@ -50,7 +50,7 @@ impl Api {
         if let CandidateState::Holder { .. } = self.leases[component.index()].state(server) {
             return parameters.retry_period;
         }
-        let fraction = key.draw(PAUSE, entity(component, server), u64::from(attempt)).uniform();
+        let fraction = key.draw(RETRY_JITTER, entity(component, server), u64::from(attempt)).uniform();
         parameters.retry_period.scaled(1.0 + parameters.jitter * fraction)
     }
 
@@ -70,6 +70,6 @@ impl Api {
 }
 
 /// Returns the entity of a candidate's random draws.
-pub(crate) fn entity(component: Component, server: ApiServerId) -> u64 {
+pub(super) fn entity(component: Component, server: ApiServerId) -> u64 {
     (component.index() as u64) << 8 | u64::from(server.0)
 }

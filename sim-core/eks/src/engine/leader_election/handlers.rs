@@ -9,7 +9,7 @@
 
 use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
-use crate::engine::api_server::state::Start;
+use crate::engine::api_server::state::LeaderStartup;
 use crate::engine::event::steps::CandidateStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::leader_election::candidates::{PHASE, entity};
@@ -32,7 +32,7 @@ impl World {
     }
 
     /// Starts the candidates that exist at time zero, each at a random phase.
-    pub(crate) fn candidates_run(&mut self, calendar: &mut Calendar) {
+    pub(crate) fn start_leader_election(&mut self, calendar: &mut Calendar) {
         for component in Component::ALL {
             let (holder, _) = self.leader(component).expect("a run begins with leaders");
             let period = self.model.parameters.leader_election.retry_period;
@@ -50,7 +50,7 @@ impl World {
     }
 
     /// Handles an event of a candidate. Ignores events of an earlier generation.
-    pub(crate) fn candidate(
+    pub(crate) fn handle_candidate_event(
         &mut self,
         now: SimTime,
         component: Component,
@@ -60,14 +60,14 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let is_current = self.api.leases[component.index()].is_current(server, generation);
-        if !is_current || step == CandidateStep::Tries && !self.catch_up_with_tries(now, component, server) {
+        if !is_current || step == CandidateStep::Tries && !self.catch_up_lease_attempts(now, component, server) {
             return;
         }
         let lease = &mut self.api.leases[component.index()];
         if step == CandidateStep::Tries {
             if lease.gives_up_at(server) == Some(now) {
                 // A failed attempt may fall exactly on the renew deadline, which then takes precedence.
-                return self.gives_up(now, component, server, calendar);
+                return self.step_down(now, component, server, calendar);
             }
             lease.tries(server, now);
         }
@@ -79,7 +79,7 @@ impl World {
             (CandidateStep::Tries, CandidateState::Standby { .. }) => {
                 self.read_leader_lease(now, component, server, calendar);
             }
-            (CandidateStep::GivesUp, CandidateState::Holder { .. }) => self.gives_up(now, component, server, calendar),
+            (CandidateStep::GivesUp, CandidateState::Holder { .. }) => self.step_down(now, component, server, calendar),
             (CandidateStep::Restarted, CandidateState::Down) => {
                 lease.start(server, now);
                 let generation = lease.generation(server);
@@ -87,44 +87,62 @@ impl World {
             }
             (CandidateStep::Synced, CandidateState::Holder { .. }) => {
                 self.api.components[component.index()][server.index()].start.ready = Some(generation);
-                self.may_begin_to_act(now, component, server, calendar);
+                self.activate_leader_if_ready(now, component, server, calendar);
             }
             (CandidateStep::Lists, CandidateState::Holder { .. }) => {
-                self.call(now, caller, ApiOp::FillInformers(component, server), None, calendar);
+                self.send_api_request(now, caller, ApiOp::FillInformers(component, server), None, calendar);
             }
             _ => {}
         }
     }
 
     /// Applies a committed renewal or acquisition of a lease.
-    pub(crate) fn leadership_committed(&mut self, now: SimTime, op: ApiOp, begun: SimTime, calendar: &mut Calendar) {
+    pub(crate) fn on_leader_lease_committed(
+        &mut self,
+        now: SimTime,
+        op: ApiOp,
+        begun: SimTime,
+        calendar: &mut Calendar,
+    ) {
         match op {
             ApiOp::RenewLeadership(component, server) => self.api.leases[component.index()].renew(server, begun),
-            ApiOp::AcquireLeadership(component, server) => self.acquires(now, component, server, calendar),
+            ApiOp::AcquireLeadership(component, server) => self.acquire_leader_lease(now, component, server, calendar),
             _ => {}
         }
     }
 
-    fn acquires(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
+    fn acquire_leader_lease(
+        &mut self,
+        now: SimTime,
+        component: Component,
+        server: ApiServerId,
+        calendar: &mut Calendar,
+    ) {
         let lease = &mut self.api.leases[component.index()];
         if !lease.acquire(server, now) {
             return;
         }
         let generation = lease.generation(server);
         let ordinal = u64::from(generation);
-        self.api.components[component.index()][server.index()].start = Start::default();
-        self.call(now, Caller::Component(component, server), ApiOp::FillInformers(component, server), None, calendar);
+        self.api.components[component.index()][server.index()].start = LeaderStartup::default();
+        self.send_api_request(
+            now,
+            Caller::Component(component, server),
+            ApiOp::FillInformers(component, server),
+            None,
+            calendar,
+        );
         let startup_delay = self.model.parameters.leader_election.informer_sync.duration(&mut self.key.draw(
             SYNC,
             entity(component, server),
             ordinal,
         ));
         calendar.schedule(now + startup_delay, Event::Candidate(component, server, generation, CandidateStep::Synced));
-        self.candidate_pauses(now, component, server, calendar);
+        self.schedule_next_attempt(now, component, server, calendar);
     }
 
     /// Handles the outcome of a new holder's initial LISTs. A failure is retried after a backoff.
-    pub(crate) fn informers_filled(
+    pub(crate) fn on_leader_lists_response(
         &mut self,
         now: SimTime,
         component: Component,
@@ -136,7 +154,7 @@ impl World {
         let start = &mut self.api.components[component.index()][server.index()].start;
         if outcome == Outcome::Succeeded {
             start.listed = Some(generation);
-            return self.may_begin_to_act(now, component, server, calendar);
+            return self.activate_leader_if_ready(now, component, server, calendar);
         }
         let ordinal = u64::from(generation) << 32 | start.backoff.failures();
         let fraction = self.key.draw(LISTS, entity(component, server), ordinal).uniform();
@@ -145,15 +163,21 @@ impl World {
     }
 
     /// Activates a new holder once its initial LISTs have succeeded and its startup delay has ended.
-    fn may_begin_to_act(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
+    fn activate_leader_if_ready(
+        &mut self,
+        now: SimTime,
+        component: Component,
+        server: ApiServerId,
+        calendar: &mut Calendar,
+    ) {
         let generation = Some(self.api.leases[component.index()].generation(server));
         let start = self.api.components[component.index()][server.index()].start;
         if start.listed == generation && start.ready == generation {
-            self.begins_to_act(now, component, server, calendar);
+            self.activate_leader(now, component, server, calendar);
         }
     }
 
-    fn begins_to_act(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
+    fn activate_leader(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
         let lease = &mut self.api.leases[component.index()];
         let vacant = lease.vacant_since();
         lease.act();
@@ -177,11 +201,11 @@ impl World {
                 )
             },
         );
-        self.component_acts(now, component, calendar);
+        self.on_started_leading(now, component, calendar);
     }
 
     /// Handles the outcome of a candidate's lease request.
-    pub(crate) fn leadership_answered(
+    pub(crate) fn on_leader_lease_response(
         &mut self,
         now: SimTime,
         op: ApiOp,
@@ -193,14 +217,14 @@ impl World {
         match op {
             ApiOp::RenewLeadership(component, server) => {
                 if succeeded {
-                    self.candidate_pauses(now, component, server, calendar);
+                    self.schedule_next_attempt(now, component, server, calendar);
                 } else {
-                    self.renewal_failed(now, component, server, cause, calendar);
+                    self.on_leader_renewal_failed(now, component, server, cause, calendar);
                 }
             }
             ApiOp::ReadLeadership(component, server) => {
                 if succeeded && self.api.leases[component.index()].look(server, now) {
-                    self.call(
+                    self.send_api_request(
                         now,
                         Caller::Component(component, server),
                         ApiOp::AcquireLeadership(component, server),
@@ -208,12 +232,12 @@ impl World {
                         calendar,
                     );
                 } else {
-                    self.candidate_pauses(now, component, server, calendar);
+                    self.schedule_next_attempt(now, component, server, calendar);
                 }
             }
             ApiOp::AcquireLeadership(component, server) => {
                 if matches!(self.api.leases[component.index()].state(server), CandidateState::Standby { .. }) {
-                    self.candidate_pauses(now, component, server, calendar);
+                    self.schedule_next_attempt(now, component, server, calendar);
                 }
             }
             _ => unreachable!("only requests about leases come here"),
@@ -221,7 +245,7 @@ impl World {
     }
 
     /// Retries a failed renewal. The holder steps down at its renew deadline unless a renewal succeeds first.
-    fn renewal_failed(
+    fn on_leader_renewal_failed(
         &mut self,
         now: SimTime,
         component: Component,
@@ -233,17 +257,17 @@ impl World {
         let Some(deadline) = lease.gives_up_at(server) else { return };
         self.api.leadership_causes[component.index()] = cause;
         if now >= deadline {
-            return self.gives_up(now, component, server, calendar);
+            return self.step_down(now, component, server, calendar);
         }
         let generation = lease.generation(server);
         calendar.schedule(deadline, Event::Candidate(component, server, generation, CandidateStep::GivesUp));
         // The retry is due one retry period after the start of the failed attempt, which may be in the past.
         let (_, last_attempt) = lease.last_try(server);
         let next = last_attempt + self.model.parameters.leader_election.retry_period;
-        self.candidate_tries_at(next.max(now), component, server, calendar);
+        self.schedule_attempt_at(next.max(now), component, server, calendar);
     }
 
-    fn gives_up(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
+    fn step_down(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
         let lease = &self.api.leases[component.index()];
         if lease.gives_up_at(server).is_some_and(|deadline| now < deadline) {
             return; // it has renewed in the meantime
@@ -258,7 +282,7 @@ impl World {
             component.index() as u64,
             || format!("{} in {zone} fails to renew its leader lease and restarts", component.name()),
         );
-        self.candidate_stops(now, component, server, recorded.or(cause));
+        self.stop_candidate(now, component, server, recorded.or(cause));
         let generation = self.api.leases[component.index()].generation(server);
         let time = self.model.parameters.leader_election.restart_time.duration(&mut self.key.draw(
             RESTART,
@@ -269,29 +293,35 @@ impl World {
     }
 
     /// Stops a candidate and abandons its requests. If it was the active leader, the component stops.
-    pub(crate) fn candidate_stops(&mut self, now: SimTime, component: Component, server: ApiServerId, cause: Cause) {
-        self.make_skipped_tries(now, component);
+    pub(crate) fn stop_candidate(&mut self, now: SimTime, component: Component, server: ApiServerId, cause: Cause) {
+        self.apply_skipped_attempts(now, component);
         let was_leader = self.leader(component).is_some_and(|(leader, _)| leader == server);
         self.api.leases[component.index()].stop(server, now, cause);
         let connection = self.api.loopbacks[component.index()][server.index()];
-        self.abandon(now, connection);
+        self.abandon_connection(now, connection);
         self.connect_loopback(connection, server);
         if was_leader {
-            self.component_stops(component);
+            self.on_stopped_leading(component);
         }
     }
 
     /// Schedules a candidate's next attempt.
-    fn candidate_pauses(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
+    fn schedule_next_attempt(
+        &mut self,
+        now: SimTime,
+        component: Component,
+        server: ApiServerId,
+        calendar: &mut Calendar,
+    ) {
         let lease = &self.api.leases[component.index()];
         if lease.state(server) != CandidateState::Down {
             let delay =
                 self.api.retry_delay(&self.model.parameters, self.key, component, server, lease.last_try(server).0);
-            self.candidate_tries_at(now + delay, component, server, calendar);
+            self.schedule_attempt_at(now + delay, component, server, calendar);
         }
     }
 
-    pub(crate) fn candidate_tries_at(
+    pub(crate) fn schedule_attempt_at(
         &self,
         at: SimTime,
         component: Component,

@@ -17,7 +17,7 @@ pub struct LeaderLease {
     /// Whether the last holder released the lease, so that any standby can acquire it immediately.
     released: bool,
     /// The number of leader transitions.
-    terms: u32,
+    transitions: u32,
     vacant: Option<(SimTime, Cause)>,
     candidates: Vec<Candidate>,
     lease_duration: SimDuration,
@@ -28,8 +28,8 @@ pub struct LeaderLease {
 struct Candidate {
     state: CandidateState,
     generation: u32,
-    tries: u32,
-    tried: SimTime,
+    attempts: u32,
+    last_attempt: SimTime,
 }
 
 /// The role of a candidate.
@@ -60,14 +60,14 @@ impl LeaderLease {
             } else {
                 CandidateState::Standby { seen: 1, free: SimTime::ZERO + parameters.lease_duration }
             };
-            Candidate { state, generation: 0, tries: 0, tried: SimTime::ZERO }
+            Candidate { state, generation: 0, attempts: 0, last_attempt: SimTime::ZERO }
         };
         LeaderLease {
             version: 1,
             holder: Some(holder),
             acting: true,
             released: false,
-            terms: 0,
+            transitions: 0,
             vacant: None,
             candidates: (0..servers).map(candidate).collect(),
             lease_duration: parameters.lease_duration,
@@ -77,28 +77,33 @@ impl LeaderLease {
 
     /// Adds the candidate of a new API server instance. It is not running yet.
     pub fn add_candidate(&mut self) {
-        self.candidates.push(Candidate { state: CandidateState::Down, generation: 0, tries: 0, tried: SimTime::ZERO });
+        self.candidates.push(Candidate {
+            state: CandidateState::Down,
+            generation: 0,
+            attempts: 0,
+            last_attempt: SimTime::ZERO,
+        });
     }
 
     /// Sets the holder's initial phase: it renews every `interval`, and next at `next` after time zero.
     pub fn holder_ran(&mut self, server: ApiServerId, next: SimDuration, interval: SimDuration) {
         let until = next + self.renew_deadline;
-        let state = CandidateState::Holder { until: SimTime::ZERO + before(until, interval) };
+        let state = CandidateState::Holder { until: SimTime::ZERO + remaining(until, interval) };
         self.candidates[server.index()].state = state;
     }
 
     /// Sets a standby's initial phase: it polls at `next` after time zero, `interval` after its previous poll. The
     /// holder last renewed `renewed` before time zero.
     pub fn standby_ran(&mut self, server: ApiServerId, next: SimDuration, interval: SimDuration, renewed: SimDuration) {
-        let since_poll = before(interval, next);
+        let since_poll = remaining(interval, next);
         let seen = if since_poll > renewed { self.version - 1 } else { self.version };
-        let free = SimTime::ZERO + before(next + self.lease_duration, interval);
+        let free = SimTime::ZERO + remaining(next + self.lease_duration, interval);
         self.candidates[server.index()].state = CandidateState::Standby { seen, free };
     }
 
     /// Returns the active leader and its term.
     pub fn acting(&self) -> Option<(ApiServerId, u32)> {
-        self.holder.filter(|_| self.acting).map(|holder| (holder, self.terms))
+        self.holder.filter(|_| self.acting).map(|holder| (holder, self.transitions))
     }
 
     /// Returns since when there has been no active leader, and why.
@@ -124,14 +129,14 @@ impl LeaderLease {
     /// Counts an attempt to renew or read the lease.
     pub fn tries(&mut self, server: ApiServerId, now: SimTime) {
         let candidate = &mut self.candidates[server.index()];
-        candidate.tries += 1;
-        candidate.tried = now;
+        candidate.attempts += 1;
+        candidate.last_attempt = now;
     }
 
     /// Returns the number of a candidate's attempts, and the time of the last one.
     pub fn last_try(&self, server: ApiServerId) -> (u32, SimTime) {
         let candidate = &self.candidates[server.index()];
-        (candidate.tries, candidate.tried)
+        (candidate.attempts, candidate.last_attempt)
     }
 
     /// Whether `server` is a standby that could not acquire the lease if it read it at `at`.
@@ -179,7 +184,7 @@ impl LeaderLease {
         candidate.state = CandidateState::Holder { until };
         candidate.generation += 1;
         self.version += 1;
-        self.terms += 1;
+        self.transitions += 1;
         self.holder = Some(server);
         (self.acting, self.released) = (false, false);
         true
@@ -223,7 +228,7 @@ impl LeaderLease {
 }
 
 /// Returns `duration - elapsed`, or zero if that is negative.
-fn before(duration: SimDuration, elapsed: SimDuration) -> SimDuration {
+fn remaining(duration: SimDuration, elapsed: SimDuration) -> SimDuration {
     if duration > elapsed { duration - elapsed } else { SimDuration::ZERO }
 }
 

@@ -9,7 +9,7 @@ pub struct AddressProbe {
     waiting: u64,
     most_waiting: u64,
     waited: u64,
-    least: Option<u32>,
+    min_free: Option<u32>,
     most_held: Option<u32>,
 }
 
@@ -27,7 +27,7 @@ impl AddressProbe {
 
     /// Records the number of free addresses in a node subnet.
     pub fn subnet_has(&mut self, free: u32) {
-        self.least = Some(self.least.map_or(free, |least| least.min(free)));
+        self.min_free = Some(self.min_free.map_or(free, |least| least.min(free)));
     }
 
     /// Records the number of addresses that a node holds.
@@ -40,7 +40,7 @@ impl AddressProbe {
         vec![
             count("pods.without_address", self.waited),
             count("pods.without_address.peak", self.most_waiting),
-            measure("subnet.free.min", self.least.map(f64::from)),
+            measure("subnet.free.min", self.min_free.map(f64::from)),
             measure("nodes.addresses.max", self.most_held.map(f64::from)),
             count("ec2.throttled", throttled),
         ]

@@ -7,37 +7,37 @@ use sim_study::Measure;
 
 /// Collects the latency of successful kubelet requests, inside and outside the zones that faults target.
 #[derive(Clone, Debug)]
-pub struct StruckZone {
+pub struct AffectedZoneLatency {
     off: bool,
     counted_from: SimTime,
-    struck: Vec<bool>,
+    affected: Vec<bool>,
     latency: [Histogram; 2],
 }
 
-impl StruckZone {
+impl AffectedZoneLatency {
     /// Creates a collector for the faults of a plan.
     pub fn new(plan: &Plan) -> Self {
         let mut affected = vec![false; plan.cluster.zones.len()];
         for zone in plan.steps.iter().filter_map(|step| step.change.zone()) {
             affected[zone.index()] = true;
         }
-        StruckZone {
+        AffectedZoneLatency {
             off: plan.modes.probes_off || !affected.contains(&true),
             counted_from: SimTime::ZERO + plan.warm_up,
-            struck: affected,
+            affected,
             latency: Default::default(),
         }
     }
 
-    pub(crate) fn with_latency(self, has_latency: bool) -> Self {
-        StruckZone { off: self.off || !has_latency, ..self }
+    pub(super) fn with_latency(self, has_latency: bool) -> Self {
+        AffectedZoneLatency { off: self.off || !has_latency, ..self }
     }
 
     /// Records a successful request of a kubelet in `zone`.
     #[inline]
     pub fn succeeds(&mut self, now: SimTime, begun: SimTime, zone: ZoneId) {
         if !self.off && begun >= self.counted_from {
-            let inside = usize::from(self.struck.get(zone.index()) == Some(&true));
+            let inside = usize::from(self.affected.get(zone.index()) == Some(&true));
             self.latency[inside].record(now.saturating_since(begun));
         }
     }

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 /// The failures and the load of API clients after the warm-up.
 #[derive(Clone, Debug)]
-pub(crate) struct ApiCauseProbe {
+pub(crate) struct ApiCauseCollector {
     off: bool,
     counted_from: SimTime,
     failures: BTreeMap<FailureKind, Failures>,
@@ -25,13 +25,13 @@ pub(crate) struct ApiCauseProbe {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct FailureKind {
     /// An index in the plan's clients, followed by its workload clients.
-    pub client: Option<usize>,
-    pub class: ClientClass,
-    pub level: Level,
-    pub outcome: Outcome,
-    pub event: Cause,
+    pub(super) client: Option<usize>,
+    pub(super) class: ClientClass,
+    pub(super) level: Level,
+    pub(super) outcome: Outcome,
+    pub(super) event: Cause,
     /// The site and the number of the address, if the path between them is blocked.
-    pub blocked: Option<(SiteId, u64)>,
+    pub(super) blocked: Option<(SiteId, u64)>,
 }
 
 #[derive(Clone, Debug)]
@@ -42,12 +42,12 @@ struct Failures {
     last: SimTime,
 }
 
-impl ApiCauseProbe {
-    pub fn new(plan: &Plan) -> Self {
+impl ApiCauseCollector {
+    pub(super) fn new(plan: &Plan) -> Self {
         let client_classes = plan.clients.iter().map(|client| client.class.into());
         let workload_classes = plan.workloads.iter().map(|_| ClientClass::Workload);
         let classes = ClientClass::ALL.into_iter().chain(client_classes).chain(workload_classes);
-        ApiCauseProbe {
+        ApiCauseCollector {
             off: plan.modes.probes_off,
             counted_from: SimTime::ZERO + plan.warm_up,
             failures: BTreeMap::new(),
@@ -57,17 +57,23 @@ impl ApiCauseProbe {
     }
 
     /// Returns whether a request that began at `begun` is counted.
-    pub fn counts(&self, begun: SimTime) -> bool {
+    pub(super) fn counts(&self, begun: SimTime) -> bool {
         !self.off && begun >= self.counted_from
     }
 
     /// Returns whether a failure of this kind has been counted.
-    pub fn knows(&self, kind: &FailureKind) -> bool {
+    pub(super) fn has_failure(&self, kind: &FailureKind) -> bool {
         self.failures.contains_key(kind)
     }
 
     /// Counts a failed request. `blocked_by` is read only for the first of its kind.
-    pub fn add_failure(&mut self, now: SimTime, begun: SimTime, kind: FailureKind, blocked_by: Option<Blockage>) {
+    pub(super) fn add_failure(
+        &mut self,
+        now: SimTime,
+        begun: SimTime,
+        kind: FailureKind,
+        blocked_by: Option<Blockage>,
+    ) {
         let entry = self.failures.entry(kind).or_insert(Failures { blocked_by, count: 0, first: begun, last: now });
         entry.count += 1;
         (entry.first, entry.last) = (entry.first.min(begun), now);

@@ -38,7 +38,7 @@ impl Meter {
     }
 
     /// Returns a meter with the same quantity that counts from `now`.
-    fn counted_anew(self, now: SimTime) -> Self {
+    fn restarted(self, now: SimTime) -> Self {
         Meter { level: self.level, since: now, counted_from: now, amount: 0 }
     }
 
@@ -82,7 +82,7 @@ pub struct Instances {
 
 /// A billed instance.
 #[derive(Clone, Copy, Debug)]
-struct Rental {
+struct BilledInstance {
     offering: OfferingId,
     zone: ZoneId,
     since: SimTime,
@@ -95,7 +95,7 @@ struct Rental {
 
 /// The baseline bill before the first fault or change, from which the monthly cost is derived.
 #[derive(Clone, Debug)]
-pub struct Standing {
+pub struct BaselineBill {
     /// The bill of the baseline period.
     pub bill: Bill,
     /// The end of the baseline period.
@@ -120,13 +120,13 @@ pub struct Bill {
     /// The instances that use a NAT gateway: in their own zone, and in another zone.
     pub behind_nat: [Meter; 2],
     /// MiB of images pulled through a NAT gateway: one in the node's own zone, or one in another.
-    pub(crate) pulled_mib: [u64; 2],
+    pub(super) pulled_mib: [u64; 2],
     counted_from: SimTime,
     /// The minimum billed time of an instance.
     minimum: SimDuration,
     /// The index of the first Fargate profile in `offerings`, and the minimum billed time of a Fargate pod.
     fargate: (usize, SimDuration),
-    rentals: Vec<Option<Rental>>,
+    instances: Vec<Option<BilledInstance>>,
 }
 
 impl Bill {
@@ -145,7 +145,7 @@ impl Bill {
             counted_from,
             minimum,
             fargate: (offerings, SimDuration::ZERO),
-            rentals: Vec::new(),
+            instances: Vec::new(),
         }
     }
 
@@ -159,18 +159,18 @@ impl Bill {
     }
 
     /// Returns the baseline: the time counted so far or, during the warm-up, one hour at the current quantities.
-    pub fn standing(&self, now: SimTime) -> Standing {
+    pub fn standing(&self, now: SimTime) -> BaselineBill {
         let lasted = now.saturating_since(self.counted_from);
         if lasted > SimDuration::ZERO {
-            return Standing { bill: self.clone(), end: now, lasted };
+            return BaselineBill { bill: self.clone(), end: now, lasted };
         }
         let mut bill = self.clone();
-        bill.counts_anew(now);
+        bill.restart_meters(now);
         let lasted = SimDuration::from_nanos(HOUR as u64);
-        Standing { bill, end: now + lasted, lasted }
+        BaselineBill { bill, end: now + lasted, lasted }
     }
 
-    fn counts_anew(&mut self, now: SimTime) {
+    fn restart_meters(&mut self, now: SimTime) {
         self.pulled_mib = [0; 2];
         let Bill { control_plane, offerings, zones, claimed_gib, gateways, behind_nat, .. } = self;
         let prices = control_plane.iter_mut().map(|part| &mut part.meter);
@@ -178,7 +178,7 @@ impl Bill {
             .iter_mut()
             .flat_map(|each| [&mut each.rented, &mut each.public, &mut each.milli_cpu, &mut each.memory_mib]);
         for meter in prices.chain(instances).chain(zones).chain([claimed_gib, gateways]).chain(behind_nat) {
-            *meter = meter.counted_anew(now);
+            *meter = meter.restarted(now);
         }
     }
 
@@ -197,14 +197,14 @@ impl Bill {
 
     /// Starts billing an instance, unless it is already billed.
     pub fn rents(&mut self, now: SimTime, node: NodeId, offering: OfferingId, zone: ZoneId, is_public: bool) {
-        if self.rentals.len() <= node.index() {
-            self.rentals.resize(node.index() + 1, None);
+        if self.instances.len() <= node.index() {
+            self.instances.resize(node.index() + 1, None);
         }
-        if self.rentals[node.index()].is_some() {
+        if self.instances[node.index()].is_some() {
             return;
         }
-        self.rentals[node.index()] =
-            Some(Rental { offering, zone, since: now, is_public, milli_cpu: 0, memory_mib: 0, nat: None });
+        self.instances[node.index()] =
+            Some(BilledInstance { offering, zone, since: now, is_public, milli_cpu: 0, memory_mib: 0, nat: None });
         self.zones[zone.index()].add(now, 1);
         let instances = &mut self.offerings[offering.index()];
         instances.rented.add(now, 1);
@@ -213,7 +213,7 @@ impl Bill {
 
     /// Sets whether an instance's NAT gateway is in another zone. `None` means that it uses no NAT gateway.
     pub fn gets_out(&mut self, now: SimTime, node: NodeId, nat: Option<bool>) {
-        let Some(rental) = self.rentals.get_mut(node.index()).and_then(Option::as_mut) else { return };
+        let Some(rental) = self.instances.get_mut(node.index()).and_then(Option::as_mut) else { return };
         let before = std::mem::replace(&mut rental.nat, nat);
         if let Some(is_cross_zone) = before {
             self.behind_nat[usize::from(is_cross_zone)].take(now, 1);
@@ -224,7 +224,7 @@ impl Bill {
     }
 
     /// Counts an image pull through a NAT gateway.
-    pub(crate) fn add_pull(&mut self, now: SimTime, mib: u64, crosses_zones: bool) {
+    pub(super) fn add_pull(&mut self, now: SimTime, mib: u64, crosses_zones: bool) {
         if now >= self.counted_from {
             self.pulled_mib[usize::from(crosses_zones)] += mib;
         }
@@ -233,7 +233,7 @@ impl Bill {
     /// Stops billing a terminated instance, and charges the rest of its minimum billed time.
     pub fn returns(&mut self, now: SimTime, node: NodeId) {
         self.gets_out(now, node, None);
-        let Some(rental) = self.rentals.get_mut(node.index()).and_then(Option::take) else { return };
+        let Some(rental) = self.instances.get_mut(node.index()).and_then(Option::take) else { return };
         self.zones[rental.zone.index()].take(now, 1);
         let instances = &mut self.offerings[rental.offering.index()];
         instances.rented.take(now, 1);
@@ -256,7 +256,7 @@ impl Bill {
 
     /// Adds a pod's resource requests to its node.
     pub fn takes(&mut self, now: SimTime, node: NodeId, milli_cpu: u64, memory_mib: u64) {
-        let Some(rental) = self.rentals.get_mut(node.index()).and_then(Option::as_mut) else { return };
+        let Some(rental) = self.instances.get_mut(node.index()).and_then(Option::as_mut) else { return };
         rental.milli_cpu += milli_cpu;
         rental.memory_mib += memory_mib;
         let instances = &mut self.offerings[rental.offering.index()];
@@ -266,7 +266,7 @@ impl Bill {
 
     /// Removes a pod's resource requests from its node. Does nothing if the instance is already terminated.
     pub fn frees(&mut self, now: SimTime, node: NodeId, milli_cpu: u64, memory_mib: u64) {
-        let Some(rental) = self.rentals.get_mut(node.index()).and_then(Option::as_mut) else { return };
+        let Some(rental) = self.instances.get_mut(node.index()).and_then(Option::as_mut) else { return };
         rental.milli_cpu -= milli_cpu;
         rental.memory_mib -= memory_mib;
         let instances = &mut self.offerings[rental.offering.index()];
@@ -350,7 +350,7 @@ mod tests {
         let early = bill.standing(at(4));
         bill.rents(at(20), NodeId(1), OfferingId(0), ZoneId(0), false);
         let later = bill.standing(at(30));
-        let rented = |standing: &Standing| {
+        let rented = |standing: &BaselineBill| {
             standing.bill.offerings[0].rented.hours(standing.end) / standing.lasted.as_secs_f64() * 3600.0
         };
         assert!((rented(&early) - 1.0).abs() < 1e-9 && (rented(&later) - 1.5).abs() < 1e-9);

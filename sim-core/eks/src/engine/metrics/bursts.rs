@@ -12,20 +12,20 @@ pub(crate) type Kind = (sim_traffic::Cause, ServiceId);
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Bursts {
     /// Whether the source's spike or ramp is in the timeline.
-    pub surge_is_noted: bool,
+    pub is_surge_recorded: bool,
     failed: u64,
     counts: BTreeMap<Kind, u64>,
     /// The first timeline event of each kind.
-    facts: BTreeMap<Kind, Cause>,
+    events: BTreeMap<Kind, Cause>,
     /// The failure kinds of the current burst, its first timeline event, and the time of its latest failure.
     present: BTreeSet<Kind>,
-    story: Cause,
+    burst_event: Cause,
     latest: SimTime,
 }
 
 impl Bursts {
     /// Returns whether a burst is in progress.
-    pub fn lasts(&self) -> bool {
+    pub fn is_active(&self) -> bool {
         !self.present.is_empty()
     }
 
@@ -43,21 +43,21 @@ impl Bursts {
     }
 
     /// Stores the timeline event of a failure kind.
-    pub fn is_noted(&mut self, kind: Kind, event: Cause) {
-        self.facts.entry(kind).or_insert(event);
-        self.story = self.story.or(event);
+    pub fn set_event(&mut self, kind: Kind, event: Cause) {
+        self.events.entry(kind).or_insert(event);
+        self.burst_event = self.burst_event.or(event);
     }
 
     /// Returns the first timeline event of a failure kind.
-    pub fn fact(&self, kind: Kind) -> Cause {
-        self.facts.get(&kind).copied().flatten()
+    pub(super) fn first_event(&self, kind: Kind) -> Cause {
+        self.events.get(&kind).copied().flatten()
     }
 
     /// Ends the current burst if nothing has failed for `quiet`, and returns its first timeline event.
-    pub fn ends(&mut self, now: SimTime, quiet: SimDuration) -> Option<Cause> {
-        (self.lasts() && self.latest + quiet <= now).then(|| {
+    pub fn end_if_quiet(&mut self, now: SimTime, quiet: SimDuration) -> Option<Cause> {
+        (self.is_active() && self.latest + quiet <= now).then(|| {
             self.present.clear();
-            self.story.take()
+            self.burst_event.take()
         })
     }
 }

@@ -54,7 +54,7 @@ impl ClientProbe {
         }
     }
 
-    pub(crate) fn with_latency(self, has_latency: bool) -> Self {
+    pub(super) fn with_latency(self, has_latency: bool) -> Self {
         ClientProbe { has_latency, ..self }
     }
 

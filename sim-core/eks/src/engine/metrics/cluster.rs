@@ -1,9 +1,9 @@
 //! Node, pod and workload metrics: counters, gauges, and the times of the last events.
 
-use super::recovery::{Faults, OwnProbes, Recovery, Wait};
-use super::service_connections::Reach;
+use super::recovery::{FaultTimes, Recovery, Wait, WorkloadRecoveries};
+use super::service_connections::ServiceReachability;
 use crate::engine::cluster::node::{Instance, Node, Ready};
-use crate::engine::cluster::pod::{Object, Pod, Standing};
+use crate::engine::cluster::pod::{Object, Pod, PodEndpointStatus};
 use crate::engine::cluster::pod_table::Pods;
 use crate::engine::controllers::deployment::Deployment;
 use crate::engine::metrics::gauge::Gauge;
@@ -17,7 +17,7 @@ use sim_study::{Measure, Series, Unit};
 
 /// Collects the node, pod and workload metrics.
 #[derive(Clone, Debug)]
-pub struct ClusterProbe {
+pub struct ClusterMetrics {
     off: bool,
     ready: Gauge,
     serving: Gauge,
@@ -26,29 +26,29 @@ pub struct ClusterProbe {
     available: Gauge,
     /// The probability that a new connection to a Service fails.
     failing: Gauge,
-    reach: Reach,
+    reach: ServiceReachability,
     listed: u64,
     answering: u64,
     waiting: u64,
     /// The replica counts by Deployment, and their sum.
-    serve: Vec<Serve>,
-    all: Serve,
+    replicas: Vec<ReplicaCounts>,
+    all: ReplicaCounts,
     /// By initial node: whether it never stopped or was terminated, and whether it was marked NotReady while running.
     kept_alive: Vec<bool>,
-    given_up_falsely: Vec<bool>,
+    falsely_not_ready: Vec<bool>,
     counts: Counts,
     last_not_ready: Option<SimTime>,
     last_tainted: Option<SimTime>,
     last_evicted: Option<SimTime>,
-    faults: Faults,
+    faults: FaultTimes,
     recovery: Recovery,
     /// The recovery and availability of each workload.
-    own: OwnProbes,
+    workloads: WorkloadRecoveries,
     /// The start of the current scale-up, and the duration of the longest completed one.
-    grows_since: Option<SimTime>,
-    grown_in: Option<SimDuration>,
+    scale_up_since: Option<SimTime>,
+    longest_scale_up: Option<SimDuration>,
     /// The start of the longest completed scale-up.
-    grew_since: Option<SimTime>,
+    longest_scale_up_since: Option<SimTime>,
     /// The names of the metrics whose wait was unfinished at the end.
     unfinished: Vec<String>,
     rollout: Option<SimDuration>,
@@ -60,22 +60,22 @@ pub struct ClusterProbe {
 
 /// The replica counts of a Deployment or of all. `met` counts the serving pods up to the desired number.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Serve {
+struct ReplicaCounts {
     met: u64,
-    wanted: u64,
+    desired: u64,
     /// The desired replicas whose Service has no endpoints.
     unlisted: u64,
 }
 
-impl Serve {
+impl ReplicaCounts {
     fn of(deployment: &Deployment) -> Self {
         let wanted = deployment.wanted();
         let unlisted = if deployment.listed == 0 { wanted.into() } else { 0 };
-        Serve { met: deployment.serving.min(wanted).into(), wanted: wanted.into(), unlisted }
+        ReplicaCounts { met: deployment.serving.min(wanted).into(), desired: wanted.into(), unlisted }
     }
 
-    fn is_whole(self) -> bool {
-        self.met == self.wanted
+    fn is_complete(self) -> bool {
+        self.met == self.desired
     }
 }
 
@@ -113,35 +113,35 @@ struct PodCounts {
     gone_from_nodes: u64,
 }
 
-impl ClusterProbe {
+impl ClusterMetrics {
     /// Creates an empty collector.
     pub fn new(plan: &Plan) -> Self {
         let gauge = || Gauge::new(0.0, plan.window(), SimTime::ZERO + plan.warm_up);
-        ClusterProbe {
+        ClusterMetrics {
             off: plan.modes.probes_off,
             ready: gauge(),
             serving: gauge(),
             pending: gauge(),
             available: gauge(),
             failing: gauge(),
-            reach: Reach::new(plan.cluster.zones.len()),
+            reach: ServiceReachability::new(plan.cluster.zones.len()),
             listed: 0,
             answering: 0,
             waiting: 0,
-            serve: Vec::new(),
-            all: Serve::default(),
+            replicas: Vec::new(),
+            all: ReplicaCounts::default(),
             kept_alive: Vec::new(),
-            given_up_falsely: Vec::new(),
+            falsely_not_ready: Vec::new(),
             counts: Counts::default(),
             last_not_ready: None,
             last_tainted: None,
             last_evicted: None,
-            faults: Faults::of(plan, &Objects::default()),
+            faults: FaultTimes::of(plan, &Objects::default()),
             recovery: Recovery::default(),
-            own: OwnProbes::new(plan),
-            grows_since: None,
-            grown_in: None,
-            grew_since: None,
+            workloads: WorkloadRecoveries::new(plan),
+            scale_up_since: None,
+            longest_scale_up: None,
+            longest_scale_up_since: None,
             unfinished: Vec::new(),
             rollout: None,
             group_updates: Vec::new(),
@@ -151,7 +151,7 @@ impl ClusterProbe {
     }
 
     /// Initializes the counters and gauges from the nodes and pods at time zero.
-    pub fn starts(&mut self, nodes: &[Node], pods: &Pods, deployments: &mut [Deployment]) {
+    pub fn initialize(&mut self, nodes: &[Node], pods: &Pods, deployments: &mut [Deployment]) {
         for pod in pods.iter() {
             let standing = pod.standing();
             if let Some(deployment) = deployments.get_mut(pod.deployment.index()) {
@@ -162,46 +162,46 @@ impl ClusterProbe {
             self.answering += u64::from(standing.serving);
             self.waiting += u64::from(standing.pending);
             let zone = pod.node.map_or(ZoneId(0), |node| nodes[node.index()].zone);
-            self.reach.endpoint_changes(zone, Standing::default(), standing);
+            self.reach.on_endpoint_changed(zone, PodEndpointStatus::default(), standing);
         }
         self.kept_alive = vec![true; nodes.len()];
-        self.given_up_falsely = vec![false; nodes.len()];
+        self.falsely_not_ready = vec![false; nodes.len()];
         let joined = nodes.iter().filter(|node| node.ready().is_some()).count() as u64;
         self.counts.instances_at_start = nodes.len() as u64;
         self.counts.nodes_at_start = joined;
         self.counts.pods.pending_at_start = self.waiting;
         self.counts.pods.bound_at_start = pods.len() as u64 - self.waiting;
-        self.serve = vec![Serve::default(); deployments.len()];
+        self.replicas = vec![ReplicaCounts::default(); deployments.len()];
         for index in 0..deployments.len() {
-            self.serve_changes(SimTime::ZERO, WorkloadId(index as u32), deployments, None);
+            self.update_replicas(SimTime::ZERO, WorkloadId(index as u32), deployments, None);
         }
-        if self.all.is_whole() {
-            self.recovery.is_whole(SimTime::ZERO);
+        if self.all.is_complete() {
+            self.recovery.complete(SimTime::ZERO);
         }
         self.ready.set(SimTime::ZERO, joined as f64);
-        self.set_levels(SimTime::ZERO);
+        self.update_gauges(SimTime::ZERO);
     }
 
     /// Records a change of a Deployment's desired replicas from `before`. Returns whether this completes a recovery.
-    pub fn wants(&mut self, now: SimTime, deployment: WorkloadId, before: u32, deployments: &[Deployment]) -> bool {
-        self.serve_changes(now, deployment, deployments, None);
-        self.set_levels(now);
+    pub fn on_scaled(&mut self, now: SimTime, deployment: WorkloadId, before: u32, deployments: &[Deployment]) -> bool {
+        self.update_replicas(now, deployment, deployments, None);
+        self.update_gauges(now);
         let scaled = &deployments[deployment.index()];
         if scaled.wanted() > before.max(scaled.serving) {
-            self.grows_since.get_or_insert(now);
+            self.scale_up_since.get_or_insert(now);
         }
-        self.is_whole_again(now)
+        self.complete_recovery(now)
     }
 
     /// Records a change of a pod's endpoint status. Returns whether this completes a recovery. A recovery starts when a
     /// desired replica stops serving after the first fault, unless the change `is_planned`.
-    pub fn standing_changes(
+    pub fn on_pod_status_changed(
         &mut self,
         now: SimTime,
         deployment: WorkloadId,
         deployments: &[Deployment],
-        before: Standing,
-        after: Standing,
+        before: PodEndpointStatus,
+        after: PodEndpointStatus,
         is_planned: bool,
     ) -> bool {
         let change =
@@ -210,76 +210,84 @@ impl ClusterProbe {
         change(&mut self.answering, before.serving, after.serving);
         change(&mut self.waiting, before.pending, after.pending);
         let is_lost = before.serving && !after.serving && !is_planned;
-        let fault_time = if is_lost { self.faults.last_turn(now) } else { None };
-        let is_missed = self.serve_changes(now, deployment, deployments, fault_time);
-        self.set_levels(now);
+        let fault_time = if is_lost { self.faults.last_transition(now) } else { None };
+        let is_missed = self.update_replicas(now, deployment, deployments, fault_time);
+        self.update_gauges(now);
         if is_missed {
-            self.recovery.is_disturbed(fault_time);
+            self.recovery.begin(fault_time);
         }
-        self.is_whole_again(now)
+        self.complete_recovery(now)
     }
 
     /// Updates the connection metrics after a change of a pod's endpoint status.
-    pub fn endpoint_changes(&mut self, zone: ZoneId, before: Standing, after: Standing) {
-        self.reach.endpoint_changes(zone, before, after);
+    pub fn on_endpoint_changed(&mut self, zone: ZoneId, before: PodEndpointStatus, after: PodEndpointStatus) {
+        self.reach.on_endpoint_changed(zone, before, after);
     }
 
     /// Sets the fraction of new connections to a pod that fail because of packet loss.
-    pub(crate) fn link_changes(&mut self, now: SimTime, pod: PodId, endpoint: (ZoneId, Standing), failing: f64) {
-        if self.reach.link_changes(pod, endpoint, failing) {
-            self.set_levels(now);
+    pub(crate) fn set_connection_loss(
+        &mut self,
+        now: SimTime,
+        pod: PodId,
+        endpoint: (ZoneId, PodEndpointStatus),
+        failing: f64,
+    ) {
+        if self.reach.set_connection_loss(pod, endpoint, failing) {
+            self.update_gauges(now);
         }
     }
 
     /// Returns the fraction of desired replicas that serve, or `None` if none are desired.
-    pub(crate) fn share_serving(&self) -> Option<f64> {
-        (self.all.wanted > 0).then(|| self.all.met as f64 / self.all.wanted as f64)
+    pub(crate) fn replica_availability(&self) -> Option<f64> {
+        (self.all.desired > 0).then(|| self.all.met as f64 / self.all.desired as f64)
     }
 
     /// Reloads the fault times from the plan.
-    pub(crate) fn faults_change(&mut self, plan: &Plan, objects: &Objects) {
-        self.faults = Faults::of(plan, objects);
+    pub(crate) fn reload_faults(&mut self, plan: &Plan, objects: &Objects) {
+        self.faults = FaultTimes::of(plan, objects);
     }
 
     /// Updates which zones reach each other.
-    pub fn ways_change(&mut self, now: SimTime, reaches: impl Fn(ZoneId, ZoneId) -> bool) {
-        self.reach.ways_change(reaches);
-        self.set_levels(now);
+    pub fn set_zone_reachability(&mut self, now: SimTime, reaches: impl Fn(ZoneId, ZoneId) -> bool) {
+        self.reach.set_zone_reachability(reaches);
+        self.update_gauges(now);
     }
 
     /// Returns the start of the longest wait of a kind, if that wait ends at `now`.
     pub(crate) fn longest_since(&self, wait: Wait, now: SimTime) -> Option<SimTime> {
         match wait {
             Wait::Recovery => self.recovery.longest_since(now),
-            Wait::Growth => self.grew_since.filter(|since| self.grown_in == Some(now.saturating_since(*since))),
-            Wait::RecoveryOf(workload) => self.own.longest_since(workload, now),
+            Wait::Growth => {
+                self.longest_scale_up_since.filter(|since| self.longest_scale_up == Some(now.saturating_since(*since)))
+            }
+            Wait::RecoveryOf(workload) => self.workloads.longest_since(workload, now),
         }
     }
 
-    fn is_whole_again(&mut self, now: SimTime) -> bool {
-        if !self.all.is_whole() {
+    fn complete_recovery(&mut self, now: SimTime) -> bool {
+        if !self.all.is_complete() {
             return false;
         }
-        self.has_grown(now);
-        self.recovery.is_whole(now)
+        self.finish_scale_up(now);
+        self.recovery.complete(now)
     }
 
     /// Closes the open waits at the end of the run.
-    fn ends(&mut self, end: SimTime, pods: &Pods) {
-        let unschedulable = self.no_room_since(pods);
+    fn close_open_waits(&mut self, end: SimTime, pods: &Pods) {
+        let unschedulable = self.unschedulable_since(pods);
         let longest = unschedulable.iter().copied().flatten().min();
-        if self.all.wanted > 0 && self.recovery.ends(end, &self.faults, longest) {
+        if self.all.desired > 0 && self.recovery.finish(end, &self.faults, longest) {
             self.unfinished.push("workload.recovery".to_owned());
         }
-        if self.grows_since.is_some() {
+        if self.scale_up_since.is_some() {
             self.unfinished.push("workload.growth".to_owned());
         }
-        self.has_grown(end);
+        self.finish_scale_up(end);
     }
 
     /// Returns, by Deployment, the creation time of its oldest unschedulable pod.
-    fn no_room_since(&self, pods: &Pods) -> Vec<Option<SimTime>> {
-        let mut since: Vec<Option<SimTime>> = vec![None; self.serve.len()];
+    fn unschedulable_since(&self, pods: &Pods) -> Vec<Option<SimTime>> {
+        let mut since: Vec<Option<SimTime>> = vec![None; self.replicas.len()];
         let waits = |pod: &&Pod| pod.object() == Object::Pending && pod.is_unschedulable && pod.is_served();
         for pod in pods.iter().filter(waits) {
             if let Some(since) = since.get_mut(pod.deployment.index()) {
@@ -295,18 +303,18 @@ impl ClusterProbe {
     }
 
     /// Returns the metrics of the individual workloads.
-    pub fn own_measures(&mut self, end: SimTime, pods: &Pods) -> Vec<Measure> {
-        let unschedulable = self.no_room_since(pods);
-        let (measures, unfinished) = self.own.measures(end, &self.faults, &unschedulable);
+    pub fn per_workload_measures(&mut self, end: SimTime, pods: &Pods) -> Vec<Measure> {
+        let unschedulable = self.unschedulable_since(pods);
+        let (measures, unfinished) = self.workloads.measures(end, &self.faults, &unschedulable);
         self.unfinished.extend(unfinished);
         measures
     }
 
-    fn has_grown(&mut self, now: SimTime) {
-        let since = self.grows_since.take();
+    fn finish_scale_up(&mut self, now: SimTime) {
+        let since = self.scale_up_since.take();
         let took = since.map(|since| now.saturating_since(since));
-        if took > self.grown_in {
-            (self.grown_in, self.grew_since) = (took, since);
+        if took > self.longest_scale_up {
+            (self.longest_scale_up, self.longest_scale_up_since) = (took, since);
         }
     }
 
@@ -316,21 +324,21 @@ impl ClusterProbe {
     }
 
     /// Records that an instance has stopped or was terminated.
-    pub fn node_stops(&mut self, node: NodeId) {
+    pub fn on_node_stopped(&mut self, node: NodeId) {
         if let Some(alive) = self.kept_alive.get_mut(node.index()) {
             *alive = false;
         }
     }
 
     /// Counts a terminated instance.
-    pub fn instance_is_terminated(&mut self, node: NodeId) {
+    pub fn on_instance_terminated(&mut self, node: NodeId) {
         self.counts.terminated += 1;
-        self.node_stops(node);
+        self.on_node_stopped(node);
     }
 
     /// Records that a node's Ready condition became Unknown. A node that was drained and retired on purpose is not
     /// counted.
-    pub fn node_is_given_up(&mut self, now: SimTime, id: NodeId, node: &Node, was: Option<Ready>) {
+    pub fn on_node_unknown(&mut self, now: SimTime, id: NodeId, node: &Node, was: Option<Ready>) {
         if was == Some(Ready::True) {
             self.add_ready(now, -1.0);
         }
@@ -341,30 +349,30 @@ impl ClusterProbe {
         self.last_not_ready = Some(now);
         if node.lives() {
             self.counts.not_ready_falsely += 1;
-            if let Some(falsely) = self.given_up_falsely.get_mut(id.index()) {
+            if let Some(falsely) = self.falsely_not_ready.get_mut(id.index()) {
                 *falsely = true;
             }
         }
     }
 
     /// Records a change of the Ready condition in a node's status report.
-    pub fn node_reports(&mut self, now: SimTime, was: Ready, is: Ready) {
+    pub fn on_node_status(&mut self, now: SimTime, was: Ready, is: Ready) {
         self.add_ready(now, f64::from(u8::from(is == Ready::True)) - f64::from(u8::from(was == Ready::True)));
     }
 
     /// Counts a node registration.
-    pub fn node_registers(&mut self) {
+    pub fn on_node_registered(&mut self) {
         self.counts.registered += 1;
     }
 
     /// Counts a NoExecute taint on a node.
-    pub fn node_is_tainted(&mut self, now: SimTime) {
+    pub fn on_node_tainted(&mut self, now: SimTime) {
         self.counts.tainted += 1;
         self.last_tainted = Some(now);
     }
 
     /// Counts a deleted Node object.
-    pub fn node_is_deleted(&mut self, now: SimTime, was: Option<Ready>) {
+    pub fn on_node_deleted(&mut self, now: SimTime, was: Option<Ready>) {
         self.counts.deleted += 1;
         if was == Some(Ready::True) {
             self.add_ready(now, -1.0);
@@ -372,54 +380,54 @@ impl ClusterProbe {
     }
 
     /// Counts a launched instance.
-    pub fn instance_is_launched(&mut self, replaces: bool) {
+    pub fn on_instance_launched(&mut self, replaces: bool) {
         self.counts.launched += 1;
         self.counts.replaced += u64::from(replaces);
     }
 
     /// Counts a pod that the taint eviction controller has deleted.
-    pub fn pod_is_evicted(&mut self, now: SimTime) {
+    pub fn on_pod_evicted(&mut self, now: SimTime) {
         self.counts.evicted += 1;
         self.last_evicted = Some(now);
     }
 
     /// Counts an eviction that a PodDisruptionBudget has refused.
-    pub fn eviction_is_refused(&mut self) {
+    pub fn on_eviction_refused(&mut self) {
         self.counts.refused += 1;
     }
 
     /// Counts a node that EKS replaced because it did not become Ready.
-    pub fn node_is_repaired(&mut self) {
+    pub fn on_node_repaired(&mut self) {
         self.counts.repaired += 1;
     }
 
     /// Counts instances that an Auto Scaling group moves to other zones.
-    pub fn instances_are_moved(&mut self, instances: u32) {
+    pub fn on_instances_moved(&mut self, instances: u32) {
         self.counts.moved += u64::from(instances);
     }
 
     /// Counts the serving pods on an instance that an Auto Scaling group has terminated.
-    pub fn pods_are_killed(&mut self, pods: u64) {
+    pub fn on_pods_killed(&mut self, pods: u64) {
         self.counts.killed += pods;
     }
 
     /// Counts a drained node.
-    pub fn node_is_drained(&mut self) {
+    pub fn on_node_drained(&mut self) {
         self.counts.drained += 1;
     }
 
     /// Records the duration of a completed rolling update.
-    pub fn rollout_ends(&mut self, took: SimDuration) {
+    pub fn on_rollout_completed(&mut self, took: SimDuration) {
         self.rollout = self.rollout.max(Some(took));
     }
 
     /// Records the start of a managed node group update.
-    pub fn group_update_begins(&mut self, now: SimTime, update: u16) {
+    pub fn on_group_update_started(&mut self, now: SimTime, update: u16) {
         self.group_updates.push((update, now));
     }
 
     /// Records the completion of a managed node group update.
-    pub fn group_update_ends(&mut self, now: SimTime, update: u16) {
+    pub fn on_group_update_completed(&mut self, now: SimTime, update: u16) {
         if let Some(place) = self.group_updates.iter().position(|(earliest, _)| *earliest == update) {
             let (_, began) = self.group_updates.swap_remove(place);
             self.group_update = self.group_update.max(Some(now.saturating_since(began)));
@@ -428,7 +436,7 @@ impl ClusterProbe {
 
     /// Counts unfinished updates up to `end`. `rollout` and `control_plane` are the start times of unfinished
     /// Deployment and control plane updates.
-    pub fn updates_stay(&mut self, end: SimTime, rollout: Option<SimTime>, control_plane: Option<SimTime>) {
+    pub fn close_unfinished_updates(&mut self, end: SimTime, rollout: Option<SimTime>, control_plane: Option<SimTime>) {
         let group = self.group_updates.iter().map(|(_, began)| *began).min();
         for (name, since, took) in [
             ("deployments.rollout", rollout, &mut self.rollout),
@@ -443,41 +451,41 @@ impl ClusterProbe {
     }
 
     /// Records the duration of a completed control plane update.
-    pub fn control_plane_is_updated(&mut self, took: SimDuration) {
+    pub fn on_control_plane_updated(&mut self, took: SimDuration) {
         self.control_plane_update = self.control_plane_update.max(Some(took));
     }
 
     /// Counts a created pod.
-    pub fn pod_is_created(&mut self, now: SimTime) {
+    pub fn on_pod_created(&mut self, now: SimTime) {
         self.counts.created += 1;
         self.waiting += 1;
-        self.set_levels(now);
+        self.update_gauges(now);
     }
 
     /// Counts a pod that a DaemonSet has created.
-    pub fn daemon_is_created(&mut self, now: SimTime) {
-        self.pod_is_created(now);
+    pub fn on_daemon_pod_created(&mut self, now: SimTime) {
+        self.on_pod_created(now);
         self.counts.daemons += 1;
     }
 
     /// Updates the pending count for a pod that belongs to no Deployment.
-    pub fn waiting_changes(&mut self, now: SimTime, before: Standing, after: Standing) {
+    pub fn on_pending_changed(&mut self, now: SimTime, before: PodEndpointStatus, after: PodEndpointStatus) {
         self.waiting = self.waiting + u64::from(after.pending) - u64::from(before.pending);
-        self.set_levels(now);
+        self.update_gauges(now);
     }
 
     /// Counts a pod that the scheduler has preempted.
-    pub fn pod_is_preempted(&mut self) {
+    pub fn on_pod_preempted(&mut self) {
         self.counts.preempted += 1;
     }
 
     /// Counts a pod binding.
-    pub fn pod_is_bound(&mut self) {
+    pub fn on_pod_bound(&mut self) {
         self.counts.pods.bound += 1;
     }
 
     /// Counts a removed pod object.
-    pub fn pod_is_gone(&mut self, was_pending: bool) {
+    pub fn on_pod_removed(&mut self, was_pending: bool) {
         match was_pending {
             true => self.counts.pods.gone_pending += 1,
             false => self.counts.pods.gone_from_nodes += 1,
@@ -486,7 +494,7 @@ impl ClusterProbe {
 
     /// Returns the metrics of a run that ends at `end`.
     pub fn measures(&mut self, end: SimTime, pods: &Pods) -> Vec<Measure> {
-        self.ends(end, pods);
+        self.close_open_waits(end, pods);
         [self.node_measures(end), self.pod_measures(pods), self.workload_measures(end)].concat()
     }
 
@@ -495,7 +503,7 @@ impl ClusterProbe {
         let counts = &self.counts;
         let kept = self.kept_alive.iter().filter(|alive| **alive).count();
         let falsely =
-            self.kept_alive.iter().zip(&self.given_up_falsely).filter(|(alive, falsely)| **alive && **falsely);
+            self.kept_alive.iter().zip(&self.falsely_not_ready).filter(|(alive, falsely)| **alive && **falsely);
         let falsely_share = (kept > 0).then(|| falsely.count() as f64 / kept as f64);
         vec![
             count("nodes.not_ready", counts.not_ready),
@@ -534,12 +542,12 @@ impl ClusterProbe {
 
     fn workload_measures(&mut self, end: SimTime) -> Vec<Measure> {
         let shares = [self.available.average(end), self.failing.average(end)];
-        let available = (self.all.wanted > 0).then_some(shares[0]);
+        let available = (self.all.desired > 0).then_some(shares[0]);
         vec![
             measure("workload.availability", available),
             measure("workload.connections.failed", Some(shares[1])),
             time("workload.recovery", self.recovery.took()),
-            time("workload.growth", self.grown_in),
+            time("workload.growth", self.longest_scale_up),
         ]
     }
 
@@ -602,37 +610,37 @@ impl ClusterProbe {
 
     /// Updates a Deployment's replica counts. Returns whether fewer desired replicas serve than before. `lost_by` is
     /// the time of the fault start or end that caused the loss, if any.
-    fn serve_changes(
+    fn update_replicas(
         &mut self,
         now: SimTime,
         deployment: WorkloadId,
         deployments: &[Deployment],
         lost_by: Option<SimTime>,
     ) -> bool {
-        let new = Serve::of(&deployments[deployment.index()]);
-        let old = std::mem::replace(&mut self.serve[deployment.index()], new);
+        let new = ReplicaCounts::of(&deployments[deployment.index()]);
+        let old = std::mem::replace(&mut self.replicas[deployment.index()], new);
         self.all.met = self.all.met + new.met - old.met;
-        self.all.wanted = self.all.wanted + new.wanted - old.wanted;
+        self.all.desired = self.all.desired + new.desired - old.desired;
         self.all.unlisted = self.all.unlisted + new.unlisted - old.unlisted;
         let is_missed = new.met < old.met;
-        if (new.met, new.wanted) != (old.met, old.wanted) {
-            self.own.serve(now, deployment.index(), (new.met, new.wanted), lost_by.filter(|_| is_missed));
+        if (new.met, new.desired) != (old.met, old.desired) {
+            self.workloads.update(now, deployment.index(), (new.met, new.desired), lost_by.filter(|_| is_missed));
         }
         is_missed
     }
 
-    fn set_levels(&mut self, now: SimTime) {
+    fn update_gauges(&mut self, now: SimTime) {
         if self.off {
             return;
         }
         self.serving.set(now, self.answering as f64);
         self.pending.set(now, self.waiting as f64);
-        self.available.set(now, self.all.met as f64 / self.all.wanted.max(1) as f64);
-        let is_served = self.listed > 0 || self.all.wanted > 0;
+        self.available.set(now, self.all.met as f64 / self.all.desired.max(1) as f64);
+        let is_served = self.listed > 0 || self.all.desired > 0;
         // Services get connections in proportion to their desired replicas. A Service without endpoints refuses all of
         // them.
-        let refused = self.all.unlisted as f64 / self.all.wanted.max(1) as f64;
-        let failing = refused + (1.0 - refused) * self.reach.failing().unwrap_or(1.0);
+        let refused = self.all.unlisted as f64 / self.all.desired.max(1) as f64;
+        let failing = refused + (1.0 - refused) * self.reach.failure_probability().unwrap_or(1.0);
         self.failing.set(now, if is_served { failing } else { 0.0 });
     }
 

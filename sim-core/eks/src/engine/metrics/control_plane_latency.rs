@@ -7,7 +7,7 @@ use sim_study::Measure;
 
 /// Collects etcd request latency and watch lag.
 #[derive(Clone, Debug, Default)]
-pub struct InnerProbe {
+pub struct ControlPlaneLatency {
     off: bool,
     counted_from: SimTime,
     writes: Histogram,
@@ -15,21 +15,21 @@ pub struct InnerProbe {
     watches: Histogram,
 }
 
-impl InnerProbe {
+impl ControlPlaneLatency {
     /// Creates an empty collector.
     pub fn new(counted_from: SimTime, off: bool) -> Self {
-        InnerProbe { off, counted_from, ..InnerProbe::default() }
+        ControlPlaneLatency { off, counted_from, ..ControlPlaneLatency::default() }
     }
 
     /// Records etcd's response to a request that reached its member at `sent`.
     #[inline]
     pub fn etcd_answers(&mut self, now: SimTime, sent: SimTime, is_write: bool) {
-        self.etcd_answers_many(now, sent, is_write, 1);
+        self.record_etcd_responses(now, sent, is_write, 1);
     }
 
     /// Records `count` equal etcd responses.
     #[inline(always)]
-    pub(crate) fn etcd_answers_many(&mut self, now: SimTime, sent: SimTime, is_write: bool, count: u64) {
+    pub(crate) fn record_etcd_responses(&mut self, now: SimTime, sent: SimTime, is_write: bool, count: u64) {
         if !self.off && sent >= self.counted_from {
             let latencies = if is_write { &mut self.writes } else { &mut self.reads };
             latencies.record_many(now.saturating_since(sent), count);

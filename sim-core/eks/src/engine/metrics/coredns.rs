@@ -1,6 +1,6 @@
 //! CoreDNS metrics: utilization, and the failures and delays that lost responses cause.
 
-use crate::engine::network::coredns::Served;
+use crate::engine::network::coredns::QueryOutcome;
 use crate::measures::measure;
 use crate::parameters::CorednsParameters;
 use sim_kernel::{SimDuration, SimTime};
@@ -35,10 +35,10 @@ pub struct Names {
 #[derive(Clone, Debug)]
 pub struct CoreDnsProbe {
     counted_from: SimTime,
-    looked: SimTime,
+    sampled_at: SimTime,
     repeats: Repeats,
     /// Whether queries were being lost at the last sample.
-    loses: bool,
+    is_losing: bool,
     busiest: f64,
     failed: f64,
     dropped: f64,
@@ -51,9 +51,9 @@ impl CoreDnsProbe {
         let (sampled_at, is_losing) = (SimTime::ZERO, false);
         CoreDnsProbe {
             counted_from,
-            looked: sampled_at,
+            sampled_at,
             repeats,
-            loses: is_losing,
+            is_losing,
             busiest: 0.0,
             failed: 0.0,
             dropped: 0.0,
@@ -63,9 +63,16 @@ impl CoreDnsProbe {
 
     /// Records the period since the last sample, with lookup rates `names`, added response delay `late` and error
     /// fraction `errors`. Returns whether queries are being lost, if that has changed.
-    pub fn look(&mut self, now: SimTime, names: Names, served: Served, late: SimDuration, errors: f64) -> Option<bool> {
-        let counted = now.saturating_since(self.looked.max(self.counted_from)).as_secs_f64();
-        self.looked = now;
+    pub fn look(
+        &mut self,
+        now: SimTime,
+        names: Names,
+        served: QueryOutcome,
+        late: SimDuration,
+        errors: f64,
+    ) -> Option<bool> {
+        let counted = now.saturating_since(self.sampled_at.max(self.counted_from)).as_secs_f64();
+        self.sampled_at = now;
         if counted > 0.0 {
             let all_lost = |lost: f64| (0..self.repeats.attempts).map(|_| lost).product::<f64>();
             let failed = names.answered_here * all_lost(served.lost_by_replicas)
@@ -76,11 +83,11 @@ impl CoreDnsProbe {
             self.slowest = self.slowest.max(self.delay(names, served) + late.as_secs_f64());
         }
         let is_losing = served.lost > 0.0;
-        (std::mem::replace(&mut self.loses, is_losing) != is_losing).then_some(is_losing)
+        (std::mem::replace(&mut self.is_losing, is_losing) != is_losing).then_some(is_losing)
     }
 
     /// Returns the mean delay that lost responses add to a lookup. Each lost attempt costs one timeout.
-    fn delay(&self, names: Names, served: Served) -> f64 {
+    fn delay(&self, names: Names, served: QueryOutcome) -> f64 {
         let timeout = self.repeats.timeout.as_secs_f64();
         let waits = |lost: f64| {
             let reached = std::iter::successors(Some(lost), |share| Some(share * lost));

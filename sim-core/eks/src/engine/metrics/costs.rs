@@ -4,7 +4,7 @@
 
 mod traffic;
 
-use crate::engine::metrics::bill::{Bill, Instances, Meter, Standing};
+use crate::engine::metrics::bill::{BaselineBill, Bill, Instances, Meter};
 use crate::measures::measure;
 use crate::parameters::CostParameters;
 use crate::plan::{AwsService, NodeGroup, Offering, Plan};
@@ -37,23 +37,23 @@ pub struct RunCost {
     pub lines: Vec<BillLine>,
     hours: f64,
     /// The lines and hours before the first fault or change, or `None` if the run has neither.
-    standing: Option<(Vec<BillLine>, f64)>,
+    baseline: Option<(Vec<BillLine>, f64)>,
 }
 
 impl RunCost {
     /// Prices a run that ends at `end`.
-    pub fn of(bill: &Bill, baseline: Option<&Standing>, plan: &Plan, end: SimTime) -> Self {
+    pub fn of(bill: &Bill, baseline: Option<&BaselineBill>, plan: &Plan, end: SimTime) -> Self {
         let hours = end.saturating_since(SimTime::ZERO + plan.warm_up).as_secs_f64() / 3600.0;
         let baseline = baseline.map(|baseline| {
             let hours = baseline.lasted.as_secs_f64() / 3600.0;
             (lines_of(&baseline.bill, plan, baseline.end, hours), hours)
         });
-        RunCost { lines: lines_of(bill, plan, end, hours), hours, standing: baseline }
+        RunCost { lines: lines_of(bill, plan, end, hours), hours, baseline }
     }
 
     fn of_lines(lines: &[BillLine], plan: &Plan, end: SimTime) -> Self {
         let hours = end.saturating_since(SimTime::ZERO + plan.warm_up).as_secs_f64() / 3600.0;
-        RunCost { lines: lines.to_vec(), hours, standing: None }
+        RunCost { lines: lines.to_vec(), hours, baseline: None }
     }
 
     /// Returns the cost of each category for the run, then the incident cost, then the monthly cost of each category.
@@ -82,7 +82,7 @@ impl RunCost {
 
     fn incident(&self, plan: &Plan) -> [Measure; 2] {
         let (run, baseline) = (cost_of(TOTAL, &self.lines), self.hourly(TOTAL));
-        let added = match self.standing {
+        let added = match self.baseline {
             Some(_) => run.zip(baseline).map(|(run, hourly)| (run - hourly * self.hours, run)),
             None => run.map(|run| (0.0, run)),
         };
@@ -95,7 +95,7 @@ impl RunCost {
 
     /// Returns a category's baseline cost per hour, or `None` if no time was counted or a price is unknown.
     fn hourly(&self, part: &str) -> Option<f64> {
-        let (lines, hours) = self.standing.as_ref().map_or((&self.lines, self.hours), |(lines, hours)| (lines, *hours));
+        let (lines, hours) = self.baseline.as_ref().map_or((&self.lines, self.hours), |(lines, hours)| (lines, *hours));
         cost_of(part, lines).filter(|_| hours > 0.0).map(|usd| usd / hours)
     }
 }

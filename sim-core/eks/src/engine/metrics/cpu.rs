@@ -132,7 +132,7 @@ fn workload_load(model: &Model, cpu: &Cpu, workload: WorkloadId, pods: &[PodUsag
 }
 
 /// Returns the totals of each pod that ran after the warm-up, by workload.
-pub(crate) fn pods_by_workload(cpu: &Cpu) -> BTreeMap<WorkloadId, Vec<PodUsage>> {
+pub(super) fn pods_by_workload(cpu: &Cpu) -> BTreeMap<WorkloadId, Vec<PodUsage>> {
     let mut pods = cpu.ended.clone();
     for tenant in cpu.tenants().filter(|tenant| tenant.usage.seconds > 0.0) {
         pods.entry(tenant.entity).and_modify(|sum| sum.add(&tenant.usage)).or_insert(tenant.usage);

@@ -1,10 +1,10 @@
 //! The collectors that read the state of several components, during a run and at its end.
 
-pub(crate) mod api_failures;
-pub(crate) mod bill;
+mod api_failures;
+mod bill;
 
-pub(crate) mod open_waits;
-pub(crate) mod pod_waits;
-pub(crate) mod servers;
+mod open_waits;
+mod pod_waits;
+mod servers;
 
 pub(crate) mod usage;

@@ -43,7 +43,7 @@ impl ImageProbe {
     }
 
     /// Returns the number of completed waits after the warm-up.
-    pub(crate) fn waits_ended(&self) -> u64 {
+    pub(super) fn waits_ended(&self) -> u64 {
         self.waits.count()
     }
 

@@ -4,7 +4,7 @@ use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::Pod;
 use crate::engine::metrics::recovery::Wait;
 use crate::model::Model;
-use crate::record::{LastPod, told_workloads, workload_measures_of};
+use crate::record::{LastPod, reported_workloads, workload_measures_of};
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 
@@ -12,12 +12,12 @@ use std::collections::BTreeMap;
 /// pod.
 pub(crate) fn last_pods(model: &Model, cluster: &ClusterState, end: SimTime) -> BTreeMap<String, LastPod> {
     let overall = [("workload.recovery".to_owned(), Wait::Recovery), ("workload.growth".to_owned(), Wait::Growth)];
-    let per_workload = told_workloads(model).into_iter().map(|(index, name)| {
+    let per_workload = reported_workloads(model).into_iter().map(|(index, name)| {
         let [_, recovery, ..] = workload_measures_of(&name);
         (recovery, Wait::RecoveryOf(index))
     });
     let last = |(measure, wait): (String, Wait)| {
-        let is_unfinished = cluster.probe.unfinished().contains(&measure);
+        let is_unfinished = cluster.metrics.unfinished().contains(&measure);
         let waiting = if is_unfinished { still_waiting(model, cluster, wait, end) } else { None };
         Some((measure, waiting.or_else(|| cluster.last_pods.get(&wait).cloned())?))
     };
@@ -26,7 +26,7 @@ pub(crate) fn last_pods(model: &Model, cluster: &ClusterState, end: SimTime) -> 
 
 /// Returns the oldest pod that an unfinished wait still lacks.
 fn still_waiting(model: &Model, cluster: &ClusterState, wait: Wait, end: SimTime) -> Option<LastPod> {
-    let since = cluster.probe.longest_since(wait, end)?;
+    let since = cluster.metrics.longest_since(wait, end)?;
     let is_included = |index: usize| !matches!(wait, Wait::RecoveryOf(workload) if workload != index);
     let is_missing = |pod: &&Pod| {
         is_included(pod.deployment.index()) && pod.is_served() && pod.is_active() && !pod.standing().serving

@@ -69,7 +69,7 @@ impl Resource {
 
 /// The demand on one instance of a resource.
 #[derive(Clone, Copy, Debug)]
-pub struct Wanted {
+pub struct ResourceDemand {
     /// The resource.
     pub resource: Resource,
     /// The cumulative demand, in seconds of work or in requests.
@@ -84,9 +84,9 @@ pub struct LimitProbe {
     off: bool,
     window: SimDuration,
     counted_from: SimTime,
-    looked: SimTime,
+    sampled_at: SimTime,
     /// By resource: the cumulative demand on each instance at the last sample.
-    wanted: [Vec<f64>; Resource::ALL.len()],
+    demands: [Vec<f64>; Resource::ALL.len()],
     peak: [f64; Resource::ALL.len()],
 }
 
@@ -97,34 +97,33 @@ impl LimitProbe {
     /// Creates a collector that samples once per `window` and counts peaks from `counted_from` on, unless it is `off`.
     pub fn new(window: SimDuration, counted_from: SimTime, off: bool) -> Self {
         let demands = std::array::from_fn(|_| Vec::new());
-        LimitProbe {
-            off,
-            window,
-            counted_from,
-            looked: SimTime::ZERO,
-            wanted: demands,
-            peak: [0.0; Resource::ALL.len()],
-        }
+        LimitProbe { off, window, counted_from, sampled_at: SimTime::ZERO, demands, peak: [0.0; Resource::ALL.len()] }
     }
 
     /// Returns whether a window has passed since the last sample.
     #[inline]
     pub fn is_due(&self, now: SimTime) -> bool {
-        now >= self.looked + self.window && !self.off
+        now >= self.sampled_at + self.window && !self.off
     }
 
     /// Samples all resources. `demands` must list the instances in the same order each time, though their number may
     /// grow. `used` gives each instance's peak utilization since the last sample.
-    pub fn look(&mut self, now: SimTime, demands: &[Wanted], used: &[(Resource, f64)], timeline: &mut Timeline) {
+    pub fn look(
+        &mut self,
+        now: SimTime,
+        demands: &[ResourceDemand],
+        used: &[(Resource, f64)],
+        timeline: &mut Timeline,
+    ) {
         // Windows end at multiples of their length, regardless of when the next event occurs.
         let ends = SimTime::ZERO + self.window * (now.as_nanos() / self.window.as_nanos());
-        let elapsed = ends.saturating_since(self.looked).as_secs_f64();
-        let counts = self.looked >= self.counted_from;
-        self.looked = ends;
+        let elapsed = ends.saturating_since(self.sampled_at).as_secs_f64();
+        let counts = self.sampled_at >= self.counted_from;
+        self.sampled_at = ends;
         let mut seen = [0; Resource::ALL.len()];
-        for &Wanted { resource, total, per_second } in demands {
+        for &ResourceDemand { resource, total, per_second } in demands {
             let index = resource as usize;
-            let before = &mut self.wanted[index];
+            let before = &mut self.demands[index];
             if before.len() == seen[index] {
                 before.push(0.0);
             }
@@ -132,15 +131,22 @@ impl LimitProbe {
             let added = ((total - std::mem::replace(&mut before[seen[index]], total)) * 1e9).round() / 1e9;
             let share = added / (per_second.max(f64::MIN_POSITIVE) * elapsed);
             seen[index] += 1;
-            self.sees(ends, resource, share, counts, timeline);
+            self.record_utilization(ends, resource, share, counts, timeline);
         }
         for &(resource, share) in used {
-            self.wanted[resource as usize] = vec![share];
-            self.sees(ends, resource, share, counts, timeline);
+            self.demands[resource as usize] = vec![share];
+            self.record_utilization(ends, resource, share, counts, timeline);
         }
     }
 
-    fn sees(&mut self, at: SimTime, resource: Resource, share: f64, counts: bool, timeline: &mut Timeline) {
+    fn record_utilization(
+        &mut self,
+        at: SimTime,
+        resource: Resource,
+        share: f64,
+        counts: bool,
+        timeline: &mut Timeline,
+    ) {
         let index = resource as usize;
         if counts {
             self.peak[index] = self.peak[index].max(share);
@@ -154,7 +160,7 @@ impl LimitProbe {
     /// Returns the peak utilization of each resource in any window after the warm-up.
     pub fn measures(&self) -> Vec<Measure> {
         let peak = |resource: Resource| {
-            let is_known = !self.wanted[resource as usize].is_empty();
+            let is_known = !self.demands[resource as usize].is_empty();
             measure(format!("limit.{}", resource.name()), is_known.then_some(self.peak[resource as usize]))
         };
         Resource::ALL.map(peak).to_vec()
@@ -171,7 +177,7 @@ mod tests {
         let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
         let mut timeline = Timeline::new(false);
         let mut probe = LimitProbe::new(ten, at(10), false);
-        let cpu = |total| Wanted { resource: Resource::ApiServerCpu, total, per_second: 1.0 };
+        let cpu = |total| ResourceDemand { resource: Resource::ApiServerCpu, total, per_second: 1.0 };
         assert!(!probe.is_due(at(9)) && probe.is_due(at(10)));
         let memory = |share| [(Resource::ApiServerMemory, share)];
         probe.look(at(10), &[cpu(30.0), cpu(1.0)], &memory(0.9), &mut timeline); // the warm-up

@@ -10,24 +10,24 @@ use sim_study::Measure;
 
 /// The total time for which a condition was true.
 #[derive(Clone, Copy, Debug, Default)]
-struct Spells {
+struct ConditionTimer {
     since: Option<SimTime>,
-    over: SimDuration,
+    total: SimDuration,
 }
 
-impl Spells {
+impl ConditionTimer {
     fn set(&mut self, now: SimTime, is_true: bool, counted_from: SimTime) {
         if is_true {
             self.since.get_or_insert(now);
         } else if let Some(since) = self.since.take() {
-            self.over += now.saturating_since(since.max(counted_from));
+            self.total += now.saturating_since(since.max(counted_from));
         }
     }
 }
 
 /// Collects the node scaling metrics.
 #[derive(Clone, Debug)]
-pub struct ScalingProbe {
+pub struct ScalingMetrics {
     counted_from: SimTime,
     /// The time from a pod's scheduling failure to the request for nodes.
     ordered: Histogram,
@@ -42,18 +42,18 @@ pub struct ScalingProbe {
     /// The time from an instance's launch to each stage of its node's startup.
     arrivals: [Histogram; 3],
     /// By limit: the time for which it prevented node groups from growing.
-    limited: [Spells; 3],
+    limited: [ConditionTimer; 3],
     /// The number of pods that were unschedulable and are neither Ready nor deleted.
     pub waiting: u64,
 }
 
-impl ScalingProbe {
+impl ScalingMetrics {
     /// Creates an empty collector.
     pub fn new(plan: &Plan) -> Self {
         let counted_from = SimTime::ZERO + plan.warm_up;
         let (ordered, ready) = (Histogram::default(), Histogram::default());
         let (idle_since, idle) = (None, SimDuration::ZERO);
-        ScalingProbe {
+        ScalingMetrics {
             counted_from,
             ordered,
             ready,
@@ -68,29 +68,29 @@ impl ScalingProbe {
     }
 
     /// Records that a node launched at `launched` has reached `stage`.
-    pub fn node_comes(&mut self, now: SimTime, launched: SimTime, stage: Arrival) {
+    pub fn on_node_stage(&mut self, now: SimTime, launched: SimTime, stage: Arrival) {
         if launched >= self.counted_from {
             self.arrivals[stage as usize].record(now.saturating_since(launched));
         }
     }
 
     /// Sets whether `limit` currently prevents node groups from growing.
-    pub fn limits(&mut self, now: SimTime, limit: Limit, is_limiting: bool) {
+    pub fn set_limited(&mut self, now: SimTime, limit: Limit, is_limiting: bool) {
         self.limited[limit as usize].set(now, is_limiting, self.counted_from);
     }
 
     /// Counts a launched instance.
-    pub fn instance_is_launched(&mut self) {
+    pub fn on_instance_launched(&mut self) {
         self.launched += 1;
     }
 
     /// Counts a node that the Cluster Autoscaler has removed.
-    pub fn node_is_removed(&mut self) {
+    pub fn on_node_removed(&mut self) {
         self.removed += 1;
     }
 
     /// Records an autoscaler iteration: whether pods were unschedulable, and whether the autoscaler could act.
-    pub fn autoscaler_acts(&mut self, now: SimTime, are_waiting: bool, acts: bool) {
+    pub fn on_autoscaler_iteration(&mut self, now: SimTime, are_waiting: bool, acts: bool) {
         if are_waiting && !acts {
             self.idle_since.get_or_insert(now);
         } else if let Some(since) = self.idle_since.take() {
@@ -99,49 +99,49 @@ impl ScalingProbe {
     }
 
     /// Records a scale-up request for a pod that has been unschedulable from `since`.
-    pub fn nodes_are_ordered(&mut self, now: SimTime, since: SimTime) {
+    pub fn on_scale_up_requested(&mut self, now: SimTime, since: SimTime) {
         if since >= self.counted_from {
             self.ordered.record(now.saturating_since(since));
         }
     }
 
     /// Records that a pod that was at first unschedulable has become Ready.
-    pub fn pod_is_ready(&mut self, now: SimTime, created: SimTime) {
+    pub fn on_pod_ready(&mut self, now: SimTime, created: SimTime) {
         if created >= self.counted_from {
             self.ready.record(now.saturating_since(created));
         }
     }
 
     /// Returns the number of pods that were at first unschedulable and have become Ready.
-    pub(crate) fn pods_ready(&self) -> u64 {
+    pub(super) fn pods_ready(&self) -> u64 {
         self.ready.count()
     }
 
     /// Returns the number of launched nodes that have reached `stage`.
-    pub(crate) fn nodes_arrived(&self, stage: Arrival) -> u64 {
+    pub(super) fn nodes_arrived(&self, stage: Arrival) -> u64 {
         self.arrivals[stage as usize].count()
     }
 
     /// Returns the mean wait for a scale-up request, including the `open` waits, or `None` if none is open or none has
     /// ended.
-    pub(crate) fn mean_order_with(&self, open: &[SimDuration]) -> Option<SimDuration> {
+    pub(super) fn mean_order_with(&self, open: &[SimDuration]) -> Option<SimDuration> {
         let ended = self.ordered.mean().filter(|_| !open.is_empty())?.as_secs_f64() * self.ordered.count() as f64;
         let total = ended + open.iter().map(|wait| wait.as_secs_f64()).sum::<f64>();
         Some(SimDuration::from_secs_f64(total / (self.ordered.count() as f64 + open.len() as f64)))
     }
 
     /// Returns whether any scale-up was requested.
-    pub(crate) fn has_ordered(&self) -> bool {
+    pub(super) fn has_ordered(&self) -> bool {
         self.ordered.count() > 0
     }
 
     /// Returns the metrics of a run that ends at `end`.
     pub fn measures(&mut self, end: SimTime) -> Vec<Measure> {
-        self.autoscaler_acts(end, false, true);
+        self.on_autoscaler_iteration(end, false, true);
         let [registered, initialised, arrived] = [0, 1, 2].map(|step| self.arrivals[step].quantile(0.5));
         let limited = self.limited.map(|mut timer| {
             timer.set(end, false, self.counted_from);
-            Some(timer.over)
+            Some(timer.total)
         });
         vec![
             count("nodes.launched", self.launched),

@@ -56,7 +56,7 @@ impl PodLatency {
     }
 
     /// Records a pod binding. `at_once` is false if the pod was at first unschedulable.
-    pub fn pod_is_bound(&mut self, now: SimTime, created: SimTime, at_once: bool) {
+    pub fn on_pod_bound(&mut self, now: SimTime, created: SimTime, at_once: bool) {
         if self.off || now < self.counted_from {
             return;
         }
@@ -72,7 +72,7 @@ impl PodLatency {
     }
 
     /// Records a pod's startup latency, observed by a watcher at `seen`.
-    pub fn pod_starts(&mut self, seen: SimTime, took: SimDuration) {
+    pub fn on_pod_started(&mut self, seen: SimTime, took: SimDuration) {
         if self.off || seen < self.counted_from {
             return;
         }
@@ -86,12 +86,12 @@ impl PodLatency {
     }
 
     /// Counts a pod of a trace that has completed.
-    pub fn pod_finishes(&mut self, now: SimTime) {
+    pub fn on_pod_finished(&mut self, now: SimTime) {
         self.finished += u64::from(!self.off && now >= self.counted_from);
     }
 
     /// Returns the numbers of scheduling and startup latency samples.
-    pub(crate) fn samples(&self) -> (u64, u64) {
+    pub(super) fn samples(&self) -> (u64, u64) {
         (self.scheduling.count(), self.start.count())
     }
 
@@ -141,10 +141,10 @@ mod tests {
         let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
         for second in 0..1_000 {
             let took = if (300..600).contains(&second) { 7 } else { 2 };
-            latency.pod_starts(at(second), SimDuration::from_secs(took));
-            latency.pod_is_bound(at(second), at(second), true);
+            latency.on_pod_started(at(second), SimDuration::from_secs(took));
+            latency.on_pod_bound(at(second), at(second), true);
         }
-        latency.pod_is_bound(at(999), at(990), false);
+        latency.on_pod_bound(at(999), at(990), false);
         let measures = latency.measures();
         let value = |name: &str| measures.iter().find(|measure| measure.name == name).and_then(|found| found.value);
         let near = |found: Option<f64>, expected: f64| found.is_some_and(|found| (found / expected - 1.0).abs() < 0.02);

@@ -20,22 +20,22 @@ const STEPS_MAX: usize = 32;
 /// The current state of a pod that does not serve.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct WaitingPod {
-    pub(crate) id: PodId,
-    pub(crate) workload: WorkloadId,
-    pub(crate) phase: WaitPhase,
-    pub(crate) node: Option<(NodeId, ZoneId)>,
+    id: PodId,
+    pub(super) workload: WorkloadId,
+    phase: WaitPhase,
+    node: Option<(NodeId, ZoneId)>,
     /// The launch time of the node's instance, if it was launched during the run.
-    pub(crate) node_launched: Option<SimTime>,
-    pub(crate) volume_zone: Option<ZoneId>,
+    node_launched: Option<SimTime>,
+    pub(super) volume_zone: Option<ZoneId>,
     /// The latest timeline event about the pod or its node.
-    pub(crate) event: Option<u32>,
+    event: Option<u32>,
     /// The latest timeline event that delayed the pod's start.
-    pub(crate) held_up_by: Option<u32>,
+    held_up_by: Option<u32>,
 }
 
 /// The waits of all workloads but DaemonSets.
 #[derive(Clone, Debug)]
-pub(crate) struct PodWaitProbe {
+pub(crate) struct PodWaitTracker {
     counted_from: SimTime,
     /// By pod: whether it serves.
     serves: Vec<bool>,
@@ -49,7 +49,7 @@ pub(crate) struct PodWaitProbe {
 /// The replicas of one workload.
 #[derive(Clone, Debug, Default)]
 struct Replicas {
-    wanted: u32,
+    desired: u32,
     serving: u32,
     /// The number of pods with an open wait.
     waiting: u32,
@@ -65,10 +65,10 @@ struct Replicas {
     record: WorkloadWaits,
 }
 
-impl PodWaitProbe {
+impl PodWaitTracker {
     pub(crate) fn new(plan: &Plan) -> Self {
         let count = if plan.modes.probes_off { 0 } else { plan.deployments.len() };
-        PodWaitProbe {
+        PodWaitTracker {
             counted_from: SimTime::ZERO + plan.warm_up,
             serves: Vec::new(),
             open: BTreeMap::new(),
@@ -78,18 +78,18 @@ impl PodWaitProbe {
     }
 
     /// Returns whether a workload's pods are tracked.
-    pub(crate) fn follows(&self, workload: WorkloadId) -> bool {
+    pub(super) fn is_tracked(&self, workload: WorkloadId) -> bool {
         workload.index() < self.workloads.len()
     }
 
     /// Returns the phase of a waiting pod.
-    pub(crate) fn phase_of(&self, pod: PodId) -> Option<WaitPhase> {
+    pub(super) fn phase_of(&self, pod: PodId) -> Option<WaitPhase> {
         Some(self.open.get(&pod)?.steps.last()?.phase)
     }
 
-    pub(crate) fn on_wanted(&mut self, now: SimTime, workload: WorkloadId, desired: u32, event: Option<u32>) {
+    pub(super) fn on_desired_replicas(&mut self, now: SimTime, workload: WorkloadId, desired: u32, event: Option<u32>) {
         if let Some(replicas) = self.workloads.get_mut(workload.index()) {
-            replicas.wanted = desired;
+            replicas.desired = desired;
             replicas.balance(now, self.counted_from, event);
         }
     }
@@ -99,7 +99,7 @@ impl PodWaitProbe {
     }
 
     /// Ends the wait of a pod that serves, or that runs and has no Service.
-    pub(crate) fn on_serving(&mut self, now: SimTime, pod: PodId, workload: WorkloadId, held_up_by: Option<u32>) {
+    pub(super) fn on_serving(&mut self, now: SimTime, pod: PodId, workload: WorkloadId, held_up_by: Option<u32>) {
         if self.set_serves(pod, true) {
             return;
         }
@@ -107,14 +107,14 @@ impl PodWaitProbe {
         replicas.serving += 1;
         if let Some(mut wait) = self.open.remove(&pod) {
             replicas.waiting -= 1;
-            note_obstacle(&mut wait, held_up_by);
+            record_delay_cause(&mut wait, held_up_by);
             replicas.close(now, wait);
         }
         replicas.balance(now, self.counted_from, None);
     }
 
     /// Starts or advances the wait of an active pod that does not serve.
-    pub(crate) fn on_waiting(&mut self, now: SimTime, pod: &WaitingPod) {
+    pub(super) fn on_waiting(&mut self, now: SimTime, pod: &WaitingPod) {
         let served = self.set_serves(pod.id, false);
         let replicas = &mut self.workloads[pod.workload.index()];
         let wait = self.open.entry(pod.id).or_insert_with(|| {
@@ -135,14 +135,14 @@ impl PodWaitProbe {
     }
 
     /// Advances a waiting pod to its next start phase at `at`, which may be slightly in the future.
-    pub(crate) fn on_start(&mut self, at: SimTime, pod: &WaitingPod) {
+    fn on_start(&mut self, at: SimTime, pod: &WaitingPod) {
         if let Some(wait) = self.open.get_mut(&pod.id) {
             advance(wait, at, pod);
         }
     }
 
     /// Turns a deleted or finished pod into a vacancy. `pod.phase` is the vacancy's phase.
-    pub(crate) fn on_leaving(&mut self, now: SimTime, pod: &WaitingPod) {
+    pub(super) fn on_leaving(&mut self, now: SimTime, pod: &WaitingPod) {
         let served = self.set_serves(pod.id, false);
         let replicas = &mut self.workloads[pod.workload.index()];
         if served {
@@ -159,7 +159,7 @@ impl PodWaitProbe {
     }
 
     /// Returns the last filter result for a workload's pods, if it is newer than `age`.
-    pub(crate) fn recent_rejection(
+    pub(super) fn recent_rejection(
         &self,
         now: SimTime,
         pod: &WaitingPod,
@@ -169,17 +169,17 @@ impl PodWaitProbe {
         (now < *at + age && *volume_zone == pod.volume_zone).then_some(failure)
     }
 
-    pub(crate) fn remember_rejection(&mut self, now: SimTime, pod: &WaitingPod, failure: SchedulingFailure) {
+    pub(super) fn remember_rejection(&mut self, now: SimTime, pod: &WaitingPod, failure: SchedulingFailure) {
         self.workloads[pod.workload.index()].last_rejection = Some((now, pod.volume_zone, failure));
     }
 
     /// The cache of the node groups that fit a workload.
-    pub(crate) fn fitting_groups(&mut self, workload: WorkloadId) -> &mut Option<Vec<(usize, ZoneId)>> {
+    pub(super) fn fitting_groups(&mut self, workload: WorkloadId) -> &mut Option<Vec<(usize, ZoneId)>> {
         &mut self.workloads[workload.index()].fitting
     }
 
     /// Records that the scheduler found no node for a pod.
-    pub(crate) fn on_rejected(&mut self, now: SimTime, pod: &WaitingPod, failure: SchedulingFailure) {
+    pub(super) fn on_rejected(&mut self, now: SimTime, pod: &WaitingPod, failure: SchedulingFailure) {
         self.on_waiting(now, pod);
         let rejections = &mut self.workloads[pod.workload.index()].record.rejections;
         let is_alike = |other: &SchedulingFailure| {
@@ -201,13 +201,13 @@ impl PodWaitProbe {
     }
 
     /// Returns the pods with an open wait.
-    pub(crate) fn waiting_pods(&self) -> Vec<PodId> {
+    pub(super) fn waiting_pods(&self) -> Vec<PodId> {
         self.open.keys().copied().collect()
     }
 
     /// Closes all waits and returns the records of the workloads that had any. `workload_of` maps waiting pods to
     /// workloads.
-    pub(crate) fn finish(&mut self, end: SimTime, workload_of: impl Fn(PodId) -> WorkloadId) -> Vec<WorkloadWaits> {
+    pub(super) fn finish(&mut self, end: SimTime, workload_of: impl Fn(PodId) -> WorkloadId) -> Vec<WorkloadWaits> {
         for (pod, wait) in std::mem::take(&mut self.open) {
             self.workloads[workload_of(pod).index()].close(end, PodWait { is_unfinished: true, ..wait });
         }
@@ -216,7 +216,7 @@ impl PodWaitProbe {
             for (_, wait) in std::mem::take(&mut replicas.vacancies) {
                 replicas.close(end, PodWait { is_unfinished: true, ..wait });
             }
-            replicas.wanted = 0;
+            replicas.desired = 0;
             replicas.count_missing(end, self.counted_from);
             let mut record = WorkloadWaits { workload, ..replicas.record };
             record.waits.sort_by_key(|wait| (wait.from(), wait.until));
@@ -238,7 +238,7 @@ impl PodWaitProbe {
 impl Replicas {
     /// Keeps one vacancy for each desired replica that has no pod. `event` is the cause of added replicas.
     fn balance(&mut self, now: SimTime, counted_from: SimTime, event: Option<u32>) {
-        let needed = self.wanted.saturating_sub(self.serving + self.waiting) as usize;
+        let needed = self.desired.saturating_sub(self.serving + self.waiting) as usize;
         while self.vacancies.len() > needed {
             if let Some((_, wait)) = self.vacancies.pop_back() {
                 self.close(now, wait);
@@ -252,7 +252,7 @@ impl Replicas {
     }
 
     fn count_missing(&mut self, now: SimTime, counted_from: SimTime) {
-        let (serving, wanted) = (self.serving, self.wanted);
+        let (serving, wanted) = (self.serving, self.desired);
         let (since, missing) = std::mem::replace(&mut self.missing, (now, wanted.saturating_sub(serving)));
         self.record.missing_s += f64::from(missing) * now.saturating_since(since.max(counted_from)).as_secs_f64();
         if serving < wanted {
@@ -295,14 +295,14 @@ fn after_loss(pod: &WaitingPod) -> PodWait {
 }
 
 /// Records the event that has delayed a pod's start in its current phase.
-fn note_obstacle(wait: &mut PodWait, held_up_by: Option<u32>) {
+fn record_delay_cause(wait: &mut PodWait, held_up_by: Option<u32>) {
     if let Some(step) = wait.steps.last_mut().filter(|step| step.phase >= WaitPhase::Attachment) {
         step.event = held_up_by.or(step.event);
     }
 }
 
 fn advance(wait: &mut PodWait, now: SimTime, pod: &WaitingPod) {
-    note_obstacle(wait, pod.held_up_by);
+    record_delay_cause(wait, pod.held_up_by);
     wait.volume_zone = pod.volume_zone.or(wait.volume_zone);
     // The start of a container is reported a moment before it is due.
     let now = wait.steps.last().map_or(now, |last| last.at.max(now));
@@ -330,13 +330,13 @@ fn insert_node_launch(wait: &mut PodWait, launched: SimTime, opened: SimTime) {
 pub(crate) fn observe_start(cluster: &mut ClusterState, now: SimTime, pod: PodId, phase: WaitPhase) {
     let state = &cluster.pods[pod.index()];
     let is_starting = state.is_active() && state.containers() == Containers::Starting;
-    if is_starting && cluster.pod_waits.follows(state.deployment) {
+    if is_starting && cluster.pod_waits.is_tracked(state.deployment) {
         let waiting = waiting_pod(cluster, pod, phase);
         cluster.pod_waits.on_start(now, &waiting);
     }
 }
 
-pub(crate) fn waiting_pod(cluster: &ClusterState, id: PodId, phase: WaitPhase) -> WaitingPod {
+pub(super) fn waiting_pod(cluster: &ClusterState, id: PodId, phase: WaitPhase) -> WaitingPod {
     let state = &cluster.pods[id.index()];
     let node = state.node.filter(|_| state.object() != Object::Pending);
     let host = node.map(|node| &cluster.nodes[node.index()]);

@@ -1,25 +1,25 @@
 //! The reachability of the API endpoint from each site during a run.
 
 use crate::plan::{Plan, ZoneId};
-use crate::record::{NetworkMoment, WayRecord};
+use crate::record::{EndpointPath, NetworkMoment};
 use sim_kernel::SimTime;
 
 /// Collects the reachability of the API endpoint from all sites.
 #[derive(Clone, Debug)]
-pub struct WayProbe {
+pub struct ReachabilityMetrics {
     pub(crate) off: bool,
     /// Whether full network snapshots are kept, which is done for one replication only.
     pub(crate) full: bool,
-    pub(crate) sites: Vec<SiteWay>,
+    pub(crate) sites: Vec<SiteReachability>,
     /// The highest number of sites that were cut off at the same time.
     pub(crate) worst: usize,
     pub(crate) moments: Vec<NetworkMoment>,
     /// The network path of each kind of client at time zero.
-    pub(crate) first: Vec<WayRecord>,
+    pub(crate) first: Vec<EndpointPath>,
 }
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct SiteWay {
+pub(crate) struct SiteReachability {
     /// The start and end of each period in which the endpoint was unreachable.
     pub(crate) closed: Vec<(SimTime, Option<SimTime>)>,
     pub(crate) why: String,
@@ -27,19 +27,19 @@ pub(crate) struct SiteWay {
     pub(crate) nat_gateway: Option<ZoneId>,
 }
 
-impl SiteWay {
+impl SiteReachability {
     /// The maximum number of outages kept per site.
-    pub(crate) const MOST: usize = 20;
+    pub(crate) const MAX_OUTAGES: usize = 20;
 
     pub(crate) fn is_closed(&self) -> bool {
         self.closed.last().is_some_and(|(_, open)| open.is_none())
     }
 }
 
-impl WayProbe {
+impl ReachabilityMetrics {
     /// Creates an empty collector.
     pub fn new(plan: &Plan) -> Self {
-        WayProbe {
+        ReachabilityMetrics {
             off: plan.modes.probes_off,
             full: false,
             sites: Vec::new(),

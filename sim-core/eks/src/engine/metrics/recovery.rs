@@ -4,7 +4,7 @@ use crate::engine::metrics::gauge::Gauge;
 use crate::measures::{measure, time};
 use crate::objects::Objects;
 use crate::plan::{Plan, WorkloadKind};
-use crate::record::{has_objective, told_workloads, workload_measures_of};
+use crate::record::{has_objective, reported_workloads, workload_measures_of};
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::Measure;
 
@@ -21,22 +21,22 @@ pub(crate) enum Wait {
 
 /// The start and optional end time of each fault in a plan.
 #[derive(Clone, Debug)]
-pub(crate) struct Faults(Vec<(SimTime, Option<SimTime>)>);
+pub(crate) struct FaultTimes(Vec<(SimTime, Option<SimTime>)>);
 
-impl Faults {
+impl FaultTimes {
     /// Collects the fault times of a plan and its objects.
-    pub fn of(plan: &Plan, objects: &Objects) -> Self {
+    pub(super) fn of(plan: &Plan, objects: &Objects) -> Self {
         let faults = objects.schedule(plan).into_iter().filter(|step| step.is_fault);
-        Faults(faults.map(|step| (step.at, step.lasts.map(|lasts| step.at + lasts))).collect())
+        FaultTimes(faults.map(|step| (step.at, step.lasts.map(|lasts| step.at + lasts))).collect())
     }
 
     /// Returns the start of the first fault, if it is not after `now`.
-    pub fn first(&self, now: SimTime) -> Option<SimTime> {
+    pub(super) fn first(&self, now: SimTime) -> Option<SimTime> {
         self.0.iter().map(|(begins, _)| *begins).filter(|begins| *begins <= now).min()
     }
 
     /// Returns the latest start or end of a fault up to `now`.
-    pub fn last_turn(&self, now: SimTime) -> Option<SimTime> {
+    pub(super) fn last_transition(&self, now: SimTime) -> Option<SimTime> {
         let times = self.0.iter().flat_map(|(begins, ends)| std::iter::once(*begins).chain(*ends));
         times.filter(|fault_time| *fault_time <= now).max()
     }
@@ -52,25 +52,25 @@ impl Faults {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Recovery {
     /// The fault start or end that caused the first loss of the current recovery.
-    disturbed_by: Option<SimTime>,
+    started_at: Option<SimTime>,
     /// The longest recovery time.
     took: Option<SimDuration>,
     /// The start of the longest recovery.
     longest_since: Option<SimTime>,
     /// Whether all desired replicas have ever served.
-    was_whole: bool,
+    was_complete: bool,
 }
 
 impl Recovery {
     /// Starts a recovery at `fault_time`, unless one is in progress.
-    pub fn is_disturbed(&mut self, fault_time: Option<SimTime>) {
-        self.disturbed_by = self.disturbed_by.or(fault_time);
+    pub(super) fn begin(&mut self, fault_time: Option<SimTime>) {
+        self.started_at = self.started_at.or(fault_time);
     }
 
     /// Records that all desired replicas serve. Returns whether this completes a recovery.
-    pub fn is_whole(&mut self, now: SimTime) -> bool {
-        self.was_whole = true;
-        let since = self.disturbed_by.take();
+    pub(super) fn complete(&mut self, now: SimTime) -> bool {
+        self.was_complete = true;
+        let since = self.started_at.take();
         let took = since.map(|since| now.saturating_since(since));
         if took > self.took {
             (self.took, self.longest_since) = (took, since);
@@ -79,36 +79,36 @@ impl Recovery {
     }
 
     /// Returns the start of the longest recovery, if it ends now or is unfinished.
-    pub fn longest_since(&self, now: SimTime) -> Option<SimTime> {
+    pub(super) fn longest_since(&self, now: SimTime) -> Option<SimTime> {
         let ends_now = |since: &SimTime| self.took == Some(now.saturating_since(*since));
-        self.disturbed_by.or(self.longest_since).filter(ends_now)
+        self.started_at.or(self.longest_since).filter(ends_now)
     }
 
     /// Closes the recovery at the end of the run. `unschedulable_since` is the creation time of the oldest
     /// unschedulable pod. Returns whether the recovery is unfinished.
-    pub fn ends(&mut self, end: SimTime, faults: &Faults, unschedulable_since: Option<SimTime>) -> bool {
-        let lacks_since = if self.was_whole { unschedulable_since } else { Some(SimTime::ZERO) };
+    pub(super) fn finish(&mut self, end: SimTime, faults: &FaultTimes, unschedulable_since: Option<SimTime>) -> bool {
+        let lacks_since = if self.was_complete { unschedulable_since } else { Some(SimTime::ZERO) };
         let blamed = lacks_since.and_then(|since| faults.first_after(since, end));
-        self.disturbed_by = self.disturbed_by.or(blamed);
-        let is_unfinished = self.disturbed_by.is_some();
-        let elapsed = self.disturbed_by.map(|since| end.saturating_since(since));
+        self.started_at = self.started_at.or(blamed);
+        let is_unfinished = self.started_at.is_some();
+        let elapsed = self.started_at.map(|since| end.saturating_since(since));
         // A fault without any effect has a recovery time of zero.
         self.took = self.took.max(elapsed).or(faults.first(end).map(|_| SimDuration::ZERO));
         is_unfinished
     }
 
     /// Returns the longest recovery time, or `None` without a fault.
-    pub fn took(&self) -> Option<SimDuration> {
+    pub(super) fn took(&self) -> Option<SimDuration> {
         self.took
     }
 }
 
 /// The availability and recovery of one workload.
 #[derive(Clone, Debug)]
-struct Own {
+struct WorkloadRecovery {
     name: String,
     /// Whether the workload ever had desired replicas.
-    is_wanted: bool,
+    had_replicas: bool,
     /// Whether an objective names it.
     has_objective: bool,
     available: Gauge,
@@ -119,64 +119,65 @@ struct Own {
 
 /// The metrics of each Deployment and StatefulSet that is reported individually.
 #[derive(Clone, Debug)]
-pub(crate) struct OwnProbes(Vec<Option<Own>>);
+pub(crate) struct WorkloadRecoveries(Vec<Option<WorkloadRecovery>>);
 
-impl OwnProbes {
+impl WorkloadRecoveries {
     /// Creates empty collectors.
-    pub fn new(plan: &Plan) -> Self {
+    pub(super) fn new(plan: &Plan) -> Self {
         let mut workloads = vec![None; plan.deployments.len()];
-        for (index, name) in told_workloads(plan) {
+        for (index, name) in reported_workloads(plan) {
             let whole = plan.duration.max(SimDuration::from_nanos(1));
             let available = Gauge::new(1.0, whole, SimTime::ZERO + plan.warm_up);
             let has_objective = has_objective(plan, &name);
             let is_stateful = plan.deployments[index].control.kind == WorkloadKind::StatefulSet;
             let (quorum, recovery) = ((has_objective || is_stateful).then(|| available.clone()), Recovery::default());
-            workloads[index] = Some(Own { name, is_wanted: false, has_objective, available, quorum, recovery });
+            workloads[index] =
+                Some(WorkloadRecovery { name, had_replicas: false, has_objective, available, quorum, recovery });
         }
-        OwnProbes(workloads)
+        WorkloadRecoveries(workloads)
     }
 
     /// Updates a workload's serving and desired replicas. `lost_by` is the fault start or end that caused a loss, if
     /// any.
-    pub fn serve(&mut self, now: SimTime, index: usize, (met, desired): (u64, u64), lost_by: Option<SimTime>) {
+    pub(super) fn update(&mut self, now: SimTime, index: usize, (met, desired): (u64, u64), lost_by: Option<SimTime>) {
         let Some(workload) = self.0.get_mut(index).and_then(Option::as_mut) else { return };
-        workload.is_wanted |= desired > 0;
+        workload.had_replicas |= desired > 0;
         workload.available.set(now, if desired == 0 { 1.0 } else { met as f64 / desired as f64 });
         if let Some(quorum) = &mut workload.quorum {
             quorum.set(now, f64::from(u8::from(desired == 0 || 2 * met > desired)));
         }
         if met == desired {
-            workload.recovery.is_whole(now);
+            workload.recovery.complete(now);
         } else {
-            workload.recovery.is_disturbed(lost_by);
+            workload.recovery.begin(lost_by);
         }
     }
 
     /// Returns [`Recovery::longest_since`] for a workload that an objective names.
-    pub fn longest_since(&self, index: usize, now: SimTime) -> Option<SimTime> {
+    pub(super) fn longest_since(&self, index: usize, now: SimTime) -> Option<SimTime> {
         self.0.get(index)?.as_ref().filter(|workload| workload.has_objective)?.recovery.longest_since(now)
     }
 
     /// Returns the metrics of a run that ends at `end`, and the names of the unfinished ones.
-    pub fn measures(
+    pub(super) fn measures(
         &mut self,
         end: SimTime,
-        faults: &Faults,
+        faults: &FaultTimes,
         unschedulable_since: &[Option<SimTime>],
     ) -> (Vec<Measure>, Vec<String>) {
         let (mut measures, mut unfinished) = (Vec::new(), Vec::new());
         for (workload, unschedulable_since) in self.0.iter_mut().zip(unschedulable_since) {
             let Some(workload) = workload else { continue };
             let [availability, recovery, serving, quorum] = workload_measures_of(&workload.name);
-            if workload.is_wanted && workload.recovery.ends(end, faults, *unschedulable_since) {
+            if workload.had_replicas && workload.recovery.finish(end, faults, *unschedulable_since) {
                 unfinished.push(recovery.clone());
             }
-            let share = workload.is_wanted.then(|| workload.available.average(end));
+            let share = workload.had_replicas.then(|| workload.available.average(end));
             measures.push(measure(availability, share));
             measures.push(time(recovery, workload.recovery.took()));
             if let Some(gauge) = &mut workload.quorum {
-                measures.push(measure(serving, workload.is_wanted.then(|| workload.available.least(end))));
-                measures.push(measure(quorum, workload.is_wanted.then(|| gauge.average(end))));
+                measures.push(measure(serving, workload.had_replicas.then(|| workload.available.least(end))));
+                measures.push(measure(quorum, workload.had_replicas.then(|| gauge.average(end))));
             }
         }
         (measures, unfinished)
@@ -193,24 +194,24 @@ mod tests {
 
     #[test]
     fn pods_unschedulable_during_a_fault_leave_recovery_unfinished() {
-        let faults = Faults(vec![(at(3), Some(at(480)))]);
+        let faults = FaultTimes(vec![(at(3), Some(at(480)))]);
         let mut whole = Recovery::default();
-        whole.is_whole(at(0));
+        whole.complete(at(0));
         let mut lacking = whole;
-        assert!(!whole.ends(at(480), &faults, None));
+        assert!(!whole.finish(at(480), &faults, None));
         assert_eq!(whole.took(), Some(SimDuration::ZERO), "nobody noticed");
-        assert!(lacking.ends(at(480), &faults, Some(at(5))), "pods were added, and found no room");
+        assert!(lacking.finish(at(480), &faults, Some(at(5))), "pods were added, and found no room");
         assert_eq!(lacking.took(), Some(SimDuration::from_mins(477)));
     }
 
     #[test]
     fn shortage_after_a_fault_has_ended_is_not_attributed_to_it() {
-        let faults = Faults(vec![(at(3), Some(at(10)))]);
+        let faults = FaultTimes(vec![(at(3), Some(at(10)))]);
         let mut recovery = Recovery::default();
-        recovery.is_whole(at(0));
-        recovery.is_disturbed(faults.last_turn(at(4)));
-        assert!(recovery.is_whole(at(9)));
-        assert!(!recovery.ends(at(60), &faults, Some(at(50))));
+        recovery.complete(at(0));
+        recovery.begin(faults.last_transition(at(4)));
+        assert!(recovery.complete(at(9)));
+        assert!(!recovery.finish(at(60), &faults, Some(at(50))));
         assert_eq!(recovery.took(), Some(SimDuration::from_mins(6)));
     }
 }

@@ -122,7 +122,7 @@ impl RequestProbe {
         }
     }
 
-    pub(crate) fn collecting(self, collection: Collection) -> Self {
+    pub(super) fn collecting(self, collection: Collection) -> Self {
         RequestProbe { collection, ..self }
     }
 

@@ -11,7 +11,7 @@ use std::ops::Range;
 
 /// The history of the plan's servers.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ServerProbe {
+pub(crate) struct ServerHistory {
     /// By server: each state with its start time.
     states: Vec<Vec<(SimTime, ServerState)>>,
     /// By server: the time, kind and cause of its last pod exit.
@@ -19,23 +19,23 @@ pub(crate) struct ServerProbe {
 }
 
 /// The requests of a finished run, with the data that puts them in context.
-pub(super) struct Circumstances<'r> {
-    pub servers: &'r ServerProbe,
-    pub flows: &'r [Flow],
-    pub window: SimDuration,
+pub(super) struct FailureContext<'r> {
+    pub(super) servers: &'r ServerHistory,
+    pub(super) flows: &'r [Flow],
+    pub(super) window: SimDuration,
     /// The windows after the warm-up.
-    pub counted: Range<usize>,
+    pub(super) counted: Range<usize>,
     /// The windows of each phase, if the run has faults or changes.
-    pub phases: Vec<(RunPhase, Range<usize>)>,
+    pub(super) phases: Vec<(RunPhase, Range<usize>)>,
     /// The maximum delay before a change of state appears in the history.
-    pub sync_period: SimDuration,
+    pub(super) sync_period: SimDuration,
     /// The time without failures that ends a burst.
-    pub quiet_time: SimDuration,
+    pub(super) quiet_time: SimDuration,
 }
 
-impl ServerProbe {
-    pub fn new(servers: usize) -> Self {
-        ServerProbe { states: vec![Vec::new(); servers], exits: vec![None; servers] }
+impl ServerHistory {
+    pub(super) fn new(servers: usize) -> Self {
+        ServerHistory { states: vec![Vec::new(); servers], exits: vec![None; servers] }
     }
 
     /// Records that a server's pod has stopped serving.
@@ -44,7 +44,7 @@ impl ServerProbe {
     }
 
     /// Records the state of a server whose pods are those of `backends`.
-    pub fn observe(&mut self, now: SimTime, server: usize, backends: &[usize], mut state: ServerState) {
+    pub(super) fn observe(&mut self, now: SimTime, server: usize, backends: &[usize], mut state: ServerState) {
         let exit = backends.iter().filter_map(|backend| self.exits[*backend]).max_by_key(|(at, ..)| *at);
         state.last_exit = exit.map(|(_, exit, _)| exit);
         state.exit_event = exit.and_then(|(.., cause)| cause).map(TimelineEventId::index);
@@ -64,9 +64,9 @@ impl ServerProbe {
     }
 }
 
-impl Circumstances<'_> {
+impl FailureContext<'_> {
     /// Splits a flow's failures of one kind into episodes. `index` is the index of their entry in the record.
-    pub fn episodes(&self, flow: &Flow, failure: Failure, index: usize) -> Vec<FailureEpisode> {
+    pub(super) fn episodes(&self, flow: &Flow, failure: Failure, index: usize) -> Vec<FailureEpisode> {
         let mut episodes: Vec<FailureEpisode> = Vec::new();
         for window in self.counted.clone() {
             let losses = flow.windows.get(window).map_or(&[][..], |counts| &counts.losses);
@@ -93,7 +93,7 @@ impl Circumstances<'_> {
     }
 
     /// Sums a flow over the whole run or over one phase.
-    pub fn flow(&self, sender: usize, phase: Option<RunPhase>) -> FlowRecord {
+    pub(super) fn flow(&self, sender: usize, phase: Option<RunPhase>) -> FlowRecord {
         let phase_windows = self.phases.iter().find(|(other, _)| Some(*other) == phase);
         let windows = phase_windows.map_or(&self.counted, |(_, windows)| windows);
         let flow = &self.flows[sender];

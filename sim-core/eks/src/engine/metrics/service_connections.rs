@@ -4,7 +4,7 @@
 //! zone serve no user and do not count. A client picks any endpoint that its zone's kube-proxies list. The connection
 //! fails if that endpoint is dead, is across a partition or loses every SYN.
 
-use crate::engine::cluster::pod::Standing;
+use crate::engine::cluster::pod::PodEndpointStatus;
 use crate::ids::PodId;
 use crate::plan::ZoneId;
 use std::collections::BTreeMap;
@@ -25,23 +25,27 @@ struct Listed {
 
 /// The listed and reachable endpoints, by zone.
 #[derive(Clone, Debug)]
-pub(crate) struct Reach {
+pub(crate) struct ServiceReachability {
     /// Indexed by the client's zone, then by the endpoint's zone.
     listed: Vec<Vec<Listed>>,
     /// The responsive pods, by zone.
     clients: Vec<u64>,
     /// The pods that count in [`Listed::lossy`], as they were counted.
-    lossy: BTreeMap<PodId, (ZoneId, Standing, u64)>,
+    lossy: BTreeMap<PodId, (ZoneId, PodEndpointStatus, u64)>,
 }
 
-impl Reach {
+impl ServiceReachability {
     /// Creates the state for `zones` connected zones without pods.
-    pub fn new(zones: usize) -> Self {
-        Reach { listed: vec![vec![Listed::default(); zones]; zones], clients: vec![0; zones], lossy: BTreeMap::new() }
+    pub(super) fn new(zones: usize) -> Self {
+        ServiceReachability {
+            listed: vec![vec![Listed::default(); zones]; zones],
+            clients: vec![0; zones],
+            lossy: BTreeMap::new(),
+        }
     }
 
     /// Updates the counts after a change of a pod's endpoint status.
-    pub fn endpoint_changes(&mut self, zone: ZoneId, before: Standing, after: Standing) {
+    pub(super) fn on_endpoint_changed(&mut self, zone: ZoneId, before: PodEndpointStatus, after: PodEndpointStatus) {
         let change = |level: &mut u64, before: bool, after: bool| {
             *level = *level + u64::from(after) - u64::from(before);
         };
@@ -55,7 +59,12 @@ impl Reach {
     }
 
     /// Sets the fraction of new connections to a pod that packet loss fails. Returns whether anything changed.
-    pub fn link_changes(&mut self, pod: PodId, (zone, standing): (ZoneId, Standing), failing: f64) -> bool {
+    pub(super) fn set_connection_loss(
+        &mut self,
+        pod: PodId,
+        (zone, standing): (ZoneId, PodEndpointStatus),
+        failing: f64,
+    ) -> bool {
         let after = (failing > 0.0 && standing.answers).then_some((zone, standing, (failing * PARTS) as u64));
         let before = match after {
             Some(after) => self.lossy.insert(pod, after),
@@ -76,7 +85,7 @@ impl Reach {
     }
 
     /// Updates which zones reach each other.
-    pub fn ways_change(&mut self, reaches: impl Fn(ZoneId, ZoneId) -> bool) {
+    pub(super) fn set_zone_reachability(&mut self, reaches: impl Fn(ZoneId, ZoneId) -> bool) {
         for (client, row) in (0..).map(ZoneId).zip(&mut self.listed) {
             for (zone, listed) in (0..).map(ZoneId).zip(row) {
                 listed.is_out_of_reach = !reaches(client, zone);
@@ -85,7 +94,7 @@ impl Reach {
     }
 
     /// Returns the probability that a new connection fails, or `None` if there are no clients.
-    pub fn failing(&self) -> Option<f64> {
+    pub(super) fn failure_probability(&self) -> Option<f64> {
         let clients: u64 = self.clients.iter().sum();
         let failing = |(clients, listed): (&u64, &Vec<Listed>)| *clients as f64 * failing_of(listed);
         let failing: f64 = self.clients.iter().zip(&self.listed).map(failing).sum();
@@ -106,7 +115,7 @@ mod tests {
     use super::*;
     use crate::engine::cluster::pod::ZoneSet;
 
-    const SERVES: Standing = Standing {
+    const SERVES: PodEndpointStatus = PodEndpointStatus {
         pending: false,
         listed: true,
         serving: true,
@@ -115,10 +124,10 @@ mod tests {
         outdated: ZoneSet::NONE,
     };
 
-    fn two_pods_in_each_of_three_zones() -> Reach {
-        let mut reach = Reach::new(3);
+    fn two_pods_in_each_of_three_zones() -> ServiceReachability {
+        let mut reach = ServiceReachability::new(3);
         for pod in 0..6 {
-            reach.endpoint_changes(ZoneId(pod % 3), Standing::default(), SERVES);
+            reach.on_endpoint_changed(ZoneId(pod % 3), PodEndpointStatus::default(), SERVES);
         }
         reach
     }
@@ -126,33 +135,33 @@ mod tests {
     #[test]
     fn failure_probability_is_the_fraction_of_dead_endpoints() {
         let mut reach = two_pods_in_each_of_three_zones();
-        assert_eq!(reach.failing(), Some(0.0));
-        let dead = Standing { answers: false, serving: false, is_client: false, ..SERVES };
-        reach.endpoint_changes(ZoneId(0), SERVES, dead);
-        assert!((reach.failing().expect("five clients") - 1.0 / 6.0).abs() < 1e-12);
-        assert_eq!(Reach::new(3).failing(), None);
+        assert_eq!(reach.failure_probability(), Some(0.0));
+        let dead = PodEndpointStatus { answers: false, serving: false, is_client: false, ..SERVES };
+        reach.on_endpoint_changed(ZoneId(0), SERVES, dead);
+        assert!((reach.failure_probability().expect("five clients") - 1.0 / 6.0).abs() < 1e-12);
+        assert_eq!(ServiceReachability::new(3).failure_probability(), None);
     }
 
     #[test]
     fn partitioned_endpoints_fail_connections_until_removed() {
         let mut reach = two_pods_in_each_of_three_zones();
         let is_a = |zone: ZoneId| zone == ZoneId(0);
-        reach.ways_change(|from, to| is_a(from) == is_a(to));
-        let cut_off = Standing { serving: false, is_client: false, ..SERVES };
-        (0..2).for_each(|_| reach.endpoint_changes(ZoneId(0), SERVES, cut_off));
-        assert!((reach.failing().expect("clients") - 1.0 / 3.0).abs() < 1e-12);
+        reach.set_zone_reachability(|from, to| is_a(from) == is_a(to));
+        let cut_off = PodEndpointStatus { serving: false, is_client: false, ..SERVES };
+        (0..2).for_each(|_| reach.on_endpoint_changed(ZoneId(0), SERVES, cut_off));
+        assert!((reach.failure_probability().expect("clients") - 1.0 / 3.0).abs() < 1e-12);
         // The kube-proxies of zone a miss the removal, but have no clients that count.
-        let removed = Standing { listed: false, outdated: ZoneSet::NONE.with(ZoneId(0)), ..cut_off };
-        (0..2).for_each(|_| reach.endpoint_changes(ZoneId(0), cut_off, removed));
-        assert_eq!(reach.failing(), Some(0.0));
+        let removed = PodEndpointStatus { listed: false, outdated: ZoneSet::NONE.with(ZoneId(0)), ..cut_off };
+        (0..2).for_each(|_| reach.on_endpoint_changed(ZoneId(0), cut_off, removed));
+        assert_eq!(reach.failure_probability(), Some(0.0));
     }
 
     #[test]
     fn lossy_endpoint_fails_its_share_of_connections() {
         let mut reach = two_pods_in_each_of_three_zones();
-        reach.link_changes(PodId(0), (ZoneId(0), SERVES), 0.75);
-        assert_eq!(reach.failing(), Some(0.125));
-        reach.link_changes(PodId(0), (ZoneId(0), SERVES), 0.0);
-        assert_eq!(reach.failing(), Some(0.0));
+        reach.set_connection_loss(PodId(0), (ZoneId(0), SERVES), 0.75);
+        assert_eq!(reach.failure_probability(), Some(0.125));
+        reach.set_connection_loss(PodId(0), (ZoneId(0), SERVES), 0.0);
+        assert_eq!(reach.failure_probability(), Some(0.0));
     }
 }

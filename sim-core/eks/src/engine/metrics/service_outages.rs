@@ -25,14 +25,14 @@ const PERIODS_KEPT: usize = 16;
 /// A pod that stops serving.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Loss {
-    pub workload: WorkloadId,
-    pub node: NodeId,
-    pub zone: ZoneId,
-    pub at: SimTime,
-    pub how: ReplicaLoss,
-    pub event: Option<u32>,
+    pub(super) workload: WorkloadId,
+    pub(super) node: NodeId,
+    pub(super) zone: ZoneId,
+    pub(super) at: SimTime,
+    pub(super) how: ReplicaLoss,
+    pub(super) event: Option<u32>,
     /// Whether the pod's replacement is Ready and only has to become an endpoint.
-    pub has_successor: bool,
+    pub(super) has_successor: bool,
 }
 
 /// The downtime of all services of a run.
@@ -65,7 +65,7 @@ struct Window {
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Replicas {
-    wanted: u32,
+    desired: u32,
     serving: u32,
     /// The serving pods, capped at each workload's desired replicas.
     met: u32,
@@ -96,11 +96,11 @@ struct Tracker {
     now: Replicas,
     phase: Phase,
     /// The desired replicas when the phase began.
-    wanted_then: u32,
+    desired_at_phase_start: u32,
     /// The start of the current degradation, and the replicas that served before it.
     degraded_since: Option<(SimTime, u32)>,
     /// The desired replicas at the first degradation.
-    first_wanted: Option<u32>,
+    first_desired: Option<u32>,
     /// The latest losses since all desired replicas last served.
     lost: Vec<Loss>,
     down: SimDuration,
@@ -183,7 +183,7 @@ impl Replicas {
     fn of(service: &MonitoredService, deployments: &[Deployment]) -> Replicas {
         let mut sum = Replicas::default();
         for deployment in service.workloads.iter().map(|workload| &deployments[*workload]) {
-            sum.wanted = sum.wanted.saturating_add(deployment.wanted());
+            sum.desired = sum.desired.saturating_add(deployment.wanted());
             sum.serving += deployment.serving;
             sum.met += deployment.serving.min(deployment.wanted());
         }
@@ -194,11 +194,11 @@ impl Replicas {
 impl Tracker {
     fn update(&mut self, at: SimTime, now: Replicas, loss: Option<Loss>, window: Window) {
         let before = std::mem::replace(&mut self.now, now);
-        let is_unserved = now.wanted > 0 && now.serving == 0;
+        let is_unserved = now.desired > 0 && now.serving == 0;
         let loss = loss.filter(|loss| !loss.has_successor && (now.met < before.met || is_unserved));
         if let Some(loss) = loss {
             self.lost.push(loss);
-            let outdated = self.lost.len().saturating_sub(KEPT.min(now.wanted as usize));
+            let outdated = self.lost.len().saturating_sub(KEPT.min(now.desired as usize));
             self.lost.drain(..outdated);
             if is_unserved || loss.how != ReplicaLoss::Replaced {
                 self.begin_degraded(at, before.met.max(1));
@@ -207,22 +207,22 @@ impl Tracker {
         match (self.phase, is_unserved) {
             (Phase::Up, true) => {
                 self.phase = if loss.is_some() { Phase::Down(at) } else { Phase::Starting(at) };
-                self.wanted_then = now.wanted;
+                self.desired_at_phase_start = now.desired;
             }
             (_, false) => self.end_outage(at, false, window),
             (_, true) => {}
         }
-        if self.degraded_since.is_some_and(|(_, served)| !is_unserved && now.met >= served.min(now.wanted)) {
+        if self.degraded_since.is_some_and(|(_, served)| !is_unserved && now.met >= served.min(now.desired)) {
             self.end_degraded(at, window);
         }
-        if now.met >= now.wanted {
+        if now.met >= now.desired {
             self.lost.clear();
         }
     }
 
     fn begin_degraded(&mut self, at: SimTime, served: u32) {
         self.degraded_since.get_or_insert((at, served));
-        self.first_wanted.get_or_insert(self.now.wanted);
+        self.first_desired.get_or_insert(self.now.desired);
     }
 
     fn end_degraded(&mut self, at: SimTime, window: Window) {
@@ -258,7 +258,7 @@ impl Tracker {
             self.degraded += at - from;
         }
         let lost = if never_served { Vec::new() } else { self.lost.clone() };
-        self.outages.push(Outage { from, until: at, never_served, replicas: self.wanted_then, lost });
+        self.outages.push(Outage { from, until: at, never_served, replicas: self.desired_at_phase_start, lost });
         if self.outages.len() > KEPT {
             let shortest = (0..KEPT).min_by_key(|index| self.outages[*index].length());
             self.outages.remove(shortest.unwrap_or(0));
@@ -281,7 +281,7 @@ impl Tracker {
             service: service.name.clone(),
             metric_name: service.metric_name.clone(),
             workloads: service.workloads.iter().map(|workload| model.workload_full_name(*workload)).collect(),
-            replicas: longest.map(|outage| outage.replicas).or(self.first_wanted).unwrap_or(self.now.wanted),
+            replicas: longest.map(|outage| outage.replicas).or(self.first_desired).unwrap_or(self.now.desired),
             is_service: service.is_service,
             down: self.down,
             degraded: self.degraded,

@@ -104,7 +104,7 @@ type Identity = (Cause, Involved, &'static str);
 #[derive(Clone, Debug, Default)]
 pub struct Timeline {
     off: bool,
-    facts: Vec<TimelineEvent>,
+    events: Vec<TimelineEvent>,
     /// The objects and values of each event.
     details: Vec<(Involved, Values)>,
     last_of: BTreeMap<Identity, TimelineEventId>,
@@ -170,7 +170,7 @@ impl Timeline {
         if self.off {
             return ControlFlow::Break(None);
         }
-        let is_full = self.facts.len() >= Record::FACTS_MAX;
+        let is_full = self.events.len() >= Record::FACTS_MAX;
         match self.last_of.get(&identity).copied() {
             Some(previous) if weight < Weight::Turn || is_full => ControlFlow::Break(Some(self.count(now, previous))),
             None if is_full => {
@@ -190,12 +190,12 @@ impl Timeline {
         message: Message,
     ) -> TimelineEventId {
         let Message { text, values } = message;
-        if let Some(previous) = previous.filter(|previous| self.facts[previous.index() as usize].text == text) {
+        if let Some(previous) = previous.filter(|previous| self.events[previous.index() as usize].text == text) {
             return self.count(now, previous);
         }
         let (cause, involved, kind) = identity;
-        let (id, cause) = (self.facts.len() as u32, cause.map(TimelineEventId::index));
-        self.facts.push(TimelineEvent {
+        let (id, cause) = (self.events.len() as u32, cause.map(TimelineEventId::index));
+        self.events.push(TimelineEvent {
             id,
             cause,
             first: now,
@@ -211,7 +211,7 @@ impl Timeline {
     }
 
     fn count(&mut self, now: SimTime, previous: TimelineEventId) -> TimelineEventId {
-        let event = &mut self.facts[previous.index() as usize];
+        let event = &mut self.events[previous.index() as usize];
         event.count += 1;
         event.last = now;
         previous
@@ -219,22 +219,22 @@ impl Timeline {
 
     /// Returns the first occurrence of the newest event.
     pub(crate) fn newest(&self) -> SimTime {
-        self.facts.last().map_or(SimTime::ZERO, |event| event.first)
+        self.events.last().map_or(SimTime::ZERO, |event| event.first)
     }
 
     /// Returns the number of events so far.
-    pub(crate) fn count_of_facts(&self) -> usize {
-        self.facts.len()
+    pub(crate) fn event_count(&self) -> usize {
+        self.events.len()
     }
 
     /// Returns the events so far, in the order of their first occurrence.
     pub(crate) fn events(&self) -> &[TimelineEvent] {
-        &self.facts
+        &self.events
     }
 
     /// Returns the ID of the event at `index`, if it exists.
-    pub(crate) fn fact_at(&self, index: usize) -> Cause {
-        self.facts.get(index).map(|event| TimelineEventId::at(event.id))
+    pub(crate) fn event_at(&self, index: usize) -> Cause {
+        self.events.get(index).map(|event| TimelineEventId::at(event.id))
     }
 
     /// Returns the weight of the latest event of one of these kinds about an object.
@@ -250,8 +250,8 @@ impl Timeline {
 
     fn latest_weight_by_name(&self, involved: Involved, kinds: &[&str]) -> Option<Weight> {
         let all = self.last_of.iter().filter(|((_, objects, kind), _)| *objects == involved && kinds.contains(kind));
-        let latest = all.map(|(_, id)| *id).max_by_key(|id| (self.facts[id.index() as usize].last, *id))?;
-        Some(self.facts[latest.index() as usize].weight)
+        let latest = all.map(|(_, id)| *id).max_by_key(|id| (self.events[id.index() as usize].last, *id))?;
+        Some(self.events[latest.index() as usize].weight)
     }
 
     /// Returns the objects and reasons of the events that have any, with their names from the plan.
@@ -276,7 +276,7 @@ impl Timeline {
 
     /// Returns the events in the order of their first occurrence, and the number that were dropped.
     pub fn into_facts(self) -> (Vec<TimelineEvent>, u64) {
-        (self.facts, self.dropped)
+        (self.events, self.dropped)
     }
 }
 

@@ -1,7 +1,7 @@
 //! The metrics, series and failures of application requests, computed from the stream's counts.
 
 use super::Metrics;
-use super::servers::{Circumstances, joined};
+use super::servers::{FailureContext, joined};
 use crate::cause::TimelineEventId;
 use crate::measures::measure;
 use crate::measures::traffic::TOTAL;
@@ -37,7 +37,7 @@ impl TrafficResults {
         let all = Requests::of(plan, flows[..plan.traffic.sources.len()].iter().copied(), settled, end);
         let mut results = TrafficResults { series: all.series(), ..TrafficResults::default() };
         results.measure("traffic", &all);
-        let context = Circumstances {
+        let context = FailureContext {
             servers: &metrics.servers,
             flows: &drained,
             window: plan.window(),
@@ -63,7 +63,7 @@ impl TrafficResults {
                     fact: metrics
                         .bursts
                         .get(index)
-                        .and_then(|bursts| bursts.fact((loss.failure.cause, loss.failure.at)))
+                        .and_then(|bursts| bursts.first_event((loss.failure.cause, loss.failure.at)))
                         .map(TimelineEventId::index),
                 }
             }));
@@ -76,7 +76,7 @@ impl TrafficResults {
     }
 
     /// Adds the context of a flow's requests. Must be called before its failures are added.
-    fn add_details(&mut self, context: &Circumstances<'_>, sender: usize, requests: &Requests<'_>) {
+    fn add_details(&mut self, context: &FailureContext<'_>, sender: usize, requests: &Requests<'_>) {
         let metrics = || requests.plan.objectives.iter().map(|objective| objective.measure.as_str());
         // There may be hundreds of calls, and their failures also appear at the sources.
         let is_split = sender < requests.plan.traffic.sources.len()
@@ -97,7 +97,8 @@ impl TrafficResults {
             let name = format!("{prefix}.{what}");
             let is_bound = || requests.plan.objectives.iter().any(|objective| objective.measure == name);
             if prefix.starts_with("traffic") || position < TOTAL[0].len() || is_bound() {
-                self.unfinished.extend((what == "error_burst" && requests.longest_burst_lasts()).then(|| name.clone()));
+                self.unfinished
+                    .extend((what == "error_burst" && requests.is_longest_burst_unfinished()).then(|| name.clone()));
                 self.measures.push(measure(name, requests.value(what)));
             }
         }
@@ -112,7 +113,7 @@ pub(crate) fn balance(flows: &[Flow], inside: u64) -> Balance {
 }
 
 /// Returns the windows that overlap a period.
-pub(crate) fn windows_of(plan: &Plan, from: SimTime, to: SimTime) -> Range<usize> {
+pub(super) fn windows_of(plan: &Plan, from: SimTime, to: SimTime) -> Range<usize> {
     let window = plan.window().as_nanos();
     (from.min(to).as_nanos() / window) as usize..to.as_nanos().div_ceil(window) as usize
 }
@@ -202,7 +203,7 @@ impl<'p> Requests<'p> {
     }
 
     /// Returns whether the longest burst reaches the end of the run.
-    fn longest_burst_lasts(&self) -> bool {
+    fn is_longest_burst_unfinished(&self) -> bool {
         self.longest_burst().is_some_and(|(_, to)| to + self.plan.parameters.app_client.quiet_time >= self.end)
     }
 

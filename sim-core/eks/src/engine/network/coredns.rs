@@ -17,7 +17,7 @@ pub struct DnsSettings {
 
 /// The offered load on all replicas together.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Offered {
+pub struct OfferedLoad {
     /// Queries per second.
     pub queries: f64,
     /// The queries per second that CoreDNS forwards to the VPC resolver.
@@ -35,7 +35,7 @@ pub struct Replica {
 
 /// The outcome of an offered load.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Served {
+pub struct QueryOutcome {
     /// The load on a running replica as a fraction of its capacity.
     pub utilization: f64,
     /// The fraction of all queries that got no response.
@@ -48,11 +48,11 @@ pub struct Served {
     pub dropped: f64,
 }
 
-impl Served {
+impl QueryOutcome {
     /// Returns the outcome with an additional fraction of responses lost in the network.
-    pub(crate) fn losing(self, fraction: f64) -> Self {
+    pub(super) fn with_network_loss(self, fraction: f64) -> Self {
         let more = |lost: f64| lost + (1.0 - lost) * fraction;
-        Served { lost: more(self.lost), lost_by_replicas: more(self.lost_by_replicas), ..self }
+        QueryOutcome { lost: more(self.lost), lost_by_replicas: more(self.lost_by_replicas), ..self }
     }
 
     /// Returns the fraction lost of the queries that need the VPC resolver.
@@ -67,13 +67,13 @@ const SETTLED: f64 = 1e-9;
 
 /// Computes the outcome if clients retry lost queries, for up to `attempts` attempts in total. Retries add load, so
 /// this iterates to a fixed point.
-pub fn serve_repeated(first: Offered, replicas: &[Replica], settings: &DnsSettings, attempts: u32) -> Served {
-    let mut served = Served::default();
+pub fn serve_repeated(first: OfferedLoad, replicas: &[Replica], settings: &DnsSettings, attempts: u32) -> QueryOutcome {
+    let mut served = QueryOutcome::default();
     for _ in 0..ROUNDS_MAX {
         let (local, forwarded) = (first.queries - first.upstream, first.upstream);
-        let upstream = forwarded * asked(served.lost_upstream(), attempts);
-        let queries = local * asked(served.lost_by_replicas, attempts) + upstream;
-        let next = serve(Offered { queries, upstream }, replicas, settings);
+        let upstream = forwarded * mean_attempts(served.lost_upstream(), attempts);
+        let queries = local * mean_attempts(served.lost_by_replicas, attempts) + upstream;
+        let next = serve(OfferedLoad { queries, upstream }, replicas, settings);
         let change = (next.lost_by_replicas - served.lost_by_replicas).abs()
             + (next.lost_by_resolver - served.lost_by_resolver).abs();
         served = next;
@@ -85,14 +85,14 @@ pub fn serve_repeated(first: Offered, replicas: &[Replica], settings: &DnsSettin
 }
 
 /// Returns the mean number of attempts per query if each is lost with probability `lost`.
-fn asked(lost: f64, attempts: u32) -> f64 {
+fn mean_attempts(lost: f64, attempts: u32) -> f64 {
     std::iter::successors(Some(1.0), |fraction| Some(fraction * lost)).take(attempts as usize).sum()
 }
 
 /// Computes the outcome of an offered load, without retries.
-pub fn serve(offered: Offered, replicas: &[Replica], settings: &DnsSettings) -> Served {
+pub fn serve(offered: OfferedLoad, replicas: &[Replica], settings: &DnsSettings) -> QueryOutcome {
     if offered.queries <= 0.0 {
-        return Served::default();
+        return QueryOutcome::default();
     }
     let all = replicas.len().max(1) as f64;
     let running = replicas.iter().filter(|replica| replica.answers).count() as f64;
@@ -101,7 +101,7 @@ pub fn serve(offered: Offered, replicas: &[Replica], settings: &DnsSettings) -> 
     let forwarded = offered.upstream / all * answered;
     let dropped = dropped(forwarded, replicas, settings.packets);
     let lost_by_replicas = 1.0 - running / all * answered;
-    Served {
+    QueryOutcome {
         utilization: if running > 0.0 { utilization } else { 0.0 },
         lost: lost_by_replicas + dropped / offered.queries,
         lost_by_replicas,
@@ -163,8 +163,8 @@ mod tests {
         Replica { node: NodeId(node), answers }
     }
 
-    fn internal(queries: f64) -> Offered {
-        Offered { queries, upstream: 0.0 }
+    fn internal(queries: f64) -> OfferedLoad {
+        OfferedLoad { queries, upstream: 0.0 }
     }
 
     #[test]
@@ -185,7 +185,7 @@ mod tests {
 
     #[test]
     fn the_resolver_of_the_vpc_limits_each_node() {
-        let offered = Offered { queries: 4096.0, upstream: 4096.0 };
+        let offered = OfferedLoad { queries: 4096.0, upstream: 4096.0 };
         let apart = serve(offered, &[replica(0, true), replica(1, true)], &SETTINGS);
         let together = serve(offered, &[replica(0, true), replica(0, true)], &SETTINGS);
         assert_eq!((apart.dropped, together.dropped), (2048.0, 3072.0));

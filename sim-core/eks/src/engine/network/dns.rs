@@ -17,7 +17,7 @@ pub struct Address(u8);
 
 /// The owner of an endpoint address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Addressed {
+pub enum AddressOwner {
     /// The load balancer's node in a zone.
     Balancer(ZoneId),
     /// The interface in this slot.
@@ -40,10 +40,10 @@ impl Address {
     }
 
     /// Returns the owner of the address.
-    pub fn of(self) -> Addressed {
+    pub fn of(self) -> AddressOwner {
         match self.0.checked_sub(Self::INTERFACES) {
-            Some(slot) => Addressed::Interface(slot as usize),
-            None => Addressed::Balancer(ZoneId(self.0)),
+            Some(slot) => AddressOwner::Interface(slot as usize),
+            None => AddressOwner::Balancer(ZoneId(self.0)),
         }
     }
 
@@ -121,7 +121,7 @@ struct Resolver {
     answer: Addresses,
     expires: SimTime,
     /// Whether the resolver caches its record until a restart, as some hosts do.
-    never_asks_again: bool,
+    never_refreshes: bool,
 }
 
 impl Dns {
@@ -139,7 +139,7 @@ impl Dns {
             let rest = dns.ttl.scaled(key.draw(PHASE, index as u64, 0).uniform());
             let never_refreshes = index >= zones && key.draw(STUCK, index as u64, 0).chance(parameters.stuck_share);
             let expires = SimTime::ZERO + rest;
-            dns.resolvers.push(Resolver { answer: dns.published(*view), expires, never_asks_again: never_refreshes });
+            dns.resolvers.push(Resolver { answer: dns.published(*view), expires, never_refreshes });
         }
         dns
     }
@@ -163,7 +163,7 @@ impl Dns {
     pub fn resolve(&mut self, resolver: usize, now: SimTime, view: DnsView, is_cut_off: bool) -> Addresses {
         let answer = self.published(view);
         let cache = &mut self.resolvers[resolver];
-        if now >= cache.expires && !is_cut_off && !cache.never_asks_again {
+        if now >= cache.expires && !is_cut_off && !cache.never_refreshes {
             (cache.answer, cache.expires) = (answer, now + self.ttl);
         }
         cache.answer
@@ -172,7 +172,7 @@ impl Dns {
     /// Returns the record that a resolver caches permanently, if it differs from the published one.
     pub fn kept(&self, resolver: usize, view: DnsView) -> Option<Addresses> {
         let cache = &self.resolvers[resolver];
-        (cache.never_asks_again && cache.answer != self.published(view)).then_some(cache.answer)
+        (cache.never_refreshes && cache.answer != self.published(view)).then_some(cache.answer)
     }
 
     /// Publishes a record and returns the removed and the added addresses.
@@ -226,7 +226,7 @@ mod tests {
 
     #[test]
     fn address_identifies_its_owner() {
-        assert_eq!(Address::balancer(ZoneId(2)).of(), Addressed::Balancer(ZoneId(2)));
-        assert_eq!(Address::interface(23).of(), Addressed::Interface(23));
+        assert_eq!(Address::balancer(ZoneId(2)).of(), AddressOwner::Balancer(ZoneId(2)));
+        assert_eq!(Address::interface(23).of(), AddressOwner::Interface(23));
     }
 }

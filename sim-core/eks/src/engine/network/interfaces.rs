@@ -42,7 +42,7 @@ pub struct Interface {
 /// All EKS network interfaces, and the free addresses of each subnet.
 #[derive(Clone, Debug)]
 pub struct Interfaces {
-    places: Vec<Interface>,
+    slots: Vec<Interface>,
     /// The number of active interface faults in each zone, with their start time and cause.
     struck: Vec<(u32, SimTime, Cause)>,
     /// The free addresses per subnet. Negative if the initial pods need more than the subnet has.
@@ -59,7 +59,7 @@ impl Interfaces {
     /// Creates the state without interfaces, with all usable addresses free.
     pub fn new(network: &Network) -> Self {
         Interfaces {
-            places: Vec::new(),
+            slots: Vec::new(),
             struck: Vec::new(),
             free: network.subnets.iter().map(|subnet| i64::from(subnet.usable())).collect(),
             given: vec![0; network.subnets.len()],
@@ -72,7 +72,7 @@ impl Interfaces {
         let mut interfaces = Self::new(network);
         for (server, zone) in (0..).map(ApiServerId).zip(servers) {
             let Some(slot) = interfaces.attach(network, server, *zone) else { continue };
-            let interface = &mut interfaces.places[slot];
+            let interface = &mut interfaces.slots[slot];
             (interface.is_named, interface.is_endpoint) = (true, true);
             (interface.works, interface.serves) = (true, true);
         }
@@ -159,26 +159,26 @@ impl Interfaces {
             leases: 0,
             cause: None,
         };
-        let slot = self.place_for_another()?;
-        if slot == self.places.len() {
-            self.places.push(interface);
+        let slot = self.free_slot()?;
+        if slot == self.slots.len() {
+            self.slots.push(interface);
         }
-        self.places[slot] = interface;
+        self.slots[slot] = interface;
         Some(slot)
     }
 
     /// Returns an unused slot, or else one whose deleted interface is no longer published.
-    fn place_for_another(&self) -> Option<usize> {
+    fn free_slot(&self) -> Option<usize> {
         let is_reusable = |slot: &Interface| !slot.exists && !slot.is_named && !slot.is_endpoint;
-        let fresh = Some(self.places.len()).filter(|places| *places < Self::PLACES);
-        fresh.or_else(|| self.places.iter().position(is_reusable))
+        let fresh = Some(self.slots.len()).filter(|places| *places < Self::PLACES);
+        fresh.or_else(|| self.slots.iter().position(is_reusable))
     }
 
     /// Deletes a terminated server's interface and frees its address.
     pub fn detach(&mut self, server: ApiServerId) -> Option<usize> {
         let slot = self.of(server)?;
-        self.places[slot].exists = false;
-        self.give_back(self.places[slot].subnet as usize, 1);
+        self.slots[slot].exists = false;
+        self.give_back(self.slots[slot].subnet as usize, 1);
         Some(slot)
     }
 
@@ -202,26 +202,26 @@ impl Interfaces {
 
     /// Returns the slot of a server's interface.
     pub fn of(&self, server: ApiServerId) -> Option<usize> {
-        self.places.iter().position(|interface| interface.exists && interface.server == server)
+        self.slots.iter().position(|interface| interface.exists && interface.server == server)
     }
 
     /// Returns the interface in a slot.
     pub fn at(&self, slot: usize) -> &Interface {
-        &self.places[slot]
+        &self.slots[slot]
     }
 
     /// Returns the interface in a slot for modification.
     pub fn at_mut(&mut self, slot: usize) -> &mut Interface {
-        &mut self.places[slot]
+        &mut self.slots[slot]
     }
 
     /// Returns the number of slots used so far.
     pub fn count(&self) -> usize {
-        self.places.len()
+        self.slots.len()
     }
 
     /// Returns every slot with its interface, including deleted ones.
     pub fn all(&self) -> impl Iterator<Item = (usize, &Interface)> {
-        self.places.iter().enumerate()
+        self.slots.iter().enumerate()
     }
 }

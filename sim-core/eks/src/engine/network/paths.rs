@@ -2,16 +2,16 @@
 //!
 //! The same checks decide real connections, so `ekssim paths` shows what requests experience.
 
-use crate::engine::network::dns::{Address, Addressed, Addresses};
-use crate::engine::network::path_failure::Breach;
+use crate::engine::network::dns::{Address, AddressOwner, Addresses};
+use crate::engine::network::path_failure::PathFailure;
 use crate::engine::network::view::NetworkView;
-use crate::engine::network::vpc::{DnsView, SiteAt, SiteId, Target, Ways};
+use crate::engine::network::vpc::{DnsView, SiteAccess, SiteAt, SiteId, Target};
 use crate::engine::network::zones::Origin;
 use crate::fault;
 use crate::ids::ApiServerId;
 use crate::plan::{AwsService, Family, Network, ZoneId};
-use crate::record::trace::{Closure, Hop, NO_NAMES, Trace};
-use crate::record::{Flow, InterfaceRecord, NetworkMoment, NodesAt, Path, WayRecord};
+use crate::record::trace::{BlockReason, Hop, NO_NAMES, Trace};
+use crate::record::{EndpointPath, Flow, InterfaceRecord, NetworkMoment, NodesAt, Path};
 use sim_kernel::{SimDuration, SimTime};
 
 /// The port used to check pod-to-pod connectivity, since every pod needs DNS.
@@ -21,7 +21,7 @@ const DNS_PORT: u16 = 53;
 const MAX_NODE_SITES: usize = 24;
 
 impl NetworkView<'_> {
-    pub(crate) fn client_paths(&self, site: SiteId) -> Vec<Path> {
+    pub(super) fn client_paths(&self, site: SiteId) -> Vec<Path> {
         let mut paths = self.host_paths_to_endpoint(site);
         paths.push(self.path_to_aws(site, AwsService::Eks));
         paths
@@ -60,7 +60,7 @@ impl NetworkView<'_> {
         current.into_iter().chain(stale.iter().copied().map(stale_path)).collect()
     }
 
-    pub(crate) fn node_paths(&self, site: SiteId) -> Vec<Path> {
+    pub(super) fn node_paths(&self, site: SiteId) -> Vec<Path> {
         let mut paths = vec![
             self.path_to_name(site, "API endpoint (kubelet, kube-proxy)"),
             self.path_to_service(site),
@@ -83,7 +83,7 @@ impl NetworkView<'_> {
     }
 
     /// Returns the path that results from resolving the endpoint's DNS name.
-    pub(crate) fn path_to_name(&self, site: SiteId, to: &str) -> Path {
+    fn path_to_name(&self, site: SiteId, to: &str) -> Path {
         let view = self.vpc.view(site);
         let addresses = self.network.dns.published(view);
         if addresses.is_empty() {
@@ -92,28 +92,28 @@ impl NetworkView<'_> {
                 _ => "it has no DNS records".to_owned(),
             };
             let trace = self.vpc.trace(site, Target::Interface);
-            let trace = Trace { closed: Some(Closure::NoAddress { why }), ..trace };
+            let trace = Trace { closed: Some(BlockReason::NoAddress { why }), ..trace };
             return self.path(Flow::Endpoint, site, to, trace, None);
         }
         self.path_to_addresses(Flow::Endpoint, site, to, addresses)
     }
 
     /// Returns the path from a pod to the `kubernetes` Service.
-    pub(crate) fn path_to_service(&self, site: SiteId) -> Path {
+    fn path_to_service(&self, site: SiteId) -> Path {
         let from = pods(&self.vpc.site(site).name);
         let to = format!("kubernetes Service, {}:443", self.vpc.network().kubernetes_service());
         let path = self.path_to_addresses(Flow::Service, site, &to, self.network.interfaces.endpoints());
         Path { from, ..path }
     }
 
-    pub(crate) fn path_to_addresses(&self, flow: Flow, site: SiteId, to: &str, addresses: Addresses) -> Path {
+    fn path_to_addresses(&self, flow: Flow, site: SiteId, to: &str, addresses: Addresses) -> Path {
         let origin = self.sample_origin(site);
         let open: Vec<Address> = addresses.iter().filter(|address| self.can_connect(origin, *address)).collect();
         let shown = open.first().copied().or_else(|| addresses.nth(0));
         let Some(address) = shown else {
             let trace = self.vpc.trace(site, Target::Interface);
             let why = "it has no endpoints".to_owned();
-            let trace = Trace { closed: Some(Closure::NoAddress { why }), ..trace };
+            let trace = Trace { closed: Some(BlockReason::NoAddress { why }), ..trace };
             return self.path(flow, site, to, trace, None);
         };
         let mut trace = self.trace_to(origin, address);
@@ -130,8 +130,8 @@ impl NetworkView<'_> {
     /// Traces the routes and rules to an address, and appends the hops behind it.
     pub(crate) fn trace_to(&self, origin: Origin, address: Address) -> Trace {
         let target = match address.of() {
-            Addressed::Balancer(_) => Target::PublicEndpoint,
-            Addressed::Interface(_) => Target::Interface,
+            AddressOwner::Balancer(_) => Target::PublicEndpoint,
+            AddressOwner::Interface(_) => Target::Interface,
         };
         let mut trace = self.vpc.trace(origin.site, target);
         let zone = self.network.zone_of_address(address);
@@ -139,7 +139,7 @@ impl NetworkView<'_> {
             trace.hops.last_mut().filter(|hop| hop.name.contains("interface") || hop.name.contains("NLB"))
         {
             last.zone = Some(zone);
-            if let Addressed::Interface(slot) = address.of() {
+            if let AddressOwner::Interface(slot) = address.of() {
                 last.address = self.interface_address(slot, trace.family);
             }
         }
@@ -151,40 +151,40 @@ impl NetworkView<'_> {
     }
 
     /// Returns an interface's address in an IP family. In an IPv6 cluster it has one of each.
-    pub(crate) fn interface_address(&self, slot: usize, family: Family) -> String {
+    fn interface_address(&self, slot: usize, family: Family) -> String {
         let interface = self.network.interfaces.at(slot);
         self.vpc.network().address_in(usize::from(interface.subnet), interface.address, family).to_string()
     }
 
-    pub(crate) fn failed_hop(&self, origin: Origin, address: Address) -> Closure {
+    fn failed_hop(&self, origin: Origin, address: Address) -> BlockReason {
         let targets = self.targets(address);
         let failure = targets.iter().find_map(|server| self.path_failure(origin, address, *server));
         let zone = |zone| self.model.zone_name(zone);
         let what = match (failure, targets.first()) {
-            (Some(Breach::Host), _) => "the node's network".to_owned(),
-            (Some(Breach::Nat(nat)), _) => format!("the NAT gateway in {}", zone(self.vpc.zone_of_nat(nat))),
-            (Some(Breach::Zone(failed_zone)), _) => format!("zone {}", zone(failed_zone)),
-            (Some(Breach::Interface(slot)), _) => {
+            (Some(PathFailure::Host), _) => "the node's network".to_owned(),
+            (Some(PathFailure::Nat(nat)), _) => format!("the NAT gateway in {}", zone(self.vpc.zone_of_nat(nat))),
+            (Some(PathFailure::Zone(failed_zone)), _) => format!("zone {}", zone(failed_zone)),
+            (Some(PathFailure::Interface(slot)), _) => {
                 format!("the EKS network interface in {}", zone(self.network.interfaces.at(slot).zone))
             }
-            (Some(Breach::Cut((_, cut))), _) => format!("the network to {}", zone(cut)),
-            (Some(Breach::Server(server)), _) | (None, Some(&server)) => {
+            (Some(PathFailure::Cut((_, cut))), _) => format!("the network to {}", zone(cut)),
+            (Some(PathFailure::Server(server)), _) | (None, Some(&server)) => {
                 format!("the API server in {}", zone(self.api.servers[server.index()].zone))
             }
             (None, None) => format!("zone {}", zone(self.network.zone_of_address(address))),
         };
-        Closure::Dead { what }
+        BlockReason::Dead { what }
     }
 
     /// Explains why a connection timed out although routes and security rules allow it.
     pub(crate) fn timeout_message(&self, origin: Origin, address: Address) -> String {
         let server = self.targets(address).first().copied();
         match server.and_then(|server| self.path_failure(origin, address, server)) {
-            Some(Breach::Nat(nat)) => {
+            Some(PathFailure::Nat(nat)) => {
                 let zone = self.model.zone_name(self.vpc.zone_of_nat(nat));
                 format!("connection to the API server times out: the NAT gateway in {zone} is down")
             }
-            Some(Breach::Cut(_) | Breach::Host) => {
+            Some(PathFailure::Cut(_) | PathFailure::Host) => {
                 format!("connection to {} times out: the network is partitioned", self.describe_address(address))
             }
             None if server.is_some() => {
@@ -206,7 +206,7 @@ impl NetworkView<'_> {
         format!("connection from {} to the API server times out{why}", self.vpc.site(site).name)
     }
 
-    pub(crate) fn path_to_aws(&self, site: SiteId, service: AwsService) -> Path {
+    pub(super) fn path_to_aws(&self, site: SiteId, service: AwsService) -> Path {
         let mut trace = self.vpc.trace(site, Target::Service(service));
         if trace.decided_by.is_empty() {
             trace.decided_by = "its own internet access".to_owned();
@@ -218,7 +218,7 @@ impl NetworkView<'_> {
                 Some(nat) => format!("the NAT gateway in {}", self.model.zone_name(self.vpc.zone_of_nat(nat))),
                 None => format!("egress from {}", self.model.zone_name(zone)),
             };
-            trace.closed = Some(Closure::Dead { what });
+            trace.closed = Some(BlockReason::Dead { what });
         }
         if let Some(fault) =
             self.outage_of(service).filter(|_| trace.closed.is_none() && self.vpc.zone_of(site).is_some())
@@ -227,7 +227,7 @@ impl NetworkView<'_> {
                 fault::Target::UpstreamDns => "the VPC resolver".to_owned(),
                 _ => format!("AWS {}", service.name()),
             };
-            trace.closed = Some(Closure::Dead { what });
+            trace.closed = Some(BlockReason::Dead { what });
         }
         self.path(Flow::Aws, site, &format!("AWS {}", service.name()), trace, None)
     }
@@ -245,12 +245,12 @@ impl NetworkView<'_> {
         let answers = self.stale_dns_records(site);
         let published = self.network.dns.published(self.vpc.view(site));
         let addresses = answers.into_iter().min().flatten().unwrap_or(published);
-        addresses.nth(0).is_some_and(|address| matches!(address.of(), Addressed::Interface(_)))
+        addresses.nth(0).is_some_and(|address| matches!(address.of(), AddressOwner::Interface(_)))
     }
 
     /// Returns the paths from a site's pods to pods on other nodes: one summary if all are open, or else the blocked
     /// ones.
-    pub(crate) fn paths_to_other_nodes(&self, from: SiteId) -> Option<Vec<Path>> {
+    pub(super) fn paths_to_other_nodes(&self, from: SiteId) -> Option<Vec<Path>> {
         const MOST: usize = 4;
         let others: Vec<SiteId> = self.node_sites().filter(|site| *site != from).collect();
         let is_closed = |site: &SiteId| self.vpc.trace(from, Target::Host(*site, DNS_PORT)).closed.is_some();
@@ -270,7 +270,7 @@ impl NetworkView<'_> {
         Some(vec![Path { to: format!("pods on other nodes: DNS, port {DNS_PORT}"), way: hops, ..path }])
     }
 
-    pub(crate) fn paths_from_bastions(&self) -> Vec<Path> {
+    pub(super) fn paths_from_bastions(&self) -> Vec<Path> {
         let bastions = self.vpc.sites().filter(|(site, _)| *site >= self.vpc.client(0));
         let inside = bastions.filter(|(_, at)| !matches!(at.at, SiteAt::Internet(_)));
         let ssh = |(from, to)| self.host_path(Flow::Ssh, from, to, Network::SSH_PORT, "ssh");
@@ -278,7 +278,7 @@ impl NetworkView<'_> {
     }
 
     /// Returns the path from one site, or from the API servers' interfaces, to a port on the hosts of another site.
-    pub(crate) fn host_path(&self, flow: Flow, from: SiteId, to: SiteId, port: u16, what: &str) -> Path {
+    pub(super) fn host_path(&self, flow: Flow, from: SiteId, to: SiteId, port: u16, what: &str) -> Path {
         let mut trace = self.vpc.trace(from, Target::Host(to, port));
         let is_from_servers = from == SiteId::CONTROL_PLANE;
         let slots: Vec<usize> = (0..self.api.servers.len() as u16)
@@ -298,29 +298,29 @@ impl NetworkView<'_> {
         Path { nodes: self.nodes_at(to), addresses, ..path }
     }
 
-    pub(crate) fn zone_outage_at(&self, site: SiteId) -> Option<Closure> {
+    fn zone_outage_at(&self, site: SiteId) -> Option<BlockReason> {
         let failed_zone = self.vpc.zone_of(site).filter(|zone| !self.zones.has_power(*zone))?;
-        Some(Closure::Dead { what: format!("zone {}", self.model.zone_name(failed_zone)) })
+        Some(BlockReason::Dead { what: format!("zone {}", self.model.zone_name(failed_zone)) })
     }
 
-    pub(crate) fn no_interface_to(&self, site: SiteId) -> Closure {
+    fn no_interface_to(&self, site: SiteId) -> BlockReason {
         let zone = self.vpc.zone_of(site).map(|zone| self.model.zone_name(zone)).unwrap_or_default();
-        Closure::Dead { what: format!("every EKS network interface with a path to {zone}") }
+        BlockReason::Dead { what: format!("every EKS network interface with a path to {zone}") }
     }
 
-    pub(crate) fn partition_between(&self, from: SiteId, to: SiteId) -> Option<Closure> {
+    fn partition_between(&self, from: SiteId, to: SiteId) -> Option<BlockReason> {
         let (from, to) = (self.vpc.zone_of(from)?, self.vpc.zone_of(to)?);
         let what = format!("the network between {} and {}", self.model.zone_name(from), self.model.zone_name(to));
-        (!self.zones.reaches(from, to)).then_some(Closure::Dead { what })
+        (!self.zones.reaches(from, to)).then_some(BlockReason::Dead { what })
     }
 
     /// Returns the node group and zone of a site, if it contains nodes.
-    pub(crate) fn nodes_at(&self, site: SiteId) -> Option<NodesAt> {
+    pub(super) fn nodes_at(&self, site: SiteId) -> Option<NodesAt> {
         let zone = self.vpc.zone_of(site).filter(|_| self.node_sites().any(|known| known == site))?;
         Some(NodesAt { group: self.vpc.group_of(self.model, site)?.to_owned(), zone })
     }
 
-    pub(crate) fn path(&self, flow: Flow, from: SiteId, to: &str, trace: Trace, time: Option<f64>) -> Path {
+    fn path(&self, flow: Flow, from: SiteId, to: &str, trace: Trace, time: Option<f64>) -> Path {
         let trace = Trace { closed: self.zone_outage_at(from).or(trace.closed), ..trace };
         Path {
             flow,
@@ -331,26 +331,26 @@ impl NetworkView<'_> {
             open: trace.closed.is_none(),
             addresses: None,
             decided_by: trace.closed.as_ref().map_or(trace.decided_by, ToString::to_string),
-            opened_by: trace.closed.as_ref().map(Closure::remedy).unwrap_or_default(),
+            opened_by: trace.closed.as_ref().map(BlockReason::remedy).unwrap_or_default(),
             way: trace.hops,
             round_trip_s: time,
         }
     }
 
     /// Returns the mean round trip in seconds to an API server behind an address, without impairments or queueing.
-    pub(crate) fn round_trip(&self, origin: Origin, address: Address) -> Option<f64> {
+    fn round_trip(&self, origin: Origin, address: Address) -> Option<f64> {
         let server = *self.targets(address).first()?;
         let delay: SimDuration = self.legs(origin, address, server).iter().map(|leg| self.zones.mean_of(*leg)).sum();
         let balancer = match address.of() {
-            Addressed::Balancer(_) => self.model.parameters.nlb.added_latency.mean(),
-            Addressed::Interface(_) => 0.0,
+            AddressOwner::Balancer(_) => self.model.parameters.nlb.added_latency.mean(),
+            AddressOwner::Interface(_) => 0.0,
         };
         Some(2.0 * (delay.as_secs_f64() + balancer))
     }
 
-    pub(crate) fn client_path_records(&self) -> Vec<WayRecord> {
+    pub(super) fn client_path_records(&self) -> Vec<EndpointPath> {
         let kinds = 0..self.model.clients.len();
-        kinds.map(|kind| WayRecord::of(&self.host_paths_to_endpoint(self.vpc.client(kind))[0])).collect()
+        kinds.map(|kind| EndpointPath::of(&self.host_paths_to_endpoint(self.vpc.client(kind))[0])).collect()
     }
 
     /// Returns the indices of the clients that use the private endpoint.
@@ -358,7 +358,7 @@ impl NetworkView<'_> {
         (0..self.model.clients.len()).filter(|kind| self.uses_private_endpoint(self.vpc.client(*kind))).collect()
     }
 
-    pub(crate) fn snapshot(&self, at: SimTime, called: &str) -> NetworkMoment {
+    pub(super) fn snapshot(&self, at: SimTime, called: &str) -> NetworkMoment {
         let network = self.vpc.network();
         let zones = (0..self.model.cluster.zones.len() as u8).map(ZoneId);
         let interfaces = self.network.interfaces.all().map(|(slot, interface)| InterfaceRecord {
@@ -388,11 +388,11 @@ impl NetworkView<'_> {
     }
 
     /// Returns the paths of all clients, and of one node site per distinct subnet and access.
-    pub(crate) fn distinct_paths(&self) -> Vec<Path> {
-        let mut distinct: Vec<(SiteId, Ways)> = Vec::new();
+    fn distinct_paths(&self) -> Vec<Path> {
+        let mut distinct: Vec<(SiteId, SiteAccess)> = Vec::new();
         for site in self.node_sites() {
             let access = self.vpc.ways(site);
-            let is_known = |(other, known): &(SiteId, Ways)| {
+            let is_known = |(other, known): &(SiteId, SiteAccess)| {
                 self.vpc.subnet_of(*other) == self.vpc.subnet_of(site) && *known == access
             };
             if !distinct.iter().any(is_known) && distinct.len() < MAX_NODE_SITES {
@@ -404,11 +404,11 @@ impl NetworkView<'_> {
     }
 }
 
-impl WayRecord {
+impl EndpointPath {
     fn of(path: &Path) -> Self {
         let hops: Vec<&str> = path.way.iter().skip(1).map(|hop| hop.name.as_str()).collect();
         let text = if path.open { hops.join(" → ") } else { path.decided_by.clone() };
-        WayRecord { open: path.open, text, opened_by: path.opened_by.clone(), round_trip_s: path.round_trip_s }
+        EndpointPath { open: path.open, text, opened_by: path.opened_by.clone(), round_trip_s: path.round_trip_s }
     }
 }
 

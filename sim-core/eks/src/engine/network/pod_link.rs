@@ -17,12 +17,12 @@ pub(crate) struct PodLink {
 
 impl PodLink {
     /// Returns the link with an additional delay.
-    pub fn slower(self, by: SimDuration) -> Self {
+    pub fn with_delay(self, by: SimDuration) -> Self {
         PodLink { delay: self.delay + by, ..self }
     }
 
     /// Returns the link with an additional, independent loss.
-    pub fn losing(self, fraction: f64) -> Self {
+    pub fn with_loss(self, fraction: f64) -> Self {
         PodLink { loss: 1.0 - (1.0 - self.loss) * (1.0 - fraction), ..self }
     }
 

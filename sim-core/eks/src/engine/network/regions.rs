@@ -46,7 +46,7 @@ static MEASURED: &[Region] = &[
 pub struct Distances {
     region: Option<usize>,
     /// The physical zone of each zone of the run. Indices beyond the measured zones have no data.
-    places: Vec<usize>,
+    physical_zones: Vec<usize>,
 }
 
 impl Distances {
@@ -59,18 +59,19 @@ impl Distances {
         for last in (1..physical_zones.len()).rev() {
             physical_zones.swap(last, draw.below(last as u64 + 1) as usize);
         }
-        Distances { region, places: physical_zones }
+        Distances { region, physical_zones }
     }
 
     /// Returns distances without any measurement.
     pub fn unknown() -> Self {
-        Distances { region: None, places: Vec::new() }
+        Distances { region: None, physical_zones: Vec::new() }
     }
 
     /// Returns the measured round trip between two zones in seconds, if there is one.
     pub fn round_trip_s(&self, a: usize, b: usize) -> Option<f64> {
         let region = &MEASURED[self.region?];
-        let (low, high) = (self.places[a].min(self.places[b]), self.places[a].max(self.places[b]));
+        let (low, high) =
+            (self.physical_zones[a].min(self.physical_zones[b]), self.physical_zones[a].max(self.physical_zones[b]));
         if low == high || high >= region.zones {
             return None;
         }

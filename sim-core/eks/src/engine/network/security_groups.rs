@@ -8,7 +8,7 @@ use ipnet::IpNet;
 
 /// The source or destination of a connection.
 #[derive(Clone, Copy, Debug)]
-pub struct End<'a> {
+pub struct FlowEnd<'a> {
     /// The address of a single host, or the ranges of subnets whose hosts are all included.
     pub ranges: &'a [IpNet],
     /// The security groups. Hosts outside the VPC have none and are not filtered.
@@ -17,7 +17,7 @@ pub struct End<'a> {
 
 /// The rule that allows a connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Passed {
+pub struct MatchedRule {
     /// The security group that contains the rule.
     pub group: usize,
     /// The rule.
@@ -25,34 +25,34 @@ pub struct Passed {
 }
 
 /// Returns the inbound rule of `to` that allows a connection from `from` to `port`.
-pub fn inbound(network: &Network, from: End<'_>, to: End<'_>, port: u16) -> Option<Passed> {
-    first(network, to.groups, from, port, |group| &network.security_groups[group].inbound)
+pub fn inbound(network: &Network, from: FlowEnd<'_>, to: FlowEnd<'_>, port: u16) -> Option<MatchedRule> {
+    matching_rule(network, to.groups, from, port, |group| &network.security_groups[group].inbound)
 }
 
 /// Returns the outbound rule of `from` that allows a connection to `port` on `to`.
-pub fn outbound(network: &Network, from: End<'_>, to: End<'_>, port: u16) -> Option<Passed> {
-    first(network, from.groups, to, port, |group| &network.security_groups[group].outbound)
+pub fn outbound(network: &Network, from: FlowEnd<'_>, to: FlowEnd<'_>, port: u16) -> Option<MatchedRule> {
+    matching_rule(network, from.groups, to, port, |group| &network.security_groups[group].outbound)
 }
 
 /// Returns the rule that allows the other end's first range, provided that some rule allows each of its ranges.
-fn first<'n>(
+fn matching_rule<'n>(
     network: &'n Network,
     groups: &[usize],
-    other: End<'_>,
+    other: FlowEnd<'_>,
     port: u16,
     rules: impl Fn(usize) -> &'n [Rule],
-) -> Option<Passed> {
+) -> Option<MatchedRule> {
     debug_assert!(groups.iter().all(|group| *group < network.security_groups.len()), "a plan names groups that exist");
     let passed = |range: &IpNet| {
         let mut all = groups.iter().flat_map(|group| rules(*group).iter().map(move |rule| (*group, rule)));
-        all.find(|(_, rule)| rule.has_port(port) && speaks_of(&rule.peer, range, other.groups))
+        all.find(|(_, rule)| rule.has_port(port) && covers(&rule.peer, range, other.groups))
     };
     let found = other.ranges.iter().map(passed).collect::<Option<Vec<_>>>()?;
-    found.first().map(|(group, rule)| Passed { group: *group, rule: (*rule).clone() })
+    found.first().map(|(group, rule)| MatchedRule { group: *group, rule: (*rule).clone() })
 }
 
 /// Returns whether a rule's peer covers a whole range or is one of `groups`.
-fn speaks_of(peer: &Peer, range: &IpNet, groups: &[usize]) -> bool {
+fn covers(peer: &Peer, range: &IpNet, groups: &[usize]) -> bool {
     match peer {
         Peer::Cidr(cidr) => cidr.contains(range),
         Peer::Group(group) => groups.contains(group),
@@ -69,8 +69,8 @@ mod tests {
         Network::new(&zones, &VpcLayout::default())
     }
 
-    fn at(range: &str, groups: &'static [usize]) -> End<'static> {
-        End { ranges: Box::leak(Box::new([range.parse().expect("a range")])), groups }
+    fn at(range: &str, groups: &'static [usize]) -> FlowEnd<'static> {
+        FlowEnd { ranges: Box::leak(Box::new([range.parse().expect("a range")])), groups }
     }
 
     const INTERFACES: &[usize] = &[Network::CLUSTER_GROUP, Network::CONTROL_PLANE_GROUP];
@@ -100,7 +100,7 @@ mod tests {
     fn self_managed_nodes_have_the_rules_of_their_stack() {
         let mut network = network();
         let groups = network.groups_of_nodes("old", false, false);
-        let node = End { ranges: &["192.168.32.0/19".parse().expect("a range")], groups: &groups };
+        let node = FlowEnd { ranges: &["192.168.32.0/19".parse().expect("a range")], groups: &groups };
         let interface = at("192.168.0.10/32", INTERFACES);
         assert!(inbound(&network, node, interface, 443).is_some());
         assert!(inbound(&network, interface, node, 10250).is_some());
@@ -111,14 +111,14 @@ mod tests {
     fn several_rules_can_jointly_cover_all_source_ranges() {
         let mut network = network();
         let ranges = ["192.168.0.0/19", "192.168.160.0/19"].map(|range| range.parse().expect("a range"));
-        let interfaces = End { ranges: &ranges, groups: &[] };
+        let interfaces = FlowEnd { ranges: &ranges, groups: &[] };
         let group = network.add_group("hosts".to_owned(), Vec::new());
         let allow = |network: &mut Network, range: &str| {
             let peer = Peer::Cidr(range.parse().expect("a range"));
             network.security_groups[group].inbound.push(Rule::port(443, peer));
         };
         allow(&mut network, "192.168.0.0/17");
-        let host = End { ranges: &[], groups: &[group] };
+        let host = FlowEnd { ranges: &[], groups: &[group] };
         assert!(inbound(&network, interfaces, host, 443).is_none(), "half of them");
         allow(&mut network, "192.168.128.0/17");
         assert!(inbound(&network, interfaces, host, 443).is_some());

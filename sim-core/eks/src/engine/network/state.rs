@@ -5,7 +5,7 @@ use crate::engine::clients::external::External;
 use crate::engine::ec2::api::Ec2Api;
 use crate::engine::kubelet::registry::Registries;
 use crate::engine::network::coredns::CoreDns;
-use crate::engine::network::dns::{Address, Addressed, Addresses, Dns};
+use crate::engine::network::dns::{Address, AddressOwner, Addresses, Dns};
 use crate::engine::network::interfaces::Interfaces;
 use crate::engine::network::regions::Distances;
 use crate::engine::network::vpc::{DnsView, SiteId, Vpc};
@@ -31,13 +31,13 @@ pub(crate) struct Network {
     /// The EC2 API rate limits of the nodes' account.
     pub ec2: Ec2Api,
     /// The VPC CNI's settings, by offering.
-    pub pool_settings: Vec<PoolSettings>,
+    pub(super) pool_settings: Vec<PoolSettings>,
     /// The cause of failed address allocations, by subnet.
-    pub address_stories: Vec<Cause>,
+    pub(super) allocation_causes: Vec<Cause>,
     /// The timeline event of the last VPC change, which blocked connections give as their cause.
-    pub vpc_story: Cause,
+    pub vpc_change_cause: Cause,
     /// The timeline events that reported a site as unable to reach the endpoint.
-    pub site_stories: Vec<(SiteId, Cause)>,
+    pub(super) blocked_site_causes: Vec<(SiteId, Cause)>,
 }
 
 impl Network {
@@ -60,37 +60,37 @@ impl Network {
             registries: Registries::new(&registry_limits(plan)),
             ec2: Ec2Api::new(parameters.vpc_cni.ec2_rate, parameters.vpc_cni.ec2_burst),
             pool_settings: pool_settings(plan),
-            address_stories: vec![None; plan.cluster.network.subnets.len()],
-            vpc_story: None,
-            site_stories: Vec::new(),
+            allocation_causes: vec![None; plan.cluster.network.subnets.len()],
+            vpc_change_cause: None,
+            blocked_site_causes: Vec::new(),
         }
     }
 
     /// Returns the zone of the load balancer node or interface that has an address.
     pub(crate) fn zone_of_address(&self, address: Address) -> ZoneId {
         match address.of() {
-            Addressed::Balancer(zone) => zone,
-            Addressed::Interface(slot) => self.interfaces.at(slot).zone,
+            AddressOwner::Balancer(zone) => zone,
+            AddressOwner::Interface(slot) => self.interfaces.at(slot).zone,
         }
     }
 
     /// Returns the event that last reported a site as blocked, or else the last VPC change.
     pub(crate) fn blocked_cause(&self, site: SiteId) -> Cause {
         let reported =
-            self.site_stories.iter().rev().find(|(blocked, _)| *blocked == site).and_then(|(_, cause)| *cause);
-        reported.or(self.vpc_story)
+            self.blocked_site_causes.iter().rev().find(|(blocked, _)| *blocked == site).and_then(|(_, cause)| *cause);
+        reported.or(self.vpc_change_cause)
     }
 
     /// Returns the legs from a client to an API server in zone `to`: through the load balancer, and a NAT gateway if
     /// the client's route has one, or through a network interface in the VPC.
     #[inline]
-    pub(crate) fn legs(&self, vpc: &Vpc, origin: Origin, through: Address, to: ZoneId) -> Legs {
+    pub(super) fn legs(&self, vpc: &Vpc, origin: Origin, through: Address, to: ZoneId) -> Legs {
         match through.of() {
-            Addressed::Balancer(zone) => match vpc.ways(origin.site).public_nat {
+            AddressOwner::Balancer(zone) => match vpc.ways(origin.site).public_nat {
                 Some(nat) => Legs::over(origin.place, &[vpc.zone_of_nat(nat), zone, to]),
                 None => Legs::over(origin.place, &[zone, to]),
             },
-            Addressed::Interface(slot) => {
+            AddressOwner::Interface(slot) => {
                 let zone = self.interfaces.at(slot).zone;
                 let zones = [zone, to];
                 Legs::over(origin.place, if zone == to { &zones[..1] } else { &zones })

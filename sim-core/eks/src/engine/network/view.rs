@@ -3,8 +3,8 @@
 use crate::engine::api_server::state::Api;
 use crate::engine::clients::external::External;
 use crate::engine::faults::state::{ActiveFault, Faults};
-use crate::engine::network::dns::{Address, Addressed};
-use crate::engine::network::path_failure::Breach;
+use crate::engine::network::dns::{Address, AddressOwner};
+use crate::engine::network::path_failure::PathFailure;
 use crate::engine::network::state::Network;
 use crate::engine::network::vpc::{SiteId, Target, Vpc};
 use crate::engine::network::zones::{Legs, Origin, Place, Zones};
@@ -21,8 +21,8 @@ pub(crate) struct NetworkView<'a> {
     pub vpc: &'a Vpc,
     pub network: &'a Network,
     pub api: &'a Api,
-    pub externals: &'a [External],
-    pub faults: &'a Faults,
+    pub(super) externals: &'a [External],
+    pub(super) faults: &'a Faults,
 }
 
 impl<'a> NetworkView<'a> {
@@ -39,27 +39,28 @@ impl<'a> NetworkView<'a> {
     }
 
     /// Returns the first failure on the path between a client and an API server's instance.
-    pub(crate) fn path_failure(&self, origin: Origin, through: Address, server: ApiServerId) -> Option<Breach> {
+    pub(super) fn path_failure(&self, origin: Origin, through: Address, server: ApiServerId) -> Option<PathFailure> {
         let at_address = match through.of() {
-            Addressed::Balancer(zone) => {
-                let nat = self.vpc.ways(origin.site).public_nat.filter(|nat| !self.is_nat_up(*nat)).map(Breach::Nat);
-                nat.or((!self.zones.has_power(zone)).then_some(Breach::Zone(zone)))
+            AddressOwner::Balancer(zone) => {
+                let nat =
+                    self.vpc.ways(origin.site).public_nat.filter(|nat| !self.is_nat_up(*nat)).map(PathFailure::Nat);
+                nat.or((!self.zones.has_power(zone)).then_some(PathFailure::Zone(zone)))
             }
-            Addressed::Interface(slot) => (!self.is_interface_up(slot)).then_some(Breach::Interface(slot)),
+            AddressOwner::Interface(slot) => (!self.is_interface_up(slot)).then_some(PathFailure::Interface(slot)),
         };
-        let server_down = || self.api.servers[server.index()].is_silent().then_some(Breach::Server(server));
+        let server_down = || self.api.servers[server.index()].is_silent().then_some(PathFailure::Server(server));
         let partition = || {
             let legs = self.legs(origin, through, server);
-            legs.iter().find(|leg| !self.zones.passes(**leg)).copied().map(Breach::Cut)
+            legs.iter().find(|leg| !self.zones.passes(**leg)).copied().map(PathFailure::Cut)
         };
-        origin.is_isolated.then_some(Breach::Host).or(at_address).or_else(server_down).or_else(partition)
+        origin.is_isolated.then_some(PathFailure::Host).or(at_address).or_else(server_down).or_else(partition)
     }
 
     /// Returns whether packets pass between a client and an endpoint address.
     pub(crate) fn can_reach_address(&self, origin: Origin, through: Address) -> bool {
         let nat = match through.of() {
-            Addressed::Balancer(_) => self.vpc.ways(origin.site).public_nat,
-            Addressed::Interface(_) => None,
+            AddressOwner::Balancer(_) => self.vpc.ways(origin.site).public_nat,
+            AddressOwner::Interface(_) => None,
         };
         let zone = self.network.zone_of_address(through);
         match nat {
@@ -74,7 +75,7 @@ impl<'a> NetworkView<'a> {
     }
 
     /// Returns whether a new connection to an address would succeed.
-    pub(crate) fn can_connect(&self, origin: Origin, address: Address) -> bool {
+    pub(super) fn can_connect(&self, origin: Origin, address: Address) -> bool {
         self.vpc.admits(origin.site, address)
             && self
                 .targets(address)
@@ -92,16 +93,16 @@ impl<'a> NetworkView<'a> {
     /// Returns the API servers to which new connections to an address may be sent.
     pub(crate) fn targets(&self, address: Address) -> Vec<ApiServerId> {
         match address.of() {
-            Addressed::Balancer(zone) => self.api.nlb.choices(zone).collect(),
-            Addressed::Interface(_) if self.model.parameters.endpoint.behind_balancer => {
+            AddressOwner::Balancer(zone) => self.api.nlb.choices(zone).collect(),
+            AddressOwner::Interface(_) if self.model.parameters.endpoint.behind_balancer => {
                 self.api.nlb.choices_anywhere()
             }
-            Addressed::Interface(slot) => vec![self.network.interfaces.at(slot).server],
+            AddressOwner::Interface(slot) => vec![self.network.interfaces.at(slot).server],
         }
     }
 
     /// Returns a representative host of a site: one in its zone, or its first external client.
-    pub(crate) fn sample_origin(&self, site: SiteId) -> Origin {
+    pub(super) fn sample_origin(&self, site: SiteId) -> Origin {
         let client = || self.externals.iter().position(|external| external.origin.site == site);
         let slot = match self.vpc.zone_of(site) {
             Some(zone) => Place::Zone(zone),
@@ -118,7 +119,7 @@ impl<'a> NetworkView<'a> {
             && self.zones.has_power(interface.zone)
     }
 
-    pub(crate) fn is_interface_serving(&self, slot: usize) -> bool {
+    pub(super) fn is_interface_serving(&self, slot: usize) -> bool {
         let server = &self.api.servers[self.network.interfaces.at(slot).server.index()];
         self.is_interface_up(slot) && server.is_ready()
     }
@@ -143,7 +144,7 @@ impl<'a> NetworkView<'a> {
     }
 
     /// Returns the gateway that should serve a zone. A failed zone sends no traffic and keeps its gateway.
-    pub(crate) fn desired_nat(&self, nat: u8) -> u8 {
+    pub(super) fn desired_nat(&self, nat: u8) -> u8 {
         match self.zones.has_power(self.vpc.zone_of_nat(nat)) {
             true => self.vpc.wanted_nat(nat, |nat| self.is_nat_up(nat)),
             false => self.vpc.serving_nat(nat),
@@ -151,18 +152,18 @@ impl<'a> NetworkView<'a> {
     }
 
     /// Returns whether a NAT gateway is down, or is in a partitioned zone other than the site's.
-    pub(crate) fn is_nat_unreachable(&self, site: SiteId, nat: u8) -> bool {
+    fn is_nat_unreachable(&self, site: SiteId, nat: u8) -> bool {
         let zone = self.vpc.zone_of_nat(nat);
         // If only two zones exist, a partition isolates both, and only the fault says which one failed.
         let is_faulted =
-            |site_zone: ZoneId| !self.zones.is_isolated(site_zone) || self.faults.stories[zone.index()].is_some();
+            |site_zone: ZoneId| !self.zones.is_isolated(site_zone) || self.faults.zone_causes[zone.index()].is_some();
         let is_cut_off = |site_zone: ZoneId| site_zone != zone && self.zones.is_isolated(zone) && is_faulted(site_zone);
         !self.is_nat_up(nat) || self.vpc.zone_of(site).is_some_and(is_cut_off)
     }
 
     /// Returns the zone of the failed NAT gateway that blocks a client from an endpoint address, if any.
     pub(crate) fn failed_nat_to(&self, origin: Origin, address: Address) -> Option<ZoneId> {
-        let is_public = matches!(address.of(), Addressed::Balancer(_)) && !origin.is_isolated;
+        let is_public = matches!(address.of(), AddressOwner::Balancer(_)) && !origin.is_isolated;
         let nat =
             self.vpc.ways(origin.site).public_nat.filter(|_| is_public && self.vpc.admits(origin.site, address))?;
         self.is_nat_unreachable(origin.site, nat).then(|| self.vpc.zone_of_nat(nat))
@@ -189,10 +190,10 @@ impl<'a> NetworkView<'a> {
     }
 
     /// Describes an address for the timeline.
-    pub(crate) fn describe_address(&self, address: Address) -> String {
+    pub(super) fn describe_address(&self, address: Address) -> String {
         match address.of() {
-            Addressed::Balancer(zone) => format!("the NLB address in {}", self.model.zone_name(zone)),
-            Addressed::Interface(slot) => {
+            AddressOwner::Balancer(zone) => format!("the NLB address in {}", self.model.zone_name(zone)),
+            AddressOwner::Interface(slot) => {
                 let interface = self.network.interfaces.at(slot);
                 format!("{} (network interface in {})", interface.address, self.model.zone_name(interface.zone))
             }

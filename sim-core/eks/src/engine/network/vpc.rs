@@ -8,9 +8,11 @@ mod nat;
 mod routing;
 
 use crate::cause::Cause;
-use crate::engine::network::dns::{Address, Addressed};
+use crate::engine::network::dns::{Address, AddressOwner};
 use crate::parameters::NetworkParameters;
-use crate::plan::{AwsService, ClientPlace, Cluster, Connection, EndpointAccess, Family, Network, Plan, Rule, ZoneId};
+use crate::plan::{
+    AwsService, ClientLocation, Cluster, Connection, EndpointAccess, Family, Network, Plan, Rule, ZoneId,
+};
 use ipnet::IpNet;
 pub use nat::NatGateways;
 use sim_kernel::{Law, SimTime};
@@ -91,7 +93,7 @@ pub enum Target {
 
 /// The access that routes and security rules give a site.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Ways {
+pub struct SiteAccess {
     /// Whether the site may connect to the public endpoint.
     pub public: bool,
     /// Whether the site may connect to the control plane's interfaces.
@@ -108,7 +110,7 @@ pub struct Ways {
     services_outside: u16,
 }
 
-impl Ways {
+impl SiteAccess {
     /// Returns whether a service is reachable, given whether the site's egress works.
     pub fn reaches(self, service: AwsService, has_egress: bool) -> bool {
         let bit = 1 << service as u16;
@@ -121,7 +123,7 @@ impl Ways {
 pub struct Vpc {
     network: Network,
     sites: Vec<Site>,
-    ways: Vec<Ways>,
+    access: Vec<SiteAccess>,
     /// The first site of each node group, then of each Fargate profile. Each has one site per zone.
     groups: Vec<u16>,
     /// The first client site.
@@ -130,18 +132,18 @@ pub struct Vpc {
     /// The number of active faults on each service's VPC endpoint.
     endpoints_down: Vec<u32>,
     /// The access mode that DNS reflects. It changes partway through an update.
-    named: EndpointAccess,
+    published_access: EndpointAccess,
     update: Option<Update>,
     updates: u32,
     /// The API servers' access to each webhook.
-    webhooks: Vec<WebhookWays>,
+    webhooks: Vec<WebhookAccess>,
     /// The address ranges of each site, by IP family.
     ranges: Vec<[Vec<IpNet>; 2]>,
 }
 
 /// The API servers' access to a webhook's pods.
 #[derive(Clone, Debug)]
-struct WebhookWays {
+struct WebhookAccess {
     port: u16,
     /// Whether the port is open, by node site.
     admitted: Vec<bool>,
@@ -150,7 +152,7 @@ struct WebhookWays {
 /// An endpoint access update in progress.
 #[derive(Clone, Debug)]
 struct Update {
-    wanted: EndpointAccess,
+    target: EndpointAccess,
     began: SimTime,
     cause: Cause,
 }
@@ -180,38 +182,38 @@ impl Vpc {
         let clients = sites.len() as u16;
         for client in &plan.clients {
             let at = match &client.place {
-                ClientPlace::Internet(address) => SiteAt::Internet(*address),
-                ClientPlace::Connected { network, address } => {
+                ClientLocation::Internet(address) => SiteAt::Internet(*address),
+                ClientLocation::Connected { network, address } => {
                     SiteAt::Connected { network: *network, address: *address }
                 }
-                ClientPlace::Subnet { subnet, address, groups } => {
+                ClientLocation::Subnet { subnet, address, groups } => {
                     SiteAt::Subnet { subnet: *subnet, address: Some(*address), groups: groups.clone() }
                 }
             };
             sites.push(Site { name: client.name.clone(), at });
         }
-        let named = network.access.clone();
+        let published_access = network.access.clone();
         let mut vpc = Vpc {
             nats: NatGateways::new(network.nat_gateways.len()),
             endpoints_down: vec![0; AwsService::ALL.len()],
-            ways: Vec::new(),
+            access: Vec::new(),
             network,
             sites,
             groups,
             clients,
-            named,
+            published_access,
             update: None,
             updates: 0,
             webhooks: plan
                 .webhooks
                 .iter()
-                .map(|webhook| WebhookWays { port: webhook.port, admitted: Vec::new() })
+                .map(|webhook| WebhookAccess { port: webhook.port, admitted: Vec::new() })
                 .collect(),
             ranges: Vec::new(),
         };
         let both = |site| [Family::IPv4, Family::IPv6].map(|family| Vpc::ranges_of(&vpc.network, site, family));
         vpc.ranges = vpc.sites.iter().map(both).collect();
-        vpc.work_out();
+        vpc.recompute_access();
         vpc
     }
 
@@ -256,8 +258,8 @@ impl Vpc {
     pub(crate) fn admits(&self, site: SiteId, address: Address) -> bool {
         let access = self.ways(site);
         match address.of() {
-            Addressed::Balancer(_) => access.public,
-            Addressed::Interface(_) => access.private,
+            AddressOwner::Balancer(_) => access.public,
+            AddressOwner::Interface(_) => access.private,
         }
     }
 
@@ -275,8 +277,8 @@ impl Vpc {
     }
 
     /// Returns the access that routes and security rules give a site.
-    pub fn ways(&self, site: SiteId) -> Ways {
-        self.ways[site.index()]
+    pub fn ways(&self, site: SiteId) -> SiteAccess {
+        self.access[site.index()]
     }
 
     /// Returns the DNS record that a site gets for the endpoint's name.
@@ -286,7 +288,7 @@ impl Vpc {
         if is_inside && !dns.support {
             return DnsView::Nothing;
         }
-        match (self.named.public, self.named.private) {
+        match (self.published_access.public, self.published_access.private) {
             (_, true) if is_inside && dns.hostnames => DnsView::Private,
             (true, _) => DnsView::Public,
             (false, true) => DnsView::Private, // public DNS returns the private addresses
@@ -347,8 +349,8 @@ impl Vpc {
         access.private |= target.private;
         access.put_in_order();
         self.updates += 1;
-        self.update = Some(Update { wanted: target, began: now, cause });
-        self.work_out();
+        self.update = Some(Update { target, began: now, cause });
+        self.recompute_access();
         self.updates
     }
 
@@ -360,15 +362,15 @@ impl Vpc {
     /// Switches the DNS records to the new access mode.
     pub fn moves_name(&mut self) {
         if let Some(update) = &self.update {
-            self.named = update.wanted.clone();
+            self.published_access = update.target.clone();
         }
     }
 
     /// Removes the old access. Returns whether that changed anything.
     pub fn closes_old_ways(&mut self) -> bool {
         let Some(update) = &self.update else { return false };
-        let previous = std::mem::replace(&mut self.network.access, update.wanted.clone());
-        self.work_out();
+        let previous = std::mem::replace(&mut self.network.access, update.target.clone());
+        self.recompute_access();
         previous != self.network.access
     }
 
@@ -384,7 +386,7 @@ impl Vpc {
         if is_new {
             rules.push(rule);
         }
-        self.work_out();
+        self.recompute_access();
         is_new
     }
 
@@ -395,7 +397,7 @@ impl Vpc {
         if let Some(at) = found {
             rules.remove(at);
         }
-        self.work_out();
+        self.recompute_access();
         found.is_some()
     }
 
@@ -422,7 +424,7 @@ impl Vpc {
     /// Sets the zones in which a regional NAT gateway is present at the start of the run.
     pub fn nat_begins_in(&mut self, zones: &[ZoneId]) {
         self.nats.begins_in(|nat| zones.contains(&self.network.nat_gateways[nat].zone));
-        self.work_out();
+        self.recompute_access();
     }
 
     /// Starts to expand a regional NAT gateway to a zone. Returns that zone's gateway if an expansion starts.
@@ -449,14 +451,14 @@ impl Vpc {
     /// Serves the routes to one zone of a regional gateway from the zone `to`.
     pub fn reroute_nat(&mut self, nat: u8, to: u8) {
         self.nats.reroutes(nat as usize, to as usize);
-        self.work_out();
+        self.recompute_access();
     }
 
     /// Starts or ends a fault on a service's VPC endpoint.
     pub fn endpoint_fails(&mut self, service: AwsService, fails: bool) {
         let down = &mut self.endpoints_down[service as usize];
         *down = if fails { *down + 1 } else { down.saturating_sub(1) };
-        self.work_out();
+        self.recompute_access();
     }
 
     /// Returns whether a service has a working VPC endpoint.
@@ -464,9 +466,9 @@ impl Vpc {
         self.network.vpc_endpoints.contains(&service) && self.endpoints_down[service as usize] == 0
     }
 
-    fn work_out(&mut self) {
+    fn recompute_access(&mut self) {
         let all = 0..self.sites.len() as u16;
-        self.ways = all.map(|site| self.ways_of(SiteId(site))).collect();
+        self.access = all.map(|site| self.compute_access(SiteId(site))).collect();
         for webhook in 0..self.webhooks.len() {
             let port = self.webhooks[webhook].port;
             let open = |site| self.trace(SiteId::CONTROL_PLANE, Target::Host(SiteId(site), port)).closed.is_none();
@@ -474,20 +476,20 @@ impl Vpc {
         }
     }
 
-    fn ways_of(&self, site: SiteId) -> Ways {
+    fn compute_access(&self, site: SiteId) -> SiteAccess {
         if site == SiteId::CONTROL_PLANE {
-            return Ways { public: true, private: true, services: u16::MAX, ..Ways::default() };
+            return SiteAccess { public: true, private: true, services: u16::MAX, ..SiteAccess::default() };
         }
         let public = self.trace(site, Target::PublicEndpoint);
         let private = self.trace(site, Target::Interface);
-        let egress = self.way_out(site, Family::IPv4).ok();
-        let mut access = Ways {
+        let egress = self.egress(site, Family::IPv4).ok();
+        let mut access = SiteAccess {
             public: public.closed.is_none(),
             private: private.closed.is_none(),
             public_nat: public.nat.map(|nat| nat as u8),
-            internet: egress.is_some() && self.lets_to_internet(site),
+            internet: egress.is_some() && self.allows_internet_egress(site),
             nat: egress.and_then(|out| out.nat()).map(|nat| nat as u8),
-            ..Ways::default()
+            ..SiteAccess::default()
         };
         for service in AwsService::ALL {
             let trace = self.trace(site, Target::Service(service));

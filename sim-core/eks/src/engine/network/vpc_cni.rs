@@ -82,7 +82,7 @@ impl PoolSettings {
 
 /// A change to the pool that needs an EC2 call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Want {
+pub enum PoolChange {
     /// Assigns more addresses or prefixes to an ENI.
     Blocks {
         /// The index of the ENI.
@@ -118,25 +118,25 @@ struct Eni {
     /// The number of addresses assigned to pods.
     used: u32,
     /// The number of addresses in cooldown.
-    resting: u32,
+    cooling: u32,
     since: SimTime,
 }
 
 /// A pod without an address, and its kubelet's retry schedule.
 #[derive(Clone, Copy, Debug)]
-struct Waiting {
+struct WaitingPod {
     pod: PodId,
     /// The time of a failed attempt.
     tried: SimTime,
     /// The interval between attempts.
-    pause: SimDuration,
+    interval: SimDuration,
 }
 
-impl Waiting {
+impl WaitingPod {
     /// Returns the first retry at or after `from`.
-    fn next_try(&self, from: SimTime) -> SimTime {
-        let intervals = from.saturating_since(self.tried).as_nanos().div_ceil(self.pause.as_nanos());
-        self.tried + self.pause * intervals.max(1)
+    fn next_retry(&self, from: SimTime) -> SimTime {
+        let intervals = from.saturating_since(self.tried).as_nanos().div_ceil(self.interval.as_nanos());
+        self.tried + self.interval * intervals.max(1)
     }
 }
 
@@ -145,9 +145,9 @@ impl Waiting {
 pub struct AddressPool {
     enis: Vec<Eni>,
     /// The addresses in cooldown, as end time and ENI.
-    resting: VecDeque<(SimTime, u8)>,
+    cooling: VecDeque<(SimTime, u8)>,
     /// The pods without an address.
-    waiting: Vec<Waiting>,
+    waiting: Vec<WaitingPod>,
     total: u32,
     used: u32,
     /// The time of the last change.
@@ -156,7 +156,7 @@ pub struct AddressPool {
     not_before: SimTime,
     failures: u32,
     /// An allocation that EC2 has granted but not yet completed.
-    pub coming: Option<Want>,
+    pub coming: Option<PoolChange>,
     /// The time of the next scheduled reconcile.
     pub alarm: Option<SimTime>,
     /// The time and pod of the next retry that will get an address.
@@ -170,7 +170,7 @@ impl AddressPool {
     pub fn new(now: SimTime) -> Self {
         AddressPool {
             enis: vec![Eni { is_attached: true, since: now, ..Eni::default() }],
-            resting: VecDeque::new(),
+            cooling: VecDeque::new(),
             waiting: Vec::new(),
             total: 0,
             used: 0,
@@ -212,8 +212,8 @@ impl AddressPool {
     /// Returns the number of subnet addresses that the instance holds, including pending allocations.
     pub fn addresses_of_subnet(&self, settings: &PoolSettings) -> u32 {
         let coming = match self.coming {
-            Some(Want::Blocks { count, .. }) => count * settings.block(),
-            Some(Want::Interface { count }) => 1 + count * settings.block(),
+            Some(PoolChange::Blocks { count, .. }) => count * settings.block(),
+            Some(PoolChange::Interface { count }) => 1 + count * settings.block(),
             _ => 0,
         };
         self.enis() + self.total + coming
@@ -221,21 +221,21 @@ impl AddressPool {
 
     /// Assigns an address to a pod and returns its ENI, or `None` if no address is free.
     pub fn assign(&mut self, now: SimTime, settings: &PoolSettings) -> Option<u8> {
-        self.wake(now);
-        let index = self.place_with_free(settings)?;
+        self.expire_cooldowns(now);
+        let index = self.eni_with_free_address(settings)?;
         self.enis[index].used += 1;
         self.used += 1;
         Some(index as u8)
     }
 
-    fn place_with_free(&self, settings: &PoolSettings) -> Option<usize> {
+    fn eni_with_free_address(&self, settings: &PoolSettings) -> Option<usize> {
         let block = settings.block();
-        self.enis.iter().position(|eni| eni.is_attached && eni.blocks * block > eni.used + eni.resting)
+        self.enis.iter().position(|eni| eni.is_attached && eni.blocks * block > eni.used + eni.cooling)
     }
 
     /// Adds a pod without an address. Its kubelet retries every `interval`.
     pub fn waits(&mut self, now: SimTime, pod: PodId, interval: SimDuration) {
-        self.waiting.push(Waiting { pod, tried: now, pause: interval });
+        self.waiting.push(WaitingPod { pod, tried: now, interval });
     }
 
     /// Returns the pod whose retry is due at `now`, and records the attempt.
@@ -255,39 +255,39 @@ impl AddressPool {
         if self.waiting.is_empty() {
             return None;
         }
-        self.wake(now);
-        let free_from = match self.place_with_free(settings) {
+        self.expire_cooldowns(now);
+        let free_from = match self.eni_with_free_address(settings) {
             Some(_) => now,
-            None => self.resting.front()?.0,
+            None => self.cooling.front()?.0,
         };
-        self.waiting.iter().map(|waiting| (waiting.next_try(free_from), waiting.pod)).min()
+        self.waiting.iter().map(|waiting| (waiting.next_retry(free_from), waiting.pod)).min()
     }
 
     /// Releases a pod's address, which is free again after the cooldown.
     pub fn unassign(&mut self, now: SimTime, eni: u8, settings: &PoolSettings) {
         let interface = &mut self.enis[eni as usize];
         interface.used -= 1;
-        interface.resting += 1;
+        interface.cooling += 1;
         self.used -= 1;
-        self.resting.push_back((now + settings.cooldown, eni));
+        self.cooling.push_back((now + settings.cooldown, eni));
     }
 
     /// Frees all addresses after the node's pods have stopped. Returns the pods that were waiting for one.
     pub fn loses_all_pods(&mut self) -> impl Iterator<Item = PodId> + use<> {
         for eni in &mut self.enis {
-            (eni.used, eni.resting) = (0, 0);
+            (eni.used, eni.cooling) = (0, 0);
         }
-        self.resting.clear();
+        self.cooling.clear();
         (self.used, self.alarm, self.turn) = (0, None, None);
         std::mem::take(&mut self.waiting).into_iter().map(|waiting| waiting.pod)
     }
 
-    fn wake(&mut self, now: SimTime) {
-        while let Some((until, eni)) = self.resting.front().copied()
+    fn expire_cooldowns(&mut self, now: SimTime) {
+        while let Some((until, eni)) = self.cooling.front().copied()
             && until <= now
         {
-            self.resting.pop_front();
-            self.enis[eni as usize].resting -= 1;
+            self.cooling.pop_front();
+            self.enis[eni as usize].cooling -= 1;
         }
     }
 
@@ -296,8 +296,8 @@ impl AddressPool {
     }
 
     /// Returns the change that the pool needs at `now`, if any.
-    pub fn wants(&mut self, now: SimTime, settings: &PoolSettings) -> Option<Want> {
-        self.wake(now);
+    pub fn wants(&mut self, now: SimTime, settings: &PoolSettings) -> Option<PoolChange> {
+        self.expire_cooldowns(now);
         if self.coming.is_some() {
             return None;
         }
@@ -305,12 +305,12 @@ impl AddressPool {
             return (now >= self.not_before).then(|| self.growth(settings)).flatten();
         }
         let decrease = self.decrease(settings).filter(|_| now >= self.changed + settings.decrease_pause);
-        decrease.or_else(|| self.superfluous(settings).filter(|(_, from)| now >= *from).map(|(eni, _)| detach(eni)))
+        decrease.or_else(|| self.removable_eni(settings).filter(|(_, from)| now >= *from).map(|(eni, _)| detach(eni)))
     }
 
     /// Returns the time at which the pool will next need a change, assuming that nothing else changes.
     pub fn due(&mut self, now: SimTime, settings: &PoolSettings) -> Option<SimTime> {
-        self.wake(now);
+        self.expire_cooldowns(now);
         if self.coming.is_some() {
             return None;
         }
@@ -318,8 +318,8 @@ impl AddressPool {
             return self.growth(settings).map(|_| self.not_before.max(now));
         }
         let decrease = self.decrease(settings).map(|_| (self.changed + settings.decrease_pause).max(now));
-        let detach = self.superfluous(settings).map(|(_, from)| from.max(now));
-        let cooled = self.resting.back().map(|(until, _)| *until).filter(|_| self.is_above_targets(settings));
+        let detach = self.removable_eni(settings).map(|(_, from)| from.max(now));
+        let cooled = self.cooling.back().map(|(until, _)| *until).filter(|_| self.is_above_targets(settings));
         [decrease, detach, cooled].into_iter().flatten().min()
     }
 
@@ -344,7 +344,7 @@ impl AddressPool {
     }
 
     /// Returns the number of addresses or prefixes to request.
-    fn to_ask(&self, settings: &PoolSettings) -> u32 {
+    fn request_size(&self, settings: &PoolSettings) -> u32 {
         let short = self.short_of_targets(settings);
         match (settings.has_ip_targets(), settings.prefixes) {
             (true, false) => short,
@@ -354,14 +354,14 @@ impl AddressPool {
         }
     }
 
-    fn growth(&self, settings: &PoolSettings) -> Option<Want> {
-        let count = self.to_ask(settings).min(settings.slots);
+    fn growth(&self, settings: &PoolSettings) -> Option<PoolChange> {
+        let count = self.request_size(settings).min(settings.slots);
         let with_free_slots = self.attached().find(|(index, eni)| eni.blocks < settings.slots_of(*index));
         if let Some((index, eni)) = with_free_slots {
             let free_slots = settings.slots_of(index) - eni.blocks;
-            return Some(Want::Blocks { eni: index as u8, count: count.min(free_slots) });
+            return Some(PoolChange::Blocks { eni: index as u8, count: count.min(free_slots) });
         }
-        (self.enis() < settings.enis && settings.slots > 0).then_some(Want::Interface { count })
+        (self.enis() < settings.enis && settings.slots > 0).then_some(PoolChange::Interface { count })
     }
 
     /// Returns the number of addresses or prefixes above the IP or prefix targets.
@@ -381,24 +381,24 @@ impl AddressPool {
     }
 
     fn is_above_targets(&self, settings: &PoolSettings) -> bool {
-        self.above_targets(settings) > 0 || settings.has_ip_targets() || self.has_superfluous_eni(settings)
+        self.above_targets(settings) > 0 || settings.has_ip_targets() || self.has_extra_eni(settings)
     }
 
-    fn decrease(&self, settings: &PoolSettings) -> Option<Want> {
+    fn decrease(&self, settings: &PoolSettings) -> Option<PoolChange> {
         let over = self.above_targets(settings);
-        let free = |eni: &Eni| (eni.blocks * settings.block() - eni.used - eni.resting) / settings.block();
+        let free = |eni: &Eni| (eni.blocks * settings.block() - eni.used - eni.cooling) / settings.block();
         let (index, eni) = self.attached().find(|(_, eni)| over > 0 && free(eni) > 0)?;
-        Some(Want::Release { eni: index as u8, count: over.min(free(eni)) })
+        Some(PoolChange::Release { eni: index as u8, count: over.min(free(eni)) })
     }
 
-    fn has_superfluous_eni(&self, settings: &PoolSettings) -> bool {
+    fn has_extra_eni(&self, settings: &PoolSettings) -> bool {
         let warm = if settings.prefixes { settings.warm_prefixes } else { settings.warm_enis };
         settings.has_ip_targets() || self.available() >= (warm + 1) * settings.slots * settings.block()
     }
 
     /// Returns an unneeded ENI and the earliest time at which it may be detached.
-    fn superfluous(&self, settings: &PoolSettings) -> Option<(usize, SimTime)> {
-        if !self.has_superfluous_eni(settings) {
+    fn removable_eni(&self, settings: &PoolSettings) -> Option<(usize, SimTime)> {
+        if !self.has_extra_eni(settings) {
             return None;
         }
         let is_free = |index: usize, eni: &Eni| {
@@ -408,22 +408,22 @@ impl AddressPool {
                 !settings.has_ip_targets() || available >= settings.warm_ips && total >= settings.minimum_ips;
             let keeps_prefixes =
                 !settings.prefixes || settings.has_ip_targets() || available / PREFIX >= settings.warm_prefixes;
-            index > 0 && eni.used + eni.resting == 0 && keeps_targets && keeps_prefixes
+            index > 0 && eni.used + eni.cooling == 0 && keeps_targets && keeps_prefixes
         };
         let found = self.attached().find(|(index, eni)| is_free(*index, eni))?;
         Some((found.0, found.1.since + settings.eni_life))
     }
 
     /// Adds a completed allocation to the pool.
-    pub fn gains(&mut self, now: SimTime, gained: Want, settings: &PoolSettings) {
+    pub fn gains(&mut self, now: SimTime, gained: PoolChange, settings: &PoolSettings) {
         self.failures = 0;
         self.changed = now;
         match gained {
-            Want::Blocks { eni, count } => {
+            PoolChange::Blocks { eni, count } => {
                 self.enis[eni as usize].blocks += count;
                 self.total += count * settings.block();
             }
-            Want::Interface { count } => {
+            PoolChange::Interface { count } => {
                 let eni = Eni { is_attached: true, blocks: count, since: now, ..Eni::default() };
                 match self.enis.iter_mut().find(|index| !index.is_attached) {
                     Some(index) => *index = eni,
@@ -431,25 +431,25 @@ impl AddressPool {
                 }
                 self.total += count * settings.block();
             }
-            Want::Release { .. } | Want::Detach { .. } => {}
+            PoolChange::Release { .. } | PoolChange::Detach { .. } => {}
         }
     }
 
     /// Applies a release or detachment and returns the number of subnet addresses freed.
-    pub fn gives(&mut self, now: SimTime, given: Want, settings: &PoolSettings) -> u32 {
+    pub fn gives(&mut self, now: SimTime, given: PoolChange, settings: &PoolSettings) -> u32 {
         self.changed = now;
         match given {
-            Want::Release { eni, count } => {
+            PoolChange::Release { eni, count } => {
                 self.enis[eni as usize].blocks -= count;
                 self.total -= count * settings.block();
                 count * settings.block()
             }
-            Want::Detach { eni } => {
+            PoolChange::Detach { eni } => {
                 let interface = std::mem::take(&mut self.enis[eni as usize]);
                 self.total -= interface.blocks * settings.block();
                 1 + interface.blocks * settings.block()
             }
-            Want::Blocks { .. } | Want::Interface { .. } => 0,
+            PoolChange::Blocks { .. } | PoolChange::Interface { .. } => 0,
         }
     }
 
@@ -484,9 +484,9 @@ impl AddressPool {
             let Some(want) = self.growth(settings) else { return };
             let block = settings.block();
             let granted = match want {
-                Want::Blocks { count, .. } if take(count * block) => want,
-                Want::Blocks { eni, count } if count > 1 && take(block) => Want::Blocks { eni, count: 1 },
-                Want::Interface { count } if take(1 + count * block) => want,
+                PoolChange::Blocks { count, .. } if take(count * block) => want,
+                PoolChange::Blocks { eni, count } if count > 1 && take(block) => PoolChange::Blocks { eni, count: 1 },
+                PoolChange::Interface { count } if take(1 + count * block) => want,
                 _ => return,
             };
             self.gains(SimTime::ZERO, granted, settings);
@@ -494,8 +494,8 @@ impl AddressPool {
     }
 }
 
-fn detach(eni: usize) -> Want {
-    Want::Detach { eni: eni as u8 }
+fn detach(eni: usize) -> PoolChange {
+    PoolChange::Detach { eni: eni as u8 }
 }
 
 /// Returns the index of the subnet that a node group or Fargate profile uses in a zone.
@@ -569,11 +569,11 @@ mod tests {
         given.iter().for_each(|eni| pool.unassign(after(40), *eni, &settings));
         assert_eq!(pool.wants(after(59), &settings), None, "too young");
         assert_eq!(pool.due(after(41), &settings), Some(after(60)), "the third has no address in use or cooldown");
-        assert_eq!(pool.wants(after(60), &settings), Some(Want::Detach { eni: 2 }));
-        assert_eq!(pool.gives(after(60), Want::Detach { eni: 2 }, &settings), 10);
+        assert_eq!(pool.wants(after(60), &settings), Some(PoolChange::Detach { eni: 2 }));
+        assert_eq!(pool.gives(after(60), PoolChange::Detach { eni: 2 }, &settings), 10);
         assert_eq!(pool.due(after(61), &settings), Some(after(70)), "the second when its addresses have cooled down");
-        assert_eq!(pool.wants(after(70), &settings), Some(Want::Detach { eni: 1 }));
-        pool.gives(after(70), Want::Detach { eni: 1 }, &settings);
+        assert_eq!(pool.wants(after(70), &settings), Some(PoolChange::Detach { eni: 1 }));
+        pool.gives(after(70), PoolChange::Detach { eni: 1 }, &settings);
         assert_eq!((pool.wants(after(999), &settings), pool.due(after(999), &settings)), (None, None));
     }
 

@@ -12,8 +12,8 @@ pub struct ZonalShift {
     /// The latest timeline event of the shift.
     pub story: Cause,
     /// The zone and scenario step of the manual shift.
-    by_hand: Option<(ZoneId, u32)>,
-    by_aws: Option<ZoneId>,
+    manual: Option<(ZoneId, u32)>,
+    autoshift: Option<ZoneId>,
     /// The zone and scenario step of each active zone fault.
     impaired: Vec<(ZoneId, u32)>,
     cordoned: Vec<NodeId>,
@@ -22,21 +22,21 @@ pub struct ZonalShift {
 impl ZonalShift {
     /// Returns the zone that the cluster is shifted away from.
     pub fn away(&self) -> Option<ZoneId> {
-        self.by_hand.map(|(zone, _)| zone).or(self.by_aws)
+        self.manual.map(|(zone, _)| zone).or(self.autoshift)
     }
 
     /// Starts a manual shift. Returns false if another manual shift is active.
     pub fn begins_by_hand(&mut self, zone: ZoneId, step: u32) -> bool {
-        let is_free = self.by_hand.is_none();
+        let is_free = self.manual.is_none();
         if is_free {
-            self.by_hand = Some((zone, step));
+            self.manual = Some((zone, step));
         }
         is_free
     }
 
     /// Ends the manual shift that `step` started.
     pub fn ends_by_hand(&mut self, step: u32) {
-        self.by_hand = self.by_hand.filter(|(_, by)| *by != step);
+        self.manual = self.manual.filter(|(_, by)| *by != step);
     }
 
     /// Records that a fault impairs a zone.
@@ -52,9 +52,9 @@ impl ZonalShift {
     /// Starts or ends an autoshift according to a zone's health.
     pub fn aws_looks(&mut self, zone: ZoneId) {
         let is_impaired = self.impaired.iter().any(|(impaired, _)| *impaired == zone);
-        match self.by_aws {
-            None if is_impaired => self.by_aws = Some(zone),
-            Some(away) if away == zone && !is_impaired => self.by_aws = None,
+        match self.autoshift {
+            None if is_impaired => self.autoshift = Some(zone),
+            Some(away) if away == zone && !is_impaired => self.autoshift = None,
             _ => {}
         }
     }

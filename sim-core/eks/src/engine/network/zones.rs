@@ -73,7 +73,7 @@ impl std::ops::Deref for Legs {
 
 /// A network link that a partition can cut in both directions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Way {
+pub enum NetworkLink {
     /// Between two zones.
     Between(ZoneId, ZoneId),
     /// Between the internet and a zone.
@@ -86,7 +86,7 @@ pub struct Zones {
     /// One-way delays by pair, row-major.
     one_way: Vec<Delay>,
     internet: Vec<Delay>,
-    dark: Vec<Option<Dark>>,
+    power_failures: Vec<Option<PowerFailure>>,
     /// The number of power failures per zone, which is the generation of everything in it.
     losses: Vec<u32>,
     outages: Vec<u32>,
@@ -114,7 +114,7 @@ impl Delay {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Dark {
+struct PowerFailure {
     since: SimTime,
     cause: Cause,
 }
@@ -160,7 +160,7 @@ impl Zones {
         Zones {
             one_way,
             internet: (0..).zip(external).map(to_region).collect(),
-            dark: vec![None; zones],
+            power_failures: vec![None; zones],
             losses: vec![0; zones],
             outages: vec![0; zones],
             cuts: vec![0; zones * zones],
@@ -205,7 +205,7 @@ impl Zones {
     }
 
     fn pair(&self, a: ZoneId, b: ZoneId) -> usize {
-        a.index() * self.dark.len() + b.index()
+        a.index() * self.power_failures.len() + b.index()
     }
 
     /// Draws the delay of a message between two zones, including impairments.
@@ -300,37 +300,37 @@ impl Zones {
     }
 
     /// Partitions a link. It stays down until each partition is healed.
-    pub fn cut(&mut self, link: Way) {
+    pub fn cut(&mut self, link: NetworkLink) {
         for pair in self.pairs_of(link) {
             self.cuts[pair] += 1;
         }
-        if let Way::Internet(zone) = link {
+        if let NetworkLink::Internet(zone) = link {
             self.outages[zone.index()] += 1;
         }
     }
 
     /// Heals one partition of a link.
-    pub fn heal(&mut self, link: Way) {
+    pub fn heal(&mut self, link: NetworkLink) {
         for pair in self.pairs_of(link) {
             self.cuts[pair] = self.cuts[pair].checked_sub(1).expect("only a partitioned link is healed");
         }
     }
 
-    fn pairs_of(&self, link: Way) -> [usize; 2] {
+    fn pairs_of(&self, link: NetworkLink) -> [usize; 2] {
         match link {
-            Way::Between(a, b) => {
+            NetworkLink::Between(a, b) => {
                 assert_ne!(a, b, "a zone is not cut off from itself");
                 [self.pair(a, b), self.pair(b, a)]
             }
             // Incremented twice and decremented twice, which is harmless.
-            Way::Internet(zone) => [self.pair(zone, zone); 2],
+            NetworkLink::Internet(zone) => [self.pair(zone, zone); 2],
         }
     }
 
     /// Returns the links from a zone to all other zones.
-    pub fn ways_out(&self, zone: ZoneId) -> Vec<Way> {
-        let others = (0..self.dark.len() as u8).map(ZoneId).filter(|other| *other != zone);
-        others.map(|other| Way::Between(zone, other)).collect()
+    pub fn ways_out(&self, zone: ZoneId) -> Vec<NetworkLink> {
+        let others = (0..self.power_failures.len() as u8).map(ZoneId).filter(|other| *other != zone);
+        others.map(|other| NetworkLink::Between(zone, other)).collect()
     }
 
     /// Returns whether two zones are connected, regardless of power. A zone always reaches itself.
@@ -340,7 +340,7 @@ impl Zones {
 
     /// Returns whether a zone is partitioned from all others. If only two zones exist, a partition isolates both.
     pub(crate) fn is_isolated(&self, zone: ZoneId) -> bool {
-        let mut others = (0..self.dark.len() as u8).map(ZoneId).filter(|other| *other != zone).peekable();
+        let mut others = (0..self.power_failures.len() as u8).map(ZoneId).filter(|other| *other != zone).peekable();
         others.peek().is_some() && others.all(|other| !self.reaches(zone, other))
     }
 
@@ -364,9 +364,9 @@ impl Zones {
 
     /// Cuts a zone's power. Returns false if it was already down.
     pub fn lose_power(&mut self, zone: ZoneId, now: SimTime, cause: Cause) -> bool {
-        let had_power = self.dark[zone.index()].is_none();
+        let had_power = self.power_failures[zone.index()].is_none();
         if had_power {
-            self.dark[zone.index()] = Some(Dark { since: now, cause });
+            self.power_failures[zone.index()] = Some(PowerFailure { since: now, cause });
             self.losses[zone.index()] += 1;
             self.outages[zone.index()] += 1;
         }
@@ -375,17 +375,17 @@ impl Zones {
 
     /// Restores a zone's power.
     pub fn regain_power(&mut self, zone: ZoneId) {
-        self.dark[zone.index()] = None;
+        self.power_failures[zone.index()] = None;
     }
 
     /// Returns whether a zone has power.
     pub fn has_power(&self, zone: ZoneId) -> bool {
-        self.dark[zone.index()].is_none()
+        self.power_failures[zone.index()].is_none()
     }
 
     /// Returns the time and cause of a zone's power failure, or `None` if it has power.
     pub fn dark_since(&self, zone: ZoneId) -> Option<(SimTime, Cause)> {
-        self.dark[zone.index()].map(|dark| (dark.since, dark.cause))
+        self.power_failures[zone.index()].map(|dark| (dark.since, dark.cause))
     }
 
     /// Returns the number of a zone's power failures.
@@ -428,17 +428,17 @@ mod tests {
         for link in zones.ways_out(A) {
             zones.cut(link);
         }
-        zones.cut(Way::Between(B, A));
+        zones.cut(NetworkLink::Between(B, A));
         assert!(!zones.reaches(A, B) && !zones.reaches(C, A) && zones.reaches(B, C) && zones.reaches(A, A));
         assert!(zones.passes((Place::Internet(0), A)));
-        zones.cut(Way::Internet(A));
+        zones.cut(NetworkLink::Internet(A));
         assert!(!zones.passes((Place::Internet(0), A)) && zones.reaches(A, A));
         for link in zones.ways_out(A) {
             zones.heal(link);
         }
         assert!(!zones.reaches(A, B) && zones.reaches(A, C), "a and b were cut twice");
-        zones.heal(Way::Between(A, B));
-        zones.heal(Way::Internet(A));
+        zones.heal(NetworkLink::Between(A, B));
+        zones.heal(NetworkLink::Internet(A));
         assert!(zones.reaches(A, B) && zones.passes((Place::Internet(0), A)));
     }
 

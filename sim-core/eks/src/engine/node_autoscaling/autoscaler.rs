@@ -75,7 +75,7 @@ pub(crate) enum Scaler {
 }
 
 impl Scaler {
-    pub(crate) const BOTH: [Scaler; 2] = [Scaler::ClusterAutoscaler, Scaler::Karpenter];
+    pub(super) const BOTH: [Scaler; 2] = [Scaler::ClusterAutoscaler, Scaler::Karpenter];
 
     /// Returns the autoscaler's configuration, if the cluster runs it.
     pub(crate) fn config(self, model: &Model) -> Option<&plan::NodeAutoscaler> {
@@ -85,13 +85,13 @@ impl Scaler {
 
     /// Returns whether the autoscaler's pods compete for a lease. A single Cluster Autoscaler pod acts as soon as it
     /// works.
-    pub(crate) fn elects_leader(self, model: &Model) -> bool {
+    pub(super) fn elects_leader(self, model: &Model) -> bool {
         let deployment = self.config(model).and_then(|config| config.deployment);
         let replicas = deployment.map_or(0, |deployment| model.deployments[deployment].replicas);
         replicas > 1 || replicas == 1 && self == Scaler::Karpenter
     }
 
-    pub(crate) fn name(self, model: &Model) -> &'static str {
+    pub(super) fn name(self, model: &Model) -> &'static str {
         self.config(model).map_or("no autoscaler", plan::NodeAutoscaler::name)
     }
 }
@@ -102,26 +102,26 @@ pub(crate) struct Lease {
     /// The leader, and when it last renewed the lease.
     holder: Option<(PodId, SimTime)>,
     /// Whether the autoscaler could not act when it last tried.
-    pub(crate) is_stalled: bool,
+    pub(super) is_stalled: bool,
 }
 
 impl Lease {
-    pub(crate) fn holder(&self) -> Option<PodId> {
+    pub(super) fn holder(&self) -> Option<PodId> {
         self.holder.map(|(pod, _)| pod)
     }
 
-    pub(crate) fn renew(&mut self, now: SimTime) {
+    pub(super) fn renew(&mut self, now: SimTime) {
         if let Some((_, renewed)) = &mut self.holder {
             *renewed = now;
         }
     }
 
     /// Returns whether another pod may acquire the lease: it has no holder, or was not renewed for `duration`.
-    pub(crate) fn is_vacant(&self, now: SimTime, duration: SimDuration) -> bool {
+    pub(super) fn is_vacant(&self, now: SimTime, duration: SimDuration) -> bool {
         self.holder.is_none_or(|(_, renewed)| now.saturating_since(renewed) >= duration)
     }
 
-    pub(crate) fn acquire(&mut self, now: SimTime, pod: PodId) {
+    pub(super) fn acquire(&mut self, now: SimTime, pod: PodId) {
         self.holder = Some((pod, now));
     }
 }
@@ -129,15 +129,15 @@ impl Lease {
 /// The pod settings that the autoscalers check before they remove a node. See [`crate::objects::PodTemplate`].
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct DisruptionRules {
-    pub(crate) do_not_disrupt: bool,
-    pub(crate) safe_to_evict: Option<bool>,
-    pub(crate) has_local_storage: bool,
+    pub(super) do_not_disrupt: bool,
+    pub(super) safe_to_evict: Option<bool>,
+    pub(super) has_local_storage: bool,
     /// Whether the pods have no controller.
-    pub(crate) is_unmanaged: bool,
+    pub(super) is_unmanaged: bool,
 }
 
 impl DisruptionRules {
-    pub(crate) fn of(workload: &Workload) -> Self {
+    pub(super) fn of(workload: &Workload) -> Self {
         DisruptionRules {
             do_not_disrupt: workload.template.do_not_disrupt,
             safe_to_evict: workload.template.safe_to_evict,
@@ -154,15 +154,15 @@ pub struct NodeAutoscaler {
     pub unschedulable: Vec<(SimTime, PodId, bool)>,
     leases: [Lease; 2],
     /// Indexed by workload.
-    pub(crate) rules: Vec<DisruptionRules>,
+    pub(super) rules: Vec<DisruptionRules>,
 }
 
 impl NodeAutoscaler {
-    pub(crate) fn lease(&self, scaler: Scaler) -> &Lease {
+    pub(super) fn lease(&self, scaler: Scaler) -> &Lease {
         &self.leases[scaler as usize]
     }
 
-    pub(crate) fn lease_mut(&mut self, scaler: Scaler) -> &mut Lease {
+    pub(super) fn lease_mut(&mut self, scaler: Scaler) -> &mut Lease {
         &mut self.leases[scaler as usize]
     }
 
@@ -187,7 +187,7 @@ impl NodeAutoscaler {
     }
 
     /// Removes the pods that have been bound or deleted from the unschedulable pods.
-    pub(crate) fn forget_resolved_pods(&mut self, pods: &Pods) {
+    pub(super) fn forget_resolved_pods(&mut self, pods: &Pods) {
         self.unschedulable.retain(|(_, pod, _)| {
             let state = &pods[pod.index()];
             state.object() == Object::Pending && state.node.is_none()
@@ -196,7 +196,7 @@ impl NodeAutoscaler {
 }
 
 /// Returns the total number of pods in the demands.
-pub(crate) fn count_pods(demands: &[Demand]) -> u32 {
+pub(super) fn count_pods(demands: &[Demand]) -> u32 {
     demands.iter().map(|demand| demand.pods).sum()
 }
 

@@ -20,10 +20,10 @@
 
 pub(crate) mod estimator;
 pub(crate) mod group_state;
-pub(crate) mod handlers;
-pub(crate) mod node_groups;
+mod handlers;
+mod node_groups;
 pub(crate) mod scale_down;
-pub(crate) mod scale_down_planner;
-pub(crate) mod scale_up;
+mod scale_down_planner;
+mod scale_up;
 pub(crate) mod scan_loop;
 pub(crate) mod state;

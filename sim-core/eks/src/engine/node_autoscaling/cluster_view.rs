@@ -16,8 +16,8 @@ use sim_kernel::{SimDuration, SimTime};
 /// The cluster state and the model, with the queries that both autoscalers use.
 #[derive(Clone, Copy)]
 pub(crate) struct ClusterView<'a> {
-    pub(crate) model: &'a Model,
-    pub(crate) cluster: &'a ClusterState,
+    pub(super) model: &'a Model,
+    pub(super) cluster: &'a ClusterState,
 }
 
 impl<'a> ClusterView<'a> {
@@ -26,7 +26,7 @@ impl<'a> ClusterView<'a> {
     }
 
     /// Groups the unschedulable pods that are at least `delay` old into demands.
-    pub(crate) fn pending_demands(self, now: SimTime, delay: SimDuration) -> Vec<Demand> {
+    pub(super) fn pending_demands(self, now: SimTime, delay: SimDuration) -> Vec<Demand> {
         let mut demands: Vec<Demand> = Vec::new();
         for (_, pod, _) in &self.cluster.autoscaler.unschedulable {
             let state = &self.cluster.pods[pod.index()];
@@ -41,26 +41,26 @@ impl<'a> ClusterView<'a> {
     }
 
     /// Returns the demand for rescheduling one pod.
-    pub(crate) fn demand_of(self, pod: PodId) -> Demand {
+    pub(super) fn demand_of(self, pod: PodId) -> Demand {
         let workload = self.cluster.pods[pod.index()].deployment;
         let (zone, required) = (self.cluster.volumes.zone_of(pod), self.cluster.placement.needs_of(workload));
         Demand { workload, zone, pods: 1, needs: required }
     }
 
     /// Returns the timeline event behind the oldest unschedulable pod.
-    pub(crate) fn unschedulable_cause(self) -> Cause {
+    pub(super) fn unschedulable_cause(self) -> Cause {
         let first = self.cluster.autoscaler.unschedulable.first().map(|(_, pod, _)| *pod);
         first.and_then(|pod| self.cluster.pods[pod.index()].story)
     }
 
     /// Returns the settings of a pod that restrict the removal of its node.
-    pub(crate) fn disruption_rules_of(self, pod: PodId) -> DisruptionRules {
+    pub(super) fn disruption_rules_of(self, pod: PodId) -> DisruptionRules {
         let workload = self.cluster.pods[pod.index()].deployment;
         self.cluster.autoscaler.rules.get(workload.index()).copied().unwrap_or_default()
     }
 
     /// Returns the Node object from the cluster dump that a node was created from.
-    pub(crate) fn observed_node(self, node: NodeId) -> Option<&'a crate::objects::Node> {
+    pub(super) fn observed_node(self, node: NodeId) -> Option<&'a crate::objects::Node> {
         self.cluster.observed_index(node).map(|index| &self.model.objects.nodes[index])
     }
 
@@ -73,7 +73,7 @@ impl<'a> ClusterView<'a> {
     }
 
     /// Returns the free resources of a new node of an offering, after its DaemonSet pods.
-    pub(crate) fn free_on_new_node(self, id: OfferingId, offering: &Offering, zone: ZoneId) -> Amounts {
+    pub(super) fn free_on_new_node(self, id: OfferingId, offering: &Offering, zone: ZoneId) -> Amounts {
         let signed = |amount: u64| i64::try_from(amount).unwrap_or(i64::MAX);
         let mut free = [
             signed(offering.allocatable.milli_cpu),
@@ -100,13 +100,13 @@ impl<'a> ClusterView<'a> {
     }
 
     /// Returns the nodes of all NodePools, except terminated ones.
-    pub(crate) fn node_pool_nodes(self) -> impl Iterator<Item = (NodeId, &'a Node)> {
+    pub(super) fn node_pool_nodes(self) -> impl Iterator<Item = (NodeId, &'a Node)> {
         let all = (0..).map(NodeId).zip(&self.cluster.nodes);
         all.filter(move |(_, node)| node.instance() != Instance::Terminated && self.is_node_pool(node.group))
     }
 
     /// Returns the PodDisruptionBudgets with their current status.
-    pub(crate) fn pdbs(self, controllers: &'a Controllers) -> BudgetView<'a> {
+    pub(super) fn pdbs(self, controllers: &'a Controllers) -> BudgetView<'a> {
         BudgetView { model: self.model, cluster: self.cluster, controllers }
     }
 }

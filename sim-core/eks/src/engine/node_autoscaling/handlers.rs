@@ -7,7 +7,7 @@
 //! ```
 
 use crate::api_op::ApiOp;
-use crate::engine::clients::connections::Far;
+use crate::engine::clients::connections::Peer;
 use crate::engine::cluster::ClusterState;
 use crate::engine::event::steps::ScalerStep;
 use crate::engine::event::{Calendar, Event};
@@ -32,7 +32,7 @@ impl World {
 
     /// Starts the node autoscalers. They are assumed to have run for a long time, so their timers start at random
     /// phases.
-    pub(crate) fn node_autoscaler_begins(&mut self, calendar: &mut Calendar) {
+    pub(crate) fn start_node_autoscalers(&mut self, calendar: &mut Calendar) {
         if self.model.autoscaler.is_none() {
             return;
         }
@@ -55,7 +55,7 @@ impl World {
     }
 
     /// Reports an unschedulable pod to the autoscalers. Each may add a node for it, unaware of the other one.
-    pub(crate) fn node_autoscaler_hears(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn on_pod_unschedulable(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         if self.model.autoscaler.is_none() || self.cluster.pods[pod.index()].is_daemon() {
             return;
         }
@@ -72,9 +72,9 @@ impl World {
     }
 
     /// Stops tracking a previously unschedulable pod, which is Ready or deleted.
-    pub(crate) fn pod_without_room_ends(&mut self, now: SimTime, pod: PodId, is_ready: bool) {
+    pub(crate) fn on_unschedulable_pod_resolved(&mut self, now: SimTime, pod: PodId, is_ready: bool) {
         if self.cluster.pods[pod.index()].is_for_fargate() {
-            return self.fargate_pod_ends(now, pod, is_ready);
+            return self.on_fargate_pod_resolved(now, pod, is_ready);
         }
         let state = &mut self.cluster.pods[pod.index()];
         if self.model.autoscaler.is_none() || state.is_daemon() || !std::mem::take(&mut state.is_unschedulable) {
@@ -83,7 +83,7 @@ impl World {
         let (created, cause) = (state.created, state.story);
         self.cluster.scaling.waiting -= 1;
         if is_ready {
-            self.cluster.scaling.pod_is_ready(now, created);
+            self.cluster.scaling.on_pod_ready(now, created);
         }
         if self.cluster.scaling.waiting == 0 {
             let note = || "all previously unschedulable pods are Ready or deleted".to_owned();
@@ -99,12 +99,12 @@ impl World {
         let endpoints = self.network.interfaces.endpoints();
         let mut addresses = (0..endpoints.len()).filter_map(|nth| endpoints.nth(nth));
         let mut draw = self.key.draw(CALL, 1 << 32 | u64::from(pod.0), 0);
-        addresses.any(|address| matches!(self.network_view().peer_behind(origin, address, &mut draw), Far::Answers(_)))
+        addresses.any(|address| matches!(self.network_view().peer_behind(origin, address, &mut draw), Peer::Answers(_)))
     }
 
     /// Renews or acquires the lease of each autoscaler that elects a leader.
     #[cold]
-    pub(crate) fn autoscaler_lease(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(crate) fn renew_autoscaler_leases(&mut self, now: SimTime, calendar: &mut Calendar) {
         let parameters = &self.model.parameters.cluster_autoscaler;
         let duration = parameters.lease_duration;
         calendar.schedule(now + parameters.retry_period, Event::AutoscalerLease);
@@ -141,7 +141,7 @@ impl World {
             // The new leader removes the taints that the previous one left behind.
             for removal in self.cluster_autoscaler.scale_in.begins() {
                 let cause = self.cluster.nodes[removal.node.index()].story;
-                self.order(now, ApiOp::UncordonNode(removal.node), cause, calendar);
+                self.queue_request(now, ApiOp::UncordonNode(removal.node), cause, calendar);
             }
         }
         if lease.holder().is_some() {
@@ -153,12 +153,12 @@ impl World {
 
     /// Returns whether an autoscaler can act now, and updates the stall metric. Its leader must work and reach AWS. EKS
     /// Auto Mode can act whenever the cloud controller manager has a leader.
-    pub(crate) fn check_autoscaler_can_act(&mut self, now: SimTime, scaler: Scaler) -> bool {
+    pub(super) fn check_autoscaler_can_act(&mut self, now: SimTime, scaler: Scaler) -> bool {
         let can_act = self.check_autoscaler_leader(now, scaler);
         let state = &mut self.cluster.autoscaler;
         state.lease_mut(scaler).is_stalled = !can_act;
         let all_can_act = Scaler::BOTH.into_iter().all(|scaler| !state.lease(scaler).is_stalled);
-        self.cluster.scaling.autoscaler_acts(now, !state.unschedulable.is_empty(), all_can_act);
+        self.cluster.scaling.on_autoscaler_iteration(now, !state.unschedulable.is_empty(), all_can_act);
         can_act
     }
 
@@ -173,7 +173,7 @@ impl World {
                 self.karpenter.has_started = true;
                 return true;
             }
-            return self.aws_call_fails(now, AwsCall::Scaling, 0).is_none();
+            return self.draw_aws_error(now, AwsCall::Scaling, 0).is_none();
         };
         if !self.cluster.autoscaler.unschedulable.is_empty() {
             let state = &self.cluster.pods[pod.index()];
@@ -235,9 +235,9 @@ impl World {
     }
 
     /// Makes an uncordoned node schedulable again.
-    pub(crate) fn node_is_uncordoned(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn on_node_uncordoned(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         self.cluster.nodes[node.index()].is_made_schedulable();
-        self.node_may_open(now, node, calendar);
+        self.update_node_schedulability(now, node, calendar);
     }
 }
 
@@ -252,7 +252,7 @@ pub(super) fn mark_pods_as_provisioned(cluster: &mut ClusterState, now: SimTime,
         if let Some(left) = position.map(|index| &mut left[index]).filter(|left| **left > 0 && !*is_requested) {
             *left -= 1;
             *is_requested = true;
-            cluster.scaling.nodes_are_ordered(now, *since);
+            cluster.scaling.on_scale_up_requested(now, *since);
         }
     }
 }

@@ -20,12 +20,12 @@
 //! Entry points: `handle_karpenter_event`, `trigger_provisioning`, `drain_karpenter_node`,
 //! `terminate_karpenter_node_if_drained`, `on_karpenter_instance_terminated` and `on_new_ami`.
 
-pub(crate) mod capacity_buffer;
+pub(crate) mod bin_packing;
+mod capacity_buffer;
 pub(crate) mod consolidation;
-pub(crate) mod disruption;
-pub(crate) mod handlers;
-pub(crate) mod initial;
-pub(crate) mod lifecycle;
-pub(crate) mod provisioner;
-pub(crate) mod provisioning;
+mod disruption;
+mod handlers;
+mod initial;
+mod lifecycle;
+mod provisioning;
 pub(crate) mod state;

@@ -18,32 +18,32 @@ pub(crate) struct ClusterSnapshot<'a> {
 /// The progress of one simulation.
 pub(crate) struct Rescheduling {
     /// Whether each node is removed in the simulation.
-    pub(crate) is_removed: Vec<bool>,
+    pub(super) is_removed: Vec<bool>,
     /// The simulated moves: a pod's workload, its source node and its destination node.
-    pub(crate) moves: Vec<(WorkloadId, NodeId, NodeId)>,
+    pub(super) moves: Vec<(WorkloadId, NodeId, NodeId)>,
     /// The index at which the search for the next destination starts.
     next_node: usize,
 }
 
 impl Rescheduling {
-    pub(crate) fn new(nodes: usize) -> Self {
+    pub(super) fn new(nodes: usize) -> Self {
         Rescheduling { is_removed: vec![false; nodes], moves: Vec::new(), next_node: 0 }
     }
 }
 
 impl<'a> ClusterSnapshot<'a> {
-    pub(crate) fn new(model: &'a Model, cluster: &'a mut ClusterState) -> Self {
+    pub(super) fn new(model: &'a Model, cluster: &'a mut ClusterState) -> Self {
         ClusterSnapshot { model, cluster }
     }
 
     /// Returns a view that includes the moves simulated so far.
-    pub(crate) fn view(&self) -> ClusterView<'_> {
+    pub(super) fn view(&self) -> ClusterView<'_> {
         ClusterView::new(self.model, self.cluster)
     }
 
     /// Simulates removing `nodes`, in addition to the `disrupting` ones that are already being removed. Calls `inspect`
     /// with the resulting cluster and the pods that fit nowhere, then reverts the simulation.
-    pub(crate) fn without_nodes<T>(
+    pub(super) fn without_nodes<T>(
         &mut self,
         nodes: &[NodeId],
         disrupting: &[NodeId],
@@ -81,7 +81,7 @@ impl<'a> ClusterSnapshot<'a> {
     }
 
     /// Simulates moving a pod to the next node that fits it, in the zone of its volume if it has one.
-    pub(crate) fn move_pod(&mut self, pod: PodId, from: NodeId, simulation: &mut Rescheduling) -> Option<NodeId> {
+    pub(super) fn move_pod(&mut self, pod: PodId, from: NodeId, simulation: &mut Rescheduling) -> Option<NodeId> {
         let workload = self.cluster.pods[pod.index()].deployment;
         let (volume_zone, nodes) = (self.cluster.volumes.zone_of(pod), &self.cluster.nodes);
         let placement = &mut self.cluster.placement;
@@ -110,7 +110,7 @@ impl<'a> ClusterSnapshot<'a> {
     }
 
     /// Reverts simulated pod moves.
-    pub(crate) fn revert(&mut self, moves: Vec<(WorkloadId, NodeId, NodeId)>) {
+    pub(super) fn revert(&mut self, moves: Vec<(WorkloadId, NodeId, NodeId)>) {
         for (workload, from, to) in moves.into_iter().rev() {
             self.cluster.placement.lift(workload, to);
             self.cluster.placement.put(workload, from);

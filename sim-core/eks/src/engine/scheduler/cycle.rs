@@ -10,8 +10,8 @@ use crate::engine::controllers::budget_view::BudgetView;
 use crate::engine::controllers::daemon_set_view::DaemonSetView;
 use crate::engine::controllers::state::Controllers;
 use crate::engine::faults::state::Faults;
-use crate::engine::scheduler::framework::{Found, Placement, PodKey};
-use crate::engine::scheduler::preemption::{Candidate, DryRun, Resident, Search, covers};
+use crate::engine::scheduler::framework::{Placement, PodKey, SearchResult};
+use crate::engine::scheduler::preemption::{Candidate, DryRun, PotentialVictim, Search, covers};
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::model::Model;
 use crate::plan::ZoneId;
@@ -33,7 +33,7 @@ struct NodeDryRun<'a> {
 }
 
 impl DryRun for NodeDryRun<'_> {
-    fn add(&mut self, resident: &Resident, times: i32) {
+    fn add(&mut self, resident: &PotentialVictim, times: i32) {
         let resident = &self.pods[resident.pod.index()];
         if resident.object() == Object::Terminating {
             self.placement.assume_terminating(PodKey::of(resident), self.node, times);
@@ -49,16 +49,16 @@ impl DryRun for NodeDryRun<'_> {
 
 /// The state that the scheduler's decisions read and change.
 pub(crate) struct SchedulerContext<'a> {
-    pub(crate) model: &'a Model,
-    pub(crate) key: RunKey,
-    pub(crate) cluster: &'a mut ClusterState,
-    pub(crate) controllers: &'a Controllers,
-    pub(crate) faults: &'a Faults,
+    pub(super) model: &'a Model,
+    pub(super) key: RunKey,
+    pub(super) cluster: &'a mut ClusterState,
+    pub(super) controllers: &'a Controllers,
+    pub(super) faults: &'a Faults,
 }
 
 impl SchedulerContext<'_> {
     /// Runs the scheduling cycle of a pod, stores its result in the cluster state, and returns its duration.
-    pub(crate) fn run_cycle(&mut self, pod: PodId) -> SimDuration {
+    pub(super) fn run_cycle(&mut self, pod: PodId) -> SimDuration {
         self.cluster.placement.refresh_system_taints(&self.cluster.nodes);
         let (found, (candidate, dry_run_time)) = self.without_lower_nominations(pod, |context| {
             let found = context.find_node(pod);
@@ -67,32 +67,32 @@ impl SchedulerContext<'_> {
                 None => (found, context.find_preemption_candidate(pod)),
             }
         });
-        self.cluster.found = found;
-        self.cluster.candidate = candidate;
+        self.cluster.cycle_result = found;
+        self.cluster.preemption_candidate = candidate;
         self.cycle_time(pod, found) + dry_run_time
     }
 
     /// Searches for a node for a pod. Its nominated node is tried first, and a DaemonSet pod has only one candidate.
-    fn find_node(&mut self, pod: PodId) -> Found {
+    fn find_node(&mut self, pod: PodId) -> SearchResult {
         let state = &self.cluster.pods[pod.index()];
         let (key, volume_zone) = (PodKey::of(state), self.cluster.volumes.zone_of(pod));
         if let Owner::DaemonSet(node) = state.owner() {
             let daemon_sets = DaemonSetView { model: self.model, cluster: self.cluster };
             return match daemon_sets.should_run(state.deployment, node) {
                 true => self.cluster.placement.search_on(state.deployment, node),
-                false => Found { node: None, filtered: 1, scored: 0 },
+                false => SearchResult { node: None, filtered: 1, scored: 0 },
             };
         }
         let nominated = self.nomination_of(pod).map(|nomination| nomination.node);
         if let Some(node) = nominated.filter(|node| self.cluster.placement.passes(key, volume_zone, *node)) {
-            return Found { node: Some(node), filtered: 1, scored: 0 };
+            return SearchResult { node: Some(node), filtered: 1, scored: 0 };
         }
         let tie = self.key.draw(TIE, state.entity(), 0).next_u64();
         self.cluster.placement.schedule(key, volume_zone, tie)
     }
 
     /// Draws the duration of a cycle: a part per pod, plus a part per node that is filtered and then scored or rejected.
-    fn cycle_time(&mut self, pod: PodId, found: Found) -> SimDuration {
+    fn cycle_time(&mut self, pod: PodId, found: SearchResult) -> SimDuration {
         let state = &mut self.cluster.pods[pod.index()];
         let mut draw = self.key.draw(CYCLE, state.entity(), state.next_draw());
         let scheduler = &self.model.parameters.scheduler;
@@ -133,7 +133,7 @@ impl SchedulerContext<'_> {
     }
 
     /// Clears the nomination of a pod that has a node or was removed.
-    pub(crate) fn clear_nomination(&mut self, pod: PodId) {
+    pub(super) fn clear_nomination(&mut self, pod: PodId) {
         if !self.cluster.nominations.is_empty() && self.nomination_of(pod).is_some() {
             self.reserve_nominated(-1, |other| other.pod == pod);
             self.cluster.nominations.retain(|nomination| nomination.pod != pod);
@@ -141,7 +141,7 @@ impl SchedulerContext<'_> {
     }
 
     /// Nominates a pod for a node, and clears the nominations of lower-priority pods there.
-    pub(crate) fn nominate(&mut self, pod: PodId, node: NodeId) {
+    pub(super) fn nominate(&mut self, pod: PodId, node: NodeId) {
         self.clear_nomination(pod);
         let priority = self.priority_of(pod);
         self.cluster.nominations.retain(|other| {
@@ -206,7 +206,7 @@ impl SchedulerContext<'_> {
         deployment: WorkloadId,
         node: NodeId,
         search: &mut Search,
-        residents: &mut Vec<Resident>,
+        residents: &mut Vec<PotentialVictim>,
     ) {
         let placement = &self.cluster.placement;
         let is_daemon = self.cluster.pods[pod.index()].is_daemon();
@@ -221,7 +221,7 @@ impl SchedulerContext<'_> {
             let other_priority = self.priority_of(other);
             let uses_resources = matches!(state.object(), Object::Bound | Object::Terminating);
             if other_priority < priority && uses_resources {
-                residents.push(Resident {
+                residents.push(PotentialVictim {
                     pod: other,
                     priority: other_priority,
                     since: state.created,
@@ -238,7 +238,7 @@ impl SchedulerContext<'_> {
 
     /// Charges each potential victim to its budgets, most important first, and marks those that exceed one
     /// (`filterPodsWithPDBViolation`).
-    fn mark_budget_violations(&self, residents: &mut [Resident]) {
+    fn mark_budget_violations(&self, residents: &mut [PotentialVictim]) {
         residents.sort_unstable_by_key(|resident| (Reverse(resident.priority), resident.since, resident.pod));
         let budgets = BudgetView { model: self.model, cluster: self.cluster, controllers: self.controllers };
         let mut allowed = BTreeMap::new();

@@ -47,7 +47,7 @@ use templates::{Compiled, Template};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct PodKey {
     pub(crate) workload: WorkloadId,
-    pub(crate) revision: u32,
+    revision: u32,
 }
 
 impl PodKey {
@@ -75,7 +75,7 @@ struct NodeInfo {
 
 /// The result of a search for a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Found {
+pub struct SearchResult {
     /// The best node, if any passed the filters.
     pub node: Option<NodeId>,
     /// Nodes that were filtered.
@@ -109,8 +109,8 @@ pub struct Placement {
     /// The index in `objects.nodes` of each observed node.
     observed: BTreeMap<NodeId, usize>,
     search: Search,
-    taken: u64,
-    freed: u64,
+    bound_pods: u64,
+    removed_pods: u64,
 }
 
 impl Placement {
@@ -136,8 +136,8 @@ impl Placement {
             stale_taints: Vec::new(),
             observed: BTreeMap::new(),
             search: Search::new(model.parameters.scheduler.percentage_of_nodes_to_score as usize),
-            taken: 0,
-            freed: 0,
+            bound_pods: 0,
+            removed_pods: 0,
         }
     }
 
@@ -194,7 +194,7 @@ impl Placement {
             self.groups.iter_mut().for_each(|group| group.include_node(node.index(), slot, exists));
         }
         self.stale_taints.push(node);
-        self.search.forget_order();
+        self.search.invalidate_order();
     }
 
     /// Returns the number of nodes ever added.
@@ -234,7 +234,7 @@ impl Placement {
 
     /// Binds a pod to a node.
     pub(crate) fn bind(&mut self, pod: PodKey, node: NodeId) {
-        self.taken += 1;
+        self.bound_pods += 1;
         self.assume(pod, node, 1);
     }
 
@@ -246,19 +246,19 @@ impl Placement {
 
     /// Removes a terminating pod.
     pub(crate) fn remove(&mut self, pod: PodKey, node: NodeId) {
-        self.freed += 1;
+        self.removed_pods += 1;
         self.assume_terminating(pod, node, -1);
     }
 
     /// Adds `pods` pods to a node, or removes them if negative, outside the conservation check.
-    pub(crate) fn assume(&mut self, pod: PodKey, node: NodeId, pods: i32) {
+    pub(super) fn assume(&mut self, pod: PodKey, node: NodeId, pods: i32) {
         self.assume_terminating(pod, node, pods);
         let template = self.template_index(pod);
         self.count(template, node, false, pods);
     }
 
     /// Like [`Placement::assume`], for terminating pods.
-    pub(crate) fn assume_terminating(&mut self, pod: PodKey, node: NodeId, pods: i32) {
+    pub(super) fn assume_terminating(&mut self, pod: PodKey, node: NodeId, pods: i32) {
         let index = self.template_index(pod);
         let (template, info) = (&self.templates[index], &mut self.nodes[node.index()]);
         let times = i64::from(pods);
@@ -312,7 +312,7 @@ impl Placement {
 
     /// Returns counters of pods bound, pods removed and Nodes, with which callers detect changes.
     pub fn turns(&self) -> [u64; 3] {
-        [self.taken, self.freed, self.classes.node_count() as u64]
+        [self.bound_pods, self.removed_pods, self.classes.node_count() as u64]
     }
 
     /// The requests of a pod.
@@ -334,7 +334,7 @@ impl Placement {
     pub fn balance(&self, pods: &Pods) -> Balance {
         let holds = |pod: &&Pod| pod.node.is_some() && !matches!(pod.object(), Object::Gone | Object::Finished);
         let inside = pods.iter().filter(holds).count() as u64;
-        let (station, arrived, left) = ("places on nodes".to_owned(), self.taken, self.freed);
+        let (station, arrived, left) = ("places on nodes".to_owned(), self.bound_pods, self.removed_pods);
         Balance { station, arrived, left, refused: 0, lost: 0, inside }
     }
 

@@ -12,15 +12,15 @@ use std::cmp::Reverse;
 
 /// A search collects at least this many candidates, and this percentage of the nodes (`minCandidateNodesAbsolute` and
 /// `minCandidateNodesPercentage`).
-const CANDIDATES_AT_LEAST: usize = 100;
-const CANDIDATES_PERCENT: usize = 10;
+const MIN_CANDIDATES: usize = 100;
+const MIN_CANDIDATES_PERCENT: usize = 10;
 
 /// Amounts of CPU in millicores, memory in MiB, GPUs, and pod slots.
 pub type Amounts = [i64; 4];
 
 /// A lower-priority pod on a node, which preemption may evict.
 #[derive(Clone, Copy, Debug)]
-pub struct Resident {
+pub struct PotentialVictim {
     /// The pod.
     pub pod: PodId,
     /// The pod's priority.
@@ -54,7 +54,7 @@ impl Candidate {
     }
 
     /// Returns whether no disruption budget is violated.
-    fn is_lawful(&self) -> bool {
+    fn respects_budgets(&self) -> bool {
         self.violations == 0
     }
 }
@@ -62,9 +62,9 @@ impl Candidate {
 /// An incremental search for the best preemption candidate.
 #[derive(Debug)]
 pub struct Search {
-    wanted: usize,
-    kept: usize,
-    lawful: usize,
+    target: usize,
+    candidates: usize,
+    non_violating: usize,
     best: Option<Candidate>,
     /// The number of times that the filters ran.
     pub looks: u32,
@@ -73,26 +73,26 @@ pub struct Search {
 impl Search {
     /// Starts a search in a cluster of `nodes` nodes.
     pub fn over(nodes: usize) -> Self {
-        let target = (nodes * CANDIDATES_PERCENT / 100).max(CANDIDATES_AT_LEAST).min(nodes);
-        Search { wanted: target, kept: 0, lawful: 0, best: None, looks: 0 }
+        let target = (nodes * MIN_CANDIDATES_PERCENT / 100).max(MIN_CANDIDATES).min(nodes);
+        Search { target, candidates: 0, non_violating: 0, best: None, looks: 0 }
     }
 
     /// Returns whether there are enough candidates, including one without a budget violation.
     pub fn is_over(&self) -> bool {
-        self.kept >= self.wanted && self.lawful > 0
+        self.candidates >= self.target && self.non_violating > 0
     }
 
     /// Tries a node for a pod that only needs resources. Sorts `residents`.
-    pub fn sees(&mut self, node: NodeId, free: Amounts, needs: Amounts, residents: &mut [Resident]) {
+    pub fn sees(&mut self, node: NodeId, free: Amounts, needs: Amounts, residents: &mut [PotentialVictim]) {
         self.try_node(node, residents, &mut ResourcesOnly { free, needs });
     }
 
     /// Tries a node with its lower-priority pods, which it sorts. `dry_run` is restored afterwards.
-    pub(crate) fn try_node(&mut self, node: NodeId, residents: &mut [Resident], dry_run: &mut impl DryRun) {
+    pub(super) fn try_node(&mut self, node: NodeId, residents: &mut [PotentialVictim], dry_run: &mut impl DryRun) {
         self.looks += 1;
         let Some(candidate) = self.candidate(node, residents, dry_run) else { return };
-        self.kept += 1;
-        self.lawful += usize::from(candidate.is_lawful());
+        self.candidates += 1;
+        self.non_violating += usize::from(candidate.respects_budgets());
         if self.best.as_ref().is_none_or(|best| candidate.rank() < best.rank()) {
             self.best = Some(candidate);
         }
@@ -104,7 +104,12 @@ impl Search {
     }
 
     /// Selects the victims on a node (`SelectVictimsOnNode`).
-    fn candidate(&mut self, node: NodeId, residents: &mut [Resident], dry_run: &mut impl DryRun) -> Option<Candidate> {
+    fn candidate(
+        &mut self,
+        node: NodeId,
+        residents: &mut [PotentialVictim],
+        dry_run: &mut impl DryRun,
+    ) -> Option<Candidate> {
         if residents.is_empty() {
             return None;
         }
@@ -116,7 +121,7 @@ impl Search {
         residents.sort_unstable_by_key(|resident| {
             (!resident.violates, Reverse(resident.priority), resident.since, resident.pod)
         });
-        let mut victims: Vec<Resident> = Vec::new();
+        let mut victims: Vec<PotentialVictim> = Vec::new();
         for resident in residents.iter() {
             dry_run.add(resident, 1);
             self.looks += 1;
@@ -139,7 +144,7 @@ impl Search {
 /// A node from which pods are tentatively removed, for one preempting pod.
 pub(crate) trait DryRun {
     /// Puts a pod back (`1`) or removes it (`-1`).
-    fn add(&mut self, resident: &Resident, times: i32);
+    fn add(&mut self, resident: &PotentialVictim, times: i32);
     /// Whether the preempting pod passes the filters now.
     fn fits(&self) -> bool;
 }
@@ -150,7 +155,7 @@ struct ResourcesOnly {
 }
 
 impl DryRun for ResourcesOnly {
-    fn add(&mut self, resident: &Resident, times: i32) {
+    fn add(&mut self, resident: &PotentialVictim, times: i32) {
         self.free.iter_mut().zip(resident.takes).for_each(|(free, takes)| *free -= takes * i64::from(times));
     }
 
@@ -170,12 +175,12 @@ mod tests {
     use super::*;
     use sim_kernel::SimDuration;
 
-    fn resident(pod: u32, priority: i32, since: u64, milli_cpu: i64) -> Resident {
+    fn resident(pod: u32, priority: i32, since: u64, milli_cpu: i64) -> PotentialVictim {
         let since = SimTime::ZERO + SimDuration::from_secs(since);
-        Resident { pod: PodId(pod), priority, since, takes: [milli_cpu, 0, 0, 1], violates: false }
+        PotentialVictim { pod: PodId(pod), priority, since, takes: [milli_cpu, 0, 0, 1], violates: false }
     }
 
-    fn best(nodes: Vec<Vec<Resident>>, needs: i64) -> Option<(u32, Vec<u32>)> {
+    fn best(nodes: Vec<Vec<PotentialVictim>>, needs: i64) -> Option<(u32, Vec<u32>)> {
         let mut search = Search::over(nodes.len());
         for (node, mut residents) in (0..).map(NodeId).zip(nodes) {
             search.sees(node, [0; 4], [needs, 0, 0, 1], &mut residents);
@@ -209,7 +214,7 @@ mod tests {
     fn search_stops_at_ten_percent_once_a_candidate_violates_no_budget() {
         let mut search = Search::over(5_000);
         let try_node = |search: &mut Search, violates| {
-            let mut residents = [Resident { violates, ..resident(0, 1, 0, 500) }];
+            let mut residents = [PotentialVictim { violates, ..resident(0, 1, 0, 500) }];
             search.sees(NodeId(0), [0; 4], [500, 0, 0, 1], &mut residents);
         };
         (0..600).for_each(|_| try_node(&mut search, true));

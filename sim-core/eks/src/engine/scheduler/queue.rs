@@ -38,7 +38,7 @@ impl Reasons {
 
 /// A pod in a queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Waiting {
+pub struct QueuedPod {
     /// Pods of higher priority are scheduled first.
     pub priority: Reverse<i32>,
     /// The time at which the pod entered its current queue.
@@ -70,25 +70,25 @@ pub struct SchedulerQueue {
     timing: QueueTiming,
     /// The origin of the flush periods.
     phase: SimTime,
-    active: BinaryHeap<Reverse<Waiting>>,
-    in_service: Option<Waiting>,
+    active: BinaryHeap<Reverse<QueuedPod>>,
+    in_flight: Option<QueuedPod>,
     /// The cluster events that occurred during the current scheduling cycle.
-    missed: Reasons,
-    backoff: BinaryHeap<Reverse<(SimTime, Waiting)>>,
+    in_flight_events: Reasons,
+    backoff: BinaryHeap<Reverse<(SimTime, QueuedPod)>>,
     /// Pods whose binding failed. Their backoff never ends early.
-    failed: BinaryHeap<Reverse<(SimTime, Waiting)>>,
+    failed: BinaryHeap<Reverse<(SimTime, QueuedPod)>>,
     /// Whether an idle scheduler pops pods from the backoff queue.
-    is_eager: bool,
+    pops_backoff: bool,
     /// Unschedulable pods, indexed by their set of reasons, each with the end of its backoff.
-    unschedulable: Vec<VecDeque<(SimTime, Waiting)>>,
+    unschedulable: Vec<VecDeque<(SimTime, QueuedPod)>>,
     gated: BTreeSet<PodId>,
-    alarm: Option<SimTime>,
-    books: Books,
+    flush_timer: Option<SimTime>,
+    counters: Counters,
 }
 
 /// Counters for the conservation check: pods that entered or left each queue, or were dropped by a change of leader.
 #[derive(Clone, Copy, Debug, Default)]
-struct Books {
+struct Counters {
     queued: u64,
     served: u64,
     queue_forgotten: u64,
@@ -105,124 +105,124 @@ impl SchedulerQueue {
             timing,
             phase,
             active: BinaryHeap::new(),
-            in_service: None,
-            missed: Reasons::default(),
+            in_flight: None,
+            in_flight_events: Reasons::default(),
             backoff: BinaryHeap::new(),
             failed: BinaryHeap::new(),
-            is_eager: false,
+            pops_backoff: false,
             unschedulable: vec![VecDeque::new(); Reasons::SETS],
             gated: BTreeSet::new(),
-            alarm: None,
-            books: Books::default(),
+            flush_timer: None,
+            counters: Counters::default(),
         }
     }
 
     /// Empties the queues for a new leader. The caller adds all unscheduled pods again. `pops_backoff` sets whether an
     /// idle scheduler pops pods from the backoff queue.
     pub fn begins(&mut self, phase: SimTime, pops_backoff: bool) {
-        let mut counters = self.books;
+        let mut counters = self.counters;
         counters.queue_forgotten += self.queued() as u64;
         counters.parked_forgotten += self.parked() as u64;
-        *self = SchedulerQueue { books: counters, is_eager: pops_backoff, ..SchedulerQueue::new(self.timing, phase) };
+        *self = SchedulerQueue { counters, pops_backoff, ..SchedulerQueue::new(self.timing, phase) };
     }
 
     /// Adds an unscheduled pod to the active queue.
     pub fn push(&mut self, now: SimTime, pod: PodId, priority: i32) {
-        self.activate(Waiting { priority: Reverse(priority), since: now, pod, tries: 0 });
+        self.activate(QueuedPod { priority: Reverse(priority), since: now, pod, tries: 0 });
     }
 
     /// Adds the duration of the current cycle to the busy time.
     pub fn takes(&mut self, time: SimDuration) {
-        self.books.busy += time;
+        self.counters.busy += time;
     }
 
     /// Returns the total duration of all cycles, including the current one.
     pub fn busy_time(&self) -> SimDuration {
-        self.books.busy
+        self.counters.busy
     }
 
     /// Pops the next pod for a scheduling cycle, unless one is in progress.
-    pub fn serve(&mut self, now: SimTime) -> Option<Waiting> {
-        if self.in_service.is_some() {
+    pub fn serve(&mut self, now: SimTime) -> Option<QueuedPod> {
+        if self.in_flight.is_some() {
             return None;
         }
-        if self.is_eager
+        if self.pops_backoff
             && self.active.is_empty()
             && let Some(Reverse((_, waiting))) = self.backoff.pop()
         {
-            self.try_again(now, waiting);
+            self.retry(now, waiting);
         }
         let Reverse(next) = self.active.pop()?;
-        self.in_service = Some(next);
-        self.missed = Reasons::default();
+        self.in_flight = Some(next);
+        self.in_flight_events = Reasons::default();
         Some(next)
     }
 
     /// Ends the current cycle and returns its pod.
-    pub fn served(&mut self) -> Option<Waiting> {
-        self.books.served += u64::from(self.in_service.is_some());
-        self.in_service.take()
+    pub fn served(&mut self) -> Option<QueuedPod> {
+        self.counters.served += u64::from(self.in_flight.is_some());
+        self.in_flight.take()
     }
 
     /// Requeues a pod that its cycle found unschedulable for `reasons`. Returns the time of a new flush timer, if
     /// needed.
-    pub fn park(&mut self, now: SimTime, pod: Waiting, reasons: Reasons) -> Option<SimTime> {
-        self.books.parked += 1;
-        let parked = Waiting { since: now, tries: pod.tries + 1, ..pod };
-        let until = now + self.pause(pod.tries);
-        if self.missed.meets(reasons) {
+    pub fn park(&mut self, now: SimTime, pod: QueuedPod, reasons: Reasons) -> Option<SimTime> {
+        self.counters.parked += 1;
+        let parked = QueuedPod { since: now, tries: pod.tries + 1, ..pod };
+        let until = now + self.backoff_duration(pod.tries);
+        if self.in_flight_events.meets(reasons) {
             self.backoff.push(Reverse((until, parked)));
         } else {
             self.unschedulable[usize::from(reasons.0)].push_back((until, parked));
         }
-        self.set_alarm()
+        self.set_flush_timer()
     }
 
     /// Puts a pod whose binding failed into backoff. Returns the time of a new flush timer, if needed.
     pub fn back_off(&mut self, now: SimTime, pod: PodId, priority: i32) -> Option<SimTime> {
-        self.books.parked += 1;
-        let waiting = Waiting { priority: Reverse(priority), since: now, pod, tries: 1 };
-        self.failed.push(Reverse((now + self.pause(0), waiting)));
-        self.set_alarm()
+        self.counters.parked += 1;
+        let waiting = QueuedPod { priority: Reverse(priority), since: now, pod, tries: 1 };
+        self.failed.push(Reverse((now + self.backoff_duration(0), waiting)));
+        self.set_flush_timer()
     }
 
     /// Requeues the unschedulable pods that a cluster event may help (`MoveAllToActiveOrBackoffQueue`). Returns the
     /// time of a new flush timer, if needed.
     pub fn may_help(&mut self, now: SimTime, change: Reasons) -> Option<SimTime> {
-        self.missed = self.missed.and(change);
+        self.in_flight_events = self.in_flight_events.and(change);
         for set in 0..Reasons::SETS {
             if Reasons(set as u8).meets(change) {
                 while let Some((until, waiting)) = self.unschedulable[set].pop_front() {
-                    self.unpark(now, until, waiting);
+                    self.requeue(now, until, waiting);
                 }
             }
         }
-        self.set_alarm()
+        self.set_flush_timer()
     }
 
     /// Flushes the queues if the timer is set for `now`: requeues pods whose backoff has ended or that have been
     /// unschedulable for too long. Returns the time of a new flush timer, if needed.
     pub fn rings(&mut self, now: SimTime) -> Option<SimTime> {
-        if self.alarm != Some(now) {
+        if self.flush_timer != Some(now) {
             return None;
         }
-        self.alarm = None;
-        let is_due = |queue: &BinaryHeap<Reverse<(SimTime, Waiting)>>| {
+        self.flush_timer = None;
+        let is_due = |queue: &BinaryHeap<Reverse<(SimTime, QueuedPod)>>| {
             queue.peek().is_some_and(|Reverse((until, _))| *until <= now)
         };
         while is_due(&self.backoff) || is_due(&self.failed) {
             let queue = if is_due(&self.backoff) { &mut self.backoff } else { &mut self.failed };
             let Some(Reverse((_, waiting))) = queue.pop() else { break };
-            self.try_again(now, waiting);
+            self.retry(now, waiting);
         }
         for set in 0..Reasons::SETS {
             let longest = self.timing.unschedulable_max;
             while self.unschedulable[set].front().is_some_and(|(_, waiting)| now >= waiting.since + longest) {
                 let Some((until, waiting)) = self.unschedulable[set].pop_front() else { break };
-                self.unpark(now, until, waiting);
+                self.requeue(now, until, waiting);
             }
         }
-        self.set_alarm()
+        self.set_flush_timer()
     }
 
     /// Adds a pod to the gated pods, or removes it if `is_gated` is false.
@@ -249,7 +249,7 @@ impl SchedulerQueue {
             let (station, refused, inside) = (station.to_owned(), 0, inside as u64);
             Balance { station, arrived, left, refused, lost, inside }
         };
-        let Books { queued, served, queue_forgotten, parked, tried, parked_forgotten, .. } = self.books;
+        let Counters { queued, served, queue_forgotten, parked, tried, parked_forgotten, .. } = self.counters;
         [
             balance("scheduler's queue", queued, served, queue_forgotten, self.queued()),
             balance("unschedulable pods", parked, tried, parked_forgotten, self.parked()),
@@ -257,51 +257,51 @@ impl SchedulerQueue {
     }
 
     fn queued(&self) -> usize {
-        self.active.len() + usize::from(self.in_service.is_some())
+        self.active.len() + usize::from(self.in_flight.is_some())
     }
 
-    fn activate(&mut self, waiting: Waiting) {
-        self.books.queued += 1;
+    fn activate(&mut self, waiting: QueuedPod) {
+        self.counters.queued += 1;
         self.active.push(Reverse(waiting));
     }
 
-    fn try_again(&mut self, now: SimTime, waiting: Waiting) {
-        self.books.tried += 1;
-        self.activate(Waiting { since: now, ..waiting });
+    fn retry(&mut self, now: SimTime, waiting: QueuedPod) {
+        self.counters.tried += 1;
+        self.activate(QueuedPod { since: now, ..waiting });
     }
 
     /// Moves an unschedulable pod to the backoff queue, or to the active queue if its backoff has ended.
-    fn unpark(&mut self, now: SimTime, until: SimTime, waiting: Waiting) {
+    fn requeue(&mut self, now: SimTime, until: SimTime, waiting: QueuedPod) {
         match until <= now {
-            true => self.try_again(now, waiting),
+            true => self.retry(now, waiting),
             false => self.backoff.push(Reverse((until, waiting))),
         }
     }
 
     /// Returns the backoff of a pod after `attempts` earlier failures.
-    fn pause(&self, attempts: u32) -> SimDuration {
+    fn backoff_duration(&self, attempts: u32) -> SimDuration {
         (self.timing.backoff_base * (1 << attempts.min(20))).min(self.timing.backoff_max)
     }
 
     /// Returns the first flush with the given period at or after `at`.
-    fn look(&self, at: SimTime, period: SimDuration) -> SimTime {
+    fn next_flush(&self, at: SimTime, period: SimDuration) -> SimTime {
         let periods = at.saturating_since(self.phase).as_nanos().div_ceil(period.as_nanos().max(1));
         self.phase + period * periods
     }
 
-    fn set_alarm(&mut self) -> Option<SimTime> {
+    fn set_flush_timer(&mut self) -> Option<SimTime> {
         let timing = self.timing;
         let first =
             [&self.backoff, &self.failed].into_iter().filter_map(BinaryHeap::peek).map(|Reverse((until, _))| *until);
-        let backoff = first.min().map(|until| self.look(until, timing.backoff_flush));
+        let backoff = first.min().map(|until| self.next_flush(until, timing.backoff_flush));
         let oldest = self.unschedulable.iter().filter_map(VecDeque::front).map(|(_, waiting)| waiting.since).min();
-        let oldest = oldest.map(|since| self.look(since + timing.unschedulable_max, timing.unschedulable_flush));
+        let oldest = oldest.map(|since| self.next_flush(since + timing.unschedulable_max, timing.unschedulable_flush));
         let next = backoff.into_iter().chain(oldest).min()?;
-        if self.alarm.is_some_and(|set| set <= next) {
+        if self.flush_timer.is_some_and(|set| set <= next) {
             return None;
         }
-        self.alarm = Some(next);
-        self.alarm
+        self.flush_timer = Some(next);
+        self.flush_timer
     }
 }
 
@@ -325,7 +325,7 @@ mod tests {
         SchedulerQueue::new(timing, SimTime::ZERO)
     }
 
-    fn serve(queue: &mut SchedulerQueue) -> Option<Waiting> {
+    fn serve(queue: &mut SchedulerQueue) -> Option<QueuedPod> {
         queue.serve(at(0))?;
         queue.served()
     }

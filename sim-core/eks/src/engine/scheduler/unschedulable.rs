@@ -70,17 +70,17 @@ pub fn unschedulable_at_start(model: &Model) -> Vec<Unschedulable> {
 
 /// The empty versions of the nodes that each group has or can launch.
 pub(crate) struct EmptyGroups {
-    pub(crate) placement: Placement,
-    pub(crate) nodes: Vec<Vec<EmptyNode>>,
+    pub(super) placement: Placement,
+    pub(super) nodes: Vec<Vec<EmptyNode>>,
 }
 
 impl EmptyGroups {
-    pub(crate) fn of(model: &Model) -> EmptyGroups {
+    pub(super) fn of(model: &Model) -> EmptyGroups {
         let cluster = &model.cluster;
         let mut placement = Placement::of_model(model);
         let mut nodes = vec![Vec::new(); cluster.node_groups.len()];
         for (index, node) in model.objects.nodes.iter().enumerate() {
-            let Some((group, offering, zone)) = model.launch_of(node) else { continue };
+            let Some((group, offering, zone)) = model.locate_observed_node(node) else { continue };
             placement.add(zone, offering, cluster.offering(offering));
             placement.make_last_node_observed(index, node.allocatable);
             nodes[group.index()].push(placement.emptied(NodeId(placement.nodes() as u32 - 1)));

@@ -17,7 +17,7 @@ const EXTREMES: [&str; 2] = [".worst_minute", ".error_burst"];
 const REQUESTS_MIN: f64 = 300_000.0;
 
 /// Returns the aggregation settings, or `None` if every request must be simulated.
-pub(crate) fn aggregation_of(model: &Model) -> Option<Aggregation> {
+pub(super) fn aggregation_of(model: &Model) -> Option<Aggregation> {
     let metrics = || model.objectives.iter().map(|objective| objective.measure.as_str());
     if model.objects.exact || metrics().any(|metric| UNDERSAMPLED.iter().any(|end| metric.ends_with(end))) {
         return None;

@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 
 /// The DNS state that is kept between traffic syncs.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct LookUps {
+pub(crate) struct Lookups {
     /// The total number of lookups, and their rate in the last period.
-    pub total: u64,
-    pub per_second: f64,
+    pub(super) total: u64,
+    pub(super) per_second: f64,
     /// The running replicas that are endpoints.
-    pub replicas: BTreeMap<PodId, DnsReplica>,
+    pub(super) replicas: BTreeMap<PodId, DnsReplica>,
     /// The fraction of the replicas' records that have expired.
     pub expired: f64,
 }
@@ -21,12 +21,12 @@ pub(crate) struct LookUps {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct DnsReplica {
     /// The number of unanswered queries.
-    pub backlog: f64,
+    pub(super) backlog: f64,
     /// The time at which the replica lost its watch on the API server.
-    pub cut_off: Option<SimTime>,
+    pub(super) cut_off: Option<SimTime>,
 }
 
-impl LookUps {
+impl Lookups {
     /// Returns the queries per second that reach CoreDNS for new connections, excluding retries.
     pub fn queries_per_second(&self, coredns: &CorednsParameters) -> f64 {
         let queries = (1 + coredns.call_search_queries) * (1 + u64::from(coredns.both_families));
@@ -37,13 +37,13 @@ impl LookUps {
 impl DnsReplica {
     /// Adds `excess` queries per second, which may be negative, for one period. Queries older than `timeout` are
     /// dropped.
-    pub fn takes(&mut self, excess: f64, period: SimDuration, timeout: SimDuration) {
+    pub(super) fn update_backlog(&mut self, excess: f64, period: SimDuration, timeout: SimDuration) {
         let max_backlog = excess.max(0.0) * timeout.as_secs_f64();
         self.backlog = (self.backlog + excess * period.as_secs_f64()).clamp(0.0, max_backlog);
     }
 
     /// Returns the fraction of expired records, assuming uniform ages. A zero lifetime disables expiry.
-    pub fn expired(&self, now: SimTime, lifetime: SimDuration) -> f64 {
+    pub(super) fn expired(&self, now: SimTime, lifetime: SimDuration) -> f64 {
         let since = self.cut_off.filter(|_| lifetime > SimDuration::ZERO);
         since.map_or(0.0, |since| ((now - since).as_secs_f64() / lifetime.as_secs_f64()).min(1.0))
     }

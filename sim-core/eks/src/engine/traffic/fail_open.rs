@@ -16,7 +16,7 @@ use sim_traffic::{Endpoint, Process};
 
 impl Serving {
     /// Keeps pods on nodes with Ready=Unknown as IP targets while their Service has no ready endpoint.
-    pub fn update_fail_open(&mut self, now: SimTime, cluster: &ClusterState) {
+    pub(super) fn update_fail_open(&mut self, now: SimTime, cluster: &ClusterState) {
         let mut has_ready = vec![false; self.frontends.len()];
         self.pods.values().for_each(|entry| has_ready[entry.server] |= entry.endpoint == Endpoint::Ready);
         let is_empty = |service: &usize| !self.backends[*service].iter().any(|backend| has_ready[*backend]);

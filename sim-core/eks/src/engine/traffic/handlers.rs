@@ -5,18 +5,18 @@
 //! pods, endpoints, nodes, zones, CoreDNS --states--> the stream --readings--> probes, gates, HPA, timeline
 //! ```
 
-pub(crate) mod addresses;
+mod addresses;
 
-pub(crate) mod credentials;
-pub(crate) mod dependencies;
-pub(crate) mod dns_lookups;
-pub(crate) mod environment;
+mod credentials;
+mod dependencies;
+mod dns_lookups;
+mod environment;
 
-pub(crate) mod pod_faults;
-pub(crate) mod pods;
-pub(crate) mod polling;
-pub(crate) mod proxies;
-pub(crate) mod timeline;
+mod pod_faults;
+mod pods;
+mod polling;
+mod proxies;
+mod timeline;
 
 use crate::engine::event::steps::TrafficStep;
 use crate::engine::event::{Calendar, Event};
@@ -32,7 +32,7 @@ const PHASE: Purpose = Purpose::new("traffic/sync-phase");
 
 impl World {
     /// Starts the traffic in its steady state, with all running pods as endpoints and healthy targets.
-    pub(crate) fn traffic_begins(&mut self, calendar: &mut Calendar) {
+    pub(crate) fn start_traffic(&mut self, calendar: &mut Calendar) {
         if !self.model.has_traffic() {
             return;
         }
@@ -46,51 +46,51 @@ impl World {
         }
         let mut draw = self.key.draw(PHASE, 0, 0);
         calendar.schedule(now + draw.part_of(parameters.server.sync_period), Event::Traffic(TrafficStep::Sync));
-        self.serving = Some(Box::new(Serving::new(&self.model, stream, self.model.service_members())));
-        self.traffic_follows_nodes(now);
+        self.traffic = Some(Box::new(Serving::new(&self.model, stream, self.model.service_members())));
+        self.sync_nodes_to_traffic(now);
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
-            self.traffic_follows_pod(now, pod);
-            self.traffic_follows_endpoint(now, pod);
+            self.sync_pod_to_traffic(now, pod);
+            self.sync_endpoint_to_traffic(now, pod);
         }
         self.add_dependencies_to_traffic(now);
         let stream = &mut self.serving().stream;
         stream.change(now, Change::Settled);
         stream.take_moments(now);
-        self.traffic_follows_surroundings(now);
+        self.sync_traffic_environment(now);
         self.observe_servers(now, true);
     }
 
     /// Handles the periodic traffic sync, or a pod's SIGTERM.
     #[cold]
-    pub(crate) fn traffic(&mut self, now: SimTime, step: TrafficStep, calendar: &mut Calendar) {
+    pub(crate) fn handle_traffic_event(&mut self, now: SimTime, step: TrafficStep, calendar: &mut Calendar) {
         match step {
-            _ if self.serving.is_none() => {} // a short copy of the run without traffic; see `run/branches.rs`
-            TrafficStep::Sync => self.traffic_syncs(now, calendar),
-            TrafficStep::Sigterm(pod, life) => self.server_gets_sigterm(now, pod, life),
+            _ if self.traffic.is_none() => {} // a short copy of the run without traffic; see `run/branches.rs`
+            TrafficStep::Sync => self.sync_traffic(now, calendar),
+            TrafficStep::Sigterm(pod, life) => self.on_server_sigterm(now, pod, life),
         }
     }
 
-    fn traffic_syncs(&mut self, now: SimTime, calendar: &mut Calendar) {
-        self.note_surges(now);
-        self.traffic_follows_nodes(now);
-        self.coredns_follows_traffic(now, calendar);
-        self.balancers_look_for_addresses(now);
-        self.traffic_follows_surroundings(now);
+    fn sync_traffic(&mut self, now: SimTime, calendar: &mut Calendar) {
+        self.record_traffic_surges(now);
+        self.sync_nodes_to_traffic(now);
+        self.sync_coredns_load(now, calendar);
+        self.check_load_balancer_addresses(now);
+        self.sync_traffic_environment(now);
         self.update_proxy_watches(now);
-        if let Some(serving) = &mut self.serving {
+        if let Some(serving) = &mut self.traffic {
             serving.update_fail_open(now, &self.cluster);
         }
-        self.note_load_balancers(now);
-        self.note_failed_requests(now);
-        self.controller_checks_gates(now, calendar);
-        self.overloaded_containers_are_killed(now, calendar);
-        self.cpu_syncs(now, calendar);
-        self.kubelets_probe(now, calendar);
-        self.observe_servers(now, self.model.traffic.load_balancers.is_empty() || self.lb_controller_works());
+        self.record_load_balancer_events(now);
+        self.record_failed_requests(now);
+        self.poll_readiness_gates(now, calendar);
+        self.kill_overloaded_containers(now, calendar);
+        self.sync_cpu(now, calendar);
+        self.probe_server_pods(now, calendar);
+        self.observe_servers(now, self.model.traffic.load_balancers.is_empty() || self.is_lb_controller_working());
         calendar.schedule(now + self.model.parameters.server.sync_period, Event::Traffic(TrafficStep::Sync));
     }
 
     fn serving(&mut self) -> &mut Serving {
-        self.serving.as_mut().expect("the plan has traffic")
+        self.traffic.as_mut().expect("the plan has traffic")
     }
 }

@@ -8,8 +8,8 @@ use sim_kernel::SimDuration;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PodProxy {
     /// The workload that sends it endpoints; `None` if it watches the API server itself.
-    pub control_plane: Option<WorkloadId>,
-    pub role: Role,
+    pub(super) control_plane: Option<WorkloadId>,
+    pub(super) role: Role,
 }
 
 /// The kind of container that runs a proxy, which determines how it shuts down.
@@ -25,7 +25,7 @@ pub(crate) enum Role {
 
 impl PodProxy {
     /// The proxy of each of the plan's servers.
-    pub fn of_servers(model: &Model) -> Vec<Option<PodProxy>> {
+    pub(super) fn of_servers(model: &Model) -> Vec<Option<PodProxy>> {
         let workload = |name: &String| (0..model.deployments.len()).find(|it| model.workload_full_name(*it) == *name);
         let of_server = |server: usize| {
             let proxy = model.proxy_of(server)?;

@@ -1,7 +1,7 @@
 //! The cluster's traffic state: the values last sent to the request stream, and the probes and readiness gates of
 //! server pods.
 
-use super::dns_lookups::LookUps;
+use super::dns_lookups::Lookups;
 use super::proxies::{PodProxy, Role};
 use crate::cause::Cause;
 use crate::engine::cluster::ClusterState;
@@ -23,30 +23,30 @@ pub(crate) struct Serving {
     /// The pods that were added to the stream.
     pub pods: BTreeMap<PodId, ServingPod>,
     /// The starting pods, with their container generation, whose AWS credentials request is in flight.
-    pub credentials: BTreeSet<(PodId, u32)>,
+    pub(super) credentials: BTreeSet<(PodId, u32)>,
     /// The node states last sent to the stream.
     nodes: Vec<Option<sim_traffic::Node>>,
     /// The states of zones, links, DNS and controllers last sent to the stream, always in the same order.
-    surroundings: Vec<Change>,
+    environment: Vec<Change>,
     /// By Deployment: its index among the plan's servers.
     servers: Vec<Option<usize>>,
     /// By server: the servers whose pods serve its requests. Only a shared Service has backends other than itself.
     pub backends: Vec<Vec<usize>>,
     /// By server: the servers through which requests reach its pods.
-    pub frontends: Vec<Vec<usize>>,
+    pub(super) frontends: Vec<Vec<usize>>,
     /// By server: the proxy in its pods.
-    pub proxies: Vec<Option<PodProxy>>,
+    pub(super) proxies: Vec<Option<PodProxy>>,
     /// Whether nodes of unknown state stay instance targets.
-    pub keeps_unknown_nodes: bool,
+    pub(super) keeps_unknown_nodes: bool,
     /// Whether the subnets are too full for load balancers to grow.
-    pub lacks_addresses: bool,
-    pub look_ups: LookUps,
+    pub(super) lacks_addresses: bool,
+    pub lookups: Lookups,
     /// The time of the last change of a server or target.
     pub last_change: SimTime,
     /// By server: the cause of the last pod's exit.
-    pub stories: Vec<Cause>,
+    pub(super) exit_causes: Vec<Cause>,
     /// The Deployment of the AWS Load Balancer Controller, if the plan has it.
-    pub controller: Option<WorkloadId>,
+    pub(super) controller: Option<WorkloadId>,
 }
 
 /// A pod that was added to the stream.
@@ -56,13 +56,13 @@ pub(crate) struct ServingPod {
     pub node: NodeId,
     pub process: Process,
     pub endpoint: Endpoint,
-    pub gate: Gate,
+    pub(super) gate: Gate,
     /// Whether the pod stays a target while unready, because its Service has no ready endpoint.
-    pub fails_open: bool,
+    pub(super) fails_open: bool,
     /// Whether the pod's proxy gets no endpoint updates.
-    pub endpoints_frozen: bool,
-    pub readiness: Prober,
-    pub liveness: Prober,
+    pub(super) endpoints_frozen: bool,
+    pub(super) readiness: Prober,
+    pub(super) liveness: Prober,
 }
 
 /// A pod's readiness gate.
@@ -71,7 +71,7 @@ pub(crate) enum Gate {
     /// The containers are not ready yet.
     Closed,
     /// The controller polls the target's health at this time.
-    Asked(SimTime),
+    Polled(SimTime),
     /// The gate has opened, or the pod has none.
     Open,
 }
@@ -85,7 +85,7 @@ pub(crate) struct Prober {
 
 impl Serving {
     /// Creates the state for an empty stream. `members` lists the members of each shared Service.
-    pub fn new(plan: &Model, stream: Traffic, members: Vec<Vec<usize>>) -> Self {
+    pub(super) fn new(plan: &Model, stream: Traffic, members: Vec<Vec<usize>>) -> Self {
         let (mut backends, mut frontends) = (members, vec![Vec::new(); plan.traffic.servers.len()]);
         for (server, backends) in backends.iter_mut().enumerate() {
             if backends.is_empty() {
@@ -105,37 +105,42 @@ impl Serving {
             pods: BTreeMap::new(),
             credentials: BTreeSet::new(),
             nodes: Vec::new(),
-            surroundings: Vec::new(),
+            environment: Vec::new(),
             servers,
             backends,
             frontends,
             proxies: PodProxy::of_servers(plan),
             keeps_unknown_nodes: false,
             lacks_addresses: false,
-            look_ups: LookUps::default(),
+            lookups: Lookups::default(),
             last_change: SimTime::ZERO,
-            stories: vec![None; plan.traffic.servers.len()],
+            exit_causes: vec![None; plan.traffic.servers.len()],
             controller: controller.map(|index| WorkloadId(index as u32)),
         }
     }
 
     /// A workload's index among the plan's servers, if traffic reaches it.
-    pub fn server_of(&self, workload: WorkloadId) -> Option<usize> {
+    pub(super) fn server_of(&self, workload: WorkloadId) -> Option<usize> {
         self.servers.get(workload.index()).copied().flatten()
     }
 
     /// Sends the stream the states that differ from the previous call.
-    pub fn set_surroundings(&mut self, now: SimTime, states: Vec<Change>) {
+    pub(super) fn set_environment(&mut self, now: SimTime, states: Vec<Change>) {
         for (index, state) in states.iter().enumerate() {
-            if self.surroundings.get(index) != Some(state) {
+            if self.environment.get(index) != Some(state) {
                 self.stream.change(now, state.clone());
             }
         }
-        self.surroundings = states;
+        self.environment = states;
     }
 
     /// Sends a node's state to the stream if it has changed. Returns the previous state.
-    pub fn set_node(&mut self, now: SimTime, node: NodeId, state: sim_traffic::Node) -> Option<sim_traffic::Node> {
+    pub(super) fn set_node(
+        &mut self,
+        now: SimTime,
+        node: NodeId,
+        state: sim_traffic::Node,
+    ) -> Option<sim_traffic::Node> {
         if self.nodes.len() <= node.index() {
             self.nodes.resize(node.index() + 1, None);
         }
@@ -147,25 +152,25 @@ impl Serving {
     }
 
     /// Sends a pod's process state to the stream if it has changed.
-    pub fn set_process(&mut self, now: SimTime, pod: PodId, process: Process) {
+    pub(super) fn set_process(&mut self, now: SimTime, pod: PodId, process: Process) {
         if let Some(entry) = self.pods.get_mut(&pod).filter(|entry| entry.process != process) {
             (entry.process, self.last_change) = (process, now);
             self.stream.change(now, Change::Process(sim_traffic::PodId(pod.0), process));
-            self.forget_if_over(pod);
+            self.remove_if_gone(pod);
         }
     }
 
     /// Sends a pod's endpoint state to the stream if it has changed.
-    pub fn set_endpoint(&mut self, now: SimTime, pod: PodId, endpoint: Endpoint) {
+    pub(super) fn set_endpoint(&mut self, now: SimTime, pod: PodId, endpoint: Endpoint) {
         if let Some(entry) = self.pods.get_mut(&pod).filter(|entry| entry.endpoint != endpoint) {
             entry.endpoint = endpoint;
             self.stream.change(now, Change::Endpoint(sim_traffic::PodId(pod.0), endpoint));
-            self.forget_if_over(pod);
+            self.remove_if_gone(pod);
         }
     }
 
     /// Starts the readiness and liveness probes of a pod that begins to serve, each at a random phase.
-    pub fn start_probes(&mut self, now: SimTime, pod: PodId, startup: PodStartup<'_>) {
+    pub(super) fn start_probes(&mut self, now: SimTime, pod: PodId, startup: PodStartup<'_>) {
         let entry = self.pods.get_mut(&pod).expect("a pod is added to the stream before it serves");
         let planned = &startup.model.traffic.servers[entry.server];
         let mut draw = startup.key.draw(PROBE_PHASE, startup.pod.entity(), u64::from(startup.pod.life()));
@@ -173,19 +178,25 @@ impl Serving {
         entry.liveness = Prober::starting(now + startup.liveness_delay_left(), planned.liveness_probe, draw.uniform());
     }
 
-    pub fn proxy_in(&self, pod: PodId) -> Option<PodProxy> {
+    pub(super) fn proxy_in(&self, pod: PodId) -> Option<PodProxy> {
         self.proxies[self.pods.get(&pod)?.server]
     }
 
     /// Starts the sidecar of a pod whose containers have started, if it has one.
-    pub fn start_sidecar(&mut self, now: SimTime, pod: PodId) {
+    pub(super) fn start_sidecar(&mut self, now: SimTime, pod: PodId) {
         if self.proxy_in(pod).is_some_and(|proxy| !matches!(proxy.role, Role::Gateway { .. })) {
             self.stream.set_sidecar(now, sim_traffic::PodId(pod.0), true);
         }
     }
 
     /// Returns the running pods of a workload that have more than `limit` requests in flight.
-    pub fn overloaded_pods(&mut self, now: SimTime, cluster: &ClusterState, workload: usize, limit: u64) -> Vec<PodId> {
+    pub(super) fn overloaded_pods(
+        &mut self,
+        now: SimTime,
+        cluster: &ClusterState,
+        workload: usize,
+        limit: u64,
+    ) -> Vec<PodId> {
         // A peak triggers the limit, and sampling could miss it.
         self.stream.stop_aggregating(now);
         let reader = self.stream.at(now);
@@ -199,7 +210,7 @@ impl Serving {
         self.pods.keys().copied().filter(runs).filter(has_more).collect()
     }
 
-    fn forget_if_over(&mut self, pod: PodId) {
+    fn remove_if_gone(&mut self, pod: PodId) {
         let entry = &self.pods[&pod];
         if (entry.process, entry.endpoint) == (Process::Gone, Endpoint::Absent) {
             self.pods.remove(&pod);
@@ -209,7 +220,7 @@ impl Serving {
 
 impl ServingPod {
     /// A pod that has an address and does not serve yet.
-    pub fn new(server: usize, node: NodeId, gate: Gate) -> Self {
+    pub(super) fn new(server: usize, node: NodeId, gate: Gate) -> Self {
         ServingPod {
             server,
             node,

@@ -1,7 +1,7 @@
 //! Human-readable descriptions of dependency, node and pod faults.
 
 use super::Disturbance;
-use crate::plan::victims::{percent, place};
+use crate::plan::targets::{percent, zone_suffix};
 use crate::plan::{Plan, Victims};
 use crate::quantity::{Resources, counted, show_duration};
 use sim_kernel::SimDuration;
@@ -29,9 +29,11 @@ impl Disturbance {
                 format!("the IAM role of {} is revoked", plan.clients.get(client).map_or("?", |client| &client.name))
             }
             Self::SlowVolumes(zone, by) => {
-                format!("EBS volume operations{} take {} longer", place(zone, plan), show_duration(by))
+                format!("EBS volume operations{} take {} longer", zone_suffix(zone, plan), show_duration(by))
             }
-            Self::StuckVolumes(zone) => format!("EBS{} cannot create, attach or detach volumes", place(zone, plan)),
+            Self::StuckVolumes(zone) => {
+                format!("EBS{} cannot create, attach or detach volumes", zone_suffix(zone, plan))
+            }
             Self::PodKill(choice) => format!("{} {are} deleted", choice.describe("pod", plan)),
             Self::ContainerKill(choice) => format!("{} {are} killed", choice.describe("container", plan)),
             Self::CrashLoop(choice) => format!("{} keep{s} crashing", choice.describe("container", plan)),
@@ -50,7 +52,7 @@ impl Disturbance {
                 format!("all packets to the port of {} are dropped", pods.describe("pod", plan))
             }
             Self::SlowZone(zone, by) => {
-                format!("round trips between hosts{} take {} longer", place(Some(zone), plan), show_duration(by))
+                format!("round trips between hosts{} take {} longer", zone_suffix(Some(zone), plan), show_duration(by))
             }
             Self::PodStress(pods, Resources { milli_cpu, memory_mib }) => {
                 let cpu = (milli_cpu > 0).then(|| format!("{milli_cpu}m of CPU"));

@@ -4,7 +4,7 @@
 
 use super::{
     AwsService, EndpointAccess, Family, NatGateway, Network, Peer, Route, RouteTarget, Rule, SecurityGroup, Subnet,
-    VpcDns, own_zones,
+    VpcDns, cluster_zones,
 };
 use crate::plan::{Zone, ZoneId};
 use ipnet::{IpNet, Ipv4Net, Ipv6Net};
@@ -139,7 +139,7 @@ impl Network {
 
     /// Builds the VPC that eksctl would create in the cluster's zones.
     pub fn new(zones: &[Zone], layout: &VpcLayout) -> Self {
-        let vpc_zones: Vec<(ZoneId, &Zone)> = own_zones(zones).collect();
+        let vpc_zones: Vec<(ZoneId, &Zone)> = cluster_zones(zones).collect();
         let prefix = layout.subnet_prefix(vpc_zones.len());
         let blocks: Vec<Ipv4Net> = layout.cidr.subnets(prefix).expect("a longer prefix").collect();
         let public = if layout.fully_private { 0 } else { vpc_zones.len() };
@@ -160,7 +160,7 @@ impl Network {
     pub fn of_subnets(subnets: Vec<Subnet>, layout: &VpcLayout) -> Self {
         let service_cidr = match layout.family {
             Family::IPv6 => "fd30:1c53:5f8a::/108".parse().expect("a valid range"),
-            Family::IPv4 if overlaps_ten_hundred(layout.cidr) => "172.20.0.0/16".parse().expect("a valid range"),
+            Family::IPv4 if is_in_10_slash_8(layout.cidr) => "172.20.0.0/16".parse().expect("a valid range"),
             Family::IPv4 => "10.100.0.0/16".parse().expect("a valid range"),
         };
         let mut network = Network {
@@ -174,7 +174,7 @@ impl Network {
             regional_nat: false,
             vpc_endpoints: if layout.fully_private { VpcLayout::PRIVATE_SERVICES.to_vec() } else { Vec::new() },
             connected: Vec::new(),
-            security_groups: groups_of_eksctl(layout.family),
+            security_groups: eksctl_security_groups(layout.family),
             control_plane_groups: vec![Self::CLUSTER_GROUP, Self::CONTROL_PLANE_GROUP],
             access: layout.access.clone(),
         };
@@ -280,7 +280,7 @@ impl Network {
             groups.push(Self::SHARED_NODE_GROUP);
         }
         if security.with_local {
-            groups.push(self.group_of_own(name, ssh()));
+            groups.push(self.add_node_security_group(name, ssh()));
         }
         if groups.is_empty() {
             groups.push(self.default_group());
@@ -288,7 +288,7 @@ impl Network {
         groups
     }
 
-    fn group_of_own(&mut self, name: &str, ssh: Vec<Rule>) -> usize {
+    fn add_node_security_group(&mut self, name: &str, ssh: Vec<Rule>) -> usize {
         let from_control_plane = Peer::Group(Self::CONTROL_PLANE_GROUP);
         let mut inbound = vec![
             Rule { from_port: 1025, to_port: u16::MAX, peer: from_control_plane.clone() },
@@ -318,7 +318,7 @@ impl Network {
 
     /// Adds a security group that allows all outbound traffic, and returns its index.
     pub fn add_group(&mut self, name: String, inbound: Vec<Rule>) -> usize {
-        self.security_groups.push(SecurityGroup { name, inbound, outbound: to_everywhere(self.family) });
+        self.security_groups.push(SecurityGroup { name, inbound, outbound: allow_all_outbound(self.family) });
         self.security_groups.len() - 1
     }
 
@@ -330,17 +330,17 @@ impl Network {
 }
 
 /// Returns the default outbound rules of a new security group.
-fn to_everywhere(family: Family) -> Vec<Rule> {
+fn allow_all_outbound(family: Family) -> Vec<Rule> {
     let six = (family == Family::IPv6).then(everywhere_v6);
     [everywhere()].into_iter().chain(six).map(|all| Rule::all(Peer::Cidr(all))).collect()
 }
 
 /// Returns the security groups of every eksctl cluster, in the order of the constants in [`Network`].
-fn groups_of_eksctl(family: Family) -> Vec<SecurityGroup> {
+fn eksctl_security_groups(family: Family) -> Vec<SecurityGroup> {
     let group = |name: &str, inbound: Vec<Rule>| SecurityGroup {
         name: name.to_owned(),
         inbound,
-        outbound: to_everywhere(family),
+        outbound: allow_all_outbound(family),
     };
     let from = |index: usize| Rule::all(Peer::Group(index));
     vec![
@@ -351,7 +351,7 @@ fn groups_of_eksctl(family: Family) -> Vec<SecurityGroup> {
 }
 
 /// Whether the VPC is within 10.0.0.0/8, in which case EKS uses 172.20.0.0/16 for Services.
-fn overlaps_ten_hundred(cidr: Ipv4Net) -> bool {
+fn is_in_10_slash_8(cidr: Ipv4Net) -> bool {
     let ten: Ipv4Net = "10.0.0.0/8".parse().expect("a valid range");
     ten.contains(&cidr)
 }

@@ -7,36 +7,36 @@ use sim_kernel::{Draw, SimDuration};
 /// One successful request, without its authentication.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RequestSample {
-    pub server: ApiServerId,
+    pub(in crate::engine::api_server) server: ApiServerId,
     /// The time from the start of the request to its arrival at the API server, including any dial.
-    pub outbound: SimDuration,
+    pub(in crate::engine::api_server) outbound: SimDuration,
     /// The time for which it held its seats.
-    pub service: SimDuration,
+    pub(in crate::engine::api_server) service: SimDuration,
     /// The number of seats that it held.
-    pub seats: u16,
+    pub(in crate::engine::api_server) seats: u16,
     /// The part of `service` after its arrival at an etcd member.
-    pub in_etcd: SimDuration,
+    pub(in crate::engine::api_server) in_etcd: SimDuration,
     /// The time from the API server back to the client.
-    pub inbound: SimDuration,
+    pub(in crate::engine::api_server) inbound: SimDuration,
     /// The API server's CPU time for the request, and for the TLS handshake if it opened a connection.
-    pub cpu: SimDuration,
-    pub handshake_cpu: Option<SimDuration>,
+    pub(in crate::engine::api_server) cpu: SimDuration,
+    pub(in crate::engine::api_server) handshake_cpu: Option<SimDuration>,
     /// The CPU time of the etcd member that was called, and of the leader.
-    pub etcd_cpu: [(MemberId, SimDuration); 2],
+    pub(in crate::engine::api_server) etcd_cpu: [(MemberId, SimDuration); 2],
     /// The read that a DELETE makes before it writes.
-    pub first_read: Option<EtcdRead>,
+    pub(in crate::engine::api_server) first_read: Option<EtcdRead>,
 }
 
 /// A linearizable read in etcd.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct EtcdRead {
-    pub member: MemberId,
-    pub cpu: SimDuration,
-    pub in_etcd: SimDuration,
+    pub(in crate::engine::api_server) member: MemberId,
+    pub(in crate::engine::api_server) cpu: SimDuration,
+    pub(in crate::engine::api_server) in_etcd: SimDuration,
 }
 
 impl RequestSample {
-    pub fn latency(&self) -> SimDuration {
+    pub(in crate::engine::api_server) fn latency(&self) -> SimDuration {
         self.outbound + self.service + self.inbound
     }
 }
@@ -57,7 +57,7 @@ struct Ring {
 
 impl RequestSamples {
     /// Adds a sample. In a full ring it replaces the oldest.
-    pub fn add(&mut self, verb: usize, sample: RequestSample) {
+    pub(in crate::engine::api_server) fn add(&mut self, verb: usize, sample: RequestSample) {
         if self.verbs.len() <= verb {
             self.verbs.resize_with(verb + 1, Ring::default);
         }
@@ -72,30 +72,35 @@ impl RequestSamples {
 
     /// Returns a random sample of a verb, or `None` if there are fewer than `min_samples`.
     #[inline]
-    pub fn pick(&self, verb: usize, min_samples: usize, draw: &mut Draw) -> Option<&RequestSample> {
+    pub(in crate::engine::api_server) fn pick(
+        &self,
+        verb: usize,
+        min_samples: usize,
+        draw: &mut Draw,
+    ) -> Option<&RequestSample> {
         let samples = &self.verbs.get(verb)?.samples;
         (samples.len() >= min_samples).then(|| &samples[draw.below(samples.len() as u64) as usize])
     }
 
     /// The number of a verb's samples.
-    pub fn count(&self, verb: usize) -> usize {
+    pub(in crate::engine::api_server) fn count(&self, verb: usize) -> usize {
         self.verbs.get(verb).map_or(0, |ring| ring.samples.len())
     }
 
     /// The mean latency of a verb that has samples.
-    pub fn mean_latency(&self, verb: usize) -> SimDuration {
+    pub(in crate::engine::api_server) fn mean_latency(&self, verb: usize) -> SimDuration {
         self.verbs[verb].latency / self.verbs[verb].samples.len() as u64
     }
 
     /// Clears the samples of one verb.
-    pub fn forget(&mut self, verb: usize) {
+    pub(in crate::engine::api_server) fn clear_verb(&mut self, verb: usize) {
         if let Some(ring) = self.verbs.get_mut(verb) {
             *ring = Ring::default();
         }
     }
 
     /// Clears all samples.
-    pub fn clear(&mut self) {
+    pub(in crate::engine::api_server) fn clear(&mut self) {
         self.verbs.clear();
     }
 }
@@ -140,7 +145,7 @@ mod tests {
         assert_eq!(picked(&samples, 3), (200 - SAMPLES_MAX as u64..200).collect());
         assert_eq!(samples.mean_latency(3).as_nanos(), (72 + 199) / 2);
         assert_eq!(picked(&samples, 2), BTreeSet::new());
-        samples.forget(3);
+        samples.clear_verb(3);
         assert_eq!(picked(&samples, 3), BTreeSet::new());
     }
 }

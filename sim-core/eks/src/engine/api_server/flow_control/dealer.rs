@@ -18,7 +18,7 @@ impl Hand {
 }
 
 /// Returns the effective hand size: `size`, limited by the deck size and [`Hand::MOST`].
-pub fn hand_size(deck: u64, size: u64) -> usize {
+pub(super) fn hand_size(deck: u64, size: u64) -> usize {
     size.min(deck).min(Hand::MOST as u64) as usize
 }
 

@@ -11,10 +11,10 @@ const SMOOTHING: f64 = 0.977;
 pub struct Demand {
     seats: u64,
     since: SimTime,
-    begun: SimTime,
+    period_start: SimTime,
     sum: f64,
     squares: f64,
-    most: u64,
+    high_water_mark: u64,
     smoothed: f64,
     total: f64,
 }
@@ -22,14 +22,14 @@ pub struct Demand {
 impl Demand {
     /// Sets the demand from `now` on.
     #[inline]
-    pub fn is(&mut self, now: SimTime, seats: u64) {
-        self.count(now);
+    pub(super) fn set(&mut self, now: SimTime, seats: u64) {
+        self.integrate(now);
         self.seats = seats;
-        self.most = self.most.max(seats);
+        self.high_water_mark = self.high_water_mark.max(seats);
     }
 
     #[inline]
-    fn count(&mut self, now: SimTime) {
+    fn integrate(&mut self, now: SimTime) {
         let (time, seats) = (now.saturating_since(self.since).as_secs_f64(), self.seats as f64);
         self.sum += seats * time;
         self.total += seats * time;
@@ -38,28 +38,28 @@ impl Demand {
     }
 
     /// Adds the seconds for which one additional seat was in use.
-    pub(super) fn book(&mut self, seconds: f64) {
+    pub(super) fn add_seat_seconds(&mut self, seconds: f64) {
         self.sum += seconds;
         self.squares += seconds;
         self.total += seconds;
     }
 
     /// Returns the cumulative demand in seat-seconds, up to the last change.
-    pub fn total(&self) -> f64 {
+    pub(super) fn total(&self) -> f64 {
         self.total
     }
 
     /// Ends a period. Returns its high-water mark and the smoothed envelope (mean plus one standard deviation).
-    pub fn period_ends(&mut self, now: SimTime) -> (u64, f64) {
-        self.count(now);
-        let time = now.saturating_since(self.begun).as_secs_f64();
+    pub(super) fn end_period(&mut self, now: SimTime) -> (u64, f64) {
+        self.integrate(now);
+        let time = now.saturating_since(self.period_start).as_secs_f64();
         if time > 0.0 {
             let mean = self.sum / time;
             let envelope = mean + (self.squares / time - mean * mean).max(0.0).sqrt();
             self.smoothed = envelope.max(SMOOTHING * self.smoothed + (1.0 - SMOOTHING) * envelope);
         }
-        let most = self.most;
-        (self.begun, self.sum, self.squares, self.most) = (now, 0.0, 0.0, self.seats);
+        let most = self.high_water_mark;
+        (self.period_start, self.sum, self.squares, self.high_water_mark) = (now, 0.0, 0.0, self.seats);
         (most, self.smoothed)
     }
 }
@@ -68,23 +68,23 @@ impl Demand {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Claim {
     /// The lower bound on its seats.
-    pub least: f64,
+    pub(super) min: f64,
     /// The upper bound on its seats.
-    pub most: f64,
+    pub(super) max: f64,
     /// The target. Seats are allocated in proportion to it.
-    pub target: f64,
+    pub(super) target: f64,
 }
 
 /// Allocates `total` seats in proportion to the targets, within each claim's bounds. Returns `None` if that is
 /// infeasible.
-pub fn share_out<const N: usize>(total: f64, claims: &[Claim; N]) -> Option<[f64; N]> {
+pub(super) fn allocate_seats<const N: usize>(total: f64, claims: &[Claim; N]) -> Option<[f64; N]> {
     /// The target of a level without demand.
-    const LEAST_TARGET: f64 = 0.001;
-    let target = |claim: &Claim| claim.target.max(LEAST_TARGET);
-    let at = |fraction: f64| claims.map(|claim| (fraction * target(&claim)).max(claim.least).min(claim.most));
+    const MIN_TARGET: f64 = 0.001;
+    let target = |claim: &Claim| claim.target.max(MIN_TARGET);
+    let at = |fraction: f64| claims.map(|claim| (fraction * target(&claim)).max(claim.min).min(claim.max));
     let sum = |fraction: f64| at(fraction).iter().sum::<f64>();
     let mut breakpoints: Vec<f64> =
-        claims.iter().flat_map(|claim| [claim.least / target(claim), claim.most / target(claim)]).collect();
+        claims.iter().flat_map(|claim| [claim.min / target(claim), claim.max / target(claim)]).collect();
     breakpoints.sort_by(f64::total_cmp);
     if sum(0.0) > total || sum(*breakpoints.last()?) < total {
         return None;
@@ -106,19 +106,20 @@ mod tests {
     fn the_envelope_is_mean_and_deviation_and_falls_slowly() {
         let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
         let mut demand = Demand::default();
-        demand.is(at(0), 4);
-        demand.is(at(5), 0);
-        assert_eq!(demand.period_ends(at(10)), (4, 4.0), "mean 2, deviation 2");
-        let (most, smoothed) = demand.period_ends(at(20));
+        demand.set(at(0), 4);
+        demand.set(at(5), 0);
+        assert_eq!(demand.end_period(at(10)), (4, 4.0), "mean 2, deviation 2");
+        let (most, smoothed) = demand.end_period(at(20));
         assert!(most == 0 && (smoothed - 4.0 * SMOOTHING).abs() < 1e-12, "{smoothed}");
     }
 
     #[test]
     fn seats_are_shared_in_proportion_within_bounds() {
-        let claim = |least, most, target| Claim { least, most, target };
-        let shares = share_out(100.0, &[claim(10.0, 100.0, 20.0), claim(10.0, 100.0, 60.0), claim(40.0, 100.0, 40.0)]);
+        let claim = |min, max, target| Claim { min, max, target };
+        let shares =
+            allocate_seats(100.0, &[claim(10.0, 100.0, 20.0), claim(10.0, 100.0, 60.0), claim(40.0, 100.0, 40.0)]);
         assert_eq!(shares, Some([15.0, 45.0, 40.0]), "the third keeps its least, the others get three quarters");
-        assert_eq!(share_out(100.0, &[claim(60.0, 70.0, 60.0), claim(60.0, 70.0, 60.0)]), None);
-        assert_eq!(share_out(100.0, &[claim(0.0, 10.0, 5.0), claim(0.0, 50.0, 5.0)]), None);
+        assert_eq!(allocate_seats(100.0, &[claim(60.0, 70.0, 60.0), claim(60.0, 70.0, 60.0)]), None);
+        assert_eq!(allocate_seats(100.0, &[claim(0.0, 10.0, 5.0), claim(0.0, 50.0, 5.0)]), None);
     }
 }

@@ -18,25 +18,25 @@ use std::collections::VecDeque;
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LevelConfig {
     /// The nominal concurrency shares.
-    pub shares: u64,
+    pub(super) shares: u64,
     /// The fraction of nominal seats that other levels may borrow, 0 to 1.
-    pub lendable: f64,
+    pub(super) lendable: f64,
     /// The number of queues. A level without queues rejects requests that find no free seat.
-    pub queues: u64,
+    pub(super) queues: u64,
     /// The number of queues dealt to a flow.
-    pub hand_size: u64,
+    pub(super) hand_size: u64,
     /// The maximum number of requests in one queue.
-    pub queue_length: u64,
+    pub(super) queue_length: u64,
     /// The largest fraction of nominal seats that one request may take, 0 to 1.
-    pub widest: f64,
+    pub(super) max_seats_fraction: f64,
     /// The service time assumed for a request until it finishes.
-    pub estimated_service: SimDuration,
+    pub(super) estimated_service: SimDuration,
 }
 
 /// A priority level of one API server.
 #[derive(Clone, Debug)]
 pub struct PriorityLevel {
-    pub(super) level: Level,
+    level: Level,
     pub(super) config: LevelConfig,
     pub(super) nominal: u64,
     pub(super) current: u64,
@@ -50,7 +50,7 @@ pub struct PriorityLevel {
     executing: u64,
     active_queues: u64,
     enqueues: u64,
-    robin: usize,
+    robin_index: usize,
     /// Virtual time, in nanoseconds of one seat.
     virtual_time: u64,
     virtual_at: SimTime,
@@ -100,15 +100,15 @@ impl PriorityLevel {
             executing: 0,
             active_queues: 0,
             enqueues: 0,
-            robin: 0,
+            robin_index: 0,
             virtual_time: 0,
             virtual_at: SimTime::ZERO,
         }
     }
 
     /// Returns the maximum number of seats that one request can take.
-    pub(super) fn widest(&self) -> u64 {
-        let share = (self.nominal as f64 * self.config.widest).ceil() as u64;
+    pub(super) fn max_seats(&self) -> u64 {
+        let share = (self.nominal as f64 * self.config.max_seats_fraction).ceil() as u64;
         share.min(self.nominal / self.config.hand_size.max(1)).max(1)
     }
 
@@ -124,7 +124,7 @@ impl PriorityLevel {
         self.seats_used
     }
 
-    pub(super) fn inside(&self) -> u64 {
+    pub(super) fn in_flight(&self) -> u64 {
         self.waiting + self.executing
     }
 
@@ -134,7 +134,7 @@ impl PriorityLevel {
         if self.queues.is_empty() {
             return self.arrive_without_queues(now, width);
         }
-        self.virtual_time_passes(now);
+        self.advance_virtual_time(now);
         let queue = self.choose_queue(flow);
         if self.queues[queue].waiting.len() as u64 >= self.config.queue_length {
             self.counts.refused += 1;
@@ -145,7 +145,7 @@ impl PriorityLevel {
             self.queues[queue].next_dispatch = self.virtual_time;
             self.active_queues += 1;
         }
-        if self.waiting == 0 && self.has_room_for(width) {
+        if self.waiting == 0 && self.can_execute(width) {
             return Admission::Seated(self.execute(now, queue, width, now));
         }
         let arrived_at = self.virtual_time;
@@ -155,18 +155,18 @@ impl PriorityLevel {
         entry.work += work;
         self.waiting += 1;
         self.seats_waiting += width.held();
-        self.demand_changes(now);
+        self.update_demand(now);
         Admission::Queued(queue as u16)
     }
 
     fn arrive_without_queues(&mut self, now: SimTime, width: Width) -> Admission {
-        if !self.has_room_for(width) {
+        if !self.can_execute(width) {
             self.counts.refused += 1;
             return Admission::Rejected;
         }
         self.executing += 1;
         self.seats_used += width.held();
-        self.demand_changes(now);
+        self.update_demand(now);
         Admission::Seated(Seat { level: self.level, queue: 0, width, since: now, waited: SimDuration::ZERO })
     }
 
@@ -185,11 +185,11 @@ impl PriorityLevel {
     }
 
     fn work(&self, width: Width) -> u64 {
-        u64::from(width.initial) * self.config.estimated_service.as_nanos() + last_work(width)
+        u64::from(width.initial) * self.config.estimated_service.as_nanos() + final_work(width)
     }
 
     /// Whether a request can execute now. One that is wider than the level executes when the level is idle.
-    fn has_room_for(&self, width: Width) -> bool {
+    fn can_execute(&self, width: Width) -> bool {
         let wide = width.held() > self.current && self.executing == 0;
         self.seats_used + width.held() <= self.current || wide || self.level == Level::Exempt
     }
@@ -199,33 +199,33 @@ impl PriorityLevel {
         self.queues[queue].executing += 1;
         self.executing += 1;
         self.seats_used += width.held();
-        self.demand_changes(now);
+        self.update_demand(now);
         let waited = now.saturating_since(since);
         Seat { level: self.level, queue: queue as u16, width, since: now, waited }
     }
 
     /// Dispatches the next queued request, if it fits.
     pub(super) fn dispatch(&mut self, now: SimTime) -> Option<(RequestRef, Seat)> {
-        let is_full = self.executing > 0 && !self.has_room_for(Width::ONE);
+        let is_full = self.executing > 0 && !self.can_execute(Width::ONE);
         if self.waiting == 0 || is_full {
             return None;
         }
-        self.virtual_time_passes(now);
-        let queue = self.first_done()?;
+        self.advance_virtual_time(now);
+        let queue = self.earliest_finishing_queue()?;
         let head = self.queues[queue].waiting.front().copied().expect("it has a head");
-        if !self.has_room_for(head.width) {
+        if !self.can_execute(head.width) {
             return None;
         }
-        self.robin = queue;
+        self.robin_index = queue;
         self.queues[queue].waiting.pop_front();
-        self.forget_waiting(queue, head.width);
+        self.account_for_dequeue(queue, head.width);
         Some((head.request, self.execute(now, queue, head.width, head.since)))
     }
 
     /// Returns the queue whose head has the earliest virtual finish time. Ties are broken round-robin.
-    fn first_done(&self) -> Option<usize> {
+    fn earliest_finishing_queue(&self) -> Option<usize> {
         let count = self.queues.len();
-        let after = (1..=count).map(|step| (self.robin + step) % count);
+        let after = (1..=count).map(|step| (self.robin_index + step) % count);
         let finish_time = |queue: usize| {
             let queue = &self.queues[queue];
             queue.waiting.front().map(|head| queue.next_dispatch + self.work(head.width))
@@ -235,40 +235,40 @@ impl PriorityLevel {
         first.map(|(_, queue)| queue)
     }
 
-    fn forget_waiting(&mut self, queue: usize, width: Width) {
+    fn account_for_dequeue(&mut self, queue: usize, width: Width) {
         self.queues[queue].work -= self.work(width);
         self.waiting -= 1;
         self.seats_waiting -= width.held();
     }
 
-    /// Finishes an executing request. Its final seats, if any, are released by [`PriorityLevel::last_seats_free`].
-    pub(super) fn leave(&mut self, now: SimTime, seat: Seat) {
-        self.virtual_time_passes(now);
+    /// Finishes an executing request. Its final seats, if any, are released by [`PriorityLevel::release_final_seats`].
+    pub(super) fn finish(&mut self, now: SimTime, seat: Seat) {
+        self.advance_virtual_time(now);
         self.counts.left += 1;
         self.executing -= 1;
         self.seats_used -= seat.width.held() - u64::from(seat.width.last);
-        self.demand_changes(now);
+        self.update_demand(now);
         if self.queues.is_empty() {
             return;
         }
         let served =
-            now.saturating_since(seat.since).as_nanos() * u64::from(seat.width.initial) + last_work(seat.width);
+            now.saturating_since(seat.since).as_nanos() * u64::from(seat.width.initial) + final_work(seat.width);
         let estimated = self.work(seat.width);
         let queue = &mut self.queues[usize::from(seat.queue)];
         queue.next_dispatch = (queue.next_dispatch + served).saturating_sub(estimated);
         queue.executing -= 1;
-        self.queue_changes(usize::from(seat.queue));
+        self.update_queue(usize::from(seat.queue));
     }
 
     /// Releases the final seats of a request, once its watchers have been notified.
-    pub(super) fn last_seats_free(&mut self, now: SimTime, seats: u64) {
-        self.virtual_time_passes(now);
+    pub(super) fn release_final_seats(&mut self, now: SimTime, seats: u64) {
+        self.advance_virtual_time(now);
         self.seats_used -= seats;
-        self.demand_changes(now);
+        self.update_demand(now);
     }
 
     /// Deactivates an idle queue, or else ensures that it gets no credit for the time before its head arrived.
-    fn queue_changes(&mut self, queue: usize) {
+    fn update_queue(&mut self, queue: usize) {
         let queue = &mut self.queues[queue];
         match queue.waiting.front() {
             Some(head) => queue.next_dispatch = queue.next_dispatch.max(head.arrived_at),
@@ -278,23 +278,23 @@ impl PriorityLevel {
     }
 
     /// Removes a request from a queue. Returns false if it is not in that queue.
-    pub(super) fn give_up(&mut self, now: SimTime, queue: u16, request: RequestRef) -> bool {
+    pub(super) fn cancel(&mut self, now: SimTime, queue: u16, request: RequestRef) -> bool {
         let queue = usize::from(queue);
         let Some(position) = self.queues[queue].waiting.iter().position(|waiting| waiting.request == request) else {
             return false;
         };
-        self.virtual_time_passes(now);
+        self.advance_virtual_time(now);
         let removed = self.queues[queue].waiting.remove(position).expect("it was found there");
-        self.forget_waiting(queue, removed.width);
+        self.account_for_dequeue(queue, removed.width);
         self.counts.refused += 1;
-        self.demand_changes(now);
-        self.queue_changes(queue);
+        self.update_demand(now);
+        self.update_queue(queue);
         true
     }
 
     /// Drops all executing and queued requests, and appends the queued ones to `queued`.
-    pub(super) fn lose_all(&mut self, now: SimTime, queued: &mut Vec<RequestRef>) {
-        self.counts.lost += self.inside();
+    pub(super) fn drop_all(&mut self, now: SimTime, queued: &mut Vec<RequestRef>) {
+        self.counts.lost += self.in_flight();
         for queue in &mut self.queues {
             queued.extend(queue.waiting.drain(..).map(|waiting| waiting.request));
             *queue = Queue::default();
@@ -302,16 +302,16 @@ impl PriorityLevel {
         (self.waiting, self.seats_waiting, self.seats_used) = (0, 0, 0);
         (self.executing, self.active_queues) = (0, 0);
         self.demand = Demand::default();
-        self.demand.is(now, 0);
+        self.demand.set(now, 0);
         self.drops = RetryAfter::default();
     }
 
-    fn demand_changes(&mut self, now: SimTime) {
-        self.demand.is(now, self.seats_used + self.seats_waiting);
+    fn update_demand(&mut self, now: SimTime) {
+        self.demand.set(now, self.seats_used + self.seats_waiting);
     }
 
     /// Advances virtual time at the rate at which each active queue is served.
-    fn virtual_time_passes(&mut self, now: SimTime) {
+    fn advance_virtual_time(&mut self, now: SimTime) {
         let served = (self.seats_used + self.seats_waiting).min(self.current);
         let work = now.saturating_since(self.virtual_at).as_nanos() * served;
         self.virtual_time += work.checked_div(self.active_queues).unwrap_or(0);
@@ -319,6 +319,6 @@ impl PriorityLevel {
     }
 }
 
-fn last_work(width: Width) -> u64 {
+fn final_work(width: Width) -> u64 {
     u64::from(width.last) * width.after.as_nanos()
 }

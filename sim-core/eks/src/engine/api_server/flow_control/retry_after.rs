@@ -4,7 +4,7 @@ use sim_kernel::SimTime;
 use std::collections::VecDeque;
 
 /// The number of drops per second at which `Retry-After` doubles.
-const MANY: u64 = 3;
+const DROPS_TO_DOUBLE: u64 = 3;
 
 /// The dropped requests of one priority level, per second, and its current `Retry-After` value.
 #[derive(Clone, Debug)]
@@ -23,7 +23,7 @@ impl Default for RetryAfter {
 
 impl RetryAfter {
     /// Records a dropped request. Returns its `Retry-After` value in seconds, at most `max`.
-    pub fn drops(&mut self, now: SimTime, max: u64) -> u64 {
+    pub(super) fn record_drop(&mut self, now: SimTime, max: u64) -> u64 {
         let second = now.as_secs_f64() as u64;
         if second == self.current.0 {
             self.current.1 += 1;
@@ -35,17 +35,17 @@ impl RetryAfter {
         }
         self.current = (second, 1);
         if second >= self.changed + self.seconds {
-            self.moves(second, max);
+            self.adjust(second, max);
         }
         self.seconds
     }
 
     /// Doubles the value if at least three requests per second were dropped in a window of that length. Decrements it
     /// if fewer than one per second were.
-    fn moves(&mut self, second: u64, max: u64) {
+    fn adjust(&mut self, second: u64, max: u64) {
         let recent = |then: u64| then + self.seconds >= second;
         let dropped: u64 = self.history.iter().filter(|(then, _)| recent(*then)).map(|(_, count)| count).sum();
-        if dropped >= MANY * self.seconds {
+        if dropped >= DROPS_TO_DOUBLE * self.seconds {
             (self.seconds, self.changed) = ((2 * self.seconds).min(max), second);
         } else if dropped < self.seconds && self.seconds > 1 {
             (self.seconds, self.changed) = (self.seconds - 1, second);
@@ -68,12 +68,12 @@ mod tests {
         let mut tracker = RetryAfter::default();
         let mut values = Vec::new();
         for tenth in 0..1_200 {
-            let seconds = tracker.drops(at_ms(100_000 + tenth * 100), 32);
+            let seconds = tracker.record_drop(at_ms(100_000 + tenth * 100), 32);
             if values.last() != Some(&seconds) {
                 values.push(seconds);
             }
         }
         assert_eq!(values, [1, 2, 4, 8, 16, 32]);
-        assert_eq!(tracker.drops(at_ms(400_000), 32), 31, "a quiet time, and then one");
+        assert_eq!(tracker.record_drop(at_ms(400_000), 32), 31, "a quiet time, and then one");
     }
 }

@@ -25,7 +25,7 @@ const WEBHOOK: Purpose = Purpose::new("webhook/call");
 
 impl World {
     /// Calls the webhooks that match a request, and then passes it on to etcd.
-    pub(crate) fn admit(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(crate) fn run_admission_webhooks(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let op = self.requests.at(slot).aim;
         let mut latency = SimDuration::ZERO;
         let mut is_called = false;
@@ -39,7 +39,7 @@ impl World {
             if reply.answered {
                 continue;
             }
-            let cause = self.note_webhook_failure(now, webhook);
+            let cause = self.record_webhook_failure(now, webhook);
             let request = self.requests.at_mut(slot);
             request.trouble = request.trouble.or(cause); // the client may time out first
             if !self.model.webhooks[webhook].ignores_failure && !self.model.parameters.webhook.ignore_failures {
@@ -49,7 +49,7 @@ impl World {
         if is_called {
             return calendar.schedule(now + latency, self.requests.step_event(slot, RequestStep::Reviewed));
         }
-        self.ask_etcd(now, slot, calendar);
+        self.call_etcd(now, slot, calendar);
     }
 
     fn call_webhook(&self, slot: u32, webhook: usize) -> Reply {
@@ -62,20 +62,20 @@ impl World {
         let round_trip = match self.api.webhooks.backend(webhook, fraction) {
             Backend::Outside => Some(SimDuration::ZERO),
             Backend::Nobody => return Reply { answered: false, after: SimDuration::ZERO },
-            Backend::Pod(pod) if !self.webhook_hears(webhook, request.server, pod) => None,
+            Backend::Pod(pod) if !self.is_webhook_pod_reachable(webhook, request.server, pod) => None,
             Backend::Pod(pod) => self.link_of(pod).round_trip(self.model.parameters.network.rto_min, &mut draw),
         };
         self.api.webhooks.call(webhook, latency + round_trip.unwrap_or_default(), planned.timeout, round_trip.is_some())
     }
 
     /// Whether a webhook pod is serving, and reachable from an API server.
-    fn webhook_hears(&self, webhook: usize, server: ApiServerId, pod: PodId) -> bool {
+    fn is_webhook_pod_reachable(&self, webhook: usize, server: ApiServerId, pod: PodId) -> bool {
         let pod = &self.cluster.pods[pod.index()];
         let site = pod.node.map(|node| self.origin_of(node).site);
         pod.standing().serving && site.is_some_and(|site| self.network_view().can_reach_webhook(webhook, server, site))
     }
 
-    fn note_webhook_failure(&mut self, now: SimTime, webhook: usize) -> Cause {
+    fn record_webhook_failure(&mut self, now: SimTime, webhook: usize) -> Cause {
         let deployment = self.model.webhooks[webhook].deployment;
         let backend_cause = deployment.and_then(|index| self.cluster.deployments[index].story);
         let slow = self.faults.on(Target::Webhook(webhook)).next();
@@ -85,7 +85,7 @@ impl World {
             .cause(webhook)
             .or(slow.and_then(|fault| fault.cause))
             .or(backend_cause)
-            .or(self.network.vpc_story);
+            .or(self.network.vpc_change_cause);
         let name = self.model.webhooks[webhook].name.clone();
         let note = || Message::from(format!("API server call to webhook {name} fails")).with_reason(name.as_str());
         self.metrics
@@ -95,16 +95,16 @@ impl World {
     }
 
     /// Passes an admitted write on to etcd.
-    pub(crate) fn reviewed(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(super) fn on_request_admitted(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         if self.requests.at(slot).is_in_hand() {
-            self.ask_etcd(now, slot, calendar);
+            self.call_etcd(now, slot, calendar);
         }
     }
 
     /// Fails a write because a webhook with `failurePolicy: Fail` did not respond.
-    pub(crate) fn not_admitted(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(super) fn on_admission_failed(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         if self.requests.at(slot).is_in_hand() {
-            self.leave_server(now, slot, Outcome::NotAdmitted, calendar);
+            self.finish_on_server(now, slot, Outcome::NotAdmitted, calendar);
         }
     }
 }

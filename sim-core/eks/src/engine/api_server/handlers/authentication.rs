@@ -20,15 +20,15 @@ const STS: Purpose = Purpose::new("authentication/sts");
 
 impl World {
     /// Authenticates a request that has arrived at its API server.
-    pub(crate) fn authenticate(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(super) fn authenticate(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
-        if self.is_known(now, request.caller, request.server) {
-            return self.request_arrives(now, slot, calendar);
+        if self.can_authenticate_locally(now, request.caller, request.server) {
+            return self.enter_flow_control(now, slot, calendar);
         }
         let parameters = &self.model.parameters.authentication;
         let latency = parameters.sts_latency.duration(&mut self.requests.draw(self.key, slot, STS));
         let review = self.api.sts.ask(latency, parameters.webhook_timeout);
-        let refusal = self.credentials_are_refused(now, self.requests.at(slot).caller);
+        let refusal = self.credentials_rejection(now, self.requests.at(slot).caller);
         let cause = refusal.unwrap_or(self.api.sts.cause());
         let request = self.requests.at_mut(slot);
         request.trouble = request.trouble.or(cause);
@@ -38,12 +38,12 @@ impl World {
 
     /// Whether an API server can authenticate a caller without calling STS.
     #[inline]
-    fn is_known(&self, now: SimTime, caller: Caller, server: ApiServerId) -> bool {
+    fn can_authenticate_locally(&self, now: SimTime, caller: Caller, server: ApiServerId) -> bool {
         match caller {
             Caller::Component(..) => true, // verified by signature
             // a service account, verified by signature
             Caller::Workload(_) | Caller::Submitter(_) | Caller::Churn(_) => true,
-            Caller::External(_) => !self.etcd.is_runaway(caller) && self.logs_in_by_oidc(caller),
+            Caller::External(_) => !self.etcd.is_runaway(caller) && self.uses_oidc(caller),
             Caller::Kubelet(node) => self.api.token_caches[server.index()].knows(node, now),
         }
     }
@@ -51,14 +51,14 @@ impl World {
     /// Authenticates a fast-path request while STS is healthy, and returns the latency after it `arrives`. If that
     /// would exceed `limit`, returns `None` and changes nothing.
     #[inline]
-    pub(crate) fn authenticate_within(
+    pub(super) fn authenticate_within(
         &mut self,
         limit: SimDuration,
         arrives: SimTime,
         (caller, server): (Caller, ApiServerId),
         (entity, ordinal): (u64, u64),
     ) -> Option<SimDuration> {
-        if self.is_known(arrives, caller, server) {
+        if self.can_authenticate_locally(arrives, caller, server) {
             return Some(SimDuration::ZERO);
         }
         let latency =
@@ -71,19 +71,19 @@ impl World {
     }
 
     /// Whether a client uses OIDC, whose tokens are verified by signature.
-    fn logs_in_by_oidc(&self, caller: Caller) -> bool {
-        self.kind_of(caller).is_some_and(|kind| self.model.clients.get(kind).is_some_and(|client| client.oidc))
+    fn uses_oidc(&self, caller: Caller) -> bool {
+        self.client_index_of(caller).is_some_and(|kind| self.model.clients.get(kind).is_some_and(|client| client.oidc))
     }
 
     /// Caches a caller that STS has verified, and passes its request on to flow control.
-    pub(crate) fn authenticated(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(super) fn on_authenticated(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         self.api.cache_token(&self.model.parameters, self.key, now, request.caller, request.server);
-        self.request_arrives(now, slot, calendar);
+        self.enter_flow_control(now, slot, calendar);
     }
 
     /// Responds with 401 to a caller whose token could not be verified.
-    pub(crate) fn refused(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(super) fn on_authentication_failed(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let cause = self.api.sts.cause();
         let request = self.requests.at_mut(slot);
         request.trouble = request.trouble.or(cause);

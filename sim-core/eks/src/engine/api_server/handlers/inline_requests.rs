@@ -21,55 +21,55 @@ impl World {
     /// Renews a node's lease, inline if possible.
     pub(crate) fn renew_node_lease(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (caller, op) = (Caller::Kubelet(node), ApiOp::RenewLease(node));
-        let Some(resampled) = self.resample_at_once(now, caller, op) else {
-            return self.call(now, caller, op, None, calendar);
+        let Some(resampled) = self.resample_inline(now, caller, op) else {
+            return self.send_api_request(now, caller, op, None, calendar);
         };
-        let responded_at = self.complete(now, caller, op, &resampled);
+        let responded_at = self.complete_inline(now, caller, op, &resampled);
         let seen = responded_at - resampled.sample.inbound + self.watch_delay(Watcher::Heartbeat(node));
         self.cluster.lifecycle.heartbeat(node, now, seen);
-        self.kubelet_answered(responded_at, node, op, Outcome::Succeeded, None, calendar);
+        self.on_kubelet_response(responded_at, node, op, Outcome::Succeeded, None, calendar);
     }
 
     /// Reads an HPA's metrics inline, if nothing would delay the request. Returns when the response arrives.
-    pub(crate) fn read_metrics_at_once(&mut self, now: SimTime, workload: WorkloadId) -> Option<SimTime> {
+    pub(crate) fn read_metrics_inline(&mut self, now: SimTime, workload: WorkloadId) -> Option<SimTime> {
         let (controller, op) = (Controller::HorizontalPodAutoscaler, ApiOp::ReadMetrics(workload));
         let (server, _) = self.leader(controller.component())?;
         let caller = Caller::Component(controller.component(), server);
         if !self.cluster.clients[controller.index()].could_send(now) {
             return None;
         }
-        self.make_tries_of_caller(now, caller);
-        let resampled = self.resample_at_once(now, caller, op)?;
+        self.apply_skipped_attempts_of_caller(now, caller);
+        let resampled = self.resample_inline(now, caller, op)?;
         self.cluster.clients[controller.index()].count_completed(now);
-        Some(self.complete(now, caller, op, &resampled))
+        Some(self.complete_inline(now, caller, op, &resampled))
     }
 
     /// Runs an external client's command, inline if possible.
     pub(crate) fn run_command(&mut self, now: SimTime, client: u32, op: ApiOp, calendar: &mut Calendar) {
         let caller = Caller::External(client);
         let Some(resampled) = self.resample_command(now, client, op) else {
-            return self.call(now, caller, op, None, calendar);
+            return self.send_api_request(now, caller, op, None, calendar);
         };
-        let responded_at = self.complete(now, caller, op, &resampled);
+        let responded_at = self.complete_inline(now, caller, op, &resampled);
         if op.work() == Work::Write {
-            self.book_writes(now, op, 1);
-            self.fan_out(now, op, calendar);
+            self.record_inline_writes(now, op, 1);
+            self.fan_out_to_watchers(now, op, calendar);
         }
-        self.external_answered(responded_at, client, op, Outcome::Succeeded, None, calendar);
+        self.on_command_response(responded_at, client, op, Outcome::Succeeded, None, calendar);
     }
 
     /// Picks a sample for a request on a long-lived connection, if it can complete inline. Always inlined, so that
     /// everything that depends on `op` is constant-folded.
     #[inline(always)]
-    pub(crate) fn resample_at_once(&mut self, now: SimTime, caller: Caller, op: ApiOp) -> Option<Resampled> {
+    pub(super) fn resample_inline(&mut self, now: SimTime, caller: Caller, op: ApiOp) -> Option<Resampled> {
         let may_go_away = self.model.parameters.connection.goaway_chance > 0.0;
         if may_go_away || !self.is_steady(now) || !self.is_routine_request(caller, op) {
             return None;
         }
-        let (connection, identity) = (self.connection_of(caller), self.next_identity(caller));
+        let (connection, identity) = (self.connection_of(caller), self.peek_request_key(caller));
         let server = self.connected_server(now, connection, priority_level(&self.model.parameters, caller, op))?;
         let sample = self.steady_state.pick_sample(self.key, now, server, op, identity)?;
-        let resampled = self.authenticate_at_once(now, caller, sample, identity)?;
+        let resampled = self.authenticate_inline(now, caller, sample, identity)?;
         let connection = self.connections.at_mut(connection);
         (connection.last_sent, connection.last_read) = (now, now + resampled.latency());
         if let (Caller::Kubelet(_), Place::Zone(zone)) = (caller, connection.origin.place) {
@@ -82,18 +82,18 @@ impl World {
     fn resample_command(&mut self, now: SimTime, client: u32, op: ApiOp) -> Option<Resampled> {
         let caller = Caller::External(client);
         let is_routine = self.is_steady(now) && self.is_routine_request(caller, op);
-        if !is_routine || !self.dials_at_once(now, client, op) || self.steady_state.is_sampled_time(self.key, now) {
+        if !is_routine || !self.can_dial_inline(now, client, op) || self.steady_state.is_sampled_time(self.key, now) {
             return None;
         }
-        let identity @ (entity, ordinal) = self.next_identity(caller);
+        let identity @ (entity, ordinal) = self.peek_request_key(caller);
         let samples = &self.steady_state.clients[client as usize].samples;
         let sample = *samples.pick(op.verb().0, COMMAND_SAMPLES_MIN, &mut self.key.draw(PICK, entity, ordinal))?;
-        self.authenticate_at_once(now, caller, sample, identity)
+        self.authenticate_inline(now, caller, sample, identity)
     }
 
     /// Whether a routine command on the plain path should be recorded as a sample.
-    pub(crate) fn lacks_command_sample(&mut self, now: SimTime, client: u32, op: ApiOp) -> bool {
-        self.dials_at_once(now, client, op)
+    pub(super) fn lacks_command_sample(&mut self, now: SimTime, client: u32, op: ApiOp) -> bool {
+        self.can_dial_inline(now, client, op)
             && (self.steady_state.is_sampled_time(self.key, now)
                 || self.steady_state.clients[client as usize].samples.count(op.verb().0) < COMMAND_SAMPLES_MIN)
     }
@@ -102,9 +102,9 @@ impl World {
     /// samples.
     ///
     /// It queries the client's resolver as the plain path does, so that the resolver's cache keeps its phase.
-    fn dials_at_once(&mut self, now: SimTime, client: u32, op: ApiOp) -> bool {
+    fn can_dial_inline(&mut self, now: SimTime, client: u32, op: ApiOp) -> bool {
         let origin = self.clients.externals[client as usize].origin;
-        let addresses = self.ask_resolver(now, Owner::External(client), origin);
+        let addresses = self.resolve_endpoint(now, Owner::External(client), origin);
         let examined = (addresses, self.steady_state.checks);
         if self.steady_state.clients[client as usize].examined != examined {
             let servers = self.network_view().servers_behind(origin, addresses);
@@ -117,7 +117,7 @@ impl World {
         let (state, pods) = (&mut self.steady_state.clients[client as usize], self.cluster.pod_objects());
         if op.work() == Work::List && pods.abs_diff(state.listed_pods) as f64 > LISTED_PODS_CHANGE * pods as f64 {
             state.listed_pods = pods;
-            state.samples.forget(op.verb().0);
+            state.samples.clear_verb(op.verb().0);
         }
         let level = priority_level(&self.model.parameters, Caller::External(client), op);
         let servers = &self.steady_state.clients[client as usize].servers;
@@ -127,7 +127,7 @@ impl World {
 
     /// Authenticates a request, the last condition for completing it inline. On success, consumes its draw ordinal.
     #[inline(always)]
-    fn authenticate_at_once(
+    fn authenticate_inline(
         &mut self,
         now: SimTime,
         caller: Caller,
@@ -136,23 +136,29 @@ impl World {
     ) -> Option<Resampled> {
         let to = (caller, sample.server);
         let authentication = self.authenticate_within(LATENCY_MAX, now + sample.outbound, to, identity)?;
-        self.identity(caller);
+        self.take_request_key(caller);
         Some(Resampled { sample, authentication })
     }
 
     /// Records the success of a request that is sent at `now`. Returns when its client has the response.
     #[inline(always)]
-    pub(crate) fn complete(&mut self, now: SimTime, caller: Caller, op: ApiOp, resampled: &Resampled) -> SimTime {
+    pub(super) fn complete_inline(
+        &mut self,
+        now: SimTime,
+        caller: Caller,
+        op: ApiOp,
+        resampled: &Resampled,
+    ) -> SimTime {
         let responded_at = now + resampled.latency();
-        self.book_load(caller, op, &resampled.sample);
+        self.record_sample_load(caller, op, &resampled.sample);
         self.count_successes(now, (now, caller, op), resampled, 1);
-        self.note_outage(responded_at, now, caller, op, Outcome::Succeeded);
+        self.record_client_outcome(responded_at, now, caller, op, Outcome::Succeeded);
         responded_at
     }
 
     /// Counts `count` successful requests, the last of which began at `begun`.
     #[inline(always)]
-    pub(crate) fn count_successes(
+    pub(super) fn count_successes(
         &mut self,
         now: SimTime,
         (begun, caller, op): (SimTime, Caller, ApiOp),
@@ -161,7 +167,7 @@ impl World {
     ) {
         self.count_served(begun, caller, op, resampled, count);
         if op.work() == Work::Write && op.resource() == Resource::Leases {
-            self.book_writes(now, op, count);
+            self.record_inline_writes(now, op, count);
             self.steady_state.record_lease_fan_out(&self.model.parameters, &mut self.api, count);
         }
         self.metrics.requests.succeed_at_once(now, (begun, resampled.latency()), op, count);
@@ -169,7 +175,7 @@ impl World {
 
     /// Records `count` writes in etcd, as the plain path does for each committed revision.
     #[inline(always)]
-    fn book_writes(&mut self, now: SimTime, op: ApiOp, count: u64) {
+    fn record_inline_writes(&mut self, now: SimTime, op: ApiOp, count: u64) {
         let parameters = &self.model.parameters;
         self.steady_state.unlogged_writes += count;
         self.etcd.revisions.write(now, op.resource());

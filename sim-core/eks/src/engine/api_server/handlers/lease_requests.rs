@@ -8,7 +8,7 @@
 //! A skipped attempt keeps its own time and its effect on the lease, so a fault finds the timers in their true phase.
 
 use crate::api_op::{ApiOp, Caller, Outcome};
-use crate::engine::api_server::fast_path::skipped_lease_requests::MadeTries;
+use crate::engine::api_server::fast_path::skipped_lease_requests::CompletedAttempts;
 use crate::engine::api_server::fast_path::{PICK, Resampled};
 use crate::engine::event::Calendar;
 use crate::engine::world::World;
@@ -19,14 +19,14 @@ use sim_kernel::{SimDuration, SimTime};
 impl World {
     /// Applies the skipped attempts up to `now` when a candidate's timer fires. Returns false if the timer was
     /// canceled.
-    pub(crate) fn catch_up_with_tries(&mut self, now: SimTime, component: Component, server: ApiServerId) -> bool {
+    pub(crate) fn catch_up_lease_attempts(&mut self, now: SimTime, component: Component, server: ApiServerId) -> bool {
         let Some(state) = self.steady_state.servers.get_mut(server.index()) else { return true };
-        if state.skipped_tries[component.index()].take_canceled(now) {
+        if state.skipped_attempts[component.index()].take_canceled(now) {
             return false;
         }
-        if self.steady_state.skips_tries {
-            self.make_skipped_tries(now, component);
-            self.count_made_tries(now, component, server);
+        if self.steady_state.skips_attempts {
+            self.apply_skipped_attempts(now, component);
+            self.count_skipped_attempts(now, component, server);
         }
         true
     }
@@ -40,11 +40,11 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let (caller, op) = (Caller::Component(component, server), ApiOp::RenewLeadership(component, server));
-        let Some(resampled) = self.resample_at_once(now, caller, op) else {
-            return self.call(now, caller, op, None, calendar);
+        let Some(resampled) = self.resample_inline(now, caller, op) else {
+            return self.send_api_request(now, caller, op, None, calendar);
         };
         self.api.leases[component.index()].renew(server, now);
-        self.skip_tries(now, (component, server), op, resampled, calendar);
+        self.skip_lease_attempts(now, (component, server), op, resampled, calendar);
     }
 
     /// Reads a leader lease for a standby. A read that could lead to a takeover is never completed inline.
@@ -57,17 +57,17 @@ impl World {
     ) {
         let (caller, op) = (Caller::Component(component, server), ApiOp::ReadLeadership(component, server));
         let is_held = self.api.leases[component.index()].is_held_at(server, now + LATENCY_MAX);
-        let Some(resampled) = is_held.then(|| self.resample_at_once(now, caller, op)).flatten() else {
-            return self.call(now, caller, op, None, calendar);
+        let Some(resampled) = is_held.then(|| self.resample_inline(now, caller, op)).flatten() else {
+            return self.send_api_request(now, caller, op, None, calendar);
         };
         self.api.leases[component.index()].look(server, now + resampled.latency());
-        self.skip_tries(now, (component, server), op, resampled, calendar);
+        self.skip_lease_attempts(now, (component, server), op, resampled, calendar);
     }
 
     /// Skips the attempts that follow a successful one. The next event is for the last attempt in the current window of
     /// the time series, or for one that is to be sampled.
     #[inline(always)]
-    fn skip_tries(
+    fn skip_lease_attempts(
         &mut self,
         now: SimTime,
         (component, server): (Component, ApiServerId),
@@ -99,49 +99,49 @@ impl World {
             let (sample, generation) = (resampled.sample, self.api.leases[component.index()].generation(server));
             self.steady_state
                 .attempts_mut(component, server)
-                .enclose(MadeTries { aim: op, generation, sample, count: 1, latest: now }, next);
-            self.steady_state.skips_tries = true;
-            self.book_load(caller, op, &sample);
-            self.note_outage(now + resampled.latency(), now, caller, op, Outcome::Succeeded);
+                .set_bounds(CompletedAttempts { op, generation, sample, count: 1, latest: now }, next);
+            self.steady_state.skips_attempts = true;
+            self.record_sample_load(caller, op, &sample);
+            self.record_client_outcome(now + resampled.latency(), now, caller, op, Outcome::Succeeded);
         } else {
-            self.complete(now, caller, op, &resampled);
+            self.complete_inline(now, caller, op, &resampled);
         }
-        self.candidate_tries_at(next, component, server, calendar);
+        self.schedule_attempt_at(next, component, server, calendar);
     }
 
     /// Applies a component's skipped attempts before it sends another request, since they share one sequence of
     /// ordinals.
     #[inline]
-    pub(crate) fn make_tries_of_caller(&mut self, now: SimTime, caller: Caller) {
-        if let (true, Caller::Component(component, _)) = (self.steady_state.skips_tries, caller) {
-            self.make_skipped_tries(now, component);
+    pub(super) fn apply_skipped_attempts_of_caller(&mut self, now: SimTime, caller: Caller) {
+        if let (true, Caller::Component(component, _)) = (self.steady_state.skips_attempts, caller) {
+            self.apply_skipped_attempts(now, component);
         }
     }
 
     /// Applies the skipped attempts of all candidates up to `now` to their lease, in time order.
-    pub(crate) fn make_skipped_tries(&mut self, now: SimTime, component: Component) {
+    pub(crate) fn apply_skipped_attempts(&mut self, now: SimTime, component: Component) {
         let counted_from = SimTime::ZERO + self.model.warm_up;
         loop {
             let all = (0..).zip(&self.steady_state.servers);
-            let due = all.filter_map(|(id, state)| Some((state.skipped_tries[component.index()].next()?, id)));
+            let due = all.filter_map(|(id, state)| Some((state.skipped_attempts[component.index()].next()?, id)));
             let Some((at, server)) = due.min().filter(|(at, _)| *at <= now) else { return };
             let (server, caller) = (ApiServerId(server), Caller::Component(component, ApiServerId(server)));
             let completed = *self
                 .steady_state
                 .attempts_mut(component, server)
-                .made()
+                .completed()
                 .expect("skipped attempts follow a completed one");
             if completed.latest < counted_from && counted_from <= at {
-                self.count_made_tries(now, component, server);
+                self.count_skipped_attempts(now, component, server);
             }
-            self.steady_state.attempts_mut(component, server).make_next();
+            self.steady_state.attempts_mut(component, server).complete_next();
             // Each attempt picks its own sample. Reusing one would exaggerate the peaks of the load.
-            let (entity, ordinal) = self.identity(caller);
+            let (entity, ordinal) = self.take_request_key(caller);
             let samples = &self.steady_state.servers[server.index()].samples;
             let sample = *samples
-                .pick(completed.aim.verb().0, 1, &mut self.key.draw(PICK, entity, ordinal))
+                .pick(completed.op.verb().0, 1, &mut self.key.draw(PICK, entity, ordinal))
                 .unwrap_or(&completed.sample);
-            self.book_load(caller, completed.aim, &sample);
+            self.record_sample_load(caller, completed.op, &sample);
             let lease = &mut self.api.leases[component.index()];
             lease.tries(server, at);
             lease.renew(server, at);
@@ -149,9 +149,9 @@ impl World {
         }
     }
 
-    fn count_made_tries(&mut self, now: SimTime, component: Component, server: ApiServerId) {
-        if let Some(MadeTries { aim: op, sample, count, latest, .. }) =
-            self.steady_state.attempts_mut(component, server).take_made()
+    fn count_skipped_attempts(&mut self, now: SimTime, component: Component, server: ApiServerId) {
+        if let Some(CompletedAttempts { op, sample, count, latest, .. }) =
+            self.steady_state.attempts_mut(component, server).take_completed()
         {
             let resampled = Resampled { sample, authentication: SimDuration::ZERO };
             self.count_successes(now, (latest, Caller::Component(component, server), op), &resampled, count);
@@ -160,10 +160,10 @@ impl World {
 
     /// Whether all remaining skipped attempts would still succeed, after an event that may have changed the control
     /// plane.
-    pub(crate) fn may_go_on_skipping(&self, now: SimTime) -> bool {
+    pub(super) fn can_keep_skipping(&self, now: SimTime) -> bool {
         let would_succeed = |component: Component, server: ApiServerId| {
-            let attempts = &self.steady_state.servers[server.index()].skipped_tries[component.index()];
-            let Some(completed) = attempts.made().filter(|_| attempts.next().is_some()) else { return true };
+            let attempts = &self.steady_state.servers[server.index()].skipped_attempts[component.index()];
+            let Some(completed) = attempts.completed().filter(|_| attempts.next().is_some()) else { return true };
             self.api.leases[component.index()].is_current(server, completed.generation)
                 && self.control_plane_health().is_server_healthy(server)
                 && self
@@ -179,17 +179,17 @@ impl World {
 
     /// Stops skipping, so that every attempt has its own event again.
     #[cold]
-    pub(crate) fn stop_skipping_tries(&mut self, now: SimTime, calendar: &mut Calendar) {
-        self.steady_state.skips_tries = false;
+    pub(crate) fn stop_skipping_attempts(&mut self, now: SimTime, calendar: &mut Calendar) {
+        self.steady_state.skips_attempts = false;
         for component in Component::ALL {
-            self.make_skipped_tries(now, component);
+            self.apply_skipped_attempts(now, component);
             for server in (0..self.steady_state.servers.len() as u16).map(ApiServerId) {
-                self.count_made_tries(now, component, server);
+                self.count_skipped_attempts(now, component, server);
                 let generation = self.api.leases[component.index()].generation(server);
                 let attempts = self.steady_state.attempts_mut(component, server);
-                let is_current = attempts.made().is_some_and(|completed| completed.generation == generation);
+                let is_current = attempts.completed().is_some_and(|completed| completed.generation == generation);
                 if let Some(next) = attempts.cancel().filter(|_| is_current) {
-                    self.candidate_tries_at(next, component, server, calendar);
+                    self.schedule_attempt_at(next, component, server, calendar);
                 }
             }
         }

@@ -14,7 +14,7 @@ use crate::engine::api_server::cores::Job;
 use crate::engine::api_server::fleet::{Kind, Role};
 use crate::engine::api_server::server::{ApiServer, Phase};
 use crate::engine::api_server::state::ComponentClient;
-use crate::engine::api_server::watchers::Audience;
+use crate::engine::api_server::watchers::WatcherCounts;
 use crate::engine::event::steps::{Part, ServerStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::settings::parameters_of;
@@ -32,7 +32,7 @@ const RESTART: Purpose = Purpose::new("server/restart");
 impl World {
     /// Handles a lifecycle event of an API server. Ignores events of an earlier generation.
     #[cold]
-    pub(crate) fn server_life(
+    pub(crate) fn handle_server_event(
         &mut self,
         now: SimTime,
         server: ApiServerId,
@@ -44,40 +44,46 @@ impl World {
             return;
         }
         match step {
-            ServerStep::FoundDead => self.found_dead(now, server, calendar),
-            ServerStep::DelayOver => self.stops_listening(now, server, calendar),
-            ServerStep::Drains => self.drains(now, server, calendar),
-            ServerStep::NextRestarts => self.next_restarts(now, server, calendar),
+            ServerStep::FoundDead => self.on_server_failure_detected(now, server, calendar),
+            ServerStep::DelayOver => self.on_shutdown_delay_over(now, server, calendar),
+            ServerStep::Drains => self.poll_server_drain(now, server, calendar),
+            ServerStep::NextRestarts => self.restart_next_server(now, server, calendar),
         }
     }
 
     /// Starts the initial LISTs from etcd, which a new API server process must finish before it is ready.
-    pub(crate) fn make_first_lists(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+    pub(crate) fn start_initial_lists(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         self.api.token_caches[server.index()].forgets_all();
         let objects = self.cluster.pod_objects() + 2 * u64::from(self.cluster.node_count());
         let seconds = objects as f64 / self.model.parameters.control_plane.first_lists_per_s;
-        self.run_job(now, server, Job::Start, SimDuration::from_secs_f64(seconds), calendar);
+        self.submit_cpu_job(now, server, Job::Start, SimDuration::from_secs_f64(seconds), calendar);
     }
 
     /// Marks an API server as ready after its initial LISTs, and registers a new one with the load balancer.
-    pub(crate) fn first_lists_made(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+    pub(super) fn on_initial_lists_done(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         self.api.servers[server.index()].watch_cache.is_filled_now();
         if !self.api.servers[server.index()].goes(Phase::Starting, Phase::Ready) {
             return;
         }
         if self.api.fleet.at(server).role == Role::Launching {
             self.api.fleet.set_role(server, Role::Serving);
-            self.register_target(now, server, calendar);
+            self.register_nlb_target(now, server, calendar);
         }
-        self.interfaces_turn(now, None, calendar);
+        self.sync_interfaces(now, None, calendar);
         if self.api.fleet.restarting() == Some(server) {
-            self.await_next_restart(now, server, calendar);
+            self.schedule_next_server_restart(now, server, calendar);
         }
     }
 
     /// Starts a graceful shutdown: `/readyz` fails, but requests are served until the shutdown delay ends. A server
     /// whose instance will be terminated is also deregistered.
-    pub(crate) fn server_stops(&mut self, now: SimTime, server: ApiServerId, cause: Cause, calendar: &mut Calendar) {
+    pub(super) fn begin_server_shutdown(
+        &mut self,
+        now: SimTime,
+        server: ApiServerId,
+        cause: Cause,
+        calendar: &mut Calendar,
+    ) {
         let process = &mut self.api.servers[server.index()];
         if !process.goes(Phase::Ready, Phase::Stopping) && !process.goes(Phase::Starting, Phase::Stopping) {
             return;
@@ -89,41 +95,41 @@ impl World {
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::ServerStopping, subject, || {
                 format!("API server in {name} begins a graceful shutdown: /readyz fails, but it still serves requests")
             });
-        self.faults.stories[zone.index()] = recorded.or(cause);
+        self.faults.zone_causes[zone.index()] = recorded.or(cause);
         if self.api.fleet.at(server).role == Role::Leaving {
-            self.deregister_target(now, server, calendar);
+            self.deregister_nlb_target(now, server, calendar);
         }
-        self.interfaces_turn(now, recorded.or(cause), calendar);
+        self.sync_interfaces(now, recorded.or(cause), calendar);
         let delay = self.model.parameters.control_plane.shutdown_delay;
         self.steady_state.expect_change(now + delay);
         calendar.schedule(now + delay, Event::Server(server, generation, ServerStep::DelayOver));
     }
 
-    fn stops_listening(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+    fn on_shutdown_delay_over(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let until = now + self.model.parameters.control_plane.drain_timeout;
         if self.api.servers[server.index()].goes(Phase::Stopping, Phase::Draining { until }) {
-            self.say_goaway(now, server, calendar);
-            self.drains(now, server, calendar);
+            self.send_goaway(now, server, calendar);
+            self.poll_server_drain(now, server, calendar);
         }
     }
 
     /// Exits a draining API server if it is idle or its drain timeout has expired. Otherwise schedules the next poll.
-    fn drains(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+    fn poll_server_drain(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let process = &self.api.servers[server.index()];
         let Phase::Draining { until } = process.phase() else { return };
         // The GOAWAY frames are still in flight, so wait for at least one poll interval.
         let has_just_begun = now + self.model.parameters.control_plane.drain_timeout == until;
         if !has_just_begun && process.is_idle() || now >= until {
-            return self.exits(now, server, calendar);
+            return self.exit_server(now, server, calendar);
         }
         let next = (now + self.model.parameters.control_plane.drain_poll).min(until).max(now);
         calendar.schedule(next, Event::Server(server, process.life(), ServerStep::Drains));
     }
 
     /// Exits the process, and then terminates the instance or schedules a restart.
-    fn exits(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+    fn exit_server(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let zone = self.api.servers[server.index()].zone;
-        let cause = self.faults.stories[zone.index()];
+        let cause = self.faults.zone_causes[zone.index()];
         let (name, is_leaving) = (self.model.zone_name(zone), self.api.fleet.at(server).role == Role::Leaving);
         let subject = u64::from(server.0) << 32 | u64::from(self.api.servers[server.index()].life());
         let suffix = if is_leaving { " and its instance is terminated" } else { "" };
@@ -132,10 +138,10 @@ impl World {
         });
         let dropped = self.api.servers[server.index()].crash(now, cause);
         self.requests.drop_all_from_server(dropped);
-        self.reset_by_the_machine(now, server, cause, calendar);
+        self.reset_server_connections(now, server, cause, calendar);
         if is_leaving {
             self.api.release_leases(&self.model.parameters, server);
-            return self.instance_goes(now, server, cause, calendar);
+            return self.terminate_server_instance(now, server, cause, calendar);
         }
         let generation = self.api.servers[server.index()].life();
         let draw = &mut self.key.draw(RESTART, u64::from(server.0), u64::from(generation));
@@ -144,24 +150,35 @@ impl World {
     }
 
     /// Stops the control plane components on an instance.
-    pub(crate) fn components_end(&mut self, now: SimTime, server: ApiServerId, cause: Cause) {
+    pub(crate) fn stop_components_on(&mut self, now: SimTime, server: ApiServerId, cause: Cause) {
         for component in Component::ALL {
-            self.candidate_stops(now, component, server, cause);
+            self.stop_candidate(now, component, server, cause);
             self.api.components[component.index()][server.index()].outage.ends(now);
         }
     }
 
     /// Terminates the instance of an API server, with the components on it.
-    pub(crate) fn instance_goes(&mut self, now: SimTime, server: ApiServerId, cause: Cause, calendar: &mut Calendar) {
-        self.components_end(now, server, cause);
+    pub(super) fn terminate_server_instance(
+        &mut self,
+        now: SimTime,
+        server: ApiServerId,
+        cause: Cause,
+        calendar: &mut Calendar,
+    ) {
+        self.stop_components_on(now, server, cause);
         let dropped = self.api.servers[server.index()].die(now, cause);
         self.requests.drop_all_from_server(dropped);
         self.api.fleet.set_role(server, Role::Gone);
-        self.interface_goes(now, server, cause, calendar);
+        self.detach_interface(now, server, cause, calendar);
     }
 
     /// Schedules the detection of a failed machine by EKS.
-    pub(crate) fn will_be_found_dead(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+    pub(crate) fn schedule_server_failure_detection(
+        &mut self,
+        now: SimTime,
+        server: ApiServerId,
+        calendar: &mut Calendar,
+    ) {
         let control_plane = &self.model.parameters.control_plane;
         if control_plane.repair {
             let generation = self.api.servers[server.index()].life();
@@ -172,7 +189,7 @@ impl World {
     }
 
     /// Replaces an instance that EKS has detected as failed.
-    fn found_dead(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+    fn on_server_failure_detected(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let process = &self.api.servers[server.index()];
         if !process.is_silent() || process.is_up() {
             return;
@@ -180,13 +197,13 @@ impl World {
         let (cause, kind) = (process.down_since().and_then(|(_, cause)| cause), self.api.fleet.at(server));
         match kind.role {
             Role::Gone => {}
-            Role::Leaving => self.instance_goes(now, server, cause, calendar),
+            Role::Leaving => self.terminate_server_instance(now, server, cause, calendar),
             Role::Serving | Role::Launching
                 if (0..CONTROL_PLANE_ZONES).any(|zone| self.zones.has_power(ZoneId(zone))) =>
             {
                 self.replace_server(now, server, kind.kind, cause, calendar);
             }
-            Role::Serving | Role::Launching => self.will_be_found_dead(now, server, calendar), // all zones are down
+            Role::Serving | Role::Launching => self.schedule_server_failure_detection(now, server, calendar), // all zones are down
         }
     }
 
@@ -205,13 +222,13 @@ impl World {
         );
         if let Some(new) = self.launch_server(now, zone, kind, recorded.or(cause), calendar) {
             self.api.fleet.replace(server, new);
-            self.deregister_target(now, server, calendar);
+            self.deregister_nlb_target(now, server, calendar);
         }
     }
 
     /// Launches an API server instance, and extends every per-server table. Returns `None` if the run has used up its
     /// server IDs.
-    pub(crate) fn launch_server(
+    pub(super) fn launch_server(
         &mut self,
         now: SimTime,
         zone: ZoneId,
@@ -220,11 +237,11 @@ impl World {
         calendar: &mut Calendar,
     ) -> Option<ApiServerId> {
         let server = self.api.fleet.launch(kind)?;
-        let (parameters, members) = (self.parameters_of(kind), self.etcd.raft.ids().count());
+        let (parameters, members) = (self.instance_parameters(kind), self.etcd.raft.ids().count());
         self.api.servers.push(ApiServer::launching(zone, members, &parameters, now, cause));
-        self.interface_comes(now, server, zone, cause);
+        self.attach_interface(now, server, zone, cause);
         self.api.token_caches.push(TokenCache::default());
-        self.api.audiences.push(Audience::default());
+        self.api.watchers.push(WatcherCounts::default());
         for component in Component::ALL {
             self.api.leases[component.index()].add_candidate();
             self.api.components[component.index()].push(ComponentClient::default());
@@ -239,42 +256,42 @@ impl World {
     }
 
     /// Returns the parameters of an instance of this size and version.
-    pub(crate) fn parameters_of(&self, kind: Kind) -> Parameters {
+    pub(crate) fn instance_parameters(&self, kind: Kind) -> Parameters {
         parameters_of(&self.model, kind)
     }
 
     /// Starts a graceful rolling restart of all API servers.
-    pub(crate) fn restarts_begin(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(crate) fn start_rolling_restart(&mut self, now: SimTime, calendar: &mut Calendar) {
         let text = || "rolling restart of the API servers begins".to_owned();
         let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ServerRestarts, (), text);
         if self.api.fleet.begin_restarts()
             && let Some(first) = self.api.fleet.restarting()
         {
-            self.restarts_or_next(now, first, cause, calendar);
+            self.restart_or_skip_server(now, first, cause, calendar);
         }
     }
 
     /// Shuts down the next server of a rolling restart, or skips it if it is not ready.
-    fn restarts_or_next(&mut self, now: SimTime, server: ApiServerId, cause: Cause, calendar: &mut Calendar) {
+    fn restart_or_skip_server(&mut self, now: SimTime, server: ApiServerId, cause: Cause, calendar: &mut Calendar) {
         if self.api.servers[server.index()].is_ready() {
-            self.server_stops(now, server, cause, calendar);
+            self.begin_server_shutdown(now, server, cause, calendar);
         } else {
-            self.await_next_restart(now, server, calendar);
+            self.schedule_next_server_restart(now, server, calendar);
         }
     }
 
-    fn await_next_restart(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+    fn schedule_next_server_restart(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let generation = self.api.servers[server.index()].life();
         let gap = self.model.parameters.control_plane.restart_gap;
         calendar.schedule(now + gap, Event::Server(server, generation, ServerStep::NextRestarts));
     }
 
-    fn next_restarts(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+    fn restart_next_server(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         if self.api.fleet.restarting() == Some(server)
             && let Some(next) = self.api.fleet.next_restart()
         {
-            let cause = self.faults.stories[self.api.servers[server.index()].zone.index()];
-            self.restarts_or_next(now, next, cause, calendar);
+            let cause = self.faults.zone_causes[self.api.servers[server.index()].zone.index()];
+            self.restart_or_skip_server(now, next, cause, calendar);
         }
     }
 }

@@ -12,7 +12,7 @@
 use crate::engine::api_server::health::{CheckResponse, ControlPlaneHealth, check_entity};
 use crate::engine::event::steps::{NlbStep, TargetStep};
 use crate::engine::event::{Calendar, Event};
-use crate::engine::network::dns::{Addressed, Addresses};
+use crate::engine::network::dns::{AddressOwner, Addresses};
 use crate::engine::network::vpc::DnsView;
 use crate::engine::world::World;
 use crate::ids::ApiServerId;
@@ -42,21 +42,21 @@ impl World {
     }
 
     /// Starts all health checks at time zero, each at a random phase.
-    pub(crate) fn checks_run(&mut self, calendar: &mut Calendar) {
+    pub(crate) fn start_nlb_health_checks(&mut self, calendar: &mut Calendar) {
         for node in self.api.nlb.zones().collect::<Vec<_>>() {
-            self.node_checks(SimTime::ZERO, node, calendar);
+            self.start_nlb_node_checks(SimTime::ZERO, node, calendar);
         }
     }
 
     /// Starts a node's health checks of all its targets.
-    fn node_checks(&mut self, now: SimTime, node: ZoneId, calendar: &mut Calendar) {
+    fn start_nlb_node_checks(&mut self, now: SimTime, node: ZoneId, calendar: &mut Calendar) {
         for server in self.api.nlb.targets_of(node).collect::<Vec<_>>() {
-            self.checks_begin(now, node, server, calendar);
+            self.start_nlb_target_checks(now, node, server, calendar);
         }
     }
 
     /// Starts a node's health checks of one target, at a random phase of the interval.
-    fn checks_begin(&mut self, now: SimTime, node: ZoneId, server: ApiServerId, calendar: &mut Calendar) {
+    fn start_nlb_target_checks(&mut self, now: SimTime, node: ZoneId, server: ApiServerId, calendar: &mut Calendar) {
         let round = self.api.nlb.begin_round(node, server);
         let phase = self.key.draw(CHECK_PHASE, check_entity(node, server), u64::from(round)).uniform();
         let first = now + self.model.parameters.nlb.health_check_interval.scaled(phase);
@@ -65,7 +65,7 @@ impl World {
 
     /// Registers an API server as a target. Each node that may route to it starts to check it after the registration
     /// delay. A node that is created for it checks the other targets too.
-    pub(crate) fn register_target(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+    pub(super) fn register_nlb_target(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let zone = self.api.servers[server.index()].zone;
         let is_new = !self.api.nlb.has_node(zone);
         self.api.nlb.register(server, zone);
@@ -80,16 +80,16 @@ impl World {
         }
     }
 
-    fn first_check(&mut self, now: SimTime, server: ApiServerId, node: ZoneId, calendar: &mut Calendar) {
+    fn on_nlb_target_registered(&mut self, now: SimTime, server: ApiServerId, node: ZoneId, calendar: &mut Calendar) {
         if self.api.nlb.nodes_of(server).any(|checks| checks == node) && self.zones.has_power(node) {
             let round = self.api.nlb.begin_round(node, server);
-            self.check_begins(now, server, node, round, calendar);
+            self.begin_nlb_check(now, server, node, round, calendar);
         }
     }
 
     /// Deregisters an API server. New flows stop after a lag. If connection termination is enabled, open flows are
     /// reset after the deregistration delay.
-    pub(crate) fn deregister_target(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+    pub(super) fn deregister_nlb_target(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let nlb = &self.model.parameters.nlb;
         let zone = self.api.servers[server.index()].zone;
         let lag = nlb.deregistration_lag.duration(&mut self.key.draw(DEREGISTRATION, u64::from(server.0), 0));
@@ -100,7 +100,13 @@ impl World {
     }
 
     /// Starts or ends a zonal shift of the control plane, which removes the zone's address from DNS.
-    pub(crate) fn shift_zone(&mut self, now: SimTime, zone: ZoneId, away: bool, calendar: &mut Calendar) {
+    pub(crate) fn set_control_plane_zonal_shift(
+        &mut self,
+        now: SimTime,
+        zone: ZoneId,
+        away: bool,
+        calendar: &mut Calendar,
+    ) {
         let name = self.model.zone_name(zone);
         match self.api.nlb.shifted() {
             Some(other) if away && other != zone => {
@@ -119,15 +125,15 @@ impl World {
             .metrics
             .timeline
             .record(now, Weight::Turn, None, kind, zone, || format!("EKS shifts control plane traffic {text} {name}"));
-        self.faults.stories[zone.index()] = recorded;
+        self.faults.zone_causes[zone.index()] = recorded;
         self.api.nlb.shift(zone, away);
         if self.api.nlb.has_node(zone) {
-            self.publish_later(now, zone, calendar);
+            self.schedule_nlb_dns_update(now, zone, calendar);
         }
     }
 
     /// Schedules the DNS health check that detects a failed NLB node.
-    pub(crate) fn address_dies(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
+    pub(crate) fn on_nlb_node_down(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
         let outages = self.zones.outages(zone);
         let mut draw = self.key.draw(ADDRESS_CHECK, u64::from(zone.0), u64::from(outages));
         let check = self.model.parameters.nlb.address_check.duration(&mut draw);
@@ -135,16 +141,16 @@ impl World {
     }
 
     /// Restarts the health checks of an NLB node that is reachable again, and schedules a DNS update.
-    pub(crate) fn address_lives(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
+    pub(crate) fn on_nlb_node_up(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
         if !self.zones.answers_outside(zone) {
             return;
         }
         self.api.nlb.address_lives(zone);
-        self.node_checks(now, zone, calendar);
-        self.publish_later(now, zone, calendar);
+        self.start_nlb_node_checks(now, zone, calendar);
+        self.schedule_nlb_dns_update(now, zone, calendar);
     }
 
-    fn publish_later(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
+    fn schedule_nlb_dns_update(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
         let ordinal = self.api.nlb.next_publication(zone);
         let mut draw = self.key.draw(PUBLICATION, u64::from(zone.0), u64::from(ordinal));
         let time = self.model.parameters.nlb.publication.duration(&mut draw);
@@ -153,7 +159,7 @@ impl World {
 
     /// Handles an event of an NLB node. Ignores stale events.
     #[cold]
-    pub(crate) fn balancing(
+    pub(crate) fn handle_nlb_event(
         &mut self,
         now: SimTime,
         zone: ZoneId,
@@ -165,16 +171,16 @@ impl World {
             NlbStep::AddressDead => {
                 if self.zones.outages(zone) == generation && !self.zones.answers_outside(zone) {
                     self.api.nlb.address_dies(zone);
-                    self.publish_later(now, zone, calendar);
+                    self.schedule_nlb_dns_update(now, zone, calendar);
                 }
             }
-            NlbStep::Published => self.publish(now),
+            NlbStep::Published => self.publish_nlb_addresses(now),
         }
     }
 
     /// Handles an event of an NLB target. Ignores stale events.
     #[cold]
-    pub(crate) fn target(
+    pub(crate) fn handle_nlb_target_event(
         &mut self,
         now: SimTime,
         server: ApiServerId,
@@ -185,11 +191,11 @@ impl World {
     ) {
         match step {
             TargetStep::Routed => self.api.nlb.route(node, server, number),
-            TargetStep::Registered => self.first_check(now, server, node, calendar),
+            TargetStep::Registered => self.on_nlb_target_registered(now, server, node, calendar),
             TargetStep::Closed => {
                 self.api.nlb.close(server);
                 if self.api.nlb.has_node(node) {
-                    self.publish_later(now, node, calendar); // it may have been the zone's only target
+                    self.schedule_nlb_dns_update(now, node, calendar); // it may have been the zone's only target
                 }
             }
             TargetStep::Removed => {
@@ -198,7 +204,7 @@ impl World {
                 }
             }
             _ if !self.api.nlb.is_round(node, server, number) || !self.zones.has_power(node) => {}
-            TargetStep::CheckBegins => self.check_begins(now, server, node, number, calendar),
+            TargetStep::CheckBegins => self.begin_nlb_check(now, server, node, number, calendar),
             TargetStep::CheckEnds => {
                 let timeout = self.model.parameters.nlb.health_check_timeout;
                 let begun = SimTime::ZERO + now.saturating_since(SimTime::ZERO + timeout);
@@ -207,12 +213,19 @@ impl World {
                 // retried.
                 let passed =
                     !is_late && self.control_plane_health().check_response(now, node, server) == CheckResponse::Passes;
-                self.check_ends(now, server, node, number, passed, calendar);
+                self.finish_nlb_check(now, server, node, number, passed, calendar);
             }
         }
     }
 
-    fn check_begins(&mut self, now: SimTime, server: ApiServerId, node: ZoneId, round: u32, calendar: &mut Calendar) {
+    fn begin_nlb_check(
+        &mut self,
+        now: SimTime,
+        server: ApiServerId,
+        node: ZoneId,
+        round: u32,
+        calendar: &mut Calendar,
+    ) {
         let nlb = &self.model.parameters.nlb;
         let (interval, timeout, from_end) =
             (nlb.health_check_interval, nlb.health_check_timeout, nlb.interval_from_end);
@@ -222,15 +235,15 @@ impl World {
         }
         let duration = match self.control_plane_health().check_response(now, node, server) {
             _ if self.control_plane_health().is_check_too_slow(now, node, server) => timeout,
-            CheckResponse::Passes => return self.check_ends(now, server, node, round, true, calendar),
-            CheckResponse::Refuses => return self.check_ends(now, server, node, round, false, calendar),
+            CheckResponse::Passes => return self.finish_nlb_check(now, server, node, round, true, calendar),
+            CheckResponse::Refuses => return self.finish_nlb_check(now, server, node, round, false, calendar),
             CheckResponse::NoResponse => timeout,
             CheckResponse::BlockedOnEtcd => etcd_timeout,
         };
         calendar.schedule(now + duration, Event::Target(server, node, round, TargetStep::CheckEnds));
     }
 
-    fn check_ends(
+    fn finish_nlb_check(
         &mut self,
         now: SimTime,
         server: ApiServerId,
@@ -246,15 +259,15 @@ impl World {
         }
         let Some((healthy, change)) = self.api.nlb.checked(node, server, passed) else { return };
         if !healthy {
-            self.target_unhealthy(now, server, node, calendar);
+            self.on_nlb_target_unhealthy(now, server, node, calendar);
         }
         let mut draw = self.key.draw(ROUTING, check_entity(node, server), u64::from(change));
         let lag = self.model.parameters.nlb.routing_lag.duration(&mut draw);
         calendar.schedule(now + lag, Event::Target(server, node, change, TargetStep::Routed));
-        self.publish_later(now, node, calendar);
+        self.schedule_nlb_dns_update(now, node, calendar);
     }
 
-    fn target_unhealthy(&mut self, now: SimTime, server: ApiServerId, node: ZoneId, calendar: &mut Calendar) {
+    fn on_nlb_target_unhealthy(&mut self, now: SimTime, server: ApiServerId, node: ZoneId, calendar: &mut Calendar) {
         let zone = self.api.servers[server.index()].zone;
         let down = self.api.servers[server.index()].down_since();
         let cause = down.or(self.etcd.raft.vacant_since()).and_then(|(_, cause)| cause);
@@ -285,16 +298,16 @@ impl World {
         }
     }
 
-    fn publish(&mut self, now: SimTime) {
+    fn publish_nlb_addresses(&mut self, now: SimTime) {
         let (removed, added) = self.network.dns.publish(DnsView::Public, self.api.nlb.answer());
-        for zone in balancers(removed) {
-            let (name, cause) = (self.model.zone_name(zone), self.faults.stories[zone.index()]);
+        for zone in nlb_zones(removed) {
+            let (name, cause) = (self.model.zone_name(zone), self.faults.zone_causes[zone.index()]);
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DnsWithdrawn, zone, || {
                 format!("the NLB address in {name} is removed from DNS (cached until the TTL expires)")
             });
         }
-        for zone in balancers(added) {
-            let (name, cause) = (self.model.zone_name(zone), self.faults.stories[zone.index()]);
+        for zone in nlb_zones(added) {
+            let (name, cause) = (self.model.zone_name(zone), self.faults.zone_causes[zone.index()]);
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DnsListed, zone, || {
                 format!("the NLB address in {name} is added to DNS")
             });
@@ -303,9 +316,9 @@ impl World {
 }
 
 /// Returns the zones of the NLB addresses in a DNS answer.
-fn balancers(answer: Addresses) -> impl Iterator<Item = ZoneId> {
+fn nlb_zones(answer: Addresses) -> impl Iterator<Item = ZoneId> {
     answer.iter().filter_map(|address| match address.of() {
-        Addressed::Balancer(zone) => Some(zone),
-        Addressed::Interface(_) => None,
+        AddressOwner::Balancer(zone) => Some(zone),
+        AddressOwner::Interface(_) => None,
     })
 }

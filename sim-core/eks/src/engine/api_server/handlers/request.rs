@@ -10,30 +10,37 @@
 
 use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
-use crate::engine::api_server::requests::{Passage, Request, Standing};
+use crate::engine::api_server::requests::{ClientPhase, Request, ServerPhase};
 use crate::engine::clients::connections::{ConnectionState, Owner};
 use crate::engine::clients::dial::delay_over;
 use crate::engine::event::steps::{ConnectionStep, RequestStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::{Involved, Message};
-use crate::engine::network::dns::{Address, Addressed};
+use crate::engine::network::dns::{Address, AddressOwner};
 use crate::engine::network::zones::{Origin, Place};
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, RequestRef};
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Draw, Purpose, SimDuration, SimTime};
 
-const WAY_THERE: Purpose = Purpose::new("request/way-there");
-const WAY_BACK: Purpose = Purpose::new("request/way-back");
-const REPEATED: Purpose = Purpose::new("request/way-back-repeated");
+const REQUEST_DELAY: Purpose = Purpose::new("request/way-there");
+const RESPONSE_DELAY: Purpose = Purpose::new("request/way-back");
+const RETRANSMISSION_DELAY: Purpose = Purpose::new("request/way-back-repeated");
 
 impl World {
-    /// Sends a request for `caller`. [`World::committed`] applies its write, and [`World::answered`] delivers its
+    /// Sends a request for `caller`. [`World::on_write_committed`] applies its write, and [`World::on_api_response`] delivers its
     /// outcome.
-    pub(crate) fn call(&mut self, now: SimTime, caller: Caller, op: ApiOp, cause: Cause, calendar: &mut Calendar) {
-        self.make_tries_of_caller(now, caller);
+    pub(crate) fn send_api_request(
+        &mut self,
+        now: SimTime,
+        caller: Caller,
+        op: ApiOp,
+        cause: Cause,
+        calendar: &mut Calendar,
+    ) {
+        self.apply_skipped_attempts_of_caller(now, caller);
         let connection = self.connection_of(caller);
-        let identity = self.identity(caller);
+        let identity = self.take_request_key(caller);
         let slot = self.requests.add(caller, op, identity, connection, now);
         let body_bytes = self.etcd.bytes_written(&self.model.parameters, caller, op);
         let request = self.requests.at_mut(slot);
@@ -42,20 +49,20 @@ impl World {
         if !self.etcd.is_runaway(caller) {
             self.metrics.requests.begins(now, op);
         }
-        if !self.resample(now, slot, calendar) {
+        if !self.try_fast_path(now, slot, calendar) {
             self.take_plain_path(now, slot, calendar);
         }
     }
 
     /// Sends a request step by step through the network, an API server and etcd.
-    pub(crate) fn take_plain_path(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(super) fn take_plain_path(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let Request { caller, aim: op, connection, .. } = *self.requests.at(slot);
-        let timeouts = self.clients.lanes.patience(caller, op);
-        if timeouts.is_clients {
+        let timeouts = self.clients.lanes.timeouts(caller, op);
+        if timeouts.is_set_by_client {
             calendar.schedule_in_lane(timeouts.lane, Event::RequestDeadline(self.requests.life(slot)));
         }
         match self.connections.at(connection).state {
-            ConnectionState::Open { .. } => self.send(now, slot, calendar),
+            ConnectionState::Open { .. } => self.send_on_connection(now, slot, calendar),
             ConnectionState::Closed => self.dial(now, connection, calendar),
             ConnectionState::Resolving { .. } | ConnectionState::Dialing { .. } => {} // sent when it opens
         }
@@ -63,7 +70,7 @@ impl World {
 
     /// Handles a step of a request. Ignores steps of an earlier request, API server generation or etcd attempt. An etcd
     /// commit always takes effect, even if nothing waits for it.
-    pub(crate) fn api_request(
+    pub(crate) fn handle_request_event(
         &mut self,
         now: SimTime,
         request: RequestRef,
@@ -75,8 +82,8 @@ impl World {
         }
         let slot = request.slot;
         match step {
-            RequestStep::Answered => return self.answer_arrives(now, slot, calendar),
-            RequestStep::Committed(attempt) => return self.request_committed(now, slot, attempt, calendar),
+            RequestStep::Answered => return self.on_response_received(now, slot, calendar),
+            RequestStep::Committed(attempt) => return self.on_etcd_commit_due(now, slot, attempt, calendar),
             _ => {}
         }
         if !self.api.is_same_process(&self.requests, slot) {
@@ -88,22 +95,22 @@ impl World {
                 self.requests.at_mut(slot).arrived = now;
                 self.authenticate(now, slot, calendar);
             }
-            RequestStep::Authenticated => self.authenticated(now, slot, calendar),
-            RequestStep::Refused => self.refused(now, slot, calendar),
-            RequestStep::Reviewed => self.reviewed(now, slot, calendar),
-            RequestStep::NotAdmitted => self.not_admitted(now, slot, calendar),
-            RequestStep::StreamOpens(node) => self.stream_opens(now, slot, node, calendar),
-            RequestStep::StreamFails => self.stream_fails(now, slot, calendar),
-            RequestStep::AtMember(attempt) if attempt == current => self.request_at_member(now, slot, calendar),
-            RequestStep::AtLeader(attempt) if attempt == current => self.request_at_leader(now, slot, calendar),
-            RequestStep::Read(attempt) if attempt == current => self.request_read(now, slot, calendar),
-            RequestStep::EtcdFailed(attempt) if attempt == current => self.etcd_failed(now, slot, calendar),
+            RequestStep::Authenticated => self.on_authenticated(now, slot, calendar),
+            RequestStep::Refused => self.on_authentication_failed(now, slot, calendar),
+            RequestStep::Reviewed => self.on_request_admitted(now, slot, calendar),
+            RequestStep::NotAdmitted => self.on_admission_failed(now, slot, calendar),
+            RequestStep::StreamOpens(node) => self.on_stream_opened(now, slot, node, calendar),
+            RequestStep::StreamFails => self.on_stream_dial_failed(now, slot, calendar),
+            RequestStep::AtMember(attempt) if attempt == current => self.on_request_at_member(now, slot, calendar),
+            RequestStep::AtLeader(attempt) if attempt == current => self.on_request_at_leader(now, slot, calendar),
+            RequestStep::Read(attempt) if attempt == current => self.on_etcd_read_due(now, slot, calendar),
+            RequestStep::EtcdFailed(attempt) if attempt == current => self.on_etcd_call_failed(now, slot, calendar),
             _ => {}
         }
     }
 
     /// Sends a request on its open connection. If the path drops all packets, the request stays with its client.
-    pub(crate) fn send(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(crate) fn send_on_connection(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let connection = self.connections.at(self.requests.at(slot).connection);
         let ConnectionState::Open { through, server, silent } = connection.state else {
             unreachable!("requests are sent on open connections");
@@ -116,31 +123,32 @@ impl World {
             return;
         }
         let caller = request.caller;
-        if self.flow_is_forgotten(now, slot) {
-            return self.forgotten_flow_resets(now, slot, through, server, calendar);
+        if self.touch_flow(now, slot) {
+            return self.reset_idle_flow(now, slot, through, server, calendar);
         }
         let request = self.requests.at_mut(slot);
-        (request.passage, request.standing) = (Passage::Sent, Standing::Arriving);
+        (request.passage, request.standing) = (ClientPhase::Sent, ServerPhase::Arriving);
         request.server = server;
         request.server_life = self.api.servers[server.index()].life();
-        let delay = self.way(caller, origin, through, server, &mut self.requests.draw(self.key, slot, WAY_THERE));
+        let delay =
+            self.request_delay(caller, origin, through, server, &mut self.requests.draw(self.key, slot, REQUEST_DELAY));
         calendar.schedule(now + delay, self.requests.step_event(slot, RequestStep::Arrives));
     }
 
     /// Records a send on a request's connection. Returns whether the load balancer had dropped the flow as idle.
-    fn flow_is_forgotten(&mut self, now: SimTime, slot: u32) -> bool {
+    fn touch_flow(&mut self, now: SimTime, slot: u32) -> bool {
         let connection = self.connections.at_mut(self.requests.at(slot).connection);
         let parameters = &self.model.parameters;
         let idle = connection.silent_for(now, parameters.connection.read_idle);
         connection.last_sent = now;
         let ConnectionState::Open { through, .. } = connection.state else { return false };
         let is_through_nlb =
-            matches!(through.of(), Addressed::Balancer(_)) && !matches!(connection.owner, Owner::Component(..));
+            matches!(through.of(), AddressOwner::Balancer(_)) && !matches!(connection.owner, Owner::Component(..));
         is_through_nlb && idle > parameters.nlb.idle_timeout
     }
 
     /// Resets a connection whose flow the load balancer has dropped as idle.
-    fn forgotten_flow_resets(
+    fn reset_idle_flow(
         &mut self,
         now: SimTime,
         slot: u32,
@@ -150,7 +158,8 @@ impl World {
     ) {
         let (caller, connection) = (self.requests.at(slot).caller, self.requests.at(slot).connection);
         let origin = self.connections.at(connection).origin;
-        let delay = self.way(caller, origin, through, server, &mut self.requests.draw(self.key, slot, WAY_THERE));
+        let delay =
+            self.request_delay(caller, origin, through, server, &mut self.requests.draw(self.key, slot, REQUEST_DELAY));
         self.metrics.timeline.record(now, Weight::Step, None, EventKind::NlbIdle, (), || {
             "the control plane's NLB resets a connection after its idle timeout".to_owned()
         });
@@ -159,7 +168,7 @@ impl World {
     }
 
     /// Draws the one-way delay between a client and an API server, through an address or over loopback.
-    fn way(
+    fn request_delay(
         &self,
         caller: Caller,
         origin: Origin,
@@ -176,10 +185,10 @@ impl World {
     }
 
     /// Sends the response. It is lost if the client has stopped waiting, and held if the path drops all packets.
-    pub(crate) fn respond(&mut self, now: SimTime, slot: u32, outcome: Outcome, calendar: &mut Calendar) {
+    pub(super) fn respond(&mut self, now: SimTime, slot: u32, outcome: Outcome, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
-        if request.standing == Standing::Arriving {
-            request.standing = Standing::Outside; // rejected before it got a seat
+        if request.standing == ServerPhase::Arriving {
+            request.standing = ServerPhase::Outside; // rejected before it got a seat
         }
         request.next_try();
         request.answer = outcome;
@@ -193,23 +202,34 @@ impl World {
         if silent.is_some() {
             return self.requests.hold_response(&mut self.connections, now, slot);
         }
-        request.passage = Passage::AnswerSent;
-        let delay =
-            self.way(caller, connection.origin, through, server, &mut self.requests.draw(self.key, slot, WAY_BACK));
+        request.passage = ClientPhase::AnswerSent;
+        let delay = self.request_delay(
+            caller,
+            connection.origin,
+            through,
+            server,
+            &mut self.requests.draw(self.key, slot, RESPONSE_DELAY),
+        );
         calendar.schedule(now + delay, self.requests.step_event(slot, RequestStep::Answered));
     }
 
     /// Returns the network delay of a request's response, or `None` unless its client is waiting on a working
     /// connection.
-    pub(crate) fn way_back(&self, slot: u32) -> Option<SimDuration> {
+    pub(super) fn response_delay(&self, slot: u32) -> Option<SimDuration> {
         let Request { caller, server, connection, .. } = *Some(self.requests.at(slot)).filter(|it| it.is_awaited())?;
         let connection = self.connections.at(connection);
         let ConnectionState::Open { through, silent: None, .. } = connection.state else { return None };
-        Some(self.way(caller, connection.origin, through, server, &mut self.requests.draw(self.key, slot, WAY_BACK)))
+        Some(self.request_delay(
+            caller,
+            connection.origin,
+            through,
+            server,
+            &mut self.requests.draw(self.key, slot, RESPONSE_DELAY),
+        ))
     }
 
     /// Delivers a held response whose retransmission at `at` gets through.
-    pub(crate) fn answer_again(
+    pub(crate) fn retransmit_response(
         &mut self,
         at: SimTime,
         slot: u32,
@@ -218,13 +238,19 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let request = self.requests.at_mut(slot);
-        request.passage = Passage::AnswerSent;
+        request.passage = ClientPhase::AnswerSent;
         let (caller, server) = (request.caller, request.server);
-        let delay = self.way(caller, origin, through, server, &mut self.requests.draw(self.key, slot, REPEATED));
+        let delay = self.request_delay(
+            caller,
+            origin,
+            through,
+            server,
+            &mut self.requests.draw(self.key, slot, RETRANSMISSION_DELAY),
+        );
         calendar.schedule(at + delay, self.requests.step_event(slot, RequestStep::Answered));
     }
 
-    pub(crate) fn answer_arrives(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(super) fn on_response_received(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         let outcome = request.answer;
         let connection = self.connections.at_mut(request.connection);
@@ -239,32 +265,32 @@ impl World {
         connection.last_read = now;
         let (connection_slot, has_goaway) =
             (request.connection, self.requests.gets_goaway(&self.model.parameters, self.key, slot));
-        self.finish(now, slot, outcome, calendar);
+        self.finish_request(now, slot, outcome, calendar);
         if has_goaway {
-            self.goes_away(now, connection_slot, calendar);
+            self.on_goaway(now, connection_slot, calendar);
         }
     }
 
     /// Times a request out at its client. The API server knows the deadline, and cancels the request too.
-    pub(crate) fn request_deadline(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
+    pub(crate) fn on_client_timeout(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
         if self.requests.lives(request) && self.requests.at(request.slot).is_awaited() {
-            self.cancel(now, request.slot, calendar);
-            self.finish(now, request.slot, Outcome::TimedOut, calendar);
+            self.cancel_request(now, request.slot, calendar);
+            self.finish_request(now, request.slot, Outcome::TimedOut, calendar);
         }
     }
 
     /// Ends a request for its client, and runs the client's handler for the outcome.
-    pub(crate) fn finish(&mut self, now: SimTime, slot: u32, outcome: Outcome, calendar: &mut Calendar) {
+    pub(crate) fn finish_request(&mut self, now: SimTime, slot: u32, outcome: Outcome, calendar: &mut Calendar) {
         self.clients.retry_after = self.requests.at(slot).retry_after;
-        let (caller, op, cause) = self.end_for_client(now, slot, outcome);
-        self.answered(now, caller, op, outcome, cause, calendar);
+        let (caller, op, cause) = self.close_request(now, slot, outcome);
+        self.on_api_response(now, caller, op, outcome, cause, calendar);
     }
 
     /// Removes a request from its connection, and records its outcome in the metrics.
-    pub(crate) fn end_for_client(&mut self, now: SimTime, slot: u32, outcome: Outcome) -> (Caller, ApiOp, Cause) {
+    pub(crate) fn close_request(&mut self, now: SimTime, slot: u32, outcome: Outcome) -> (Caller, ApiOp, Cause) {
         self.requests.detach(&mut self.connections, slot);
         let request = self.requests.at_mut(slot);
-        request.passage = Passage::Over;
+        request.passage = ClientPhase::Over;
         let (caller, op, begun, cause) = (request.caller, request.aim, request.begun, request.cause);
         let connection = request.connection;
         let entry = self.connections.at(connection);
@@ -286,7 +312,7 @@ impl World {
         if let (Caller::Kubelet(_), Place::Zone(zone), Outcome::Succeeded) = (caller, place, outcome) {
             self.metrics.struck_zone.succeeds(now, begun, zone);
         }
-        self.note_outage(now, begun, caller, op, outcome);
+        self.record_client_outcome(now, begun, caller, op, outcome);
         if outcome.is_error() {
             let client = Involved::from(op.class()).with_key(outcome as u64);
             self.metrics.timeline.record(now, Weight::Step, trouble, EventKind::RequestFailed, client, || {

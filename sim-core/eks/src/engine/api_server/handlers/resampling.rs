@@ -14,7 +14,7 @@ use crate::api_op::{ApiOp, Caller, Level, Resource, Work};
 use crate::engine::api_server::fast_path::Resampled;
 use crate::engine::api_server::fast_path::samples::{EtcdRead, RequestSample};
 use crate::engine::api_server::flow_control::{Seat, Width, priority_level};
-use crate::engine::api_server::requests::{Passage, Request};
+use crate::engine::api_server::requests::{ClientPhase, Request};
 use crate::engine::clients::connections::ConnectionState;
 use crate::engine::clients::connections::NONE;
 use crate::engine::event::steps::RequestStep;
@@ -27,7 +27,7 @@ use sim_kernel::{SimDuration, SimTime};
 impl World {
     /// Puts a new request on the fast path if it is eligible. Returns whether it did.
     #[inline]
-    pub(crate) fn resample(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) -> bool {
+    pub(super) fn try_fast_path(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) -> bool {
         let Request { caller, aim: op, connection, entity, ordinal, .. } = *self.requests.at(slot);
         if self.steady_state.is_closed(now) || !self.is_routine_request(caller, op) || !self.is_steady(now) {
             return false;
@@ -55,19 +55,19 @@ impl World {
             return false;
         };
         let request = self.requests.at_mut(slot);
-        (request.passage, request.server) = (Passage::Sent, sample.server);
+        (request.passage, request.server) = (ClientPhase::Sent, sample.server);
         request.server_life = self.api.servers[sample.server.index()].life();
         self.connections.at_mut(connection).last_sent = now;
         self.steady_state.set_resampled(slot, Resampled { sample, authentication });
         let served = arrives + authentication + sample.service;
         let due = if has_prompt_watchers(op) { served } else { served + sample.inbound };
-        calendar.schedule(due, Event::Resampled(reference));
+        calendar.schedule(due, Event::FastPathResponse(reference));
         true
     }
 
     /// Whether a request is of a frequent kind, is about one small object or a few, and cannot be refused.
     #[inline]
-    pub(crate) fn is_routine_request(&self, caller: Caller, op: ApiOp) -> bool {
+    pub(super) fn is_routine_request(&self, caller: Caller, op: ApiOp) -> bool {
         let is_listed = match op {
             ApiOp::RenewLease(_) | ApiOp::RenewLeadership(..) | ApiOp::ReadLeadership(..) => true,
             ApiOp::ReportStatus(_) | ApiOp::BeginWatches(_) | ApiOp::ReadMetrics(_) => true,
@@ -89,7 +89,7 @@ impl World {
 
     /// Returns the API server of a long-lived connection, if a request on it would be served immediately.
     #[inline]
-    pub(crate) fn connected_server(&mut self, now: SimTime, slot: u32, level: Level) -> Option<ApiServerId> {
+    pub(super) fn connected_server(&mut self, now: SimTime, slot: u32, level: Level) -> Option<ApiServerId> {
         let connection = self.connections.at(slot);
         let ConnectionState::Open { server, silent: None, .. } = connection.state else { return None };
         if connection.is_forgotten || !self.steady_state.can_serve_immediately(&self.api, server, level) {
@@ -105,33 +105,33 @@ impl World {
     }
 
     /// Completes the server side of a request on the fast path.
-    pub(crate) fn resampled_request_is_served(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
+    pub(crate) fn on_resampled_request_served(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
         if !self.requests.lives(request) {
             return; // it ended with its client or its connection
         }
         let slot = request.slot;
         let Request { caller, aim: op, begun, cause, .. } = *self.requests.at(slot);
         if self.steady_state.has_changed_since(begun) && !self.could_still_succeed(now, slot) {
-            self.requests.at_mut(slot).passage = Passage::Waits;
+            self.requests.at_mut(slot).passage = ClientPhase::Waits;
             return self.take_plain_path(now, slot, calendar);
         }
         let resampled = self.steady_state.resampled(slot);
-        self.book_load(caller, op, &resampled.sample);
+        self.record_sample_load(caller, op, &resampled.sample);
         self.count_served(begun, caller, op, &resampled, 1);
         if op.work() == Work::Write {
             self.steady_state.unlogged_writes += 1;
             self.etcd.record_write(now, self.requests.at(slot), &self.model.parameters);
-            self.committed(now, op, begun, cause, calendar);
+            self.on_write_committed(now, op, begun, cause, calendar);
         }
         if !self.requests.lives(request) {
             return;
         }
-        self.requests.at_mut(slot).passage = Passage::AnswerSent;
+        self.requests.at_mut(slot).passage = ClientPhase::AnswerSent;
         match has_prompt_watchers(op) {
             true => {
                 calendar.schedule(now + resampled.sample.inbound, self.requests.step_event(slot, RequestStep::Answered))
             }
-            false => self.answer_arrives(now, slot, calendar),
+            false => self.on_response_received(now, slot, calendar),
         }
     }
 
@@ -148,27 +148,27 @@ impl World {
 
     /// Records the seats and the CPU time that the plain path would have used.
     #[inline(always)]
-    pub(crate) fn book_load(&mut self, caller: Caller, op: ApiOp, sample: &RequestSample) {
+    pub(super) fn record_sample_load(&mut self, caller: Caller, op: ApiOp, sample: &RequestSample) {
         self.steady_state.requests += 1;
         let level = priority_level(&self.model.parameters, caller, op);
         let server = &mut self.api.servers[sample.server.index()];
-        server.flow_control.book(level, sample.service * u64::from(sample.seats));
+        server.flow_control.record_request(level, sample.service * u64::from(sample.seats));
         server.cores.wakes(self.model.parameters.api_server.wake_up_cpu);
-        server.cores.book(sample.cpu);
+        server.cores.record_job(sample.cpu);
         if let Some(cpu) = sample.handshake_cpu {
-            server.cores.book(cpu);
+            server.cores.record_job(cpu);
         }
         if op.work() != Work::Cached {
-            sample.etcd_cpu.into_iter().for_each(|(member, cpu)| self.etcd.machines.book(member, cpu));
+            sample.etcd_cpu.into_iter().for_each(|(member, cpu)| self.etcd.machines.record_idle_work(member, cpu));
         }
         if let Some(read) = sample.first_read {
-            self.etcd.machines.book(read.member, read.cpu);
+            self.etcd.machines.record_idle_work(read.member, read.cpu);
         }
     }
 
     /// Records the server-side metrics of `count` requests, as the plain path would.
     #[inline(always)]
-    pub(crate) fn count_served(
+    pub(super) fn count_served(
         &mut self,
         begun: SimTime,
         caller: Caller,
@@ -179,14 +179,14 @@ impl World {
         let Resampled { sample, authentication } = resampled;
         let (level, arrived) = (priority_level(&self.model.parameters, caller, op), begun + sample.outbound);
         self.metrics.flow.seated_at_once(arrived, level, count);
-        self.metrics.api_causes.add_cpu(arrived, self.kind_of(caller), op.class(), sample.cpu * count);
+        self.metrics.api_causes.add_cpu(arrived, self.client_index_of(caller), op.class(), sample.cpu * count);
         let served = arrived + *authentication + sample.service;
         self.metrics.slo.answered_many(served, arrived, op, count);
         if op.work() != Work::Cached {
-            self.metrics.inner.etcd_answers_many(served, served - sample.in_etcd, op.work() == Work::Write, count);
+            self.metrics.inner.record_etcd_responses(served, served - sample.in_etcd, op.work() == Work::Write, count);
         }
         if let Some(read) = sample.first_read {
-            self.metrics.inner.etcd_answers_many(arrived + read.in_etcd, arrived, false, count);
+            self.metrics.inner.record_etcd_responses(arrived + read.in_etcd, arrived, false, count);
         }
     }
 
@@ -201,7 +201,7 @@ impl World {
 
     /// Records a sample from a marked request that has been served.
     #[cold]
-    pub(crate) fn take_sample(&mut self, now: SimTime, slot: u32, seat: Seat) {
+    pub(super) fn take_sample(&mut self, now: SimTime, slot: u32, seat: Seat) {
         let Request { caller, aim: op, server, begun, arrived, at_member, member, leader, connection, .. } =
             *self.requests.at(slot);
         let service = now.saturating_since(seat.since);
@@ -210,7 +210,7 @@ impl World {
         if service > SERVICE_MAX && !is_list || seat.waited > SimDuration::ZERO {
             return self.steady_state.invalidate_samples(now);
         }
-        let Some(inbound) = self.way_back(slot).filter(|_| !self.steady_state.is_closed(now)) else { return };
+        let Some(inbound) = self.response_delay(slot).filter(|_| !self.steady_state.is_closed(now)) else { return };
         let is_write = op.work() == Work::Write;
         let sample = RequestSample {
             server,
@@ -229,7 +229,7 @@ impl World {
         let Some(samples) = self.steady_state.samples_mut(caller, server) else { return };
         match (is_list || seat.width == Width::ONE) && sample.latency() <= LATENCY_MAX {
             true => samples.add(op.verb().0, sample),
-            false => samples.forget(op.verb().0),
+            false => samples.clear_verb(op.verb().0),
         }
     }
 }

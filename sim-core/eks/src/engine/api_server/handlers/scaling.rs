@@ -16,7 +16,7 @@ const PHASE: Purpose = Purpose::new("scaling/phase");
 
 impl World {
     /// Schedules the first evaluation at a random phase.
-    pub(crate) fn scaling_runs(&mut self, calendar: &mut Calendar) {
+    pub(crate) fn start_control_plane_scaling(&mut self, calendar: &mut Calendar) {
         let scaling = &self.model.parameters.scaling;
         if scaling.enabled {
             let phase = self.key.draw(PHASE, 0, 0).uniform();
@@ -26,7 +26,7 @@ impl World {
 
     /// Evaluates the load and scales the control plane, unless an update is in progress or the tier is provisioned.
     #[cold]
-    pub(crate) fn scaling_looks(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(crate) fn evaluate_control_plane_scaling(&mut self, now: SimTime, calendar: &mut Calendar) {
         calendar.schedule(now + self.model.parameters.scaling.period, Event::Scaling);
         let used = self.api.utilization(&self.model.parameters);
         let kind = self.api.fleet.kind();
@@ -45,6 +45,6 @@ impl World {
                     "EKS scales the standard control plane {direction} to match its load and launches {size} API servers"
                 )
             });
-        self.roll_begins(now, Reason::Scaling, Kind { step, ..kind }, cause, calendar);
+        self.start_server_roll(now, Reason::Scaling, Kind { step, ..kind }, cause, calendar);
     }
 }

@@ -1,11 +1,11 @@
 //! Whether the control plane is so healthy and lightly loaded that a routine request can only succeed, and quickly.
 //!
-//! The default is no. An event that [`leaves_control_plane_alone`] does not list forces a new check, and a fault that
+//! The default is no. An event that [`cannot_change_control_plane`] does not list forces a new check, and a fault that
 //! `health.rs` does not list closes the fast path while it is active. The fast path itself is in `resampling.rs`.
 
 use crate::collection::is_api_latency;
 use crate::engine::api_server::fast_path::EtcdLayout;
-use crate::engine::api_server::health::spares_requests;
+use crate::engine::api_server::health::cannot_affect_requests;
 use crate::engine::event::steps::{CandidateStep, EtcdStep, StorageStep, TargetStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
@@ -21,9 +21,9 @@ impl World {
     ///
     /// It stays closed with `--exact`, with `--no-jitter` (whose times are meant to be checked by hand), with an
     /// objective that samples could meet falsely, and with parameters under which a request may fail by chance.
-    pub(crate) fn steady_state_begins(&mut self) {
+    pub(crate) fn start_fast_path(&mut self) {
         let parameters = &self.model.parameters;
-        let has_fast_disks = self.etcd.raft.ids().all(|member| is_short(self.etcd.volumes.law(member)));
+        let has_fast_disks = self.etcd.raft.ids().all(|member| is_short(self.etcd.volumes.fsync_distribution(member)));
         let can_only_succeed = has_fast_disks && has_short_steps(parameters) && has_long_timeouts(parameters);
         let needs_exact_metrics = self.model.objectives.iter().any(could_be_met_falsely);
         let is_exact = self.model.objects.exact || needs_exact_metrics || parameters.network.jitter == 0.0;
@@ -38,7 +38,7 @@ impl World {
     /// could affect them.
     pub(crate) fn expect_step(&mut self, at: SimTime, step: u32) {
         let is_harmless = match &self.faults.step(step).action {
-            Action::Fault(fault) => spares_requests(&fault.target, &fault.effect),
+            Action::Fault(fault) => cannot_affect_requests(&fault.target, &fault.effect),
             Action::Change(change) => only_changes_pods(change),
         };
         if !is_harmless {
@@ -49,7 +49,7 @@ impl World {
     /// Runs before every event. Returns whether the event may change the control plane.
     #[inline]
     pub(crate) fn before_event(&mut self, now: SimTime, event: &Event) -> bool {
-        let may_change = !leaves_control_plane_alone(event);
+        let may_change = !cannot_change_control_plane(event);
         if may_change {
             self.steady_state.note_change(now);
         }
@@ -60,16 +60,16 @@ impl World {
     /// results.
     #[inline]
     pub(crate) fn after_event(&mut self, now: SimTime, may_have_changed: bool, calendar: &mut Calendar) {
-        if self.steady_state.skips_tries
-            && (self.steady_state.is_closed(now) || may_have_changed && !self.may_go_on_skipping(now))
+        if self.steady_state.skips_attempts
+            && (self.steady_state.is_closed(now) || may_have_changed && !self.can_keep_skipping(now))
         {
-            self.stop_skipping_tries(now, calendar);
+            self.stop_skipping_attempts(now, calendar);
         }
     }
 
     /// Whether any request may take the fast path now.
     #[inline]
-    pub(crate) fn is_steady(&mut self, now: SimTime) -> bool {
+    pub(super) fn is_steady(&mut self, now: SimTime) -> bool {
         if !self.steady_state.is_closed(now) && self.steady_state.is_check_due(now) {
             self.check_steady_state(now);
         }
@@ -106,21 +106,21 @@ impl World {
 /// Whether an event changes none of these: API servers, etcd's members and links, the routes of the load balancer, the VPC,
 /// the active faults. Connections, DNS answers, seats, cores and the size of etcd are examined for each request.
 #[inline]
-fn leaves_control_plane_alone(event: &Event) -> bool {
+fn cannot_change_control_plane(event: &Event) -> bool {
     use Event::*;
     matches!(
         event,
         Request(..)
-            | Resampled(_)
+            | FastPathResponse(_)
             | RequestDeadline(_)
             | ServerDeadline(_)
             | Core(..)
-            | LastSeats(..)
+            | ReleaseFinalSeats(..)
             | Connection(..)
             | Kubelet(..)
             | Watches(..)
-            | Workload(..)
-            | External(..)
+            | InClusterClient(..)
+            | ExternalCommand(..)
             | Candidate(.., CandidateStep::Tries)
             | Etcd(EtcdStep::Heartbeat(..))
             | EtcdStorage(StorageStep::Polled | StorageStep::Compacts)
@@ -131,18 +131,18 @@ fn leaves_control_plane_alone(event: &Event) -> bool {
             | Dispatch(..)
             | Evict(_)
             | Work(..)
-            | SchedulerHears(..)
+            | UnscheduledPodObserved(..)
             | Scheduler(..)
             | Churn(_)
             | PodArrives(_)
             | Pod(..)
             | AddressPool(..)
-            | Images(..)
+            | ImagePullProgress(..)
             | AutoscalerLease
             | Cpu(_)
             | Traffic(_)
             | CiRetry(..)
-            | SubmitAgain(_)
+            | ResubmitPod(_)
             | TolerationEnds(_)
             | Instance(..)
             | NodeGroup(_)

@@ -9,7 +9,7 @@
 //! version until their node group is updated. Kubelets may be up to three minor versions older than the API servers.
 
 use crate::cause::Cause;
-use crate::engine::api_server::fleet::{Kind, Reason, Role, Roll};
+use crate::engine::api_server::fleet::{Kind, Reason, Role, RollingUpdate};
 use crate::engine::cluster::ClusterState;
 use crate::engine::ec2::auto_scaling_group::NodeGroup;
 use crate::engine::event::{Calendar, Event};
@@ -35,7 +35,7 @@ fn allowed_skew(kubelet: u32) -> u32 {
 impl World {
     /// Schedules the forced upgrade, if support for the plan's version ends during the run. A control plane that was
     /// due for one before the run keeps its version.
-    pub(crate) fn support_runs_out(&mut self, calendar: &mut Calendar) {
+    pub(crate) fn schedule_forced_upgrade(&mut self, calendar: &mut Calendar) {
         let (version, parameters) = (self.model.cluster.version, &self.model.parameters);
         let from = Support::forced_from(version, parameters.control_plane.extended_support);
         let Some(days) = from.map(|from| from.days_since(parameters.cost.date)) else { return };
@@ -48,7 +48,7 @@ impl World {
 
     /// Runs the forced upgrade, unless the cluster has already been upgraded. Retries later if the update is rejected.
     #[cold]
-    pub(crate) fn forced_upgrade(&mut self, now: SimTime, attempt: u32, calendar: &mut Calendar) {
+    pub(crate) fn on_forced_upgrade_due(&mut self, now: SimTime, attempt: u32, calendar: &mut Calendar) {
         let old = self.api.fleet.kind();
         if old.minor != self.model.cluster.version.minor {
             return;
@@ -58,14 +58,14 @@ impl World {
             "Kubernetes 1.{} has reached end of support: EKS upgrades the control plane to 1.{}",
             old.minor, kind.minor
         );
-        if !self.update_begins(now, Reason::Upgrade, kind, text, calendar) {
+        if !self.try_start_control_plane_update(now, Reason::Upgrade, kind, text, calendar) {
             let retry_at = now + forced_upgrade_delay(&self.model.parameters, self.key, attempt + 1);
             calendar.schedule(retry_at, Event::SupportEnded(attempt + 1));
         }
     }
 
     /// Starts an upgrade of the control plane to the next minor version, unless the version skew forbids it.
-    pub(crate) fn upgrade_begins(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(crate) fn start_upgrade(&mut self, now: SimTime, calendar: &mut Calendar) {
         let kind = Kind { minor: self.api.fleet.kind().minor + 1, ..self.api.fleet.kind() };
         if let Some((group, kubelet)) = group_blocking_upgrade(&self.model, &self.cluster, kind.minor) {
             let (subject, name) = (u64::from(self.api.fleet.rolls()) + 1, &self.model.cluster.node_groups[group].name);
@@ -79,13 +79,13 @@ impl World {
             return;
         }
         let text = format!("control plane upgrade to 1.{} begins", kind.minor);
-        self.update_begins(now, Reason::Upgrade, kind, text, calendar);
+        self.try_start_control_plane_update(now, Reason::Upgrade, kind, text, calendar);
     }
 
     /// Starts a change of the control plane's tier.
-    pub(crate) fn tier_change_begins(&mut self, now: SimTime, tier: Tier, calendar: &mut Calendar) {
+    pub(crate) fn start_tier_change(&mut self, now: SimTime, tier: Tier, calendar: &mut Calendar) {
         if self.api.fleet.kind().tier == tier {
-            self.update_is_refused(now, Some("the control plane is already on this tier"));
+            self.reject_update_if_blocked(now, Some("the control plane is already on this tier"));
             return;
         }
         let (size, limit) = (
@@ -105,11 +105,11 @@ impl World {
         let step = if tier == Tier::Standard { step_for(&self.model, self.cluster.node_objects()) } else { 0 };
         let kind = Kind { tier, step, ..self.api.fleet.kind() };
         let text = format!("control plane tier change from {} to {tier} begins", self.api.fleet.kind().tier);
-        self.update_begins(now, Reason::Tier, kind, text, calendar);
+        self.try_start_control_plane_update(now, Reason::Tier, kind, text, calendar);
     }
 
     /// Starts an update, unless EKS rejects it. Returns whether it has started.
-    fn update_begins(
+    fn try_start_control_plane_update(
         &mut self,
         now: SimTime,
         reason: Reason,
@@ -117,17 +117,17 @@ impl World {
         text: String,
         calendar: &mut Calendar,
     ) -> bool {
-        if self.update_is_refused(now, None) {
+        if self.reject_update_if_blocked(now, None) {
             return false;
         }
-        let cause = self.note_update(now, text);
-        self.roll_begins(now, reason, kind, cause, calendar);
+        let cause = self.record_update_start(now, text);
+        self.start_server_roll(now, reason, kind, cause, calendar);
         true
     }
 
     /// Whether EKS rejects an update, which is then recorded in the timeline. It does if nothing would change, another
     /// update is in progress, or the cluster subnets lack free addresses for the new API servers' interfaces.
-    pub(crate) fn update_is_refused(&mut self, now: SimTime, no_change: Option<&str>) -> bool {
+    pub(crate) fn reject_update_if_blocked(&mut self, now: SimTime, no_change: Option<&str>) -> bool {
         let (free, needed) = (self.free_control_plane_addresses(), self.model.parameters.endpoint.addresses_for_update);
         let is_rolling = self.api.fleet.roll().is_some();
         let reason = match (is_rolling || self.vpc.update().is_some(), no_change) {
@@ -145,13 +145,13 @@ impl World {
         true
     }
 
-    pub(crate) fn note_update(&mut self, now: SimTime, text: String) -> Cause {
+    pub(crate) fn record_update_start(&mut self, now: SimTime, text: String) -> Cause {
         let subject = u64::from(self.api.fleet.rolls()) + 1;
         self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneUpdate, subject, || text)
     }
 
     /// Starts a rolling update by launching all new instances.
-    pub(crate) fn roll_begins(
+    pub(crate) fn start_server_roll(
         &mut self,
         now: SimTime,
         reason: Reason,
@@ -164,7 +164,7 @@ impl World {
             self.api.fleet.with(Role::Serving).chain(self.api.fleet.with(Role::Launching)).collect();
         let count = match kind.tier == self.api.fleet.kind().tier {
             true => self.api.fleet.wanted(),
-            false => self.parameters_of(kind).api_server.count as usize,
+            false => self.instance_parameters(kind).api_server.count as usize,
         };
         let zones = self.api.zones_for_update(&self.zones, &old, count);
         let new: Vec<ApiServerId> =
@@ -173,27 +173,27 @@ impl World {
             let text = || {
                 "control plane update is canceled: a run can simulate at most 65,535 API server instances".to_owned()
             };
-            self.note_roll(now, cause, EventKind::ControlPlaneNoInstance, text);
+            self.record_server_roll(now, cause, EventKind::ControlPlaneNoInstance, text);
             return new.into_iter().for_each(|server| self.api.fleet.set_role(server, Role::Gone));
         }
-        self.set_rolling(
-            Roll { reason, kind, began: now, lasts: duration, old, new, removed: 0, returning: false, cause },
+        self.register_server_roll(
+            RollingUpdate { reason, kind, began: now, lasts: duration, old, new, removed: 0, returning: false, cause },
             count,
             calendar,
         );
     }
 
     /// Registers a rolling update that ends with `desired` instances, and schedules its first removal.
-    fn set_rolling(&mut self, roll: Roll, desired: usize, calendar: &mut Calendar) {
+    fn register_server_roll(&mut self, roll: RollingUpdate, desired: usize, calendar: &mut Calendar) {
         let next = roll.next_removal();
         let generation = self.api.fleet.begin_roll(roll, desired);
-        calendar.schedule(next, Event::Roll(generation));
+        calendar.schedule(next, Event::RollingReplacement(generation));
     }
 
     /// Advances the rolling update: removes the next old instance, completes, rolls back or waits. Ignores stale
     /// events.
     #[cold]
-    pub(crate) fn roll_goes_on(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
+    pub(crate) fn advance_server_roll(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         if generation != self.api.fleet.rolls() {
             return;
         }
@@ -205,35 +205,42 @@ impl World {
         let (is_overdue, cause) = (now >= roll.began + roll.lasts + grace, roll.cause);
         let poll = now + self.model.parameters.control_plane.roll_poll;
         match next {
-            Some(old) if healthy => self.remove_old(now, old, cause, generation, calendar),
-            Some(_) if is_overdue => self.roll_returns(now, calendar),
-            None if all_terminated => self.roll_ends(now, calendar),
-            _ => calendar.schedule(poll, Event::Roll(generation)),
+            Some(old) if healthy => self.remove_old_server(now, old, cause, generation, calendar),
+            Some(_) if is_overdue => self.roll_back_servers(now, calendar),
+            None if all_terminated => self.complete_server_roll(now, calendar),
+            _ => calendar.schedule(poll, Event::RollingReplacement(generation)),
         }
     }
 
-    fn remove_old(&mut self, now: SimTime, old: ApiServerId, cause: Cause, generation: u32, calendar: &mut Calendar) {
+    fn remove_old_server(
+        &mut self,
+        now: SimTime,
+        old: ApiServerId,
+        cause: Cause,
+        generation: u32,
+        calendar: &mut Calendar,
+    ) {
         self.api.fleet.set_role(old, Role::Leaving);
         if self.api.servers[old.index()].listens() {
-            self.server_stops(now, old, cause, calendar);
+            self.begin_server_shutdown(now, old, cause, calendar);
         } else {
-            self.deregister_target(now, old, calendar);
-            self.instance_goes(now, old, cause, calendar);
+            self.deregister_nlb_target(now, old, calendar);
+            self.terminate_server_instance(now, old, cause, calendar);
         }
         let roll = self.api.fleet.roll_mut().expect("an update is in progress");
         roll.removed += 1;
         let planned = roll.next_removal();
         let next = planned.max(now + self.model.parameters.control_plane.restart_gap);
-        calendar.schedule(next, Event::Roll(generation));
+        calendar.schedule(next, Event::RollingReplacement(generation));
     }
 
-    fn roll_ends(&mut self, now: SimTime, calendar: &mut Calendar) {
+    fn complete_server_roll(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some(roll) = self.api.fleet.end_roll() else { return };
         let took = now.saturating_since(roll.began);
-        self.cluster.probe.control_plane_is_updated(took);
+        self.cluster.metrics.on_control_plane_updated(took);
         self.price_control_plane(now);
         if !self.etcd.has_journal() {
-            let parameters = self.parameters_of(self.api.fleet.kind());
+            let parameters = self.instance_parameters(self.api.fleet.kind());
             self.etcd.database.set_quota((parameters.etcd.quota_gb * GIGABYTE) as u64);
         }
         let summary = match roll.reason {
@@ -242,11 +249,11 @@ impl World {
             Reason::Scaling => "control plane scaling completes".to_owned(),
             Reason::Access => "API server replacement for the endpoint access update completes".to_owned(),
         };
-        let cause = self.note_roll(now, roll.cause, EventKind::ControlPlaneUpdated, move || {
+        let cause = self.record_server_roll(now, roll.cause, EventKind::ControlPlaneUpdated, move || {
             format!("{summary} after {}", show_elapsed(took))
         });
         if roll.reason == Reason::Upgrade {
-            self.pools_follow_upgrade(now, cause, calendar);
+            self.schedule_ami_discovery(now, cause, calendar);
         }
         let skew = self.api.fleet.kubelet_version_skew(&self.cluster);
         if roll.reason == Reason::Upgrade && skew > 0 {
@@ -264,25 +271,32 @@ impl World {
     }
 
     /// Rolls back an update whose new instances did not become healthy.
-    fn roll_returns(&mut self, now: SimTime, calendar: &mut Calendar) {
+    fn roll_back_servers(&mut self, now: SimTime, calendar: &mut Calendar) {
         self.api.fleet.roll_mut().expect("an update is in progress").returning = true;
         let Some(roll) = self.api.fleet.end_roll() else { return };
-        let cause = self.note_roll(now, roll.cause, EventKind::ControlPlaneReturns, || {
+        let cause = self.record_server_roll(now, roll.cause, EventKind::ControlPlaneReturns, || {
             "EKS rolls back the control plane update: the new API servers did not become healthy".to_owned()
         });
         let (serving, failed): (Vec<ApiServerId>, Vec<ApiServerId>) =
             roll.new.iter().partition(|server| self.api.fleet.at(**server).role == Role::Serving);
         for server in failed {
-            self.instance_goes(now, server, cause, calendar);
+            self.terminate_server_instance(now, server, cause, calendar);
         }
         let zones = self.api.zones_for_update(&self.zones, &roll.old[..roll.removed], roll.removed);
         let kind = self.api.fleet.kind();
         let new = zones.into_iter().filter_map(|zone| self.launch_server(now, zone, kind, cause, calendar)).collect();
-        let rollback = Roll { kind, began: now, old: serving, new, removed: 0, returning: false, cause, ..roll };
-        self.set_rolling(rollback, self.api.fleet.wanted(), calendar);
+        let rollback =
+            RollingUpdate { kind, began: now, old: serving, new, removed: 0, returning: false, cause, ..roll };
+        self.register_server_roll(rollback, self.api.fleet.wanted(), calendar);
     }
 
-    fn note_roll(&mut self, now: SimTime, cause: Cause, kind: EventKind, text: impl FnOnce() -> String) -> Cause {
+    fn record_server_roll(
+        &mut self,
+        now: SimTime,
+        cause: Cause,
+        kind: EventKind,
+        text: impl FnOnce() -> String,
+    ) -> Cause {
         let subject = u64::from(self.api.fleet.rolls());
         self.metrics.timeline.record(now, Weight::Turn, cause, kind, subject, text).or(cause)
     }

@@ -15,36 +15,36 @@ use crate::ids::PodId;
 use crate::model::Model;
 use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
 
-const TURN: Purpose = Purpose::new("churn/turn");
+const DELETION_TIME: Purpose = Purpose::new("churn/turn");
 const VICTIM: Purpose = Purpose::new("churn/victim");
 
 /// The number of random picks after which a deletion is skipped, because hardly any pod is running.
-const DRAWS: u32 = 1_000;
+const MAX_PICKS: u32 = 1_000;
 
 impl World {
     /// Connects the client and schedules its first deletion.
-    pub(crate) fn churn_begins(&mut self, calendar: &mut Calendar) {
+    pub(crate) fn start_churn(&mut self, calendar: &mut Calendar) {
         if self.model.churn > 0.0 {
             if self.model.pod_trace.is_none() {
                 self.clients.submitter.connection =
-                    self.open_from_start(Owner::Submitter, self.origin_of_submitter(), calendar);
+                    self.open_initial_connection(Owner::Submitter, self.origin_of_submitter(), calendar);
             }
             calendar.schedule(deletion_time(&self.model, self.key, 0), Event::Churn(0));
         }
     }
 
     /// Deletes a random running pod, and schedules the next deletion.
-    pub(crate) fn churn(&mut self, now: SimTime, number: u32, calendar: &mut Calendar) {
+    pub(crate) fn on_churn_due(&mut self, now: SimTime, number: u32, calendar: &mut Calendar) {
         calendar.schedule(deletion_time(&self.model, self.key, number + 1).max(now), Event::Churn(number + 1));
         let pods = self.cluster.pods.len() as u64;
         let mut draw = self.key.draw(VICTIM, u64::from(number), 0);
-        let picks = (0..DRAWS).map_while(|_| (pods > 0).then(|| PodId(draw.below(pods) as u32)));
+        let picks = (0..MAX_PICKS).map_while(|_| (pods > 0).then(|| PodId(draw.below(pods) as u32)));
         let is_running = |pod: &PodId| {
             let state = &self.cluster.pods[pod.index()];
             state.object() == Object::Bound && state.is_served()
         };
         if let Some(pod) = { picks }.find(is_running) {
-            self.call(now, Caller::Churn(number), ApiOp::DeleteAnyPod(pod), None, calendar);
+            self.send_api_request(now, Caller::Churn(number), ApiOp::DeleteAnyPod(pod), None, calendar);
         }
     }
 }
@@ -52,5 +52,7 @@ impl World {
 /// Returns the time of deletion `number`, which is uniformly random within its interval.
 fn deletion_time(model: &Model, key: RunKey, number: u32) -> SimTime {
     let interval = SimDuration::from_secs_f64(2.0 / model.churn);
-    SimTime::ZERO + interval * u64::from(number) + interval.scaled(key.draw(TURN, u64::from(number), 0).uniform())
+    SimTime::ZERO
+        + interval * u64::from(number)
+        + interval.scaled(key.draw(DELETION_TIME, u64::from(number), 0).uniform())
 }

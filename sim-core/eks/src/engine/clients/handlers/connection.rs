@@ -13,12 +13,12 @@ use crate::cause::Cause;
 use crate::engine::api_server::cores::Job;
 use crate::engine::api_server::server::ApiServer;
 use crate::engine::clients::connections::NONE;
-use crate::engine::clients::connections::{ConnectionState, Far, Owner};
+use crate::engine::clients::connections::{ConnectionState, Owner, Peer};
 use crate::engine::clients::dial::{ENDPOINT_PART, GOAWAY_PART, RESET_PART, entity_of, next_syn, resolver_index};
 use crate::engine::event::steps::ConnectionStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Message;
-use crate::engine::network::dns::{Address, Addressed, Addresses};
+use crate::engine::network::dns::{Address, AddressOwner, Addresses};
 use crate::engine::network::vpc::SiteId;
 use crate::engine::network::zones::{Origin, Place};
 use crate::engine::world::World;
@@ -52,7 +52,7 @@ impl World {
     }
 
     /// Adds a long-lived connection that is already open at time zero, or closed if its client cannot reach the API.
-    pub(crate) fn open_from_start(&mut self, owner: Owner, origin: Origin, calendar: &mut Calendar) -> u32 {
+    pub(crate) fn open_initial_connection(&mut self, owner: Owner, origin: Origin, calendar: &mut Calendar) -> u32 {
         let slot = self.connections.add(owner, origin);
         let mut draw = self.key.draw(FIRST, entity_of(owner), 0);
         let addresses = self.network_view().published_addresses(owner, origin);
@@ -60,9 +60,9 @@ impl World {
         else {
             return slot;
         };
-        let Far::Answers(server) = self.network_view().peer_behind(origin, through, &mut draw) else { return slot };
+        let Peer::Answers(server) = self.network_view().peer_behind(origin, through, &mut draw) else { return slot };
         let reference = self.connections.open(slot, through, server, (0, 0));
-        self.watch_for_silence(SimTime::ZERO, reference, calendar);
+        self.start_read_idle_timer(SimTime::ZERO, reference, calendar);
         slot
     }
 
@@ -87,7 +87,7 @@ impl World {
     }
 
     /// Handles a step of a connection. Ignores steps of an earlier generation.
-    pub(crate) fn connection(
+    pub(crate) fn handle_connection_event(
         &mut self,
         now: SimTime,
         connection: ConnectionRef,
@@ -100,29 +100,31 @@ impl World {
         let slot = connection.slot;
         match step {
             ConnectionStep::Resolved => {
-                let addresses = self.resolve(now, slot);
+                let addresses = self.resolve_dial_addresses(now, slot);
                 self.try_next_address(now, slot, now, addresses, Outcome::DialFailed, calendar);
             }
-            ConnectionStep::AddressSilent => self.address_silent(now, slot, calendar),
-            ConnectionStep::AddressRefused => self.address_refused(now, slot, calendar),
-            ConnectionStep::Opened => self.opened(now, slot, calendar),
-            ConnectionStep::HandshakeSilent => self.handshake_silent(now, slot, calendar),
-            ConnectionStep::ReadIdle => self.read_idle(now, slot, calendar),
-            ConnectionStep::GivenUp => self.broken(
+            ConnectionStep::AddressSilent => self.on_dial_timeout(now, slot, calendar),
+            ConnectionStep::AddressRefused => self.on_dial_refused(now, slot, calendar),
+            ConnectionStep::Opened => self.on_handshake_exchanged(now, slot, calendar),
+            ConnectionStep::HandshakeSilent => self.on_handshake_timeout(now, slot, calendar),
+            ConnectionStep::ReadIdle => self.on_read_idle_timer(now, slot, calendar),
+            ConnectionStep::GivenUp => self.close_dead_connection(
                 now,
                 slot,
                 EventKind::ConnectionGivenUp,
                 "is closed after an HTTP/2 health check timeout",
                 calendar,
             ),
-            ConnectionStep::Reset => self.broken(now, slot, EventKind::ConnectionReset, "is reset", calendar),
-            ConnectionStep::GoAway => self.goes_away(now, slot, calendar),
-            ConnectionStep::Resumed => self.resumed(now, slot, true, calendar),
+            ConnectionStep::Reset => {
+                self.close_dead_connection(now, slot, EventKind::ConnectionReset, "is reset", calendar)
+            }
+            ConnectionStep::GoAway => self.on_goaway(now, slot, calendar),
+            ConnectionStep::Resumed => self.resume_connection(now, slot, true, calendar),
         }
     }
 
     /// Returns the addresses to dial. A pod gets one, which its node's rules for the `kubernetes` Service pick.
-    fn resolve(&mut self, now: SimTime, slot: u32) -> Addresses {
+    fn resolve_dial_addresses(&mut self, now: SimTime, slot: u32) -> Addresses {
         let connection = self.connections.at(slot);
         if matches!(connection.owner, Owner::Workload(_)) {
             let endpoints = self.network.interfaces.endpoints();
@@ -130,11 +132,16 @@ impl World {
             let chosen = (!endpoints.is_empty()).then(|| endpoints.nth(draw.below(endpoints.len()))).flatten();
             return chosen.map_or(Addresses::default(), |address| Addresses::default().with(address));
         }
-        self.ask_resolver(now, connection.owner, connection.origin)
+        self.resolve_endpoint(now, connection.owner, connection.origin)
     }
 
     /// Resolves the endpoint's DNS name with a client's resolver.
-    pub(crate) fn ask_resolver(&mut self, now: SimTime, owner: Owner, Origin { place, site, .. }: Origin) -> Addresses {
+    pub(crate) fn resolve_endpoint(
+        &mut self,
+        now: SimTime,
+        owner: Owner,
+        Origin { place, site, .. }: Origin,
+    ) -> Addresses {
         let is_cut_off = matches!(place, Place::Zone(zone) if !self.zones.passes((Place::Internet(0), zone)));
         let (resolver, view) = (resolver_index(&self.model, owner, place), self.vpc.view(site));
         self.network.dns.resolve(resolver, now, view, is_cut_off)
@@ -152,7 +159,7 @@ impl World {
     ) {
         let mut draw = self.connections.dial_draw(self.key, slot, 1 + rest.len());
         let Some(address) = (!rest.is_empty()).then(|| rest.nth(draw.below(rest.len()))).flatten() else {
-            return self.dial_failed(now, slot, failed, calendar);
+            return self.fail_dial(now, slot, failed, calendar);
         };
         let origin = self.connections.at(slot).origin;
         let peer = self.network_view().peer_behind(origin, address, &mut self.key.draw(TARGET, draw.next_u64(), 0));
@@ -160,11 +167,11 @@ impl World {
         let until = now + ends.saturating_since(now) / rest.len();
         let state =
             ConnectionState::Dialing { since, address, rest: rest.without(address), far: peer, tried: now, until };
-        self.address_tried(now, slot, state, &mut draw, calendar);
+        self.dial_address(now, slot, state, &mut draw, calendar);
     }
 
     /// Schedules the result of dialing an address: success, a refusal or a timeout.
-    fn address_tried(
+    fn dial_address(
         &mut self,
         now: SimTime,
         slot: u32,
@@ -176,16 +183,16 @@ impl World {
         let reference = self.connections.turn(slot, state);
         let origin = self.connections.at(slot).origin;
         let (at, step) = match peer {
-            Far::Answers(server) => {
+            Peer::Answers(server) => {
                 let opens = now + self.network_view().handshake_time(origin, address, server, draw);
                 let in_time = opens < until.max(now);
                 if in_time { (opens, ConnectionStep::Opened) } else { (until.max(now), ConnectionStep::AddressSilent) }
             }
-            Far::Refuses(server) => (
+            Peer::Refuses(server) => (
                 now + self.network_view().one_way_delay(origin, address, server, draw) * 2,
                 ConnectionStep::AddressRefused,
             ),
-            Far::Silent => (until.max(now), ConnectionStep::AddressSilent),
+            Peer::Silent => (until.max(now), ConnectionStep::AddressSilent),
         };
         calendar.schedule(at, Event::Connection(reference, step));
     }
@@ -195,7 +202,7 @@ impl World {
         self.connections.at_mut(slot).dials += 1;
         let process = &self.api.servers[server.index()];
         let (address, up) = (Address::balancer(process.zone), process.listens());
-        let peer = if up { Far::Answers(server) } else { Far::Refuses(server) };
+        let peer = if up { Peer::Answers(server) } else { Peer::Refuses(server) };
         let rest = Addresses::default();
         let state = ConnectionState::Dialing { since: now, address, rest, far: peer, tried: now, until: now };
         let reference = self.connections.turn(slot, state);
@@ -211,10 +218,10 @@ impl World {
 
     /// Lets hanging dials reach addresses that have recovered, at their next SYN retransmission if that is before their
     /// timeout.
-    pub(crate) fn dials_hear(&mut self, now: SimTime, calendar: &mut Calendar) {
-        self.streams_look(now, None, calendar);
+    pub(crate) fn retry_hanging_dials(&mut self, now: SimTime, calendar: &mut Calendar) {
+        self.update_exec_streams(now, None, calendar);
         for slot in 0..self.connections.slots() {
-            let ConnectionState::Dialing { since, address, rest, far: Far::Silent, tried, until } =
+            let ConnectionState::Dialing { since, address, rest, far: Peer::Silent, tried, until } =
                 self.connections.at(slot).state
             else {
                 continue;
@@ -223,20 +230,24 @@ impl World {
             let origin = self.connections.at(slot).origin;
             let peer = self.network_view().peer_behind(origin, address, &mut self.key.draw(TARGET, draw.next_u64(), 0));
             let retransmitted_at = next_syn(&self.model.parameters, tried, now);
-            if peer != Far::Silent && retransmitted_at < until {
+            if peer != Peer::Silent && retransmitted_at < until {
                 let state = ConnectionState::Dialing { since, address, rest, far: peer, tried, until };
-                self.address_tried(retransmitted_at, slot, state, &mut draw, calendar);
+                self.dial_address(retransmitted_at, slot, state, &mut draw, calendar);
             }
         }
     }
 
     #[cold]
-    fn address_silent(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    fn on_dial_timeout(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let ConnectionState::Dialing { since, address, rest, .. } = self.connections.at(slot).state else { return };
         let origin = self.connections.at(slot).origin;
         self.metrics.api_causes.silent_addresses.insert(origin.site, address);
         let is_closed = !self.vpc.admits(origin.site, address);
-        let cause = if is_closed { self.network.blocked_cause(origin.site) } else { self.cause_at(origin, address) };
+        let cause = if is_closed {
+            self.network.blocked_cause(origin.site)
+        } else {
+            self.unreachable_address_cause(origin, address)
+        };
         self.connections.at_mut(slot).cause = cause;
         let (kind, subject) = match is_closed {
             true => (EventKind::DialClosed, u64::from(origin.site.0)),
@@ -256,8 +267,8 @@ impl World {
         self.try_next_address(now, slot, since, rest, Outcome::DialFailed, calendar);
     }
 
-    fn address_refused(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        let ConnectionState::Dialing { since, rest, far: Far::Refuses(server), .. } = self.connections.at(slot).state
+    fn on_dial_refused(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        let ConnectionState::Dialing { since, rest, far: Peer::Refuses(server), .. } = self.connections.at(slot).state
         else {
             return;
         };
@@ -277,57 +288,63 @@ impl World {
     }
 
     /// Returns the timeline event that explains why a client gets no response from an address.
-    pub(crate) fn cause_at(&self, origin: Origin, address: Address) -> Cause {
+    pub(crate) fn unreachable_address_cause(&self, origin: Origin, address: Address) -> Cause {
         if let Some(partition) = self.partition_of_nodes().filter(|_| origin.is_isolated) {
             return partition.cause;
         }
-        let nat = self.vpc.ways(origin.site).public_nat.filter(|_| matches!(address.of(), Addressed::Balancer(_)));
+        let nat = self.vpc.ways(origin.site).public_nat.filter(|_| matches!(address.of(), AddressOwner::Balancer(_)));
         let gateway_outage = |nat| self.zones.dark_since(self.vpc.zone_of_nat(nat));
         let gateway = nat.filter(|nat| !self.network_view().is_nat_up(*nat));
-        let gateway = gateway.and_then(|nat| gateway_outage(nat).map_or(self.network.vpc_story, |(_, cause)| cause));
+        let gateway =
+            gateway.and_then(|nat| gateway_outage(nat).map_or(self.network.vpc_change_cause, |(_, cause)| cause));
         let zone = self.network.zone_of_address(address);
         let zone_outage = self.zones.dark_since(zone).and_then(|(_, cause)| cause);
         let lost = match address.of() {
-            Addressed::Interface(_) => self.network.interfaces.struck(zone).and_then(|(_, cause)| cause),
-            Addressed::Balancer(_) => None,
+            AddressOwner::Interface(_) => self.network.interfaces.struck(zone).and_then(|(_, cause)| cause),
+            AddressOwner::Balancer(_) => None,
         };
         let is_behind = |server: &&ApiServer| self.api.nlb.cross_zone() || server.zone == zone;
         let dead =
             || self.api.servers.iter().filter(is_behind).find_map(ApiServer::down_since).and_then(|(_, cause)| cause);
         let client_zone =
-            self.vpc.zone_of(origin.site).and_then(|client_zone| self.faults.stories[client_zone.index()]);
+            self.vpc.zone_of(origin.site).and_then(|client_zone| self.faults.zone_causes[client_zone.index()]);
         // It may have recovered by now, so fall back on the latest events in the two zones.
-        gateway.or(lost).or(zone_outage).or_else(dead).or(self.faults.stories[zone.index()]).or(client_zone)
+        gateway.or(lost).or(zone_outage).or_else(dead).or(self.faults.zone_causes[zone.index()]).or(client_zone)
     }
 
     /// Submits the CPU work of a handshake whose round trips are done. If the server has failed in the meantime, the
     /// dial times out or is refused instead.
-    fn opened(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    fn on_handshake_exchanged(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let state = self.connections.at(slot).state;
-        let ConnectionState::Dialing { since, address, rest, far: Far::Answers(server), tried, until } = state else {
+        let ConnectionState::Dialing { since, address, rest, far: Peer::Answers(server), tried, until } = state else {
             return;
         };
         let is_reachable = self.network_view().is_path_up(self.connections.at(slot).origin, address, server);
         if !is_reachable || !self.api.servers[server.index()].listens() {
-            let peer = if is_reachable { Far::Refuses(server) } else { Far::Silent };
+            let peer = if is_reachable { Peer::Refuses(server) } else { Peer::Silent };
             let state = ConnectionState::Dialing { since, address, rest, far: peer, tried, until };
             let mut draw = self.connections.dial_draw(self.key, slot, 0);
-            return self.address_tried(now, slot, state, &mut draw, calendar);
+            return self.dial_address(now, slot, state, &mut draw, calendar);
         }
         let reference = self.connections.life(slot);
         let parameters = &self.model.parameters.connection;
         let cpu = self.connections.handshake_cpu(&self.model.parameters, self.key, slot);
         calendar.schedule(now + parameters.tls_timeout, Event::Connection(reference, ConnectionStep::HandshakeSilent));
-        self.run_job(now, server, Job::Handshake(reference), cpu, calendar);
+        self.submit_cpu_job(now, server, Job::Handshake(reference), cpu, calendar);
     }
 
     /// Opens a connection after the CPU work of its handshake, unless its client has timed out, and sends its requests.
-    pub(crate) fn established(&mut self, now: SimTime, connection: ConnectionRef, calendar: &mut Calendar) {
+    pub(crate) fn on_connection_established(
+        &mut self,
+        now: SimTime,
+        connection: ConnectionRef,
+        calendar: &mut Calendar,
+    ) {
         let slot = connection.slot;
         if !self.connections.lives(connection) {
             return;
         }
-        let ConnectionState::Dialing { address, far: Far::Answers(server), .. } = self.connections.at(slot).state
+        let ConnectionState::Dialing { address, far: Peer::Answers(server), .. } = self.connections.at(slot).state
         else {
             return;
         };
@@ -336,15 +353,15 @@ impl World {
         let connection = self.connections.at_mut(slot);
         connection.last_read = now;
         connection.cause = None;
-        self.watch_for_silence(now, reference, calendar);
+        self.start_read_idle_timer(now, reference, calendar);
         for request in self.requests.on_connection(&self.connections, slot) {
-            self.send(now, request, calendar);
+            self.send_on_connection(now, request, calendar);
         }
     }
 
     /// Fails a dial whose TLS handshake has timed out. The remaining addresses are not tried.
-    fn handshake_silent(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        let ConnectionState::Dialing { far: Far::Answers(server), .. } = self.connections.at(slot).state else {
+    fn on_handshake_timeout(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        let ConnectionState::Dialing { far: Peer::Answers(server), .. } = self.connections.at(slot).state else {
             return;
         };
         let process = &self.api.servers[server.index()];
@@ -354,18 +371,25 @@ impl World {
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DialHandshake, u64::from(server.0), || {
             format!("TLS handshake with the API server in {name} timed out")
         });
-        self.dial_failed(now, slot, Outcome::DialFailed, calendar);
+        self.fail_dial(now, slot, Outcome::DialFailed, calendar);
     }
 
-    fn dial_failed(&mut self, now: SimTime, slot: u32, failed: Outcome, calendar: &mut Calendar) {
+    fn fail_dial(&mut self, now: SimTime, slot: u32, failed: Outcome, calendar: &mut Calendar) {
         self.connections.turn(slot, ConnectionState::Closed);
         for request in self.requests.on_connection(&self.connections, slot) {
-            self.finish(now, request, failed, calendar);
+            self.finish_request(now, request, failed, calendar);
         }
     }
 
     /// Closes a connection that its client has found to be dead, and fails its requests and watches.
-    fn broken(&mut self, now: SimTime, slot: u32, kind: EventKind, description: &str, calendar: &mut Calendar) {
+    fn close_dead_connection(
+        &mut self,
+        now: SimTime,
+        slot: u32,
+        kind: EventKind,
+        description: &str,
+        calendar: &mut Calendar,
+    ) {
         let connection = self.connections.at_mut(slot);
         let ConnectionState::Open { silent, .. } = connection.state else { return };
         let cause = silent.and_then(|(_, cause)| cause).or(connection.cause);
@@ -377,15 +401,15 @@ impl World {
         self.connections.turn(slot, ConnectionState::Closed);
         self.connections.at_mut(slot).cause = cause;
         for request in self.requests.on_connection(&self.connections, slot) {
-            self.finish(now, request, Outcome::ConnectionLost, calendar);
+            self.finish_request(now, request, Outcome::ConnectionLost, calendar);
         }
         let reset = kind == EventKind::ConnectionReset;
-        self.watches_break(now, owner, silent.map(|(since, _)| since), reset, calendar);
+        self.end_watches_on_lost_connection(now, owner, silent.map(|(since, _)| since), reset, calendar);
     }
 
     /// Marks every open connection whose path has failed as unresponsive. Its client finds out only through its timers.
-    pub(crate) fn silence_broken(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
-        self.streams_look(now, cause, calendar);
+    pub(crate) fn mark_broken_connections(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
+        self.update_exec_streams(now, cause, calendar);
         for slot in 0..self.connections.slots() {
             let connection = self.connections.at(slot);
             let ConnectionState::Open { through, server, silent: None } = connection.state else { continue };
@@ -406,7 +430,7 @@ impl World {
     }
 
     /// Resets unresponsive connections whose remote end is reachable again, but has lost their state.
-    pub(crate) fn reset_silent(
+    pub(crate) fn reset_stale_connections(
         &mut self,
         now: SimTime,
         has_recovered: impl Fn(Address, ApiServerId) -> bool,
@@ -430,35 +454,45 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        self.reset(now, cause, |through, server| through == Address::balancer(node) && server == target, calendar);
+        self.reset_connections(
+            now,
+            cause,
+            |through, server| through == Address::balancer(node) && server == target,
+            calendar,
+        );
     }
 
     /// Resets the connections of an API server process that has exited, as its kernel does, where the path allows.
-    pub(crate) fn reset_by_the_machine(
+    pub(crate) fn reset_server_connections(
         &mut self,
         now: SimTime,
         target: ApiServerId,
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        self.streams_look(now, cause, calendar);
+        self.update_exec_streams(now, cause, calendar);
         let zone = self.api.servers[target.index()].zone;
         let reached = |node: ZoneId| self.zones.has_power(node) && self.zones.reaches(node, zone);
         let nodes: Vec<bool> = (0..self.model.cluster.zones.len() as u8).map(|node| reached(ZoneId(node))).collect();
         let interface_zones: Vec<ZoneId> = self.network.interfaces.all().map(|(_, interface)| interface.zone).collect();
         let zone_of = |address: Address| match address.of() {
-            Addressed::Balancer(zone) => zone,
-            Addressed::Interface(place) => interface_zones[place],
+            AddressOwner::Balancer(zone) => zone,
+            AddressOwner::Interface(place) => interface_zones[place],
         };
-        self.reset(now, cause, |through, server| server == target && nodes[zone_of(through).index()], calendar);
+        self.reset_connections(
+            now,
+            cause,
+            |through, server| server == target && nodes[zone_of(through).index()],
+            calendar,
+        );
         for slot in 0..self.connections.slots() {
             let ConnectionState::Dialing { since, address, rest, far: peer, tried, until } =
                 self.connections.at(slot).state
             else {
                 continue;
             };
-            if peer == Far::Answers(target) && nodes[zone_of(address).index()] {
-                let state = ConnectionState::Dialing { since, address, rest, far: Far::Refuses(target), tried, until };
+            if peer == Peer::Answers(target) && nodes[zone_of(address).index()] {
+                let state = ConnectionState::Dialing { since, address, rest, far: Peer::Refuses(target), tried, until };
                 let reference = self.connections.turn(slot, state);
                 calendar.schedule(now, Event::Connection(reference, ConnectionStep::AddressRefused));
             }
@@ -473,7 +507,7 @@ impl World {
     }
 
     /// Sends a reset on the selected connections. Each arrives after the delay of its own path.
-    fn reset(
+    fn reset_connections(
         &mut self,
         now: SimTime,
         cause: Cause,
@@ -499,7 +533,7 @@ impl World {
     }
 
     /// Sends GOAWAY on all connections of an API server that has stopped listening.
-    pub(crate) fn say_goaway(&mut self, now: SimTime, target: ApiServerId, calendar: &mut Calendar) {
+    pub(crate) fn send_goaway(&mut self, now: SimTime, target: ApiServerId, calendar: &mut Calendar) {
         for slot in 0..self.connections.slots() {
             let connection = self.connections.at(slot);
             let ConnectionState::Open { through, server, silent: None } = connection.state else { continue };
@@ -514,7 +548,7 @@ impl World {
 
     /// Handles a GOAWAY. The client dials again immediately, because its watches end. Requests in flight finish on the
     /// old connection.
-    pub(crate) fn goes_away(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(crate) fn on_goaway(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let connection = self.connections.at(slot);
         let open = matches!(connection.state, ConnectionState::Open { .. });
         let (Owner::Kubelet(node), true, false) = (connection.owner, open, connection.retired) else { return };
@@ -529,7 +563,7 @@ impl World {
     }
 
     /// Starts the read-idle timer of a connection, in runs that do not elide these timers.
-    pub(crate) fn watch_for_silence(&mut self, now: SimTime, reference: ConnectionRef, calendar: &mut Calendar) {
+    pub(crate) fn start_read_idle_timer(&mut self, now: SimTime, reference: ConnectionRef, calendar: &mut Calendar) {
         if self.model.modes.explicit_read_idle {
             calendar.schedule(
                 now + self.model.parameters.connection.read_idle,
@@ -538,7 +572,7 @@ impl World {
         }
     }
 
-    fn read_idle(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    fn on_read_idle_timer(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let timers = &self.model.parameters.connection;
         let reference = self.connections.life(slot);
         let connection = self.connections.at_mut(slot);
@@ -556,14 +590,14 @@ impl World {
 
     /// Closes the connection of a client that has died and abandons its requests, including those on a retired
     /// connection.
-    pub(crate) fn abandon(&mut self, now: SimTime, slot: u32) {
+    pub(crate) fn abandon_connection(&mut self, now: SimTime, slot: u32) {
         let before = self.connections.at_mut(slot).before.take();
         self.connections.turn(slot, ConnectionState::Closed);
         for request in self.requests.on_connection(&self.connections, slot) {
-            self.end_for_client(now, request, Outcome::Abandoned);
+            self.close_request(now, request, Outcome::Abandoned);
         }
         if let Some(before) = before.filter(|before| self.connections.at(before.slot).retired) {
-            self.abandon(now, before.slot);
+            self.abandon_connection(now, before.slot);
         }
     }
 }

@@ -16,7 +16,7 @@ use crate::engine::clients::dial::handshake_over;
 use crate::engine::cluster::ClusterState;
 use crate::engine::event::steps::{RequestStep, StreamStep};
 use crate::engine::event::{Calendar, Event};
-use crate::engine::network::dns::Addressed;
+use crate::engine::network::dns::AddressOwner;
 use crate::engine::network::vpc::SiteId;
 use crate::engine::network::vpc::Target;
 use crate::engine::world::World;
@@ -27,7 +27,7 @@ use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
 
 const NODE: Purpose = Purpose::new("exec/node");
 const DIAL: Purpose = Purpose::new("exec/dial");
-const LASTS: Purpose = Purpose::new("exec/lasts");
+const DURATION: Purpose = Purpose::new("exec/lasts");
 const PING: Purpose = Purpose::new("exec/ping");
 
 /// Why a `kubectl exec` session was disconnected.
@@ -55,12 +55,12 @@ impl World {
         let server = self.requests.at(slot).server;
         let Some(node) = pick_exec_node(self.key, &self.requests, &self.cluster, slot) else {
             // the API reports that the pod does not exist
-            return self.leave_server(now, slot, Outcome::Succeeded, calendar);
+            return self.finish_on_server(now, slot, Outcome::Succeeded, calendar);
         };
         let timeout = self.model.parameters.exec.dial_timeout;
-        if let Some(reason) = self.kubelet_is_closed(server, node) {
+        if let Some(reason) = self.kubelet_dial_failure(server, node) {
             let (cause, site) =
-                (self.network.vpc_story.or(self.cluster.nodes[node.index()].story), self.origin_of(node).site);
+                (self.network.vpc_change_cause.or(self.cluster.nodes[node.index()].story), self.origin_of(node).site);
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::ExecUnreached, u64::from(site.0), || {
                 format!("kubectl exec fails because the API server cannot reach the kubelet: {reason}")
             });
@@ -74,16 +74,16 @@ impl World {
     }
 
     /// Returns why an API server cannot open a connection to a kubelet, or `None` if it can.
-    pub(crate) fn kubelet_is_closed(&self, server: ApiServerId, node: NodeId) -> Option<String> {
+    fn kubelet_dial_failure(&self, server: ApiServerId, node: NodeId) -> Option<String> {
         let site = self.origin_of(node).site;
         if let Some(closed) = self.vpc.trace(SiteId::CONTROL_PLANE, Target::Host(site, Network::KUBELET_PORT)).closed {
             return Some(closed.to_string());
         }
-        self.kubelet_is_dead(server, node)
+        self.kubelet_path_failure(server, node)
     }
 
     /// Describes the failure or partition between an API server and a kubelet, if there is one.
-    fn kubelet_is_dead(&self, server: ApiServerId, node: NodeId) -> Option<String> {
+    fn kubelet_path_failure(&self, server: ApiServerId, node: NodeId) -> Option<String> {
         let (zone, nodes_zone) =
             (self.model.zone_name(self.api.servers[server.index()].zone), self.cluster.zone_of(node));
         let Some(place) =
@@ -100,13 +100,13 @@ impl World {
     }
 
     /// Opens a stream once the kubelet has accepted it, and completes its request.
-    pub(crate) fn stream_opens(&mut self, now: SimTime, slot: u32, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn on_stream_opened(&mut self, now: SimTime, slot: u32, node: NodeId, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         let (op, server) = (request.aim, request.server);
         let connection = self.connections.at(request.connection);
         let (ConnectionState::Open { through, .. }, Owner::External(client)) = (connection.state, connection.owner)
         else {
-            return self.leave_server(now, slot, Outcome::Succeeded, calendar);
+            return self.finish_on_server(now, slot, Outcome::Succeeded, calendar);
         };
         let origin = connection.origin;
         let generations = (self.api.servers[server.index()].life(), self.cluster.nodes[node.index()].life());
@@ -114,36 +114,36 @@ impl World {
             self.clients.streams.open(client, origin, through, (server, generations.0), (node, generations.1));
         let ApiOp::Exec(command) = op else { unreachable!("only exec opens streams") };
         let exec = &self.model.parameters.exec;
-        let duration = exec.lasts.duration(&mut self.key.draw(LASTS, u64::from(client), u64::from(command)));
+        let duration = exec.lasts.duration(&mut self.key.draw(DURATION, u64::from(client), u64::from(command)));
         calendar.schedule(now + duration, Event::Stream(stream_slot, generation, StreamStep::Ends));
         let idle = self.model.parameters.nlb.idle_timeout;
-        let is_balanced = matches!(through.of(), Addressed::Balancer(_));
+        let is_balanced = matches!(through.of(), AddressOwner::Balancer(_));
         if is_balanced && (exec.ping_period == SimDuration::ZERO || exec.ping_period > idle) {
             calendar.schedule(now + idle, Event::Stream(stream_slot, generation, StreamStep::Idle));
         }
-        self.leave_server(now, slot, Outcome::Succeeded, calendar);
+        self.finish_on_server(now, slot, Outcome::Succeeded, calendar);
     }
 
     /// Fails a command whose kubelet could not be reached.
-    pub(crate) fn stream_fails(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(crate) fn on_stream_dial_failed(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         self.clients.streams.failed += 1;
-        self.leave_server(now, slot, Outcome::ServerError, calendar);
+        self.finish_on_server(now, slot, Outcome::ServerError, calendar);
     }
 
     /// Updates the open streams after a failure or a recovery: each may hang, be disconnected or resume.
-    pub(crate) fn streams_look(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn update_exec_streams(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
         for (slot, generation) in self.clients.streams.open_ones() {
             let Some(stream) = self.clients.streams.at(slot, generation).copied() else { continue };
             let (server, server_generation) = stream.server;
             let process = &self.api.servers[server.index()];
             if process.life() != server_generation && !process.is_silent() {
-                self.stream_breaks(now, slot, cause, Disconnect::ServerStopped);
+                self.disconnect_stream(now, slot, cause, Disconnect::ServerStopped);
                 continue;
             }
             let is_reachable = process.life() == server_generation
                 && self.network_view().is_path_up(stream.origin, stream.through, server)
                 && self.cluster.nodes[stream.node.0.index()].life() == stream.node.1
-                && self.kubelet_is_dead(server, stream.node.0).is_none(); // rule changes do not affect open streams
+                && self.kubelet_path_failure(server, stream.node.0).is_none(); // rule changes do not affect open streams
             match (is_reachable, stream.silent) {
                 (false, None) => {
                     self.clients.streams.set_silent(slot, Some((now, cause)));
@@ -158,7 +158,7 @@ impl World {
         }
     }
 
-    fn stream_breaks(&mut self, now: SimTime, slot: u32, cause: Cause, disconnect: Disconnect) {
+    fn disconnect_stream(&mut self, now: SimTime, slot: u32, cause: Cause, disconnect: Disconnect) {
         self.clients.streams.close(slot, now, true);
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::ExecBroken, disconnect as u64, || {
             format!("kubectl exec session is disconnected: {}", disconnect.reason())
@@ -166,17 +166,17 @@ impl World {
     }
 
     /// Handles an event of a stream. Ignores events of an earlier stream in its slot.
-    pub(crate) fn stream(&mut self, now: SimTime, slot: u32, generation: u32, step: StreamStep) {
+    pub(crate) fn handle_stream_event(&mut self, now: SimTime, slot: u32, generation: u32, step: StreamStep) {
         let Some(stream) = self.clients.streams.at(slot, generation).copied() else { return };
         let silent = stream.silent;
         match step {
             StreamStep::Ends if silent.is_none() => self.clients.streams.close(slot, now, false),
             StreamStep::Ends => {} // the user is still waiting for output
-            StreamStep::Idle => self.stream_breaks(now, slot, None, Disconnect::IdleTimeout),
+            StreamStep::Idle => self.disconnect_stream(now, slot, None, Disconnect::IdleTimeout),
             StreamStep::GivenUp => {
                 let timeout = self.model.parameters.network.tcp_give_up;
                 if let Some((_, cause)) = silent.filter(|(since, _)| now.saturating_since(*since) >= timeout) {
-                    self.stream_breaks(now, slot, cause, Disconnect::TcpTimeout);
+                    self.disconnect_stream(now, slot, cause, Disconnect::TcpTimeout);
                 }
             }
         }

@@ -23,7 +23,7 @@ const COMMAND: Purpose = Purpose::new("external/command");
 
 impl World {
     /// Schedules a client's next command.
-    pub(crate) fn external_waits(&mut self, now: SimTime, client: u32, calendar: &mut Calendar) {
+    pub(crate) fn schedule_next_command(&mut self, now: SimTime, client: u32, calendar: &mut Calendar) {
         if self.etcd.is_runaway(Caller::External(client)) {
             return; // its fault sets its request rate
         }
@@ -35,12 +35,12 @@ impl World {
             ExternalClient::Exec => &self.model.parameters.exec.interval,
         };
         let delay = distribution.duration(&mut self.key.draw(INTERVAL, u64::from(client), u64::from(command)));
-        calendar.schedule(now + delay, Event::External(client, command));
+        calendar.schedule(now + delay, Event::ExternalCommand(client, command));
     }
 
     /// Runs a client's command, and schedules the next one.
-    pub(crate) fn external(&mut self, now: SimTime, client: u32, command: u32, calendar: &mut Calendar) {
-        self.external_waits(now, client, calendar);
+    pub(crate) fn on_command_due(&mut self, now: SimTime, client: u32, command: u32, calendar: &mut Calendar) {
+        self.schedule_next_command(now, client, calendar);
         if self.clients.is_host_down(&self.zones, client) {
             return self
                 .metrics
@@ -61,12 +61,12 @@ impl World {
 
     /// Abandons the commands of clients whose hosts lose power with a zone. Their users see an outage that the API's
     /// metrics do not show.
-    pub(crate) fn hosts_die(&mut self, now: SimTime, zone: ZoneId) {
+    pub(crate) fn stop_external_clients_in(&mut self, now: SimTime, zone: ZoneId) {
         for slot in 0..self.connections.slots() {
             let connection = self.connections.at(slot);
             let is_in_zone = connection.origin.place == Place::Zone(zone);
             if is_in_zone && matches!(connection.owner, Owner::External(_)) && connection.first != NONE {
-                self.abandon(now, slot);
+                self.abandon_connection(now, slot);
             }
         }
         // A runaway client has no user.
@@ -77,15 +77,15 @@ impl World {
     }
 
     /// Retries a CI job.
-    pub(crate) fn ci_retry(&mut self, now: SimTime, client: u32, job: u32, calendar: &mut Calendar) {
+    pub(crate) fn retry_ci_job(&mut self, now: SimTime, client: u32, job: u32, calendar: &mut Calendar) {
         if self.clients.is_host_down(&self.zones, client) {
             return;
         }
-        self.call(now, Caller::External(client), ApiOp::Apply(job), None, calendar);
+        self.send_api_request(now, Caller::External(client), ApiOp::Apply(job), None, calendar);
     }
 
     /// Handles the outcome of a command. A failed CI job is retried a few times.
-    pub(crate) fn external_answered(
+    pub(crate) fn on_command_response(
         &mut self,
         now: SimTime,
         client: u32,
@@ -94,7 +94,7 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        let ApiOp::Apply(job) = op else { return self.deletion_answered(now, client, op, outcome, cause) };
+        let ApiOp::Apply(job) = op else { return self.on_cluster_deletion_response(now, client, op, outcome, cause) };
         if self.etcd.is_runaway(Caller::External(client)) {
             return; // a runaway client ignores failures
         }

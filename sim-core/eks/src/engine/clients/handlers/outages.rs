@@ -8,7 +8,7 @@ use sim_kernel::SimTime;
 impl World {
     /// Records a request's outcome, and the length of the client's outage if the request ends one.
     #[inline]
-    pub(crate) fn note_outage(
+    pub(crate) fn record_client_outcome(
         &mut self,
         now: SimTime,
         started_at: SimTime,
@@ -16,7 +16,7 @@ impl World {
         op: ApiOp,
         outcome: Outcome,
     ) {
-        let kind = self.kind_of(caller);
+        let kind = self.client_index_of(caller);
         if let Some(kind) = kind {
             self.metrics.clients.ends(now, started_at, kind, outcome);
         }
@@ -51,15 +51,15 @@ impl World {
 
     /// Returns the caller's index among the plan's external and in-cluster clients, if it is one of them.
     #[inline]
-    pub(crate) fn kind_of(&self, caller: Caller) -> Option<usize> {
+    pub(crate) fn client_index_of(&self, caller: Caller) -> Option<usize> {
         match caller {
             Caller::External(client) => Some(self.vpc.kind_of(self.clients.externals[client as usize].origin.site)),
-            Caller::Workload(worker) => Some(self.kind_of_worker(&self.clients.workers[worker as usize])),
+            Caller::Workload(worker) => Some(self.client_index_of_worker(&self.clients.workers[worker as usize])),
             _ => None,
         }
     }
 
-    fn kind_of_worker(&self, worker: &Worker) -> usize {
+    fn client_index_of_worker(&self, worker: &Worker) -> usize {
         self.model.clients.len() + self.clients.processes[worker.process as usize].client as usize
     }
 

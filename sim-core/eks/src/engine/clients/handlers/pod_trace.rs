@@ -23,31 +23,31 @@ const RETRY: Purpose = Purpose::new("submitter/retry");
 
 impl World {
     /// Connects the client and schedules the arrival of the first pod.
-    pub(crate) fn pod_trace_begins(&mut self, calendar: &mut Calendar) {
+    pub(crate) fn start_pod_trace(&mut self, calendar: &mut Calendar) {
         let plan = self.model.clone();
         let Some(first) = plan.pod_trace.as_ref().and_then(|trace| trace.rows.first()) else { return };
-        let connection = self.open_from_start(Owner::Submitter, self.origin_of_submitter(), calendar);
+        let connection = self.open_initial_connection(Owner::Submitter, self.origin_of_submitter(), calendar);
         self.clients.submitter.begins(connection, plan.pod_trace.as_ref().map_or(0, |trace| trace.rows.len()));
         calendar.schedule(first.arrival, Event::PodArrives(0));
     }
 
     /// Submits the pod of a trace row, and schedules the next arrival.
-    pub(crate) fn pod_arrives(&mut self, now: SimTime, row: u32, calendar: &mut Calendar) {
+    pub(crate) fn on_trace_pod_arrival(&mut self, now: SimTime, row: u32, calendar: &mut Calendar) {
         let plan = self.model.clone();
         let rows = plan.pod_trace.as_ref().map_or(&[][..], |trace| &trace.rows);
         if let Some(next) = rows.get(row as usize + 1) {
             calendar.schedule(next.arrival, Event::PodArrives(row + 1));
         }
-        self.submit(now, row, None, calendar);
+        self.submit_trace_pod(now, row, None, calendar);
     }
 
     /// Sends the request that creates the pod of a row.
-    pub(crate) fn submit(&mut self, now: SimTime, row: u32, cause: Cause, calendar: &mut Calendar) {
-        self.call(now, Caller::Submitter(row), ApiOp::SubmitPod(row), cause, calendar);
+    pub(crate) fn submit_trace_pod(&mut self, now: SimTime, row: u32, cause: Cause, calendar: &mut Calendar) {
+        self.send_api_request(now, Caller::Submitter(row), ApiOp::SubmitPod(row), cause, calendar);
     }
 
     /// Creates the pod of a row, unless an earlier attempt that seemed to fail has already created it.
-    pub(crate) fn pod_is_submitted(&mut self, now: SimTime, row: u32, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn create_trace_pod(&mut self, now: SimTime, row: u32, cause: Cause, calendar: &mut Calendar) {
         if !self.clients.submitter.creates(row) {
             return;
         }
@@ -56,16 +56,16 @@ impl World {
         let pod = PodId(self.cluster.pods.len() as u32);
         let deployment = WorkloadId(trace.first_shape + planned.shape);
         self.cluster.pods.push(Pod::bare(deployment, row, now, cause));
-        self.gate_may_be_set(now, pod, calendar);
-        self.cluster.probe.pod_is_created(now);
-        self.scheduler_hears(now, pod, calendar);
+        self.admit_new_pod(now, pod, calendar);
+        self.cluster.metrics.on_pod_created(now);
+        self.notify_scheduler(now, pod, calendar);
     }
 
     /// Schedules the completion of a bare pod or Job pod that has started.
-    pub(crate) fn work_begins(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn schedule_pod_completion(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         if state.owner() == PodOwner::Job {
-            return self.job_work_begins(now, pod, calendar);
+            return self.on_job_pod_running(now, pod, calendar);
         }
         let Some(row) = state.row() else { return };
         let Some(trace) = &self.model.pod_trace else { return };
@@ -75,27 +75,27 @@ impl World {
 
     /// Applies the status of a pod that has completed or was evicted by its kubelet: its resources are freed and its
     /// owner is notified. A StatefulSet or DaemonSet deletes a failed pod before it creates another.
-    pub(crate) fn pod_has_finished(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn on_pod_finish_committed(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let (deployment, cause) = (state.deployment, state.story);
         if state.object() != Object::Bound {
             return;
         }
         if state.is_daemon() || self.cluster.stateful_index(deployment).is_some() {
-            return self.pod_is_deleted(now, pod, cause, calendar);
+            return self.mark_pod_deleted(now, pod, cause, calendar);
         }
-        self.pod_changes(now, pod, PodChange::Finished, cause, calendar);
+        self.on_pod_changed(now, pod, PodChange::Finished, cause, calendar);
     }
 
     /// Deletes a trace pod that the client has seen finish. Also handles retries of that deletion.
-    pub(crate) fn finish_is_seen(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn delete_finished_trace_pod(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let (Object::Finished, Some(row)) = (state.object(), state.row()) else { return };
-        self.call(now, Caller::Submitter(row), ApiOp::DeleteFinishedPod(pod), None, calendar);
+        self.send_api_request(now, Caller::Submitter(row), ApiOp::DeleteFinishedPod(pod), None, calendar);
     }
 
     /// Handles the outcome of the client's request. A failed request is retried after a backoff.
-    pub(crate) fn submitter_answered(
+    pub(crate) fn on_submitter_response(
         &mut self,
         now: SimTime,
         caller: Caller,
@@ -106,11 +106,11 @@ impl World {
         if !outcome.is_error() || matches!(caller, Caller::Churn(_)) {
             return; // a load test does not retry
         }
-        let (entity, ordinal) = self.identity(caller);
+        let (entity, ordinal) = self.take_request_key(caller);
         let jitter = self.key.draw(RETRY, entity, ordinal).uniform();
         let retry_at = now + self.model.parameters.pod_trace.retry_backoff.scaled(1.0 + jitter);
         match op {
-            ApiOp::SubmitPod(row) => calendar.schedule(retry_at, Event::SubmitAgain(row)),
+            ApiOp::SubmitPod(row) => calendar.schedule(retry_at, Event::ResubmitPod(row)),
             ApiOp::DeleteFinishedPod(pod) => {
                 let generation = self.cluster.pods[pod.index()].life();
                 calendar.schedule(retry_at, Event::Pod(pod, generation, PodStep::FinishSeen));

@@ -7,7 +7,7 @@ use crate::engine::world::World;
 impl World {
     /// Counts a new request of the caller, and returns the entity and ordinal of its draws.
     #[inline]
-    pub(crate) fn identity(&mut self, caller: Caller) -> (u64, u64) {
+    pub(crate) fn take_request_key(&mut self, caller: Caller) -> (u64, u64) {
         match caller {
             Caller::Churn(turn) => (5 << 32 | u64::from(turn), 0),
             Caller::Submitter(row) => (4 << 32 | u64::from(row), u64::from(self.clients.submitter.next_request(row))),
@@ -21,7 +21,7 @@ impl World {
 
     /// Returns the key of the caller's next request without counting it. The caller must not be the pod submitter.
     #[inline]
-    pub(crate) fn next_identity(&mut self, caller: Caller) -> (u64, u64) {
+    pub(crate) fn peek_request_key(&mut self, caller: Caller) -> (u64, u64) {
         let (entity, count) = self.request_counter(caller);
         (entity, u64::from(*count) + 1)
     }

@@ -23,35 +23,35 @@ const WATCH_HEARTBEAT: Purpose = Purpose::new("watch/heartbeat");
 const WATCH_POD: Purpose = Purpose::new("watch/pod");
 const WATCH_KEY: Purpose = Purpose::new("watch/key");
 const PHASE: Purpose = Purpose::new("watches/phase");
-const PAUSE: Purpose = Purpose::new("watches/pause");
+const BACKOFF: Purpose = Purpose::new("watches/pause");
 
 /// The resources that a kubelet and its node's kube-proxy watch.
 const WATCHED: [Resource; 3] = [Resource::Pods, Resource::Nodes, Resource::EndpointSlices];
 
 impl World {
     /// Starts a kubelet's watches at time zero, at a random point of their timeout.
-    pub(crate) fn watches_run(&mut self, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn start_kubelet_watches(&mut self, node: NodeId, calendar: &mut Calendar) {
         let kubelet = &mut self.clients.kubelets[node.index()];
         let ConnectionState::Open { server, .. } = self.connections.at(kubelet.connection).state else { return };
         kubelet.informer.lists(SimTime::ZERO);
         let generation = kubelet.informer.watches(server);
-        self.api.audiences[server.index()].kubelets += 1;
+        self.api.watchers[server.index()].kubelets += 1;
         let time = watch_timeout(&self.model.parameters, self.key, u64::from(node.0), generation);
         let remaining = time.scaled(self.key.draw(PHASE, u64::from(node.0), 0).uniform());
         calendar.schedule(SimTime::ZERO + remaining, Event::Watches(node, generation, WatchStep::Ended));
     }
 
     /// Sends the next LIST or watch request of a kubelet's informers.
-    pub(crate) fn kubelet_asks(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn send_kubelet_list_or_watch(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let op = match self.clients.kubelets[node.index()].informer.next() {
             Next::List => ApiOp::ListWatched(node),
             Next::Watch => ApiOp::BeginWatches(node),
         };
-        self.call(now, Caller::Kubelet(node), op, None, calendar);
+        self.send_api_request(now, Caller::Kubelet(node), op, None, calendar);
     }
 
     /// Handles an event of a kubelet's watches. Ignores events of an earlier generation.
-    pub(crate) fn watches(
+    pub(crate) fn handle_watch_event(
         &mut self,
         now: SimTime,
         node: NodeId,
@@ -64,8 +64,8 @@ impl World {
             return;
         }
         if step == WatchStep::Informed {
-            if self.kubelet_hears(node) {
-                self.kubelet_listed(now, node, calendar);
+            if self.is_kubelet_watching(node) {
+                self.on_kubelet_relisted(now, node, calendar);
             }
             return;
         }
@@ -74,13 +74,13 @@ impl World {
             if !matches!(connection.state, ConnectionState::Open { silent: None, .. }) {
                 return; // the client cannot see them end, so they fail with the connection
             }
-            self.kubelet_hears_no_more(node, Some(now));
+            self.stop_kubelet_watches(node, Some(now));
         }
-        self.kubelet_asks(now, node, calendar);
+        self.send_kubelet_list_or_watch(now, node, calendar);
     }
 
     /// Handles the outcome of a kubelet's LIST or watch request.
-    pub(crate) fn kubelet_watch_answered(
+    pub(crate) fn on_kubelet_watch_response(
         &mut self,
         now: SimTime,
         node: NodeId,
@@ -92,53 +92,53 @@ impl World {
         match (outcome, op) {
             (Outcome::Succeeded, ApiOp::ListWatched(_)) => {
                 kubelet.informer.lists(now);
-                self.kubelet_listed(now, node, calendar);
-                self.kubelet_asks(now, node, calendar);
+                self.on_kubelet_relisted(now, node, calendar);
+                self.send_kubelet_list_or_watch(now, node, calendar);
             }
-            (Outcome::Succeeded, _) => self.kubelet_watch_begins(now, node, calendar),
+            (Outcome::Succeeded, _) => self.on_kubelet_watch_accepted(now, node, calendar),
             (Outcome::TooManyRequests, _) if kubelet.informer.may_retry(self.model.parameters.informer.retries) => {
                 let generation = kubelet.informer.generation();
                 let retry_at = now + self.clients.retry_after;
                 calendar.schedule(retry_at, Event::Watches(node, generation, WatchStep::Again));
             }
-            _ => self.kubelet_pauses(now, node, calendar),
+            _ => self.back_off_kubelet_watch(now, node, calendar),
         }
     }
 
-    fn kubelet_watch_begins(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    fn on_kubelet_watch_accepted(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let kubelet = &mut self.clients.kubelets[node.index()];
         let ConnectionState::Open { server, .. } = self.connections.at(kubelet.connection).state else { return };
         let seen = kubelet.informer.seen().unwrap_or(SimTime::ZERO);
         let cache = &self.api.servers[server.index()].watch_cache;
         if !WATCHED.iter().all(|resource| cache.can_resume(*resource, seen)) {
             kubelet.informer.breaks(None); // the resource version is too old
-            return self.kubelet_pauses(now, node, calendar);
+            return self.back_off_kubelet_watch(now, node, calendar);
         }
         let generation = kubelet.informer.watches(server);
-        self.api.audiences[server.index()].kubelets += 1;
+        self.api.watchers[server.index()].kubelets += 1;
         let ends = now + watch_timeout(&self.model.parameters, self.key, u64::from(node.0), generation);
         calendar.schedule(ends, Event::Watches(node, generation, WatchStep::Ended));
-        self.kubelet_listed(now, node, calendar);
+        self.on_kubelet_relisted(now, node, calendar);
     }
 
-    fn kubelet_pauses(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    fn back_off_kubelet_watch(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let informer = &mut self.clients.kubelets[node.index()].informer;
-        let fraction = self.key.draw(PAUSE, u64::from(node.0), informer.backoff.failures()).uniform();
+        let fraction = self.key.draw(BACKOFF, u64::from(node.0), informer.backoff.failures()).uniform();
         let delay = informer.backoff.failed(now, fraction, &self.model.parameters.informer);
         let generation = informer.generation();
         calendar.schedule(now + delay, Event::Watches(node, generation, WatchStep::Again));
     }
 
     /// Stops a kubelet's watches. It has seen all changes up to `seen`, or must relist if that is `None`.
-    pub(crate) fn kubelet_hears_no_more(&mut self, node: NodeId, seen: Option<SimTime>) {
+    pub(crate) fn stop_kubelet_watches(&mut self, node: NodeId, seen: Option<SimTime>) {
         if let Some(server) = self.clients.kubelets[node.index()].informer.breaks(seen) {
-            self.api.audiences[server.index()].kubelets -= 1;
+            self.api.watchers[server.index()].kubelets -= 1;
         }
     }
 
     /// Ends the watches on a lost connection. After a reset the client resumes them, and after a health check timeout
     /// it relists.
-    pub(crate) fn watches_break(
+    pub(super) fn end_watches_on_lost_connection(
         &mut self,
         now: SimTime,
         owner: Owner,
@@ -153,14 +153,14 @@ impl World {
                 }
                 let seen = reset
                     .then(|| last_bookmark(&self.model.parameters, self.key, now, u64::from(node.0), silent_since));
-                self.kubelet_hears_no_more(node, seen);
+                self.stop_kubelet_watches(node, seen);
                 if reset {
-                    self.kubelet_asks(now, node, calendar);
+                    self.send_kubelet_list_or_watch(now, node, calendar);
                 } else {
-                    self.kubelet_pauses(now, node, calendar);
+                    self.back_off_kubelet_watch(now, node, calendar);
                 }
             }
-            Owner::Workload(process) => self.workload_watch_breaks(now, process, silent_since, reset, calendar),
+            Owner::Workload(process) => self.end_process_watches(now, process, silent_since, reset, calendar),
             _ => {}
         }
     }
@@ -174,13 +174,13 @@ impl World {
                 (WATCH_POD, pod.entity(), pod.next_draw())
             }
             Watcher::Key(controller, key) => {
-                let ordinal = self.cluster.work[controller.index()].next_draw(key);
+                let ordinal = self.cluster.work_queues[controller.index()].next_draw(key);
                 (WATCH_KEY, (controller.index() as u64) << 32 | u64::from(key), ordinal)
             }
         };
         let mut draw = self.key.draw(purpose, entity, ordinal);
         let latency = self.model.parameters.api_server.watch_delay.duration(&mut draw);
-        let lag = latency + self.wait_of_watcher(watcher, draw.uniform());
+        let lag = latency + self.watch_queue_delay(watcher, draw.uniform());
         if !matches!(watcher, Watcher::Heartbeat(_)) {
             self.metrics.inner.watcher_hears(lag);
         }
@@ -189,7 +189,7 @@ impl World {
 
     /// Returns how long a change waits in the API server: for a core, and for the `fraction` of watchers that is served
     /// first.
-    fn wait_of_watcher(&self, watcher: Watcher, fraction: f64) -> SimDuration {
+    fn watch_queue_delay(&self, watcher: Watcher, fraction: f64) -> SimDuration {
         let leader_of = |component| self.leader(component).map(|(server, _)| server);
         let (server, resource) = match watcher {
             Watcher::Heartbeat(_) => (leader_of(Component::ControllerManager), Resource::Leases),

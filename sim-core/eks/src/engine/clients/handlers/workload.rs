@@ -20,11 +20,11 @@ use sim_kernel::{Purpose, SimTime};
 
 const START: Purpose = Purpose::new("workload/start");
 const PHASE: Purpose = Purpose::new("workload/phase");
-const PAUSE: Purpose = Purpose::new("workload/pause");
+const BACKOFF: Purpose = Purpose::new("workload/pause");
 
 impl World {
     /// Starts the workload clients that are running at time zero, each worker at a random phase.
-    pub(crate) fn workloads_run(&mut self, calendar: &mut Calendar) {
+    pub(crate) fn start_workload_clients(&mut self, calendar: &mut Calendar) {
         let plan = self.model.clone();
         let nodes = self.cluster.node_count();
         for (client, workload) in (0..).zip(&plan.workloads) {
@@ -39,17 +39,17 @@ impl World {
                         self.connections.add(Owner::Workload(process), origin);
                     continue;
                 }
-                let connection = self.open_from_start(Owner::Workload(process), origin, calendar);
+                let connection = self.open_initial_connection(Owner::Workload(process), origin, calendar);
                 self.clients.processes[process as usize].connection = connection;
                 self.clients.processes[process as usize].starts();
                 for worker in self.clients.workers_of(&self.model, process) {
-                    self.worker_runs(worker, calendar);
+                    self.start_initial_worker(worker, calendar);
                 }
             }
         }
     }
 
-    fn worker_runs(&mut self, worker: u32, calendar: &mut Calendar) {
+    fn start_initial_worker(&mut self, worker: u32, calendar: &mut Calendar) {
         let fraction = self.key.draw(PHASE, u64::from(worker), 0).uniform();
         let process = self.clients.workers[worker as usize].process;
         let state = &self.clients.processes[process as usize];
@@ -58,21 +58,21 @@ impl World {
             let first = SimTime::ZERO
                 + workload.interval.scaled(fraction)
                 + self.clients.think_time(&self.model.parameters, self.key, worker);
-            return calendar.schedule(first, Event::Workload(worker, state.generation(), WorkloadStep::Due));
+            return calendar.schedule(first, Event::InClusterClient(worker, state.generation(), WorkloadStep::Due));
         }
         let ConnectionState::Open { server, .. } = self.connections.at(state.connection).state else { return };
         let informer = &mut self.clients.workers[worker as usize].informer;
         informer.lists(SimTime::ZERO);
         let generation = informer.watches(server);
-        self.api.audiences[server.index()].workloads += 1;
+        self.api.watchers[server.index()].workloads += 1;
         let ends = SimTime::ZERO
             + watch_timeout(&self.model.parameters, self.key, worker_entity(worker), generation).scaled(fraction);
-        calendar.schedule(ends, Event::Workload(worker, generation, WorkloadStep::WatchEnded));
+        calendar.schedule(ends, Event::InClusterClient(worker, generation, WorkloadStep::WatchEnded));
     }
 
     /// Starts the workload clients of a node whose network has become ready: per-node agents, and those that ran there
     /// before.
-    pub(crate) fn workloads_start_on(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn start_workload_clients_on(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let has_processes = self.clients.processes_on.get(node.index()).is_some_and(|processes| !processes.is_empty());
         if !has_processes {
             for client in 0..self.model.workloads.len() as u32 {
@@ -89,15 +89,15 @@ impl World {
             let process = self.clients.processes_on[node.index()][index];
             let state = &self.clients.processes[process as usize];
             if !state.is_running() && self.is_deployed(now, state.client) {
-                self.process_starts(now, process, calendar);
+                self.start_client_process(now, process, calendar);
             }
         }
     }
 
     /// Stops the workload clients on a node that has failed.
-    pub(crate) fn workloads_end_on(&mut self, now: SimTime, node: NodeId) {
+    pub(crate) fn stop_workload_clients_on(&mut self, now: SimTime, node: NodeId) {
         for index in 0..self.clients.processes_on.get(node.index()).map_or(0, Vec::len) {
-            self.process_ends(now, self.clients.processes_on[node.index()][index]);
+            self.stop_client_process(now, self.clients.processes_on[node.index()][index]);
         }
     }
 
@@ -108,32 +108,32 @@ impl World {
     }
 
     /// Deploys a workload client on its nodes that are up.
-    pub(crate) fn workload_is_deployed(&mut self, now: SimTime, index: u32, client: u32, calendar: &mut Calendar) {
+    pub(crate) fn deploy_workload_client(&mut self, now: SimTime, index: u32, client: u32, calendar: &mut Calendar) {
         let text = self.model.describe(&Change::StartWorkload { workload: client as usize });
         self.metrics.timeline.record(now, Weight::Turn, None, EventKind::WorkloadStart, u64::from(index), || text);
         for process in 0..self.clients.processes.len() as u32 {
             let state = &self.clients.processes[process as usize];
             if state.client == client && !state.is_running() && self.cluster.nodes[state.node.index()].has_network() {
-                self.process_starts(now, process, calendar);
+                self.start_client_process(now, process, calendar);
             }
         }
     }
 
     /// Restarts every running process of a workload client.
-    pub(crate) fn workload_restarts(&mut self, now: SimTime, client: u32, calendar: &mut Calendar) {
+    pub(crate) fn restart_workload_client(&mut self, now: SimTime, client: u32, calendar: &mut Calendar) {
         let name = self.model.workloads[client as usize].name.clone();
         let note = || format!("all {name} processes restart");
         self.metrics.timeline.record(now, Weight::Turn, None, EventKind::WorkloadRestart, u64::from(client), note);
         for process in 0..self.clients.processes.len() as u32 {
             let state = &self.clients.processes[process as usize];
             if state.client == client && state.is_running() {
-                self.process_ends(now, process);
-                self.process_starts(now, process, calendar);
+                self.stop_client_process(now, process);
+                self.start_client_process(now, process, calendar);
             }
         }
     }
 
-    fn process_starts(&mut self, now: SimTime, process: u32, calendar: &mut Calendar) {
+    fn start_client_process(&mut self, now: SimTime, process: u32, calendar: &mut Calendar) {
         self.clients.processes[process as usize].starts();
         let generation = self.clients.processes[process as usize].generation();
         for worker in self.clients.workers_of(&self.model, process) {
@@ -141,23 +141,23 @@ impl World {
             let starts = now
                 + self.model.parameters.workload.start_spread.duration(&mut draw)
                 + self.clients.think_time(&self.model.parameters, self.key, worker);
-            calendar.schedule(starts, Event::Workload(worker, generation, WorkloadStep::Due));
+            calendar.schedule(starts, Event::InClusterClient(worker, generation, WorkloadStep::Due));
         }
     }
 
-    fn process_ends(&mut self, now: SimTime, process: u32) {
+    fn stop_client_process(&mut self, now: SimTime, process: u32) {
         if !self.clients.processes[process as usize].ends() {
             return;
         }
-        self.abandon(now, self.clients.processes[process as usize].connection);
+        self.abandon_connection(now, self.clients.processes[process as usize].connection);
         for worker in self.clients.workers_of(&self.model, process) {
-            self.worker_hears_no_more(worker, None);
+            self.stop_worker_watch(worker, None);
         }
         self.clients.processes[process as usize].outage.ends(now);
     }
 
     /// Handles a timer of a worker. Ignores timers of an earlier generation.
-    pub(crate) fn workload(
+    pub(crate) fn handle_worker_event(
         &mut self,
         now: SimTime,
         worker: u32,
@@ -177,22 +177,22 @@ impl World {
             WorkloadStep::Due => {
                 let send_at = self.clients.processes[process].turn(now);
                 if send_at <= now {
-                    return self.worker_calls(now, worker, calendar);
+                    return self.send_worker_request(now, worker, calendar);
                 }
-                calendar.schedule(send_at, Event::Workload(worker, generation, WorkloadStep::Turn));
+                calendar.schedule(send_at, Event::InClusterClient(worker, generation, WorkloadStep::Turn));
             }
-            WorkloadStep::Turn => self.worker_calls(now, worker, calendar),
+            WorkloadStep::Turn => self.send_worker_request(now, worker, calendar),
             WorkloadStep::WatchEnded => {
                 let connection = self.connections.at(self.clients.processes[process].connection);
                 if matches!(connection.state, ConnectionState::Open { silent: None, .. }) {
-                    self.worker_hears_no_more(worker, Some(now));
-                    self.worker_calls(now, worker, calendar);
+                    self.stop_worker_watch(worker, Some(now));
+                    self.send_worker_request(now, worker, calendar);
                 }
             }
         }
     }
 
-    fn worker_calls(&mut self, now: SimTime, worker: u32, calendar: &mut Calendar) {
+    fn send_worker_request(&mut self, now: SimTime, worker: u32, calendar: &mut Calendar) {
         let process = self.clients.workers[worker as usize].process as usize;
         let workload = &self.model.workloads[self.clients.processes[process].client as usize];
         let client = self.clients.processes[process].client;
@@ -206,11 +206,11 @@ impl World {
             (WorkloadCall::Watch, Next::List) => Call::Fill,
             (WorkloadCall::Watch, Next::Watch) => Call::Watch,
         };
-        self.call(now, Caller::Workload(worker), ApiOp::Workload(call, account), None, calendar);
+        self.send_api_request(now, Caller::Workload(worker), ApiOp::Workload(call, account), None, calendar);
     }
 
     /// Handles the outcome of a worker's request.
-    pub(crate) fn workload_answered(
+    pub(crate) fn on_worker_response(
         &mut self,
         now: SimTime,
         worker: u32,
@@ -222,22 +222,24 @@ impl World {
         match (outcome, op) {
             (Outcome::Succeeded, ApiOp::Workload(Call::Fill, _)) => {
                 informer.lists(now);
-                self.worker_calls(now, worker, calendar);
+                self.send_worker_request(now, worker, calendar);
             }
-            (Outcome::Succeeded, ApiOp::Workload(Call::Watch, _)) => self.worker_watches(now, worker, calendar),
+            (Outcome::Succeeded, ApiOp::Workload(Call::Watch, _)) => {
+                self.on_worker_watch_accepted(now, worker, calendar)
+            }
             (Outcome::Succeeded, _) => {
                 let process = self.clients.workers[worker as usize].process as usize;
                 let interval = self.model.workloads[self.clients.processes[process].client as usize].interval;
-                self.worker_is_due(now + interval, worker, calendar);
+                self.schedule_worker_request(now + interval, worker, calendar);
             }
             (Outcome::TooManyRequests, _) if informer.may_retry(self.model.parameters.informer.retries) => {
-                self.worker_is_due(now + self.clients.retry_after, worker, calendar);
+                self.schedule_worker_request(now + self.clients.retry_after, worker, calendar);
             }
-            _ => self.worker_fails(now, worker, calendar),
+            _ => self.retry_worker_request(now, worker, calendar),
         }
     }
 
-    fn worker_watches(&mut self, now: SimTime, worker: u32, calendar: &mut Calendar) {
+    fn on_worker_watch_accepted(&mut self, now: SimTime, worker: u32, calendar: &mut Calendar) {
         let process = self.clients.workers[worker as usize].process as usize;
         let connection = self.connections.at(self.clients.processes[process].connection);
         let ConnectionState::Open { server, .. } = connection.state else { return };
@@ -245,40 +247,40 @@ impl World {
         let seen = informer.seen().unwrap_or(SimTime::ZERO);
         if !self.api.servers[server.index()].watch_cache.can_resume(Resource::Pods, seen) {
             informer.breaks(None); // the resource version is too old
-            return self.worker_fails(now, worker, calendar);
+            return self.retry_worker_request(now, worker, calendar);
         }
         let generation = informer.watches(server);
-        self.api.audiences[server.index()].workloads += 1;
+        self.api.watchers[server.index()].workloads += 1;
         let ends = now + watch_timeout(&self.model.parameters, self.key, worker_entity(worker), generation);
-        calendar.schedule(ends, Event::Workload(worker, generation, WorkloadStep::WatchEnded));
+        calendar.schedule(ends, Event::InClusterClient(worker, generation, WorkloadStep::WatchEnded));
     }
 
     /// Schedules the retry of a failed request, after a backoff or immediately.
-    fn worker_fails(&mut self, now: SimTime, worker: u32, calendar: &mut Calendar) {
+    fn retry_worker_request(&mut self, now: SimTime, worker: u32, calendar: &mut Calendar) {
         let process = self.clients.workers[worker as usize].process as usize;
         if !self.model.workloads[self.clients.processes[process].client as usize].back_off {
-            return self.worker_is_due(now, worker, calendar);
+            return self.schedule_worker_request(now, worker, calendar);
         }
         let backoff = &mut self.clients.workers[worker as usize].informer.backoff;
-        let fraction = self.key.draw(PAUSE, u64::from(worker), backoff.failures()).uniform();
+        let fraction = self.key.draw(BACKOFF, u64::from(worker), backoff.failures()).uniform();
         let delay = backoff.failed(now, fraction, &self.model.parameters.informer);
-        self.worker_is_due(now + delay, worker, calendar);
+        self.schedule_worker_request(now + delay, worker, calendar);
     }
 
-    fn worker_is_due(&mut self, at: SimTime, worker: u32, calendar: &mut Calendar) {
+    fn schedule_worker_request(&mut self, at: SimTime, worker: u32, calendar: &mut Calendar) {
         let generation = self.clients.processes[self.clients.workers[worker as usize].process as usize].generation();
         let think_time = self.clients.think_time(&self.model.parameters, self.key, worker);
-        calendar.schedule(at + think_time, Event::Workload(worker, generation, WorkloadStep::Due));
+        calendar.schedule(at + think_time, Event::InClusterClient(worker, generation, WorkloadStep::Due));
     }
 
-    fn worker_hears_no_more(&mut self, worker: u32, seen: Option<SimTime>) {
+    fn stop_worker_watch(&mut self, worker: u32, seen: Option<SimTime>) {
         if let Some(server) = self.clients.workers[worker as usize].informer.breaks(seen) {
-            self.api.audiences[server.index()].workloads -= 1;
+            self.api.watchers[server.index()].workloads -= 1;
         }
     }
 
     /// Ends the watches of a process's workers when its connection is lost.
-    pub(crate) fn workload_watch_breaks(
+    pub(super) fn end_process_watches(
         &mut self,
         now: SimTime,
         process: u32,
@@ -290,8 +292,8 @@ impl World {
             if self.clients.workers[worker as usize].informer.server().is_some() {
                 let seen = reset
                     .then(|| last_bookmark(&self.model.parameters, self.key, now, worker_entity(worker), silent_since));
-                self.worker_hears_no_more(worker, seen);
-                self.worker_fails(now, worker, calendar);
+                self.stop_worker_watch(worker, seen);
+                self.retry_worker_request(now, worker, calendar);
             }
         }
     }

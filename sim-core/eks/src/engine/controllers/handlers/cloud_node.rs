@@ -6,7 +6,7 @@
 
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
-use crate::engine::cluster::Clock;
+use crate::engine::cluster::LeaderTimer;
 use crate::engine::cluster::node::{Instance, Ready};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::scheduler::queue::Reasons;
@@ -19,7 +19,7 @@ const CLOUD: Component = Component::CloudControllerManager;
 
 impl World {
     /// Starts the controller for a new leader, which lists all NotReady Nodes whose instance is terminated.
-    pub(crate) fn cloud_nodes_begin(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
+    pub(super) fn start_cloud_node_controller(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         self.cluster.cloud_nodes.begins();
         for (index, node) in self.cluster.nodes.iter().enumerate() {
             if node.instance() == Instance::Terminated && node.ready().is_some_and(|ready| ready != Ready::True) {
@@ -27,26 +27,26 @@ impl World {
             }
         }
         let period = self.model.parameters.controllers.cloud_node_period;
-        let first = Clock::CloudNodes.first_tick(&self.model, self.key, now, period, generation);
+        let first = LeaderTimer::CloudNodes.first_tick(&self.model, self.key, now, period, generation);
         calendar.schedule(first, Event::CloudNodeTick(generation));
     }
 
     /// Deletes the NotReady Nodes whose instance is terminated, and schedules the next sync.
     #[cold]
-    pub(crate) fn cloud_node_tick(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
-        if !self.acts(CLOUD, generation) {
+    pub(crate) fn handle_cloud_node_event(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
+        if !self.is_current_leader(CLOUD, generation) {
             return;
         }
         calendar.schedule(now + self.model.parameters.controllers.cloud_node_period, Event::CloudNodeTick(generation));
         for node in self.cluster.cloud_nodes.look() {
             let cause = self.cluster.nodes[node.index()].story;
-            self.order(now, ApiOp::DeleteNode(node), cause, calendar);
+            self.queue_request(now, ApiOp::DeleteNode(node), cause, calendar);
         }
     }
 
     /// Applies the deletion of a Node. Its pods go to the pod garbage collector, without waiting for taints and
     /// tolerations.
-    pub(crate) fn node_is_deleted(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
+    pub(super) fn on_node_deleted(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         let previous = self.cluster.nodes[node.index()].ready();
         if !self.cluster.nodes[node.index()].object_goes() {
             return;
@@ -55,7 +55,7 @@ impl World {
         self.cluster.placement.exists(node, false);
         self.cluster.placement.set_open(node, false);
         self.requeue_unschedulable_pods(now, Reasons::PODS, calendar);
-        self.cluster.probe.node_is_deleted(now, previous);
+        self.cluster.metrics.on_node_deleted(now, previous);
         self.observe_pods_on(now, node);
         let zone = self.cluster.zone_of(node);
         let name = self.model.zone_name(zone);
@@ -72,9 +72,9 @@ impl World {
             .record(now, Weight::Step, cause, kind, zone, || format!("Node object in {name} is deleted: {reason}"));
         self.cluster.nodes[node.index()].story = event.or(cause);
         self.cluster.pod_gc.is_deleted(node);
-        self.volumes_of_node_change(now, node, calendar);
+        self.sync_volumes_on_node(now, node, calendar);
         for index in 0..self.cluster.daemon_sets.len() {
-            self.end_daemon_without_node(now, index, node, calendar);
+            self.delete_orphaned_daemon_pod(now, index, node, calendar);
         }
         // A zone without Nodes no longer counts for a `DoNotSchedule` topology spread constraint.
         self.requeue_unschedulable_pods(now, Reasons::ROOM, calendar);

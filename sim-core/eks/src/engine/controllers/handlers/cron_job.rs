@@ -16,16 +16,16 @@ use sim_kernel::SimTime;
 
 impl World {
     /// Creates a Job at its scheduled time, or lets its CronJob decide whether to.
-    pub(crate) fn job_is_due(&mut self, now: SimTime, job: WorkloadId, calendar: &mut Calendar) {
+    pub(crate) fn handle_job_event(&mut self, now: SimTime, job: WorkloadId, calendar: &mut Calendar) {
         let Some(owner) = self.controllers.cron_jobs.owner_of(job) else {
-            return self.job_is_created(now, job, calendar);
+            return self.create_job(now, job, calendar);
         };
         self.controllers.cron_jobs.all[owner].due = Some(job);
         self.sync_cron_job(now, owner, calendar);
     }
 
     /// Creates the Job of a CronJob's latest scheduled time, if its policy allows.
-    pub(crate) fn sync_cron_job(&mut self, now: SimTime, index: usize, calendar: &mut Calendar) {
+    pub(super) fn sync_cron_job(&mut self, now: SimTime, index: usize, calendar: &mut Calendar) {
         let state = &self.controllers.cron_jobs.all[index];
         let (policy, deadline, latest) = (state.spec.concurrency_policy, state.spec.starting_deadline, state.latest);
         let Some(due) = state.due.filter(|_| self.leader(Component::ControllerManager).is_some()) else { return };
@@ -44,12 +44,12 @@ impl World {
         }
         let state = &mut self.controllers.cron_jobs.all[index];
         (state.latest, state.due) = (Some(due), None);
-        self.job_is_created(now, due, calendar);
+        self.create_job(now, due, calendar);
     }
 
     fn replace_job(&mut self, now: SimTime, job: WorkloadId, calendar: &mut Calendar) {
         let text = || format!("Job {} is deleted (concurrencyPolicy Replace)", self.model.workload_name(job.index()));
         let cause = self.metrics.timeline.record(now, Weight::Step, None, EventKind::JobReplaced, job, text);
-        self.job_is_deleted(now, job, cause, calendar);
+        self.on_job_deleted(now, job, cause, calendar);
     }
 }

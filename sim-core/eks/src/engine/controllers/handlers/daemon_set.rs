@@ -24,7 +24,7 @@ const DAEMON_SETS: Controller = Controller::DaemonSet;
 
 impl World {
     /// Starts the controller for a new leader, which checks every node for every DaemonSet.
-    pub(crate) fn daemon_sets_begin(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn start_daemon_set_controller(&mut self, now: SimTime, calendar: &mut Calendar) {
         for index in 0..self.cluster.daemon_sets.len() {
             let id = self.cluster.daemon_set_id(index);
             self.cluster.daemon_sets[index].begins();
@@ -32,16 +32,16 @@ impl World {
                 if self.daemon_set_view().needs_pod(id, node) {
                     self.cluster.daemon_sets[index].may_lack(node);
                 }
-                self.end_daemon_without_node(now, index, node, calendar);
+                self.delete_orphaned_daemon_pod(now, index, node, calendar);
             }
             if self.cluster.daemon_sets[index].has_more() {
-                self.controller_hears(now, DAEMON_SETS, id.0, calendar);
+                self.notify_controller(now, DAEMON_SETS, id.0, calendar);
             }
         }
     }
 
     /// Schedules the creation of the DaemonSets that appear during the run.
-    pub(crate) fn daemon_sets_wait(&mut self, calendar: &mut Calendar) {
+    pub(crate) fn schedule_daemon_set_creations(&mut self, calendar: &mut Calendar) {
         for (index, planned) in self.model.cluster.daemon_sets.iter().enumerate() {
             if let Some(at) = planned.created {
                 calendar.schedule(at, Event::DaemonSet(self.cluster.daemon_set_id(index)));
@@ -51,40 +51,46 @@ impl World {
 
     /// Creates a DaemonSet and notifies its controller.
     #[cold]
-    pub(crate) fn daemon_set_is_created(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
+    pub(crate) fn create_daemon_set(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         let index = self.cluster.daemon_set_index(id);
         self.cluster.daemon_sets[index].exists = true;
         let name = self.model.cluster.daemon_sets[index].name.clone();
         let message = || format!("DaemonSet {name} is created");
         self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetCreated, id, message);
         for node in (0..self.cluster.node_count()).map(NodeId) {
-            self.daemon_may_lack(now, id, node, calendar);
+            self.check_daemon_set_on_node(now, id, node, calendar);
         }
     }
 
     /// Checks every DaemonSet against a node that is new or has changed.
-    pub(crate) fn daemons_may_come(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn check_daemon_sets_on_node(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         for index in 0..self.cluster.daemon_sets.len() {
-            self.daemon_may_lack(now, self.cluster.daemon_set_id(index), node, calendar);
+            self.check_daemon_set_on_node(now, self.cluster.daemon_set_id(index), node, calendar);
         }
     }
 
     /// Notifies the controller if a DaemonSet needs a pod on a node.
-    pub(crate) fn daemon_may_lack(&mut self, now: SimTime, id: WorkloadId, node: NodeId, calendar: &mut Calendar) {
+    pub(super) fn check_daemon_set_on_node(
+        &mut self,
+        now: SimTime,
+        id: WorkloadId,
+        node: NodeId,
+        calendar: &mut Calendar,
+    ) {
         if self.daemon_set_view().needs_pod(id, node) {
             let index = self.cluster.daemon_set_index(id);
             self.cluster.daemon_sets[index].may_lack(node);
-            self.controller_hears(now, DAEMON_SETS, id.0, calendar);
+            self.notify_controller(now, DAEMON_SETS, id.0, calendar);
         }
     }
 
     /// Syncs a DaemonSet. Returns whether requests are in flight.
-    pub(crate) fn sync_daemon_set(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
+    pub(super) fn sync_daemon_set(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let burst = self.model.parameters.controllers.daemon_set_burst as u32;
         let index = self.cluster.daemon_set_index(id);
         self.cluster.daemon_sets[index].look(burst);
-        self.end_outdated(now, id, calendar);
-        self.create_daemons(now, id, calendar) || self.report_daemon_set(now, id, calendar)
+        self.delete_outdated_daemon_pods(now, id, calendar);
+        self.create_daemon_pods(now, id, calendar) || self.update_daemon_set_status(now, id, calendar)
     }
 
     /// Starts the update of a DaemonSet to a new pod template, whose image no node has yet.
@@ -95,11 +101,11 @@ impl World {
             Involved::from(WorkloadId((self.model.deployments.len() + index) as u32)).with_key(u64::from(step));
         self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetUpdated, involved, message);
         self.cluster.daemon_sets[index].wants_another_template(now);
-        self.controller_hears(now, DAEMON_SETS, self.cluster.daemon_set_id(index).0, calendar);
+        self.notify_controller(now, DAEMON_SETS, self.cluster.daemon_set_id(index).0, calendar);
     }
 
     /// Deletes the next outdated pods of a rolling update.
-    fn end_outdated(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
+    fn delete_outdated_daemon_pods(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         let index = self.cluster.daemon_set_index(id);
         let (set, rollout) = (&self.cluster.daemon_sets[index], self.controllers.rollout(id));
         if !set.has_outdated_pods() || rollout.strategy == UpdateStrategy::OnDelete {
@@ -109,17 +115,22 @@ impl World {
         let max_unavailable =
             rollout.max_unavailable.map_or(1, |amount| amount.scaled(set.desired_pods(), f64::ceil).max(1));
         let list_pods = |cluster: &ClusterState| cluster.daemon_sets[index].pods().collect();
-        let max_unavailable =
-            max_unavailable.saturating_sub(self.await_min_ready(now, id, (DAEMON_SETS, id.0), list_pods, calendar));
+        let max_unavailable = max_unavailable.saturating_sub(self.count_pods_within_min_ready(
+            now,
+            id,
+            (DAEMON_SETS, id.0),
+            list_pods,
+            calendar,
+        ));
         let ClusterState { daemon_sets, pods, .. } = &mut self.cluster;
         let outdated = daemon_sets[index].next_outdated(max_unavailable, |pod| pods[pod.index()].is_ready());
         for pod in outdated {
-            self.order_deletion(now, pod, DAEMON_SETS, None, calendar);
+            self.request_pod_deletion(now, pod, DAEMON_SETS, None, calendar);
         }
     }
 
     /// Sends the next batch of pod creations. Returns whether there was one.
-    fn create_daemons(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
+    fn create_daemon_pods(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let index = self.cluster.daemon_set_index(id);
         let planned = &self.model.cluster.daemon_sets[index];
         let ClusterState { daemon_sets, nodes, placement, .. } = &mut self.cluster;
@@ -128,23 +139,23 @@ impl World {
         let batch = daemon_sets[index].next_batch(should_run);
         for &node in &batch {
             let cause = self.cluster.nodes[node.index()].story;
-            self.order(now, ApiOp::CreateDaemonPod(id, node), cause, calendar);
+            self.queue_request(now, ApiOp::CreateDaemonPod(id, node), cause, calendar);
         }
         !batch.is_empty()
     }
 
     /// Sends a status update if the status has changed, and returns whether it has.
-    fn report_daemon_set(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
+    fn update_daemon_set_status(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let index = self.cluster.daemon_set_index(id);
         let has_changed = self.cluster.daemon_sets[index].must_tell();
         if has_changed {
-            self.order(now, ApiOp::ReportDaemonSet(id), None, calendar);
+            self.queue_request(now, ApiOp::ReportDaemonSet(id), None, calendar);
         }
         has_changed
     }
 
     /// Continues a sync after a response: creates the next batch, then updates the status, then ends the sync.
-    pub(crate) fn daemon_set_answered(&mut self, now: SimTime, op: ApiOp, succeeded: bool, calendar: &mut Calendar) {
+    pub(super) fn on_daemon_set_response(&mut self, now: SimTime, op: ApiOp, succeeded: bool, calendar: &mut Calendar) {
         let id = match op {
             ApiOp::CreateDaemonPod(id, node) => {
                 if !succeeded && self.daemon_set_view().needs_pod(id, node) {
@@ -157,23 +168,29 @@ impl World {
             _ => unreachable!("not a request of a DaemonSet sync"),
         };
         let index = self.cluster.daemon_set_index(id);
-        if !self.cluster.daemon_sets[index].ended(succeeded) || self.create_daemons(now, id, calendar) {
+        if !self.cluster.daemon_sets[index].ended(succeeded) || self.create_daemon_pods(now, id, calendar) {
             return;
         }
         let succeeded = self.cluster.daemon_sets[index].has_succeeded();
-        if succeeded && self.report_daemon_set(now, id, calendar) {
+        if succeeded && self.update_daemon_set_status(now, id, calendar) {
             return;
         }
         if succeeded && self.cluster.daemon_sets[index].has_more() {
             // The burst limit has left nodes for the next sync.
-            self.controller_hears(now, DAEMON_SETS, id.0, calendar);
+            self.notify_controller(now, DAEMON_SETS, id.0, calendar);
         }
-        self.sync_ends(now, DAEMON_SETS, id.0, succeeded, calendar);
+        self.finish_sync(now, DAEMON_SETS, id.0, succeeded, calendar);
     }
 
     /// Adds a DaemonSet's pod once its creation is committed, unless a previous leader's request has already created
     /// one.
-    pub(crate) fn daemon_is_created(&mut self, now: SimTime, id: WorkloadId, node: NodeId, calendar: &mut Calendar) {
+    pub(super) fn on_daemon_pod_created(
+        &mut self,
+        now: SimTime,
+        id: WorkloadId,
+        node: NodeId,
+        calendar: &mut Calendar,
+    ) {
         let index = self.cluster.daemon_set_index(id);
         if self.cluster.daemon_sets[index].pod_on(node).is_some() {
             return;
@@ -186,14 +203,14 @@ impl World {
         let mut new = Pod::of_daemon_set(id, number, node, cause).created_at(now);
         new.revision = revision;
         self.cluster.pods.push(new);
-        self.cluster.probe.daemon_is_created(now);
-        self.scheduler_hears(now, pod, calendar);
-        self.controller_hears(now, DAEMON_SETS, id.0, calendar);
-        self.end_daemon_without_node(now, index, node, calendar);
+        self.cluster.metrics.on_daemon_pod_created(now);
+        self.notify_scheduler(now, pod, calendar);
+        self.notify_controller(now, DAEMON_SETS, id.0, calendar);
+        self.delete_orphaned_daemon_pod(now, index, node, calendar);
     }
 
     /// Applies a committed status update, and records the end of a rolling update.
-    pub(crate) fn daemon_set_is_reported(&mut self, now: SimTime, id: WorkloadId) {
+    pub(super) fn on_daemon_set_status_updated(&mut self, now: SimTime, id: WorkloadId) {
         let index = self.cluster.daemon_set_index(id);
         self.cluster.daemon_sets[index].tells();
         if let Some(since) = self.cluster.daemon_sets[index].rollout_ends() {
@@ -205,24 +222,30 @@ impl World {
     }
 
     /// Counts a DaemonSet pod that became Ready or unready.
-    pub(crate) fn daemon_readiness_changes(&mut self, now: SimTime, pod: PodId, ready: bool, calendar: &mut Calendar) {
+    pub(crate) fn on_daemon_pod_readiness_changed(
+        &mut self,
+        now: SimTime,
+        pod: PodId,
+        ready: bool,
+        calendar: &mut Calendar,
+    ) {
         let id = self.cluster.pods[pod.index()].deployment;
         let index = self.cluster.daemon_set_index(id);
         self.cluster.daemon_sets[index].readiness_changes(ready);
-        self.controller_hears(now, DAEMON_SETS, id.0, calendar);
+        self.notify_controller(now, DAEMON_SETS, id.0, calendar);
     }
 
     /// Handles the removal of a DaemonSet pod, which is replaced if its node still exists.
-    pub(crate) fn daemon_is_gone(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn on_daemon_pod_removed(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         let id = self.cluster.pods[pod.index()].deployment;
         let index = self.cluster.daemon_set_index(id);
         self.cluster.daemon_sets[index].loses(node);
-        self.controller_hears(now, DAEMON_SETS, id.0, calendar);
-        self.daemon_may_lack(now, id, node, calendar);
+        self.notify_controller(now, DAEMON_SETS, id.0, calendar);
+        self.check_daemon_set_on_node(now, id, node, calendar);
     }
 
     /// Deletes a DaemonSet's pod that is still unscheduled although its Node has been deleted.
-    pub(crate) fn end_daemon_without_node(
+    pub(super) fn delete_orphaned_daemon_pod(
         &mut self,
         now: SimTime,
         index: usize,
@@ -233,7 +256,7 @@ impl World {
         let is_pending = self.cluster.pods[pod.index()].object() == Object::Pending;
         if is_pending && self.cluster.nodes[node.index()].is_deleted() {
             let cause = self.cluster.nodes[node.index()].story;
-            self.order_deletion(now, pod, DAEMON_SETS, cause, calendar);
+            self.request_pod_deletion(now, pod, DAEMON_SETS, cause, calendar);
         }
     }
 

@@ -8,7 +8,7 @@ use super::rollout::NEW;
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::controllers::argo_rollout::Progress;
-use crate::engine::controllers::deployment::Part;
+use crate::engine::controllers::deployment::ReplicaSetSize;
 use crate::engine::controllers::replica_set::{ReplicaSet, Status};
 use crate::engine::event::Calendar;
 use crate::engine::metrics::timeline::Involved;
@@ -36,11 +36,11 @@ impl World {
         let subject = Involved::from(deployment).with_key(u64::from(before) << 32 | u64::from(replicas));
         let cause =
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DeploymentScaled, subject, message);
-        self.deployment_wants(now, deployment, replicas, cause, calendar);
+        self.set_desired_replicas(now, deployment, replicas, cause, calendar);
     }
 
     /// Applies a committed scale request of a HorizontalPodAutoscaler.
-    pub(crate) fn deployment_is_scaled(
+    pub(super) fn on_deployment_autoscaled(
         &mut self,
         now: SimTime,
         deployment: WorkloadId,
@@ -56,10 +56,10 @@ impl World {
         let subject = Involved::from(deployment).with_key(u64::from(replicas)).scaling_in(replicas < before);
         let event =
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DeploymentAutoscaled, subject, message);
-        self.deployment_wants(now, deployment, replicas, event.or(cause), calendar);
+        self.set_desired_replicas(now, deployment, replicas, event.or(cause), calendar);
     }
 
-    fn deployment_wants(
+    fn set_desired_replicas(
         &mut self,
         now: SimTime,
         deployment: WorkloadId,
@@ -71,20 +71,20 @@ impl World {
         let before = state.wanted();
         state.want(replicas);
         state.story = cause;
-        self.observe_wanted(now, deployment, cause);
+        self.observe_desired_replicas(now, deployment, cause);
         self.cluster.pod_counts.on_scale(deployment, before);
         self.cluster.outages.update(now, deployment, &self.cluster.deployments, None);
-        if self.cluster.probe.wants(now, deployment, before, &self.cluster.deployments) {
-            self.note_whole(now, cause);
+        if self.cluster.metrics.on_scaled(now, deployment, before, &self.cluster.deployments) {
+            self.record_workloads_recovered(now, cause);
         }
         let set = self.cluster.deployments[deployment.index()].set(0);
         let state = &mut self.cluster.replica_sets[set.index()];
         if state.is_stateful {
             state.want(replicas); // A StatefulSet has no ReplicaSet in between, so it is scaled directly.
             self.cluster.stateful_set_mut(deployment).want(replicas);
-            self.replica_set_hears(now, set, calendar);
+            self.notify_set_controller(now, set, calendar);
         } else {
-            self.controller_hears(now, DEPLOYMENTS, deployment.0, calendar);
+            self.notify_controller(now, DEPLOYMENTS, deployment.0, calendar);
         }
     }
 
@@ -118,11 +118,11 @@ impl World {
         if matches!(rollout.strategy, UpdateStrategy::Progressive(_)) {
             self.controllers.progress.insert(deployment, Progress::default());
         }
-        self.controller_hears(now, DEPLOYMENTS, deployment.0, calendar);
+        self.notify_controller(now, DEPLOYMENTS, deployment.0, calendar);
     }
 
     /// Adds the ReplicaSet of a new revision once its creation is committed.
-    pub(crate) fn replica_set_is_created(
+    pub(super) fn on_replica_set_created(
         &mut self,
         now: SimTime,
         deployment: WorkloadId,
@@ -135,12 +135,12 @@ impl World {
             return; // An earlier attempt has already created it.
         }
         self.cluster.replica_sets.push(ReplicaSet::new(deployment, state.revision(), size));
-        self.replica_set_hears(now, set, calendar);
-        self.controller_hears(now, DEPLOYMENTS, deployment.0, calendar);
+        self.notify_set_controller(now, set, calendar);
+        self.notify_controller(now, DEPLOYMENTS, deployment.0, calendar);
     }
 
     /// Applies a committed status update, and completes the rollout once the new ReplicaSet has all pods.
-    pub(crate) fn deployment_is_reported(&mut self, now: SimTime, deployment: WorkloadId) {
+    pub(super) fn on_deployment_status_updated(&mut self, now: SimTime, deployment: WorkloadId) {
         let state = &mut self.cluster.deployments[deployment.index()];
         state.tells();
         let (&new, old) = state.sets().split_last().expect("a Deployment has a ReplicaSet");
@@ -158,7 +158,7 @@ impl World {
 
     /// Starts the Deployment and ReplicaSet controllers for a new leader, which syncs all objects. Requests that the
     /// previous leader had not sent are lost.
-    pub(crate) fn deployments_begin(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn start_deployment_controllers(&mut self, now: SimTime, calendar: &mut Calendar) {
         if now == SimTime::ZERO {
             return self.retry_replicas_over_quota(now, calendar);
         }
@@ -166,50 +166,55 @@ impl World {
         for key in 0..self.cluster.deployments.len() as u32 {
             let set = self.cluster.deployments[key as usize].set(0);
             if !self.cluster.replica_sets[set.index()].is_stateful {
-                self.controller_hears(now, DEPLOYMENTS, key, calendar);
+                self.notify_controller(now, DEPLOYMENTS, key, calendar);
             }
         }
         for key in 0..self.cluster.replica_sets.len() as u32 {
-            self.replica_set_hears(now, ReplicaSetId(key), calendar);
+            self.notify_set_controller(now, ReplicaSetId(key), calendar);
         }
     }
 
     /// Syncs a Deployment. Returns whether requests are in flight.
-    pub(crate) fn sync_deployment(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) -> bool {
-        let mut parts: Vec<Part> = Vec::new();
+    pub(super) fn sync_deployment(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) -> bool {
+        let mut parts: Vec<ReplicaSetSize> = Vec::new();
         let mut sum = Status::default();
         for &set in self.cluster.deployments[deployment.index()].sets() {
             let state = &self.cluster.replica_sets[set.index()];
             sum.replicas += state.status().replicas;
             sum.ready += state.available();
-            parts.push(Part { set, wanted: state.wanted(), available: state.available() });
+            parts.push(ReplicaSetSize { set, wanted: state.wanted(), available: state.available() });
         }
         self.cluster.deployments[deployment.index()].look(sum);
-        let resizes = self.resizes(now, deployment, parts, calendar);
+        let resizes = self.plan_resizes(now, deployment, parts, calendar);
         let state = &mut self.cluster.deployments[deployment.index()];
         state.sends(resizes.len() as u32);
         let cause = state.story;
         for (set, size) in resizes {
             let create = ApiOp::CreateReplicaSet(deployment, size);
-            self.order(now, if set == NEW { create } else { ApiOp::ScaleReplicaSet(set, size) }, cause, calendar);
+            self.queue_request(
+                now,
+                if set == NEW { create } else { ApiOp::ScaleReplicaSet(set, size) },
+                cause,
+                calendar,
+            );
         }
-        self.cluster.deployments[deployment.index()].waits() || self.report_deployment(now, deployment, calendar)
+        self.cluster.deployments[deployment.index()].waits() || self.update_deployment_status(now, deployment, calendar)
     }
 
     /// Sends a status update if the status has changed, and returns whether it has.
-    fn report_deployment(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) -> bool {
+    fn update_deployment_status(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) -> bool {
         let state = &mut self.cluster.deployments[deployment.index()];
         let has_changed = state.must_tell();
         if has_changed {
             state.sends(1);
             let cause = state.story;
-            self.order(now, ApiOp::ReportDeployment(deployment), cause, calendar);
+            self.queue_request(now, ApiOp::ReportDeployment(deployment), cause, calendar);
         }
         has_changed
     }
 
     /// Continues a sync after a response: updates the status, then ends the sync.
-    pub(crate) fn deployment_answered(
+    pub(super) fn on_deployment_response(
         &mut self,
         now: SimTime,
         deployment: WorkloadId,
@@ -222,13 +227,13 @@ impl World {
             return;
         }
         let succeeded = state.has_succeeded();
-        if !succeeded || !self.report_deployment(now, deployment, calendar) {
-            self.sync_ends(now, DEPLOYMENTS, deployment.0, succeeded, calendar);
+        if !succeeded || !self.update_deployment_status(now, deployment, calendar) {
+            self.finish_sync(now, DEPLOYMENTS, deployment.0, succeeded, calendar);
         }
     }
 
     /// Sends a controller's request to delete a pod.
-    pub(crate) fn order_deletion(
+    pub(crate) fn request_pod_deletion(
         &mut self,
         now: SimTime,
         pod: PodId,
@@ -237,6 +242,6 @@ impl World {
         calendar: &mut Calendar,
     ) {
         self.cluster.pods[pod.index()].is_being_deleted = true;
-        self.order(now, ApiOp::DeletePod(pod, controller), cause, calendar);
+        self.queue_request(now, ApiOp::DeletePod(pod, controller), cause, calendar);
     }
 }

@@ -42,33 +42,33 @@ impl World {
         for node in nodes {
             self.cluster.drain.add(node);
             self.cluster.nodes[node.index()].story = cause;
-            self.order(now, ApiOp::CordonNode(node), cause, calendar);
+            self.queue_request(now, ApiOp::CordonNode(node), cause, calendar);
         }
-        self.drain_next(now, calendar);
+        self.drain_next_node(now, calendar);
     }
 
     /// Cordons a node that is to be terminated, which also takes it out of load balancers.
     pub(crate) fn cordon_for_removal(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         self.cluster.nodes[node.index()].mark_for_removal();
-        self.order(now, ApiOp::CordonNode(node), cause, calendar);
+        self.queue_request(now, ApiOp::CordonNode(node), cause, calendar);
     }
 
     /// Applies a committed cordon.
-    pub(crate) fn node_is_cordoned(&mut self, node: NodeId) {
+    pub(super) fn on_node_cordoned(&mut self, node: NodeId) {
         self.cluster.nodes[node.index()].is_made_unschedulable();
         self.cluster.placement.set_open(node, false);
     }
 
-    fn drain_next(&mut self, now: SimTime, calendar: &mut Calendar) {
+    fn drain_next_node(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some(node) = self.cluster.drain.begin_next() else { return };
         for pod in self.cluster.nodes[node.index()].pods().to_vec() {
-            self.evict(now, pod, calendar);
+            self.request_eviction(now, pod, calendar);
         }
-        self.node_may_be_empty(now, node, calendar);
+        self.continue_drains(now, node, calendar);
     }
 
     /// Requests the eviction of a pod, if it is still active and its node is still being drained.
-    pub(crate) fn evict(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn request_eviction(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let Some(node) = state.node else { return };
         let is_drained = self.cluster.drain.current() == Some(node)
@@ -79,24 +79,24 @@ impl World {
             || self.cluster.patch.evicts(node);
         if state.is_active() && !state.is_daemon() && is_drained {
             let cause = self.cluster.nodes[node.index()].story;
-            self.order(now, ApiOp::EvictPod(pod), cause, calendar);
+            self.queue_request(now, ApiOp::EvictPod(pod), cause, calendar);
         }
     }
 
     /// Applies a committed eviction, unless a concurrent one has used up the disruption budget.
-    pub(crate) fn pod_is_evicted(&mut self, now: SimTime, pod: PodId, cause: Cause, calendar: &mut Calendar) {
+    pub(super) fn on_pod_evicted(&mut self, now: SimTime, pod: PodId, cause: Cause, calendar: &mut Calendar) {
         if !self.budget_view().refuses(ApiOp::EvictPod(pod)) {
             if self.cluster.pods[pod.index()].is_active() {
                 self.cluster.pod_counts.on_drain_eviction();
             }
-            self.pod_is_deleted(now, pod, cause, calendar);
+            self.mark_pod_deleted(now, pod, cause, calendar);
         }
     }
 
     /// Handles the response to an eviction, and schedules a retry if the pod is still active.
-    pub(crate) fn eviction_answered(&mut self, now: SimTime, pod: PodId, outcome: Outcome, calendar: &mut Calendar) {
+    pub(super) fn on_eviction_response(&mut self, now: SimTime, pod: PodId, outcome: Outcome, calendar: &mut Calendar) {
         if outcome == Outcome::Withheld {
-            self.cluster.probe.eviction_is_refused();
+            self.cluster.metrics.on_eviction_refused();
             self.controller_events().record_refused_eviction(now, pod);
         }
         let scaler_retry = self.model.parameters.cluster_autoscaler.eviction_retry;
@@ -113,22 +113,22 @@ impl World {
     }
 
     /// Continues every kind of drain after a pod has left a node.
-    pub(crate) fn node_may_be_empty(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        self.unneeded_node_loses_pod(now, node, calendar);
-        self.updated_node_may_be_empty(now, node, calendar);
-        self.karpenter_node_may_be_empty(now, node, calendar);
-        self.retired_node_may_be_empty(now, node, calendar);
+    pub(crate) fn continue_drains(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        self.terminate_unneeded_node_if_drained(now, node, calendar);
+        self.terminate_old_node_if_drained(now, node, calendar);
+        self.terminate_karpenter_node_if_drained(now, node, calendar);
+        self.terminate_retiring_node_if_drained(now, node, calendar);
         let pods = self.cluster.nodes[node.index()].pods().iter();
         let is_empty = { pods }.all(|pod| self.cluster.pods[pod.index()].is_daemon());
         if !is_empty || !self.cluster.drain.is_empty_now(node) {
             return;
         }
-        self.cluster.probe.node_is_drained();
+        self.cluster.metrics.on_node_drained();
         let zone = self.cluster.zone_of(node);
         let name = self.model.zone_name(zone);
         let cause = self.cluster.nodes[node.index()].story;
         let message = || format!("node in {name} is drained");
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::NodeEmptied, zone, message);
-        self.drain_next(now, calendar);
+        self.drain_next_node(now, calendar);
     }
 }

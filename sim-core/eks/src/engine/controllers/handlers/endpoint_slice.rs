@@ -20,28 +20,28 @@ const ENDPOINT_SLICES: Controller = Controller::EndpointSlice;
 const ENDPOINT: Purpose = Purpose::new("pod/endpoint");
 
 /// The maximum number of kube-proxies per zone whose API connection is checked. A partition affects all of them alike.
-const ASKED: u32 = 50;
+const MAX_CHECKED_PROXIES: u32 = 50;
 
 impl World {
     /// Notifies the EndpointSlice controller that a pod's readiness has changed.
-    pub(crate) fn service_changes(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn on_endpoint_changed(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let deployment = self.cluster.pods[pod.index()].deployment;
         self.cluster.services[deployment.index()].changes(pod);
-        self.controller_hears(now, ENDPOINT_SLICES, deployment.0, calendar);
+        self.notify_controller(now, ENDPOINT_SLICES, deployment.0, calendar);
     }
 
     /// Starts the controller for a new leader, which takes over the changes that are not written yet.
-    pub(crate) fn endpoint_slices_begin(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn start_endpoint_slice_controller(&mut self, now: SimTime, calendar: &mut Calendar) {
         for index in 0..self.cluster.services.len() {
             self.cluster.services[index].give_up();
             if self.cluster.services[index].is_behind() {
-                self.controller_hears(now, ENDPOINT_SLICES, index as u32, calendar);
+                self.notify_controller(now, ENDPOINT_SLICES, index as u32, calendar);
             }
         }
     }
 
     /// Writes the outdated slices of a Service. Returns whether requests are in flight.
-    pub(crate) fn sync_service(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) -> bool {
+    pub(super) fn sync_service(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) -> bool {
         let size = self.model.parameters.controllers.endpoint_slice_size as u32;
         let slices = self.cluster.deployments[deployment.index()].wanted().div_ceil(size).max(1);
         let pods = &self.cluster.pods;
@@ -49,13 +49,13 @@ impl World {
         let writes = service.look(|pod| pods[pod.index()].number() % slices);
         let cause = self.cluster.deployments[deployment.index()].story;
         for &slice in &writes {
-            self.order(now, ApiOp::UpdateEndpointSlice(deployment, slice), cause, calendar);
+            self.queue_request(now, ApiOp::UpdateEndpointSlice(deployment, slice), cause, calendar);
         }
         !writes.is_empty()
     }
 
     /// Applies a committed slice, and schedules the rule update of the kube-proxies for each changed pod.
-    pub(crate) fn endpoint_slice_is_written(
+    pub(super) fn on_endpoint_slice_updated(
         &mut self,
         now: SimTime,
         deployment: WorkloadId,
@@ -63,8 +63,8 @@ impl World {
         calendar: &mut Calendar,
     ) {
         for pod in self.cluster.services[deployment.index()].is_written(slice) {
-            let is_excluded =
-                self.is_left_out(pod) || self.controllers.is_of_inactive_revision(&self.cluster.pods[pod.index()]);
+            let is_excluded = self.is_excluded_by_zonal_shift(pod)
+                || self.controllers.is_of_inactive_revision(&self.cluster.pods[pod.index()]);
             let shared_key = self.controllers.service_switch_key(deployment);
             let state = &mut self.cluster.pods[pod.index()];
             state.is_left_out = is_excluded;
@@ -74,12 +74,12 @@ impl World {
             let mut draw = self.key.draw(ENDPOINT, entity, ordinal);
             let propagation = self.model.parameters.pod.endpoint_propagation.duration(&mut draw);
             calendar.schedule(now + propagation, Event::Pod(pod, generation, step));
-            self.traffic_follows_endpoint(now, pod);
+            self.sync_endpoint_to_traffic(now, pod);
         }
     }
 
     /// Handles the response to a slice update.
-    pub(crate) fn endpoint_slice_answered(
+    pub(super) fn on_endpoint_slice_response(
         &mut self,
         now: SimTime,
         deployment: WorkloadId,
@@ -89,29 +89,29 @@ impl World {
         let service = &mut self.cluster.services[deployment.index()];
         if service.ended(succeeded) {
             let succeeded = service.has_succeeded();
-            self.sync_ends(now, ENDPOINT_SLICES, deployment.0, succeeded, calendar);
+            self.finish_sync(now, ENDPOINT_SLICES, deployment.0, succeeded, calendar);
         }
     }
 
     /// Updates the kube-proxy rules for a pod, except in zones where no kube-proxy receives updates.
-    pub(crate) fn rules_change(&mut self, now: SimTime, pod: PodId) {
-        let stale = self.deaf_zones();
+    pub(crate) fn update_kube_proxy_rules(&mut self, now: SimTime, pod: PodId) {
+        let stale = self.zones_with_stale_rules();
         if !stale.is_empty() {
-            self.cluster.unheard.push((stale, pod));
+            self.cluster.stale_endpoints.push((stale, pod));
         }
         if stale != ZoneSet::ALL {
-            self.change_pod(now, pod, |pod| pod.is_propagated(stale));
+            self.update_pod(now, pod, |pod| pod.is_propagated(stale));
             self.cluster.pods.free_if_over(pod);
         }
     }
 
     /// Applies the rule updates that a zone has missed, once one of its kube-proxies receives updates again.
-    pub(crate) fn rules_follow(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        if self.cluster.unheard.is_empty() || !self.kubelet_hears(node) {
+    pub(crate) fn resync_kube_proxy_rules(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        if self.cluster.stale_endpoints.is_empty() || !self.is_kubelet_watching(node) {
             return;
         }
         let (zone, mut due) = (self.cluster.zone_of(node), now);
-        for (_, pod) in self.cluster.unheard.extract_if(.., |(stale, _)| stale.contains(zone)) {
+        for (_, pod) in self.cluster.stale_endpoints.extract_if(.., |(stale, _)| stale.contains(zone)) {
             due += self.model.parameters.kubelet.pod_pace;
             calendar.schedule(due, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Withdrawn));
         }
@@ -119,14 +119,14 @@ impl World {
 
     /// Returns whether a node's kube-proxy receives updates. It shares the fate of the kubelet's watch, but outlives
     /// the kubelet itself.
-    pub(crate) fn kube_proxy_hears(&self, node: NodeId) -> bool {
-        if self.kubelet_runs(node) {
-            return self.kubelet_hears(node);
+    pub(crate) fn is_kube_proxy_connected(&self, node: NodeId) -> bool {
+        if self.is_kubelet_running(node) {
+            return self.is_kubelet_watching(node);
         }
         let zone = self.cluster.zone_of(node);
         let serves_watches = |id: ApiServerId| {
             let server = &self.api.servers[id.index()];
-            server.is_up() && !self.api.deaf_servers.contains(&id) && self.zones.reaches(zone, server.zone)
+            server.is_up() && !self.api.stale_servers.contains(&id) && self.zones.reaches(zone, server.zone)
         };
         self.cluster.nodes[node.index()].has_network()
             && !self.is_isolated(node)
@@ -134,21 +134,25 @@ impl World {
     }
 
     /// Returns the zones whose kube-proxies receive no updates. Without a zone partition, that is all zones or none.
-    fn deaf_zones(&self) -> ZoneSet {
+    fn zones_with_stale_rules(&self) -> ZoneSet {
         let mut nodes = (0..self.cluster.node_count()).map(NodeId);
         if self.cluster.cut_off.is_empty() {
-            return if nodes.any(|node| self.kube_proxy_hears(node)) { ZoneSet::default() } else { ZoneSet::ALL };
+            return if nodes.any(|node| self.is_kube_proxy_connected(node)) {
+                ZoneSet::default()
+            } else {
+                ZoneSet::ALL
+            };
         }
         let (mut stale, mut connected) = (ZoneSet::default(), ZoneSet::default());
         let mut checked = vec![0; self.model.cluster.zones.len()];
         for node in nodes {
             let zone = self.cluster.zone_of(node);
-            let runs = self.kubelet_runs(node) || self.cluster.nodes[node.index()].has_network();
-            if connected.contains(zone) || checked[zone.index()] == ASKED || !runs {
+            let runs = self.is_kubelet_running(node) || self.cluster.nodes[node.index()].has_network();
+            if connected.contains(zone) || checked[zone.index()] == MAX_CHECKED_PROXIES || !runs {
                 continue;
             }
             checked[zone.index()] += 1;
-            let set = if self.kube_proxy_hears(node) { &mut connected } else { &mut stale };
+            let set = if self.is_kube_proxy_connected(node) { &mut connected } else { &mut stale };
             *set = set.with(zone);
         }
         if connected.is_empty() { ZoneSet::ALL } else { stale.without(connected) }
@@ -156,16 +160,16 @@ impl World {
 
     /// Recomputes which zones are cut off after connectivity between zones has changed. A zone is cut off if users
     /// cannot reach it, or if it reaches fewer than half of the zones that they can.
-    pub(crate) fn zones_part_or_meet(&mut self, now: SimTime) {
+    pub(crate) fn on_zone_connectivity_changed(&mut self, now: SimTime) {
         let zones: Vec<ZoneId> = (0..self.model.cluster.zones.len() as u8).map(ZoneId).collect();
         let is_open = |zone: &ZoneId| self.zones.passes((Place::Internet(0), *zone));
         let open: Vec<ZoneId> = zones.iter().copied().filter(is_open).collect();
         let reached = |zone: &ZoneId| open.iter().filter(|other| self.zones.reaches(*zone, **other)).count();
         let is_cut_off = |zone: &&ZoneId| !is_open(zone) || 2 * reached(zone) < open.len();
         self.cluster.cut_off = zones.iter().filter(is_cut_off).fold(ZoneSet::default(), |set, zone| set.with(*zone));
-        self.cluster.probe.ways_change(now, |from, to| self.zones.reaches(from, to));
+        self.cluster.metrics.set_zone_reachability(now, |from, to| self.zones.reaches(from, to));
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
-            self.change_pod(now, pod, |_| {});
+            self.update_pod(now, pod, |_| {});
         }
     }
 }

@@ -21,12 +21,12 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimTime};
 
 const JOBS: Controller = Controller::Job;
-const RUNS: Purpose = Purpose::new("job/run-time");
-const FAILS: Purpose = Purpose::new("job/fails");
+const RUN_TIME: Purpose = Purpose::new("job/run-time");
+const FAILURE: Purpose = Purpose::new("job/fails");
 
 impl World {
     /// Schedules the creation of every Job.
-    pub(crate) fn jobs_wait(&mut self, calendar: &mut Calendar) {
+    pub(crate) fn schedule_job_creations(&mut self, calendar: &mut Calendar) {
         for job in &self.cluster.jobs {
             if let Some(planned) = self.model.job_spec(job.deployment) {
                 calendar.schedule(planned.created, Event::Job(job.deployment));
@@ -35,7 +35,7 @@ impl World {
     }
 
     /// Creates a Job and notifies its controller.
-    pub(crate) fn job_is_created(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
+    pub(super) fn create_job(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         let name = self.model.workload_name(id.index());
         let message = || format!("Job {name} is created");
         let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::JobCreated, id, message);
@@ -43,14 +43,14 @@ impl World {
             (job.story, job.created) = (cause, now);
             job.begins();
         }
-        self.controller_hears(now, JOBS, id.0, calendar);
+        self.notify_controller(now, JOBS, id.0, calendar);
     }
 
     /// Starts the Job and CronJob controllers for a new leader, which syncs all of them.
-    pub(crate) fn jobs_begin(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn start_job_controller(&mut self, now: SimTime, calendar: &mut Calendar) {
         if now != SimTime::ZERO {
             for index in 0..self.cluster.jobs.len() {
-                self.controller_hears(now, JOBS, self.cluster.jobs[index].deployment.0, calendar);
+                self.notify_controller(now, JOBS, self.cluster.jobs[index].deployment.0, calendar);
             }
         }
         for cron_job in 0..self.controllers.cron_jobs.all.len() {
@@ -59,7 +59,7 @@ impl World {
     }
 
     /// Syncs a Job. Returns whether requests are in flight.
-    pub(crate) fn sync_job(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
+    pub(super) fn sync_job(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let parameters = &self.model.parameters.jobs;
         let backoff = Backoff { base: parameters.backoff_base, max: parameters.backoff_max };
         let Some(job) = self.cluster.job_mut(id) else { return false };
@@ -69,16 +69,18 @@ impl World {
             Action::Delete(pods) => {
                 for pod in pods {
                     if !self.cluster.pods[pod.index()].is_being_deleted {
-                        self.order_deletion(now, pod, JOBS, cause, calendar);
+                        self.request_pod_deletion(now, pod, JOBS, cause, calendar);
                     }
                 }
-                self.report_job(now, id, calendar)
+                self.update_job_status(now, id, calendar)
             }
             Action::Wait(until) => {
-                self.sync_again_at(now, JOBS, id.0, until, calendar);
-                self.report_job(now, id, calendar)
+                self.enqueue_at(now, JOBS, id.0, until, calendar);
+                self.update_job_status(now, id, calendar)
             }
-            Action::Nothing => self.report_job(now, id, calendar) || self.delete_job_in_time(now, id, calendar),
+            Action::Nothing => {
+                self.update_job_status(now, id, calendar) || self.delete_job_after_ttl(now, id, calendar)
+            }
         }
     }
 
@@ -87,101 +89,101 @@ impl World {
         let Some(job) = self.cluster.job_mut(id) else { return false };
         let (batch, cause) = (job.next_batch(), job.story);
         for _ in 0..batch {
-            self.order(now, ApiOp::CreateJobPod(id), cause, calendar);
+            self.queue_request(now, ApiOp::CreateJobPod(id), cause, calendar);
         }
         batch > 0
     }
 
     /// Sends a status update if the status has changed, and returns whether it has.
-    fn report_job(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
+    fn update_job_status(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let Some(job) = self.cluster.job_mut(id) else { return false };
         let (has_changed, cause) = (job.must_tell(), job.story);
         if has_changed {
-            self.order(now, ApiOp::ReportJob(id), cause, calendar);
+            self.queue_request(now, ApiOp::ReportJob(id), cause, calendar);
         }
         has_changed
     }
 
     /// Deletes a finished Job whose `ttlSecondsAfterFinished` has expired. Returns whether it sent the request.
-    fn delete_job_in_time(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
+    fn delete_job_after_ttl(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let Some(ttl) = self.model.job_spec(id).and_then(|planned| planned.ttl) else { return false };
         let Some(job) = self.cluster.job_mut(id) else { return false };
         let (Phase::Complete(since) | Phase::Failed(since)) = job.phase() else { return false };
         if now < since + ttl {
-            self.sync_again_at(now, JOBS, id.0, since + ttl, calendar);
+            self.enqueue_at(now, JOBS, id.0, since + ttl, calendar);
             return false;
         }
         job.sends(1);
         let cause = job.story;
-        self.order(now, ApiOp::DeleteJob(id), cause, calendar);
+        self.queue_request(now, ApiOp::DeleteJob(id), cause, calendar);
         true
     }
 
     /// Continues a sync after a response: creates the next batch, then updates the status, then ends the sync.
-    pub(crate) fn job_answered(&mut self, now: SimTime, id: WorkloadId, succeeded: bool, calendar: &mut Calendar) {
+    pub(super) fn on_job_response(&mut self, now: SimTime, id: WorkloadId, succeeded: bool, calendar: &mut Calendar) {
         let Some(job) = self.cluster.job_mut(id) else { return };
         if !job.answered(succeeded) || self.create_job_pods(now, id, calendar) {
             return;
         }
         let succeeded = self.cluster.job_mut(id).is_some_and(|job| job.has_succeeded());
-        if !succeeded || !self.report_job(now, id, calendar) {
-            self.sync_ends(now, JOBS, id.0, succeeded, calendar);
+        if !succeeded || !self.update_job_status(now, id, calendar) {
+            self.finish_sync(now, JOBS, id.0, succeeded, calendar);
         }
     }
 
     /// Adds a Job's pod once its creation is committed, unless the Job already has enough.
-    pub(crate) fn job_pod_is_created(&mut self, now: SimTime, id: WorkloadId, cause: Cause, calendar: &mut Calendar) {
+    pub(super) fn on_job_pod_created(&mut self, now: SimTime, id: WorkloadId, cause: Cause, calendar: &mut Calendar) {
         let pod = PodId(self.cluster.pods.len() as u32);
         let Some(job) = self.cluster.job_mut(id).filter(|job| job.lacks()) else { return };
         job.gains(pod);
         let number = self.cluster.deployments[id.index()].gains_a_pod();
         self.cluster.pods.push(Pod::of_job(id, number, cause).created_at(now));
-        self.gate_may_be_set(now, pod, calendar);
-        self.cluster.probe.pod_is_created(now);
-        self.scheduler_hears(now, pod, calendar);
+        self.admit_new_pod(now, pod, calendar);
+        self.cluster.metrics.on_pod_created(now);
+        self.notify_scheduler(now, pod, calendar);
     }
 
     /// Applies a committed status update, which triggers another sync.
-    pub(crate) fn job_is_reported(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
+    pub(super) fn on_job_status_updated(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         if let Some(job) = self.cluster.job_mut(id) {
             job.tells();
         }
-        self.controller_hears(now, JOBS, id.0, calendar);
+        self.notify_controller(now, JOBS, id.0, calendar);
     }
 
     /// Applies the deletion of a Job, and deletes its pods.
-    pub(crate) fn job_is_deleted(&mut self, now: SimTime, id: WorkloadId, cause: Cause, calendar: &mut Calendar) {
+    pub(super) fn on_job_deleted(&mut self, now: SimTime, id: WorkloadId, cause: Cause, calendar: &mut Calendar) {
         let pods = self.cluster.job_mut(id).map(|job| job.is_deleted()).unwrap_or_default();
         for pod in pods {
             match self.cluster.pods[pod.index()].object() {
-                Object::Pending | Object::Bound => self.order_deletion(now, pod, JOBS, cause, calendar),
-                _ => self.order(now, ApiOp::ForceDeletePod(pod), cause, calendar),
+                Object::Pending | Object::Bound => self.request_pod_deletion(now, pod, JOBS, cause, calendar),
+                _ => self.queue_request(now, ApiOp::ForceDeletePod(pod), cause, calendar),
             }
         }
     }
 
     /// Schedules the exit of a Job pod's containers, which have just started to run.
-    pub(crate) fn job_work_begins(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn on_job_pod_running(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let Some(planned) = self.model.job_spec(state.deployment) else { return };
-        let mut draw = self.key.draw(RUNS, state.entity(), u64::from(state.life()));
+        let mut draw = self.key.draw(RUN_TIME, state.entity(), u64::from(state.life()));
         let done = now + planned.run_time.duration(&mut draw);
         calendar.schedule(done, Event::Pod(pod, state.life(), PodStep::Stopped));
     }
 
     /// Counts a Job's pod that the API reports as finished, and draws whether it succeeded.
-    pub(crate) fn job_pod_has_ended(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn on_job_pod_finished(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let (id, entity, was_evicted) = (state.deployment, state.entity(), state.has_failed);
         let failures = self.model.job_spec(id).map_or(0.0, |planned| planned.failures);
-        let succeeded = !was_evicted && self.key.draw(FAILS, entity, 0).uniform() >= failures;
-        self.job_counts(now, pod, succeeded, calendar);
+        let succeeded = !was_evicted && self.key.draw(FAILURE, entity, 0).uniform() >= failures;
+        self.count_job_pod(now, pod, succeeded, calendar);
     }
 
     /// Counts a Job's pod that is deleted before it has finished as a failure.
-    pub(crate) fn job_pod_is_lost(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn on_job_pod_lost(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         if self.cluster.pods[pod.index()].owner() == Owner::Job {
-            self.job_counts(now, pod, false, calendar);
+            self.count_job_pod(now, pod, false, calendar);
             if self.cluster.pods[pod.index()].object() == Object::Gone {
                 let id = self.cluster.pods[pod.index()].deployment;
                 self.cluster.job_mut(id).into_iter().for_each(|job| job.forgets(pod));
@@ -189,7 +191,7 @@ impl World {
         }
     }
 
-    fn job_counts(&mut self, now: SimTime, pod: PodId, succeeded: bool, calendar: &mut Calendar) {
+    fn count_job_pod(&mut self, now: SimTime, pod: PodId, succeeded: bool, calendar: &mut Calendar) {
         let id = self.cluster.pods[pod.index()].deployment;
         let pod_cause = self.cluster.pods[pod.index()].story;
         let Some(job) = self.cluster.job_mut(id) else { return };
@@ -204,14 +206,14 @@ impl World {
                 self.sync_cron_job(now, cron_job, calendar);
             }
         }
-        self.order(now, ApiOp::UntrackPod(pod), pod_cause, calendar);
-        self.job_hears_later(now, id, calendar);
+        self.queue_request(now, ApiOp::UntrackPod(pod), pod_cause, calendar);
+        self.notify_job_controller_batched(now, id, calendar);
     }
 
     /// Notifies the Job controller after its batch period, so that one sync handles several pod changes.
-    fn job_hears_later(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
+    fn notify_job_controller_batched(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(JOBS.component()) else { return };
-        if self.cluster.work[JOBS.index()].announce(id.0) {
+        if self.cluster.work_queues[JOBS.index()].announce(id.0) {
             let observed_at = now + self.watch_delay(crate::engine::cluster::Watcher::Key(JOBS, id.0));
             calendar
                 .schedule(observed_at + self.model.parameters.jobs.batch_period, Event::Work(JOBS, id.0, generation));

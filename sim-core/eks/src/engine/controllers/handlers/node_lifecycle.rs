@@ -15,8 +15,8 @@ use crate::cause::Cause;
 use crate::engine::clients::connections::ConnectionState;
 use crate::engine::cluster::node::{Instance, Node, Ready};
 use crate::engine::cluster::pod::Containers;
-use crate::engine::cluster::{Clock, Watcher};
-use crate::engine::controllers::node_lifecycle::{Look, ZoneState};
+use crate::engine::cluster::{LeaderTimer, Watcher};
+use crate::engine::controllers::node_lifecycle::{MonitorPass, ZoneState};
 use crate::engine::controllers::taint_eviction::{NOT_READY, UNREACHABLE};
 use crate::engine::event::steps::{NodeLifecycleClock, PodStep};
 use crate::engine::event::{Calendar, Event};
@@ -34,34 +34,36 @@ const REACHABLE: u32 = 1;
 
 impl World {
     /// Starts the controller for a new leader: grace periods and tolerations restart, and the taint queues are empty.
-    pub(crate) fn node_lifecycle_begins(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
+    pub(super) fn start_node_lifecycle_controller(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         let periods = &self.model.parameters.node_lifecycle;
         let (monitor_period, poll) = (periods.monitor_period, periods.eviction_poll);
-        let first = Clock::NodeMonitor.first_tick(&self.model, self.key, now, monitor_period, generation);
-        self.cluster.lifecycle.begins(first, Clock::TaintPoll.first_tick(&self.model, self.key, now, poll, generation));
-        self.cluster.taint_alarm = None;
+        let first = LeaderTimer::NodeMonitor.first_tick(&self.model, self.key, now, monitor_period, generation);
+        self.cluster
+            .lifecycle
+            .begins(first, LeaderTimer::TaintPoll.first_tick(&self.model, self.key, now, poll, generation));
+        self.cluster.next_taint_poll = None;
         calendar.schedule(first, Event::NodeLifecycle(generation, NodeLifecycleClock::Monitor));
-        self.taint_eviction_begins(now, calendar);
+        self.start_taint_eviction_controller(now, calendar);
     }
 
     /// Handles a timer of the controller.
     #[cold]
-    pub(crate) fn node_lifecycle(
+    pub(crate) fn handle_node_lifecycle_event(
         &mut self,
         now: SimTime,
         generation: u32,
         clock: NodeLifecycleClock,
         calendar: &mut Calendar,
     ) {
-        if !self.acts(CONTROLLERS, generation) {
+        if !self.is_current_leader(CONTROLLERS, generation) {
             return;
         }
         match clock {
             NodeLifecycleClock::Monitor => {
-                self.look_at_nodes(now, calendar);
+                self.monitor_node_health(now, calendar);
             }
-            NodeLifecycleClock::Evict if self.cluster.taint_alarm == Some(now) => {
-                self.cluster.taint_alarm = None;
+            NodeLifecycleClock::Evict if self.cluster.next_taint_poll == Some(now) => {
+                self.cluster.next_taint_poll = None;
                 self.taint_nodes(now, calendar);
             }
             NodeLifecycleClock::Evict => {}
@@ -70,54 +72,54 @@ impl World {
 
     /// Applies a committed heartbeat.
     #[inline]
-    pub(crate) fn heartbeat(&mut self, now: SimTime, node: NodeId) {
+    pub(super) fn on_heartbeat_committed(&mut self, now: SimTime, node: NodeId) {
         let seen = now + self.watch_delay(Watcher::Heartbeat(node));
         self.cluster.lifecycle.heartbeat(node, now, seen);
     }
 
-    fn look_at_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let pass = &mut self.cluster.look;
+    fn monitor_node_health(&mut self, now: SimTime, calendar: &mut Calendar) {
+        let pass = &mut self.cluster.monitor_pass;
         pass.clear();
         self.cluster.lifecycle.look(now, pass);
-        let keys = &mut self.cluster.work[LIFECYCLE.index()];
+        let keys = &mut self.cluster.work_queues[LIFECYCLE.index()];
         pass.expired.iter().for_each(|node| keys.add(node.0 << 1));
         pass.reachable.iter().for_each(|node| keys.add(node.0 << 1 | REACHABLE));
         self.cluster.lifecycle.take_unfinished().into_iter().for_each(|key| keys.add(key));
-        self.work(now, LIFECYCLE, calendar);
-        self.await_taints(now, calendar);
-        self.look_may_end(now, calendar);
+        self.run_workers(now, LIFECYCLE, calendar);
+        self.schedule_taint_poll(now, calendar);
+        self.try_finish_monitor_pass(now, calendar);
     }
 
     /// Updates the zone states once the workers are idle, and ends the pass once the resulting work is done too.
-    fn look_may_end(&mut self, now: SimTime, calendar: &mut Calendar) {
+    fn try_finish_monitor_pass(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(CONTROLLERS) else { return };
-        if !self.cluster.work[LIFECYCLE.index()].is_idle() {
+        if !self.cluster.work_queues[LIFECYCLE.index()].is_idle() {
             return;
         }
-        self.judge_zones(now, calendar);
-        if self.cluster.work[LIFECYCLE.index()].is_idle()
+        self.update_zone_states(now, calendar);
+        if self.cluster.work_queues[LIFECYCLE.index()].is_idle()
             && let Some(next) = self.cluster.lifecycle.look_ends(now)
         {
             calendar.schedule(next, Event::NodeLifecycle(generation, NodeLifecycleClock::Monitor));
         }
     }
 
-    fn judge_zones(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let mut pass = std::mem::take(&mut self.cluster.look);
+    fn update_zone_states(&mut self, now: SimTime, calendar: &mut Calendar) {
+        let mut pass = std::mem::take(&mut self.cluster.monitor_pass);
         let found = pass.reachable.len();
         self.cluster.lifecycle.judge_zones(now, &mut pass);
-        self.note_zones(now, &pass);
+        self.record_zone_state_changes(now, &pass);
         pass.zones.clear();
         pass.all_dark = None;
-        let keys = &mut self.cluster.work[LIFECYCLE.index()];
+        let keys = &mut self.cluster.work_queues[LIFECYCLE.index()];
         pass.reachable[found..].iter().for_each(|node| keys.add(node.0 << 1 | REACHABLE));
-        self.cluster.look = pass;
-        self.work(now, LIFECYCLE, calendar);
-        self.await_taints(now, calendar);
+        self.cluster.monitor_pass = pass;
+        self.run_workers(now, LIFECYCLE, calendar);
+        self.schedule_taint_poll(now, calendar);
     }
 
     /// Updates a node that a monitor pass has found. Returns whether requests are in flight.
-    pub(crate) fn sync_node(&mut self, now: SimTime, key: u32, calendar: &mut Calendar) -> bool {
+    pub(super) fn sync_node(&mut self, now: SimTime, key: u32, calendar: &mut Calendar) -> bool {
         let node = NodeId(key >> 1);
         if key & REACHABLE == 0 && !self.cluster.lifecycle.is_given_up(node, now) {
             return false;
@@ -129,16 +131,22 @@ impl World {
         };
         let (op, cause) = match (key & REACHABLE, state.ready()) {
             (REACHABLE, _) if has_taints => (ApiOp::RemoveTaints(node), state.story),
-            (0, Some(Ready::True | Ready::False)) => (ApiOp::MarkNotReady(node), self.trouble_of(node)),
-            (0, Some(Ready::Unknown)) => return self.mark_pods(now, node, calendar),
+            (0, Some(Ready::True | Ready::False)) => (ApiOp::MarkNotReady(node), self.missing_heartbeat_cause(node)),
+            (0, Some(Ready::Unknown)) => return self.mark_pods_not_ready(now, node, calendar),
             _ => return false,
         };
-        self.order(now, op, cause, calendar);
+        self.queue_request(now, op, cause, calendar);
         true
     }
 
     /// Continues the update of a node after a response: marks its next pod unready, or ends the sync.
-    pub(crate) fn node_answered(&mut self, now: SimTime, op: ApiOp, succeeded: bool, calendar: &mut Calendar) {
+    pub(super) fn on_node_update_response(
+        &mut self,
+        now: SimTime,
+        op: ApiOp,
+        succeeded: bool,
+        calendar: &mut Calendar,
+    ) {
         let (node, kind) = match op {
             ApiOp::MarkNotReady(node) | ApiOp::MarkPodNotReady(_, node) => (node, 0),
             ApiOp::RemoveTaints(node) => (node, REACHABLE),
@@ -148,55 +156,57 @@ impl World {
         let continues = succeeded
             && match op {
                 ApiOp::MarkNotReady(_) => {
-                    self.node_may_be_queued(now, node, calendar);
-                    self.mark_pods(now, node, calendar)
+                    self.queue_taint_if_immediate(now, node, calendar);
+                    self.mark_pods_not_ready(now, node, calendar)
                 }
-                ApiOp::MarkPodNotReady(..) => self.mark_next_pod(now, node, calendar),
+                ApiOp::MarkPodNotReady(..) => self.mark_next_pod_not_ready(now, node, calendar),
                 _ => false,
             };
         if continues {
             return;
         }
         if !succeeded {
-            self.cluster.marking.retain(|(marked, _)| *marked != node);
+            self.cluster.pods_to_mark_unready.retain(|(marked, _)| *marked != node);
             self.cluster.lifecycle.is_unfinished(key);
         }
-        self.sync_ends(now, LIFECYCLE, key, true, calendar);
-        self.look_may_end(now, calendar);
+        self.finish_sync(now, LIFECYCLE, key, true, calendar);
+        self.try_finish_monitor_pass(now, calendar);
     }
 
     /// Queues a node that was just marked Unknown for its taint, if the controller's version does not wait for the next
     /// pass.
-    fn node_may_be_queued(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    fn queue_taint_if_immediate(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let Some((server, _)) = self.leader(CONTROLLERS) else { return };
         let is_immediate = self.model.parameters.node_lifecycle.taints_at_once;
         if is_immediate.holds(self.api.fleet.at(server).kind.minor, 34) {
             self.cluster.lifecycle.queue(node);
-            self.await_taints(now, calendar);
+            self.schedule_taint_poll(now, calendar);
         }
     }
 
     /// Starts marking a node's Ready pods as unready (`MarkPodsNotReady`). Returns whether there are any.
-    fn mark_pods(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) -> bool {
+    fn mark_pods_not_ready(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) -> bool {
         let pods = self.cluster.nodes[node.index()].pods().iter().rev();
         let ready = pods.copied().filter(|pod| self.cluster.pods[pod.index()].is_ready()).collect();
-        self.cluster.marking.push((node, ready));
-        self.mark_next_pod(now, node, calendar)
+        self.cluster.pods_to_mark_unready.push((node, ready));
+        self.mark_next_pod_not_ready(now, node, calendar)
     }
 
-    fn mark_next_pod(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) -> bool {
-        let Some(at) = self.cluster.marking.iter().position(|(marked, _)| *marked == node) else { return false };
-        let Some(pod) = self.cluster.marking[at].1.pop() else {
-            self.cluster.marking.swap_remove(at);
+    fn mark_next_pod_not_ready(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) -> bool {
+        let Some(at) = self.cluster.pods_to_mark_unready.iter().position(|(marked, _)| *marked == node) else {
+            return false;
+        };
+        let Some(pod) = self.cluster.pods_to_mark_unready[at].1.pop() else {
+            self.cluster.pods_to_mark_unready.swap_remove(at);
             return false;
         };
         let cause = self.cluster.nodes[node.index()].story;
-        self.order(now, ApiOp::MarkPodNotReady(pod, node), cause, calendar);
+        self.queue_request(now, ApiOp::MarkPodNotReady(pod, node), cause, calendar);
         true
     }
 
     /// Returns the cause of a node's missing heartbeats: the node's own failure, or that of its kubelet's connection.
-    fn trouble_of(&self, node: NodeId) -> Cause {
+    fn missing_heartbeat_cause(&self, node: NodeId) -> Cause {
         let state = &self.cluster.nodes[node.index()];
         let kubelet = self.clients.kubelets.get(node.index()).filter(|_| state.lives());
         let Some(connection) = kubelet.map(|kubelet| self.connections.at(kubelet.connection)) else {
@@ -204,19 +214,19 @@ impl World {
         };
         let path_cause = match connection.state {
             ConnectionState::Open { silent: Some((_, cause)), .. } => cause,
-            ConnectionState::Dialing { address, .. } => self.cause_at(connection.origin, address),
+            ConnectionState::Dialing { address, .. } => self.unreachable_address_cause(connection.origin, address),
             _ => None,
         };
         path_cause.or(connection.cause).or(self.api.sts.cause())
     }
 
-    fn note_zones(&mut self, now: SimTime, pass: &Look) {
+    fn record_zone_state_changes(&mut self, now: SimTime, pass: &MonitorPass) {
         let mut last = None;
         for &(zone, before, after) in &pass.zones {
             let name = self.model.zone_name(zone);
             let is_recovery = matches!((before, after), (_, ZoneState::Normal) | (ZoneState::Full, ZoneState::Partial));
             let recovery_cause = if is_recovery { pass.recovery_cause(zone, &self.cluster.nodes) } else { None };
-            let cause = recovery_cause.or_else(|| self.trouble_in(zone, pass));
+            let cause = recovery_cause.or_else(|| self.zone_disruption_cause(zone, pass));
             let kind = match after {
                 ZoneState::Normal => EventKind::ZoneNormal,
                 ZoneState::Partial => EventKind::ZonePartial,
@@ -252,48 +262,48 @@ impl World {
 
     /// Returns the cause of a zone's disruption: a zone outage, or else the cause of a node that expired in this pass,
     /// or else that of the zone's first unhealthy node.
-    fn trouble_in(&self, zone: ZoneId, pass: &Look) -> Cause {
+    fn zone_disruption_cause(&self, zone: ZoneId, pass: &MonitorPass) -> Cause {
         let outage = self.zones.dark_since(zone).and_then(|(_, cause)| cause);
         let mut found = pass.expired.iter().filter(|node| self.cluster.zone_of(**node) == zone);
         let is_unhealthy = |node: &&Node| node.zone == zone && (!node.lives() || node.ready() != Some(Ready::True));
         let mut unhealthy = self.cluster.nodes.iter().filter(is_unhealthy);
         outage
-            .or_else(|| found.find_map(|node| self.trouble_of(*node)))
+            .or_else(|| found.find_map(|node| self.missing_heartbeat_cause(*node)))
             .or_else(|| unhealthy.find_map(|node| node.story))
     }
 
     /// Applies a Ready condition of Unknown, which closes the node to new pods.
-    pub(crate) fn node_is_given_up(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
+    pub(super) fn on_node_marked_unknown(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         let previous = self.cluster.nodes[node.index()].ready();
         if !self.cluster.nodes[node.index()].is_given_up() {
             return;
         }
         self.cluster.lifecycle.condition(node, Some(Ready::Unknown));
-        self.volumes_of_node_change(now, node, calendar);
+        self.sync_volumes_on_node(now, node, calendar);
         self.cluster.placement.set_open(node, false);
         let is_running = self.cluster.nodes[node.index()].lives();
-        self.cluster.probe.node_is_given_up(now, node, &self.cluster.nodes[node.index()], previous);
+        self.cluster.metrics.on_node_unknown(now, node, &self.cluster.nodes[node.index()], previous);
         let event = self.controller_events().record_node_not_ready(now, node, is_running, cause);
         self.cluster.nodes[node.index()].story = event;
         self.observe_pods_on(now, node);
         if self.cluster.nodes[node.index()].is_tainted_no_execute() {
             self.sync_condition_taint(now, node, calendar);
         }
-        self.node_falls_ill(now, node, calendar);
+        self.start_node_repair_timer(now, node, calendar);
         if is_running {
-            self.status_differs(now, node, event, calendar);
+            self.on_node_status_outdated(now, node, event, calendar);
         } else if self.cluster.nodes[node.index()].instance() == Instance::Terminated {
             self.cluster.cloud_nodes.notice(node);
         }
     }
 
     /// Marks a pod of a NotReady node as unready. A running kubelet that observes this reports the pod Ready again.
-    pub(crate) fn pod_is_marked(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
+    pub(super) fn on_pod_marked_not_ready(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         if self.cluster.pods[pod.index()].node != Some(node) {
             return;
         }
-        self.readiness_changes(now, pod, false, calendar);
-        if self.kubelet_hears(node) && self.cluster.pods[pod.index()].containers() == Containers::Running {
+        self.set_pod_readiness(now, pod, false, calendar);
+        if self.is_kubelet_watching(node) && self.cluster.pods[pod.index()].containers() == Containers::Running {
             let observed_at = now + self.watch_delay(Watcher::Pod(pod));
             let generation = self.cluster.pods[pod.index()].life();
             calendar.schedule(observed_at, Event::Pod(pod, generation, PodStep::Seen));
@@ -301,11 +311,11 @@ impl World {
     }
 
     /// Sets the timer for the next poll of the taint queues, if a node can be tainted then.
-    pub(crate) fn await_taints(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn schedule_taint_poll(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(CONTROLLERS) else { return };
         let Some(due) = self.cluster.lifecycle.next_taint(now) else { return };
-        if self.cluster.taint_alarm.is_none_or(|set| set > due) {
-            self.cluster.taint_alarm = Some(due);
+        if self.cluster.next_taint_poll.is_none_or(|set| set > due) {
+            self.cluster.next_taint_poll = Some(due);
             calendar.schedule(due, Event::NodeLifecycle(generation, NodeLifecycleClock::Evict));
         }
     }
@@ -317,14 +327,14 @@ impl World {
             let state = &self.cluster.nodes[node.index()];
             if !state.is_tainted_no_execute() {
                 let cause = state.story;
-                self.order(now, ApiOp::TaintNoExecute(node), cause, calendar);
+                self.queue_request(now, ApiOp::TaintNoExecute(node), cause, calendar);
             }
         }
-        self.await_taints(now, calendar);
+        self.schedule_taint_poll(now, calendar);
     }
 
     /// Applies a committed NoExecute taint, which starts the toleration timers of the node's pods.
-    pub(crate) fn node_is_tainted(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
+    pub(super) fn on_node_tainted(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         if !self.cluster.nodes[node.index()].is_tainted_now() {
             return;
         }
@@ -332,7 +342,7 @@ impl World {
         let (is_unreachable, is_new) = (state.ready() == Some(Ready::Unknown), !state.has_been_ready());
         let is_retired = state.is_retired();
         if is_unreachable && !is_retired {
-            self.cluster.probe.node_is_tainted(now);
+            self.cluster.metrics.on_node_tainted(now);
         }
         let zone = self.cluster.zone_of(node);
         let name = self.model.zone_name(zone);
@@ -369,23 +379,23 @@ impl World {
     }
 
     /// Applies the removal of a node's taints, which cancels pending evictions.
-    pub(crate) fn node_is_untainted(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(super) fn on_node_untainted(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         self.cluster.nodes[node.index()].is_untainted();
         self.observe_pods_on(now, node);
         self.sync_condition_taint(now, node, calendar);
-        self.node_may_open(now, node, calendar);
+        self.update_node_schedulability(now, node, calendar);
     }
 
     /// Opens a node to the scheduler if its condition and taints allow, and closes it otherwise.
-    pub(crate) fn node_may_open(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn update_node_schedulability(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.is_micro_vm(node) {
             return; // Fargate binds its own pod to the node.
         }
         let is_open = self.cluster.nodes[node.index()].is_schedulable();
         if self.cluster.placement.set_open(node, is_open) && is_open {
             self.cluster.pod_waits.on_node_opened(now, node);
-            self.node_opens(now, calendar);
-            self.daemons_may_come(now, node, calendar);
+            self.on_node_schedulable(now, calendar);
+            self.check_daemon_sets_on_node(now, node, calendar);
         }
     }
 }

@@ -24,7 +24,7 @@ use sim_kernel::SimTime;
 
 impl World {
     /// Adds the out-of-service taint to a zone's NotReady nodes, or removes it if `add` is false.
-    pub(crate) fn put_out_of_service(
+    pub(crate) fn set_zone_out_of_service(
         &mut self,
         now: SimTime,
         index: u32,
@@ -43,7 +43,7 @@ impl World {
         if count == 0 {
             // A removal without targets is not reported: the nodes have been replaced by then.
             if add {
-                self.no_target(
+                self.record_no_effect(
                     now,
                     index,
                     "the out-of-service taint is not applied: the zone has no matching NotReady node",
@@ -57,12 +57,12 @@ impl World {
         let cause =
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::NodeOutOfService, subject, message);
         for node in nodes {
-            self.order(now, ApiOp::SetOutOfService(node, add), cause, calendar);
+            self.queue_request(now, ApiOp::SetOutOfService(node, add), cause, calendar);
         }
     }
 
     /// Applies a committed addition or removal of the out-of-service taint.
-    pub(crate) fn node_is_put_out(
+    pub(super) fn on_out_of_service_changed(
         &mut self,
         now: SimTime,
         node: NodeId,
@@ -75,18 +75,24 @@ impl World {
         if !self.cluster.nodes[node.index()].is_out_of_service() {
             self.cluster.pod_gc.is_in_service(node);
             self.evict_for_taints(now, node, calendar);
-            return self.node_may_open(now, node, calendar);
+            return self.update_node_schedulability(now, node, calendar);
         }
         self.cluster.nodes[node.index()].story = cause;
         self.cluster.placement.set_open(node, false);
         self.cluster.pod_gc.is_out_of_service(node);
         self.controllers.taint_eviction.add_built_in(node, OUT_OF_SERVICE);
         self.evict_for_taints(now, node, calendar);
-        self.volumes_of_node_change(now, node, calendar);
+        self.sync_volumes_on_node(now, node, calendar);
     }
 
     /// Force-deletes the terminating pods of a workload.
-    pub(crate) fn force_delete(&mut self, now: SimTime, index: u32, workload: WorkloadId, calendar: &mut Calendar) {
+    pub(crate) fn force_delete_terminating_pods(
+        &mut self,
+        now: SimTime,
+        index: u32,
+        workload: WorkloadId,
+        calendar: &mut Calendar,
+    ) {
         let pods = (0..self.cluster.pods.len() as u32).map(PodId);
         let is_target = |pod: &PodId| {
             let state = &self.cluster.pods[pod.index()];
@@ -94,7 +100,7 @@ impl World {
         };
         let pods: Vec<PodId> = pods.filter(is_target).collect();
         if pods.is_empty() {
-            return self.no_target(now, index, "force deletion has no effect: no pod is Terminating");
+            return self.record_no_effect(now, index, "force deletion has no effect: no pod is Terminating");
         }
         let (name, count) = (self.model.workload_name(workload.index()), pods.len());
         let message =
@@ -103,7 +109,7 @@ impl World {
         let cause =
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::PodForceDeleted, involved, message);
         for pod in pods {
-            self.order(now, ApiOp::DeletePodNow(pod), cause, calendar);
+            self.queue_request(now, ApiOp::DeletePodNow(pod), cause, calendar);
         }
     }
 }

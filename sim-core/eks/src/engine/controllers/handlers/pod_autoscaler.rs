@@ -19,7 +19,7 @@ const PHASE: Purpose = Purpose::new("autoscaler/phase");
 impl World {
     /// Starts the controller for a new leader, without history. Each autoscaler syncs at a random phase of the first
     /// period.
-    pub(crate) fn autoscalers_begin(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
+    pub(super) fn start_hpa_controller(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         let period = self.model.parameters.hpa.sync_period;
         for (index, spec) in self.model.pod_autoscalers().into_iter().enumerate() {
             let Some(spec) = spec else { continue };
@@ -31,7 +31,7 @@ impl World {
     }
 
     /// Sets the CPU load on a workload.
-    pub(crate) fn load_changes(&mut self, now: SimTime, index: u32, deployment: WorkloadId, milli_cpu: u64) {
+    pub(crate) fn set_cpu_load(&mut self, now: SimTime, index: u32, deployment: WorkloadId, milli_cpu: u64) {
         let name = &self.model.deployments[deployment.index()].name;
         let message = || format!("CPU load on {name} changes to {milli_cpu}m");
         let involved = Involved::from(deployment).with_key(u64::from(index));
@@ -39,25 +39,25 @@ impl World {
         let load = &mut self.cluster.loads[deployment.index()];
         load.changes(now, milli_cpu);
         load.story = cause;
-        self.cpu_follows_load(now);
+        self.on_cpu_load_changed(now);
     }
 
     /// Syncs an autoscaler, starting with its metrics request. Returns whether a request is in flight.
-    pub(crate) fn sync_autoscaler(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) -> bool {
-        let Some(response_time) = self.read_metrics_at_once(now, deployment) else {
+    pub(super) fn sync_hpa(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) -> bool {
+        let Some(response_time) = self.read_metrics_inline(now, deployment) else {
             let cause = self.cluster.loads[deployment.index()].story;
-            self.order(now, ApiOp::ReadMetrics(deployment), cause, calendar);
+            self.queue_request(now, ApiOp::ReadMetrics(deployment), cause, calendar);
             return true;
         };
         let scales = self.scale_by_metrics(now, deployment, true, calendar);
         if !scales {
-            self.await_next_sync(response_time, deployment, calendar);
+            self.schedule_next_hpa_sync(response_time, deployment, calendar);
         }
         scales
     }
 
     /// Continues a sync after its metrics request has succeeded or failed.
-    pub(crate) fn metrics_answered(
+    pub(super) fn on_hpa_metrics_response(
         &mut self,
         now: SimTime,
         deployment: WorkloadId,
@@ -65,7 +65,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         if !self.scale_by_metrics(now, deployment, succeeded, calendar) {
-            self.autoscaler_answered(now, deployment, calendar);
+            self.finish_hpa_sync(now, deployment, calendar);
         }
     }
 
@@ -90,19 +90,19 @@ impl World {
         let replicas = self.cluster.autoscalers[deployment.index()].sync(now, current, readings, defaults);
         if replicas != current {
             let cause = self.cluster.loads[deployment.index()].story;
-            self.order(now, ApiOp::ScaleDeployment(deployment, replicas), cause, calendar);
+            self.queue_request(now, ApiOp::ScaleDeployment(deployment, replicas), cause, calendar);
         }
         replicas != current
     }
 
     /// Ends the sync of an autoscaler.
-    pub(crate) fn autoscaler_answered(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) {
-        self.await_next_sync(now, deployment, calendar);
-        self.sync_ends(now, AUTOSCALERS, deployment.0, true, calendar);
+    pub(super) fn finish_hpa_sync(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) {
+        self.schedule_next_hpa_sync(now, deployment, calendar);
+        self.finish_sync(now, AUTOSCALERS, deployment.0, true, calendar);
     }
 
     /// Records a sync that ends at `end`, and schedules the next one a period later.
-    fn await_next_sync(&mut self, end: SimTime, deployment: WorkloadId, calendar: &mut Calendar) {
+    fn schedule_next_hpa_sync(&mut self, end: SimTime, deployment: WorkloadId, calendar: &mut Calendar) {
         let (replicas, defaults) =
             (self.cluster.deployments[deployment.index()].wanted(), Defaults::of(&self.model.parameters));
         self.cluster.autoscalers[deployment.index()].finish_sync(end, replicas, defaults);

@@ -2,7 +2,7 @@
 //! pods.
 
 use crate::api_op::ApiOp;
-use crate::engine::cluster::Clock;
+use crate::engine::cluster::LeaderTimer;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::Component;
@@ -12,28 +12,28 @@ const CONTROLLERS: Component = Component::ControllerManager;
 
 impl World {
     /// Starts the collector for a new leader, which restarts every quarantine.
-    pub(crate) fn pod_gc_begins(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
+    pub(super) fn start_pod_gc(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         self.cluster.pod_gc.begins();
         let period = self.model.parameters.controllers.pod_gc_period;
-        let first = Clock::PodGc.first_tick(&self.model, self.key, now, period, generation);
+        let first = LeaderTimer::PodGc.first_tick(&self.model, self.key, now, period, generation);
         calendar.schedule(first, Event::PodGcTick(generation));
     }
 
     /// Runs one pass over excess terminated pods, terminating pods on out-of-service nodes, and orphaned pods.
     #[cold]
-    pub(crate) fn pod_gc_tick(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
-        if !self.acts(CONTROLLERS, generation) {
+    pub(crate) fn handle_pod_gc_event(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
+        if !self.is_current_leader(CONTROLLERS, generation) {
             return;
         }
         calendar.schedule(now + self.model.parameters.controllers.pod_gc_period, Event::PodGcTick(generation));
         for pod in self.cluster.pod_gc.finished_beyond(self.model.parameters.controllers.terminated_pod_threshold) {
             if self.cluster.pod_gc.must_delete(pod) {
-                self.order(now, ApiOp::ForceDeletePod(pod), None, calendar);
+                self.queue_request(now, ApiOp::ForceDeletePod(pod), None, calendar);
             }
         }
         for (pod, cause) in self.cluster.pod_gc.terminating_out_of_service(&self.cluster) {
             if self.cluster.pod_gc.must_delete(pod) {
-                self.order(now, ApiOp::ForceDeletePod(pod), cause, calendar);
+                self.queue_request(now, ApiOp::ForceDeletePod(pod), cause, calendar);
             }
         }
         let nodes = &self.cluster.nodes;
@@ -42,7 +42,7 @@ impl World {
             let mut pods = self.cluster.nodes[node.index()].pods().to_vec();
             pods.retain(|pod| self.cluster.pod_gc.must_delete(*pod));
             for pod in pods {
-                self.order(now, ApiOp::ForceDeletePod(pod), cause, calendar);
+                self.queue_request(now, ApiOp::ForceDeletePod(pod), cause, calendar);
             }
         }
     }

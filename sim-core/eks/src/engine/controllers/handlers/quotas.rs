@@ -18,7 +18,7 @@ use sim_kernel::SimTime;
 
 impl World {
     /// Returns whether a quota refuses the pod that a request creates, and records a refusal in the timeline.
-    pub(crate) fn quota_refuses(&mut self, now: SimTime, op: ApiOp, cause: Cause) -> bool {
+    pub(crate) fn is_refused_by_quota(&mut self, now: SimTime, op: ApiOp, cause: Cause) -> bool {
         let Some(workload) = workload_of_new_pod(&self.cluster, op) else { return false };
         let pods = &self.cluster.pods;
         let Some(refusal) = self.controllers.quotas.refusal(now, workload, |id| pods.objects_of(id)) else {
@@ -34,25 +34,31 @@ impl World {
 
     /// Returns whether concurrent creations used up a quota after this request was admitted. If so, its controller
     /// retries.
-    pub(crate) fn quota_was_taken(&mut self, now: SimTime, op: ApiOp, cause: Cause, calendar: &mut Calendar) -> bool {
-        if !self.quota_refuses(now, op, cause) {
+    pub(super) fn requeue_if_over_quota(
+        &mut self,
+        now: SimTime,
+        op: ApiOp,
+        cause: Cause,
+        calendar: &mut Calendar,
+    ) -> bool {
+        if !self.is_refused_by_quota(now, op, cause) {
             return false;
         }
         match op {
-            ApiOp::CreatePod(set) | ApiOp::CreateStatefulPod(set) => self.replica_set_hears(now, set, calendar),
-            ApiOp::CreateJobPod(job) => self.controller_hears(now, Controller::Job, job.0, calendar),
-            ApiOp::CreateDaemonPod(set, node) => self.daemon_may_lack(now, set, node, calendar),
+            ApiOp::CreatePod(set) | ApiOp::CreateStatefulPod(set) => self.notify_set_controller(now, set, calendar),
+            ApiOp::CreateJobPod(job) => self.notify_controller(now, Controller::Job, job.0, calendar),
+            ApiOp::CreateDaemonPod(set, node) => self.check_daemon_set_on_node(now, set, node, calendar),
             _ => unreachable!("no other request creates a pod of a workload"),
         }
         true
     }
 
     /// Lets the controllers retry the pods that quotas kept out of the initial state.
-    pub(crate) fn retry_replicas_over_quota(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn retry_replicas_over_quota(&mut self, now: SimTime, calendar: &mut Calendar) {
         for set in (0..self.cluster.replica_sets.len() as u32).map(ReplicaSetId) {
             let state = &self.cluster.replica_sets[set.index()];
             if state.has().replicas < state.wanted() && self.controllers.quotas.covers(state.deployment) {
-                self.replica_set_hears(now, set, calendar);
+                self.notify_set_controller(now, set, calendar);
             }
         }
     }

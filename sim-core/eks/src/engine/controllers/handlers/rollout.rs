@@ -1,8 +1,8 @@
 //! Update strategies: the sizes that a Deployment gives its ReplicaSets, and when a Ready pod counts as available.
 
 use crate::engine::cluster::ClusterState;
-use crate::engine::controllers::argo_rollout::Spec;
-use crate::engine::controllers::deployment::{Part, Strategy, scale_proportionally};
+use crate::engine::controllers::argo_rollout::RolloutSpec;
+use crate::engine::controllers::deployment::{ReplicaSetSize, Strategy, scale_proportionally};
 use crate::engine::event::Calendar;
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::world::World;
@@ -13,7 +13,7 @@ use sim_kernel::{SimDuration, SimTime};
 use std::sync::Arc;
 
 /// The placeholder id of a ReplicaSet that is still to be created.
-pub(crate) const NEW: ReplicaSetId = ReplicaSetId(u32::MAX);
+pub(super) const NEW: ReplicaSetId = ReplicaSetId(u32::MAX);
 
 /// ReplicaSets to create or scale, with their sizes.
 type Resizes = Vec<(ReplicaSetId, u32)>;
@@ -21,11 +21,11 @@ type Resizes = Vec<(ReplicaSetId, u32)>;
 impl World {
     /// Returns the ReplicaSets that a Deployment's sync creates or scales. Follows `syncDeployment` in
     /// `pkg/controller/deployment`.
-    pub(crate) fn resizes(
+    pub(super) fn plan_resizes(
         &mut self,
         now: SimTime,
         id: WorkloadId,
-        mut parts: Vec<Part>,
+        mut parts: Vec<ReplicaSetSize>,
         calendar: &mut Calendar,
     ) -> Resizes {
         let rollouts = Arc::clone(&self.controllers.rollouts);
@@ -45,7 +45,7 @@ impl World {
         }
         let creates_set = state.lacks_a_set() && !rollout.paused;
         if creates_set {
-            parts.push(Part { set: NEW, wanted: 0, available: 0 });
+            parts.push(ReplicaSetSize { set: NEW, wanted: 0, available: 0 });
         }
         let old = &parts[..parts.len() - 1];
         let mut resizes = Resizes::new();
@@ -72,17 +72,17 @@ impl World {
         now: SimTime,
         id: WorkloadId,
         (delivery, bounds): (&ProgressiveDelivery, Strategy),
-        parts: &mut [Part],
+        parts: &mut [ReplicaSetSize],
         calendar: &mut Calendar,
     ) {
         let replicas = self.cluster.deployments[id.index()].wanted();
-        let spec = Spec { delivery, replicas, bounds, stable: self.controllers.stable_revision(id) as usize };
+        let spec = RolloutSpec { delivery, replicas, bounds, stable: self.controllers.stable_revision(id) as usize };
         let progress = self.controllers.progress.entry(id).or_default();
         let before = *progress;
         progress.sync(now, spec, parts);
         let after = *progress;
         if let Some(until) = after.waits_until {
-            self.sync_again_at(now, Controller::Deployment, id.0, until, calendar);
+            self.enqueue_at(now, Controller::Deployment, id.0, until, calendar);
         }
         if (after.step, after.is_promoted) == (before.step, before.is_promoted) {
             return;
@@ -110,13 +110,13 @@ impl World {
         let pods = newest_first.flat_map(|set| self.cluster.replica_sets[set.index()].pods()).copied();
         let ready: Vec<PodId> = pods.filter(|pod| self.cluster.pods[pod.index()].is_ready()).collect();
         for pod in ready {
-            self.service_changes(now, pod, calendar);
+            self.on_endpoint_changed(now, pod, calendar);
         }
     }
 
     /// Counts the Ready pods that are within `minReadySeconds`, and schedules a sync for when the next becomes
     /// available.
-    pub(crate) fn await_min_ready(
+    pub(super) fn count_pods_within_min_ready(
         &mut self,
         now: SimTime,
         workload: WorkloadId,
@@ -130,14 +130,14 @@ impl World {
         let available_at = |pod: PodId| self.controllers.becomes_available_at(now, &self.cluster.pods[pod.index()]);
         let times: Vec<SimTime> = pods(&self.cluster).into_iter().filter_map(available_at).collect();
         if let Some(&next) = times.iter().min() {
-            self.sync_again_at(now, controller, key, next, calendar);
+            self.enqueue_at(now, controller, key, next, calendar);
         }
         times.len() as u32
     }
 }
 
 /// Returns the ReplicaSets whose size `resize` changes.
-fn changes(parts: &[Part], resize: impl FnOnce(&mut [Part])) -> Resizes {
+fn changes(parts: &[ReplicaSetSize], resize: impl FnOnce(&mut [ReplicaSetSize])) -> Resizes {
     let mut resized = parts.to_vec();
     resize(&mut resized);
     let changed = resized.iter().zip(parts).filter(|(after, before)| after.wanted != before.wanted);

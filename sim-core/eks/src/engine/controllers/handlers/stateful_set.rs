@@ -12,7 +12,7 @@ use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::{Object, Pod};
-use crate::engine::controllers::stateful_set::{Action, Member};
+use crate::engine::controllers::stateful_set::{Action, StatefulPod};
 use crate::engine::event::Calendar;
 use crate::engine::world::World;
 use crate::ids::{Controller, PodId, ReplicaSetId, WorkloadId};
@@ -23,24 +23,24 @@ const STATEFUL_SETS: Controller = Controller::StatefulSet;
 
 impl World {
     /// Syncs a StatefulSet. Returns whether requests are in flight.
-    pub(crate) fn sync_stateful_set(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) -> bool {
+    pub(super) fn sync_stateful_set(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) -> bool {
         let deployment = self.cluster.replica_sets[set.index()].deployment;
         let at = self.cluster.stateful_index(deployment).expect("the workload is a StatefulSet");
         let list_pods = |cluster: &ClusterState| cluster.stateful_sets[at].pods().collect();
-        let waiting = self.await_min_ready(now, deployment, (STATEFUL_SETS, set.0), list_pods, calendar);
+        let waiting = self.count_pods_within_min_ready(now, deployment, (STATEFUL_SETS, set.0), list_pods, calendar);
         self.cluster.replica_sets[set.index()].set_waiting_pods(waiting);
         let (pods, min_ready) = (&self.cluster.pods, self.controllers.rollout(deployment).min_ready);
-        let action = self.cluster.stateful_sets[at].sync(|pod| member(&pods[pod.index()], now, min_ready));
+        let action = self.cluster.stateful_sets[at].sync(|pod| stateful_pod(&pods[pod.index()], now, min_ready));
         let creates = if let Action::Create(count) = action { count } else { 0 };
         self.cluster.replica_sets[set.index()].begins(creates);
         match action {
-            Action::Nothing => self.report_replica_set(now, set, calendar),
-            Action::Create(_) => self.create_batch(now, set, calendar),
+            Action::Nothing => self.update_set_status(now, set, calendar),
+            Action::Create(_) => self.create_replica_batch(now, set, calendar),
             Action::Delete(pods) => {
                 let cause = self.cluster.deployments[deployment.index()].story;
                 self.cluster.replica_sets[set.index()].sends(pods.len() as u32);
                 for pod in pods {
-                    self.order(now, ApiOp::DeleteStatefulPod(pod, set), cause, calendar);
+                    self.queue_request(now, ApiOp::DeleteStatefulPod(pod, set), cause, calendar);
                 }
                 true
             }
@@ -49,7 +49,7 @@ impl World {
 
     /// Adds the pod of the lowest free ordinal, with its volume claim. Does nothing if a previous leader's request has
     /// already created it.
-    pub(crate) fn stateful_pod_is_created(
+    pub(super) fn on_stateful_pod_created(
         &mut self,
         now: SimTime,
         set: ReplicaSetId,
@@ -70,14 +70,14 @@ impl World {
         let mut new = Pod::new(deployment, number, cause).created_at(now);
         new.revision = revision;
         self.cluster.pods.push(new);
-        self.gate_may_be_set(now, pod, calendar);
-        self.cluster.probe.pod_is_created(now);
-        self.scheduler_hears(now, pod, calendar);
-        self.replica_set_hears(now, set, calendar);
+        self.admit_new_pod(now, pod, calendar);
+        self.cluster.metrics.on_pod_created(now);
+        self.notify_scheduler(now, pod, calendar);
+        self.notify_set_controller(now, set, calendar);
     }
 
     /// Starts the update of a StatefulSet to a new pod template.
-    pub(crate) fn update_stateful_set(
+    pub(super) fn update_stateful_set(
         &mut self,
         now: SimTime,
         deployment: WorkloadId,
@@ -91,32 +91,32 @@ impl World {
         let set = self.cluster.deployments[deployment.index()].set(0);
         // A partition may leave no pod to replace; the new status then ends the update.
         self.cluster.replica_sets[set.index()].invalidate_status();
-        self.replica_set_hears(now, set, calendar);
+        self.notify_set_controller(now, set, calendar);
     }
 
     /// Applies a committed status update, and completes the rolling update once all pods have the new revision.
-    pub(crate) fn stateful_set_is_reported(&mut self, now: SimTime, set: ReplicaSetId) {
+    pub(super) fn on_stateful_set_status_updated(&mut self, now: SimTime, set: ReplicaSetId) {
         self.cluster.replica_sets[set.index()].tells();
         let deployment = self.cluster.replica_sets[set.index()].deployment;
         let at = self.cluster.stateful_index(deployment).expect("the workload is a StatefulSet");
         let (pods, min_ready) = (&self.cluster.pods, self.controllers.rollout(deployment).min_ready);
         if let Some(since) =
-            self.cluster.stateful_sets[at].rollout_ends(|pod| member(&pods[pod.index()], now, min_ready))
+            self.cluster.stateful_sets[at].rollout_ends(|pod| stateful_pod(&pods[pod.index()], now, min_ready))
         {
             self.controller_events().record_rollout_completed(now, deployment, now.saturating_since(since));
         }
     }
 
     /// Records the loss of a pod if a StatefulSet owns it.
-    pub(crate) fn stateful_pod_is_missed(&mut self, now: SimTime, pod: PodId, cause: Cause) {
+    pub(crate) fn on_stateful_pod_lost(&mut self, now: SimTime, pod: PodId, cause: Cause) {
         if let Some(set) = self.cluster.stateful_set_of(pod) {
             set.misses(pod, now, cause);
         }
     }
 }
 
-fn member(state: &Pod, now: SimTime, min_ready: SimDuration) -> Member {
-    Member {
+fn stateful_pod(state: &Pod, now: SimTime, min_ready: SimDuration) -> StatefulPod {
+    StatefulPod {
         is_ready: state.is_ready() && state.ready_since.is_none_or(|since| since + min_ready <= now),
         is_terminating: state.object() == Object::Terminating,
         revision: state.revision,

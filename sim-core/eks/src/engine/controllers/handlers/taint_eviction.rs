@@ -19,7 +19,7 @@ use sim_kernel::{SimDuration, SimTime};
 
 impl World {
     /// Adds a custom taint to a node, as `kubectl taint` does.
-    pub(crate) fn kubectl_taints(
+    pub(crate) fn add_node_taint(
         &mut self,
         now: SimTime,
         node: NodeId,
@@ -33,17 +33,17 @@ impl World {
     }
 
     /// Removes a taint from a node, and retries the pods that it kept away.
-    pub(crate) fn taint_is_removed(&mut self, now: SimTime, node: NodeId, taint: &Taint, calendar: &mut Calendar) {
+    pub(crate) fn remove_node_taint(&mut self, now: SimTime, node: NodeId, taint: &Taint, calendar: &mut Calendar) {
         self.cluster.placement.untaint(node, taint);
         self.controllers.taint_eviction.remove(node, taint);
         self.evict_for_taints(now, node, calendar);
-        self.node_opens(now, calendar);
-        self.daemons_may_come(now, node, calendar);
+        self.on_node_schedulable(now, calendar);
+        self.check_daemon_sets_on_node(now, node, calendar);
     }
 
     /// Adds, swaps or removes the NoExecute taint for a node's Ready condition, as the node lifecycle controller has
     /// decided (`SwapNodeControllerTaint`).
-    pub(crate) fn sync_condition_taint(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(super) fn sync_condition_taint(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (state, controller) = (&self.cluster.nodes[node.index()], &mut self.controllers.taint_eviction);
         for key in [NOT_READY, UNREACHABLE] {
             controller.remove_built_in(node, key);
@@ -56,7 +56,7 @@ impl World {
     }
 
     /// Starts the controller for a new leader, which restarts every toleration timer.
-    pub(crate) fn taint_eviction_begins(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn start_taint_eviction_controller(&mut self, now: SimTime, calendar: &mut Calendar) {
         for node in (0..self.cluster.node_count()).map(NodeId) {
             self.controllers.taint_eviction.cancel_on(node);
             if !self.cluster.nodes[node.index()].is_deleted() {
@@ -96,7 +96,7 @@ impl World {
     }
 
     /// Deletes the pods of a node whose tolerations have run out.
-    pub(crate) fn toleration_ends(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn handle_toleration_event(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let due = self.controllers.taint_eviction.take_due(now, node);
         if self.leader(Controller::TaintEviction.component()).is_some() {
             due.into_iter().for_each(|pod| self.delete_for_taints(now, node, pod, calendar));
@@ -108,7 +108,7 @@ impl World {
         let state = &mut self.cluster.pods[pod.index()];
         if state.is_active() && !state.is_being_deleted {
             state.is_evicted = true;
-            self.order_deletion(now, pod, Controller::TaintEviction, cause, calendar);
+            self.request_pod_deletion(now, pod, Controller::TaintEviction, cause, calendar);
         }
     }
 }

@@ -14,7 +14,7 @@
 use crate::api_op::ApiOp;
 use crate::engine::cluster::node::Ready;
 use crate::engine::cluster::pod::Object;
-use crate::engine::controllers::volumes::{Attachment, Host, Reconciliation};
+use crate::engine::controllers::volumes::{Attachment, NodeHealth, Reconciliation};
 use crate::engine::event::steps::{PodStep, VolumeStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::handlers::AwsCall;
@@ -29,15 +29,15 @@ const STEP: Purpose = Purpose::new("volume/step");
 
 impl World {
     /// Starts billing the volumes that exist at the start of the run.
-    pub(crate) fn volumes_are_billed(&mut self) {
+    pub(crate) fn start_volume_billing(&mut self) {
         for id in self.cluster.volumes.ids() {
             if self.cluster.volumes.at(id).exists {
-                self.volume_is_billed(SimTime::ZERO, id);
+                self.bill_volume(SimTime::ZERO, id);
             }
         }
     }
 
-    fn volume_is_billed(&mut self, now: SimTime, id: VolumeId) {
+    fn bill_volume(&mut self, now: SimTime, id: VolumeId) {
         let volume = self.cluster.volumes.at(id);
         let template_gib = Spec::of(&self.model).workload(volume.deployment.index()).claim_template_gib();
         let gib = volume.shared_gib().or(template_gib).unwrap_or(0);
@@ -45,24 +45,24 @@ impl World {
     }
 
     /// Notifies the attach-detach controller that a volume needs a sync.
-    fn attach_detach_hears(&mut self, now: SimTime, id: VolumeId, calendar: &mut Calendar) {
-        self.controller_hears(now, ATTACH_DETACH, id.0, calendar);
+    fn notify_attach_detach_controller(&mut self, now: SimTime, id: VolumeId, calendar: &mut Calendar) {
+        self.notify_controller(now, ATTACH_DETACH, id.0, calendar);
     }
 
     /// Starts the controller for a new leader, which syncs every volume and restarts every wait for an unmount.
-    pub(crate) fn attach_detach_begins(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn start_attach_detach_controller(&mut self, now: SimTime, calendar: &mut Calendar) {
         self.cluster.volumes.begin();
         if now != SimTime::ZERO {
             for id in self.cluster.volumes.ids() {
-                self.attach_detach_hears(now, id, calendar);
+                self.notify_attach_detach_controller(now, id, calendar);
             }
         }
     }
 
     /// Triggers a sync of the volume of a pod that was just bound.
-    pub(crate) fn volume_may_move(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn sync_volume_of_pod(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         if let Some(id) = self.cluster.volumes.of(pod) {
-            self.attach_detach_hears(now, id, calendar);
+            self.notify_attach_detach_controller(now, id, calendar);
         }
     }
 
@@ -75,38 +75,38 @@ impl World {
             && self.cluster.volumes.at(id).pods_on(&self.cluster.pods, node).is_empty()
         {
             self.cluster.volumes.is_let_go(id);
-            self.status_differs(now, node, None, calendar);
+            self.on_node_status_outdated(now, node, None, calendar);
         }
-        self.volume_is_released(now, pod, calendar);
+        self.release_volume(now, pod, calendar);
     }
 
     /// Releases the volume of a removed pod for its replacement.
-    pub(crate) fn volume_is_released(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn release_volume(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         if self.cluster.volumes.of(pod).is_none() {
             return;
         }
         let cause = self.cluster.deployments[self.cluster.pods[pod.index()].deployment.index()].story;
         if let Some(id) = self.cluster.volumes.is_released(pod) {
             self.cluster.volumes.at_mut(id).story = cause;
-            self.attach_detach_hears(now, id, calendar);
+            self.notify_attach_detach_controller(now, id, calendar);
         }
     }
 
     /// Triggers a sync of the volumes on a node that became NotReady, went out of service or was deleted.
-    pub(crate) fn volumes_of_node_change(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(super) fn sync_volumes_on_node(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if !self.cluster.volumes.is_empty() {
             for id in self.cluster.volumes.attached_to(node) {
-                self.attach_detach_hears(now, id, calendar);
+                self.notify_attach_detach_controller(now, id, calendar);
             }
         }
     }
 
     /// Syncs a volume. Returns whether a request is in flight.
-    pub(crate) fn sync_volume(&mut self, now: SimTime, id: VolumeId, calendar: &mut Calendar) -> bool {
+    pub(super) fn sync_volume(&mut self, now: SimTime, id: VolumeId, calendar: &mut Calendar) -> bool {
         let nodes = &self.cluster.nodes;
         let host = |node: NodeId| {
             let state = &nodes[node.index()];
-            Host { is_ready: state.ready() == Some(Ready::True), is_out_of_service: state.is_out_of_service() }
+            NodeHealth { is_ready: state.ready() == Some(Ready::True), is_out_of_service: state.is_out_of_service() }
         };
         let desired = self.cluster.volumes.at(id).desired_node(&self.cluster.pods);
         let max_unmount_wait = self.model.parameters.volumes.unmount_wait;
@@ -114,13 +114,13 @@ impl World {
         let cause = self.cluster.volumes.at(id).story;
         match next {
             Reconciliation::Content => return false,
-            Reconciliation::Tell(node) => self.order(now, ApiOp::ReportAttached(id, node), cause, calendar),
-            Reconciliation::Attach(node) => self.order(now, ApiOp::AttachVolume(id, node), cause, calendar),
+            Reconciliation::Tell(node) => self.queue_request(now, ApiOp::ReportAttached(id, node), cause, calendar),
+            Reconciliation::Attach(node) => self.queue_request(now, ApiOp::AttachVolume(id, node), cause, calendar),
             Reconciliation::Detach(node, is_forced) => {
                 if is_forced {
                     self.controller_events().record_force_detach(now, id, node);
                 }
-                self.order(now, ApiOp::DetachVolume(id, node), cause, calendar);
+                self.queue_request(now, ApiOp::DetachVolume(id, node), cause, calendar);
             }
             Reconciliation::Wait(node, until) => {
                 self.controller_events().record_unmount_wait(now, id, node);
@@ -134,49 +134,55 @@ impl World {
     }
 
     /// Starts the EBS attach operation once the VolumeAttachment is committed.
-    pub(crate) fn volume_is_to_attach(&mut self, now: SimTime, id: VolumeId, node: NodeId, calendar: &mut Calendar) {
+    pub(super) fn on_attach_requested(&mut self, now: SimTime, id: VolumeId, node: NodeId, calendar: &mut Calendar) {
         if self.cluster.volumes.at(id).attachment == Attachment::Detached {
             self.cluster.volumes.at_mut(id).attachment = Attachment::Attaching(node);
             let distribution = self.model.parameters.volumes.attach_time.clone();
-            self.volume_takes(now, id, &distribution, VolumeStep::Attached, calendar);
+            self.schedule_volume_step(now, id, &distribution, VolumeStep::Attached, calendar);
         }
     }
 
     /// Starts the EBS detach operation once the deletion of the VolumeAttachment is committed.
-    pub(crate) fn volume_is_to_detach(&mut self, now: SimTime, id: VolumeId, node: NodeId, calendar: &mut Calendar) {
+    pub(super) fn on_detach_requested(&mut self, now: SimTime, id: VolumeId, node: NodeId, calendar: &mut Calendar) {
         if self.cluster.volumes.at(id).attachment == Attachment::Attached(node) {
             let volume = self.cluster.volumes.at_mut(id);
             (volume.attachment, volume.is_told) = (Attachment::Detaching(node), false);
             let distribution = self.model.parameters.volumes.detach_time.clone();
-            self.volume_takes(now, id, &distribution, VolumeStep::Detached, calendar);
+            self.schedule_volume_step(now, id, &distribution, VolumeStep::Detached, calendar);
         }
     }
 
     /// Applies a committed `volumesAttached` entry, and notifies the node's kubelet.
-    pub(crate) fn volume_is_told(&mut self, now: SimTime, id: VolumeId, node: NodeId, calendar: &mut Calendar) {
+    pub(super) fn on_volume_reported_attached(
+        &mut self,
+        now: SimTime,
+        id: VolumeId,
+        node: NodeId,
+        calendar: &mut Calendar,
+    ) {
         let volume = self.cluster.volumes.at_mut(id);
         if volume.attachment == Attachment::Attached(node) {
             volume.is_told = true;
-            if self.kubelet_hears(node) {
-                self.kubelet_hears_of(now, id, node, calendar);
+            if self.is_kubelet_watching(node) {
+                self.notify_kubelet_of_volume(now, id, node, calendar);
             }
         }
     }
 
     /// Applies the `volumesInUse` of a committed node status.
-    pub(crate) fn volumes_in_use_are_told(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(super) fn on_volumes_in_use_reported(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.cluster.volumes.is_empty() {
             return;
         }
         for id in self.cluster.volumes.are_told(node) {
-            self.attach_detach_hears(now, id, calendar);
+            self.notify_attach_detach_controller(now, id, calendar);
             if self.cluster.volumes.at(id).is_in_use(node) {
-                self.kubelet_hears_of(now, id, node, calendar);
+                self.notify_kubelet_of_volume(now, id, node, calendar);
             }
         }
     }
 
-    fn kubelet_hears_of(&mut self, now: SimTime, id: VolumeId, node: NodeId, calendar: &mut Calendar) {
+    fn notify_kubelet_of_volume(&mut self, now: SimTime, id: VolumeId, node: NodeId, calendar: &mut Calendar) {
         for pod in self.cluster.volumes.at(id).pods_on(&self.cluster.pods, node) {
             let observed_at = now + self.watch_delay(crate::engine::cluster::Watcher::Pod(pod));
             calendar.schedule(observed_at, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Seen));
@@ -184,7 +190,13 @@ impl World {
     }
 
     /// Advances the mount of a pod's volume, and returns whether the pod still has to wait for it.
-    pub(crate) fn lacks_volume(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) -> bool {
+    pub(crate) fn wait_for_volume_mount(
+        &mut self,
+        now: SimTime,
+        pod: PodId,
+        node: NodeId,
+        calendar: &mut Calendar,
+    ) -> bool {
         let Some(id) = self.cluster.volumes.of(pod) else { return false };
         if self.cluster.volumes.at(id).desired_node(&self.cluster.pods) != Some(node) {
             self.controller_events().record_multi_attach_error(now, pod);
@@ -192,19 +204,25 @@ impl World {
         }
         if self.cluster.volumes.is_wanted(id, node) {
             let cause = self.cluster.pods[pod.index()].story;
-            self.status_differs(now, node, cause, calendar);
+            self.on_node_status_outdated(now, node, cause, calendar);
         }
         if self.cluster.volumes.at(id).may_be_mounted(node) {
             self.cluster.volumes.at_mut(id).turns = true;
             let distribution = self.model.parameters.volumes.mount_time.clone();
-            self.volume_takes(now, id, &distribution, VolumeStep::Mounted, calendar);
+            self.schedule_volume_step(now, id, &distribution, VolumeStep::Mounted, calendar);
         }
         let volume = self.cluster.volumes.at(id);
         !volume.is_mounted || volume.turns
     }
 
     /// Advances the unmount of a stopped pod's volume, and returns whether the kubelet still has to wait for it.
-    pub(crate) fn keeps_volume(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) -> bool {
+    pub(crate) fn wait_for_volume_unmount(
+        &mut self,
+        now: SimTime,
+        pod: PodId,
+        node: NodeId,
+        calendar: &mut Calendar,
+    ) -> bool {
         let Some(id) = self.cluster.volumes.of(pod) else { return false };
         let is_running = |other: &PodId| self.cluster.pods[other.index()].object() == Object::Bound;
         let is_still_used = self.cluster.volumes.at(id).pods_on(&self.cluster.pods, node).iter().any(is_running);
@@ -214,33 +232,39 @@ impl World {
         }
         if !volume.is_mounted && !volume.turns {
             self.cluster.volumes.is_let_go(id);
-            self.status_differs(now, node, None, calendar);
+            self.on_node_status_outdated(now, node, None, calendar);
             return false;
         }
         if volume.is_mounted && !volume.turns {
             volume.turns = true;
             let distribution = self.model.parameters.volumes.unmount_time.clone();
-            self.volume_takes(now, id, &distribution, VolumeStep::Unmounted, calendar);
+            self.schedule_volume_step(now, id, &distribution, VolumeStep::Unmounted, calendar);
         }
         true
     }
 
     /// Starts creating the volume of a scheduled pod in its node's zone, if needed. Returns whether the binding has to
     /// wait.
-    pub(crate) fn creates_volume(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) -> bool {
+    pub(crate) fn wait_for_volume_provisioning(
+        &mut self,
+        now: SimTime,
+        pod: PodId,
+        node: NodeId,
+        calendar: &mut Calendar,
+    ) -> bool {
         let Some(id) = self.cluster.volumes.of(pod) else { return false };
         let zone = self.cluster.zone_of(node);
         let volume = self.cluster.volumes.at_mut(id);
         if volume.zone.is_none() {
             volume.zone = Some(zone);
             let distribution = self.model.parameters.volumes.create_time.clone();
-            self.volume_takes(now, id, &distribution, VolumeStep::Created, calendar);
+            self.schedule_volume_step(now, id, &distribution, VolumeStep::Created, calendar);
         }
         !self.cluster.volumes.at(id).exists
     }
 
     /// Schedules a step of a volume after a duration drawn from `distribution`.
-    fn volume_takes(
+    fn schedule_volume_step(
         &mut self,
         now: SimTime,
         id: VolumeId,
@@ -258,7 +282,7 @@ impl World {
     }
 
     /// Completes a step of a volume, or retries it if a fault blocks EBS.
-    pub(crate) fn volume(
+    pub(crate) fn handle_volume_event(
         &mut self,
         now: SimTime,
         id: VolumeId,
@@ -267,7 +291,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let is_zone_down = self.cluster.volumes.at(id).zone.is_some_and(|zone| !self.zones.has_power(zone));
-        let stuck = self.volumes_are_stuck(self.cluster.volumes.at(id).zone);
+        let stuck = self.ebs_outage(self.cluster.volumes.at(id).zone);
         let is_stale = self.cluster.volumes.at(id).life() != generation;
         match step {
             VolumeStep::Mounted | VolumeStep::Unmounted if is_stale => {}
@@ -281,7 +305,7 @@ impl World {
                 let node = self.cluster.volumes.at(id).kubelet;
                 self.cluster.volumes.is_let_go(id);
                 if let Some(node) = node {
-                    self.status_differs(now, node, None, calendar);
+                    self.on_node_status_outdated(now, node, None, calendar);
                 }
                 self.resume_pods_of_volume(now, id, node, calendar);
             }
@@ -290,41 +314,41 @@ impl World {
                 self.metrics.timeline.record(now, Weight::Step, stuck.flatten(), EventKind::VolumeStuck, (), text);
                 calendar.schedule(now + self.model.parameters.volumes.stuck_retry, Event::Volume(id, generation, step));
             }
-            _ if self.aws_call_fails(now, AwsCall::Volume, u64::from(id.0)).is_some() => {
+            _ if self.draw_aws_error(now, AwsCall::Volume, u64::from(id.0)).is_some() => {
                 calendar.schedule(now + self.model.parameters.volumes.stuck_retry, Event::Volume(id, generation, step));
             }
             _ if is_zone_down => {
                 let distribution = self.model.parameters.volumes.attach_time.clone();
-                self.volume_takes(now, id, &distribution, step, calendar);
+                self.schedule_volume_step(now, id, &distribution, step, calendar);
             }
-            VolumeStep::Created => self.volume_is_created(now, id, calendar),
+            VolumeStep::Created => self.on_volume_created(now, id, calendar),
             VolumeStep::Attached => {
                 let volume = self.cluster.volumes.at_mut(id);
                 if let Attachment::Attaching(node) = volume.attachment {
                     volume.attachment = Attachment::Attached(node);
-                    self.attach_detach_hears(now, id, calendar);
+                    self.notify_attach_detach_controller(now, id, calendar);
                 }
             }
             VolumeStep::Detached => {
                 self.cluster.volumes.at_mut(id).attachment = Attachment::Detached;
-                self.attach_detach_hears(now, id, calendar);
+                self.notify_attach_detach_controller(now, id, calendar);
             }
         }
     }
 
     fn resume_pods_of_volume(&mut self, now: SimTime, id: VolumeId, node: Option<NodeId>, calendar: &mut Calendar) {
         for pod in node.map_or_else(Vec::new, |node| self.cluster.volumes.at(id).pods_on(&self.cluster.pods, node)) {
-            self.kubelet_turns_to(now, pod, calendar);
+            self.sync_pod(now, pod, calendar);
         }
     }
 
-    fn volume_is_created(&mut self, now: SimTime, id: VolumeId, calendar: &mut Calendar) {
+    fn on_volume_created(&mut self, now: SimTime, id: VolumeId, calendar: &mut Calendar) {
         self.cluster.volumes.at_mut(id).exists = true;
-        self.volume_is_billed(now, id);
+        self.bill_volume(now, id);
         for pod in self.cluster.volumes.at(id).pods().to_vec() {
             let state = &self.cluster.pods[pod.index()];
             if let (Object::Pending, Some(node), cause) = (state.object(), state.node, state.story) {
-                self.order(now, ApiOp::BindPod(pod, node), cause, calendar);
+                self.queue_request(now, ApiOp::BindPod(pod, node), cause, calendar);
             }
         }
     }

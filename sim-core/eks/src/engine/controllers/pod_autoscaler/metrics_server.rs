@@ -14,24 +14,24 @@ use sim_kernel::{RunKey, SimDuration, SimTime};
 
 /// The resource usage of pods, as metrics-server last scraped it.
 pub(crate) struct MetricsServer<'a> {
-    pub(crate) model: &'a Model,
-    pub(crate) key: RunKey,
-    pub(crate) faults: &'a Faults,
-    pub(crate) cluster: &'a ClusterState,
-    pub(crate) cpu: Option<&'a Cpu>,
+    pub(in crate::engine::controllers) model: &'a Model,
+    pub(in crate::engine::controllers) key: RunKey,
+    pub(in crate::engine::controllers) faults: &'a Faults,
+    pub(in crate::engine::controllers) cluster: &'a ClusterState,
+    pub(in crate::engine::controllers) cpu: Option<&'a Cpu>,
 }
 
 impl MetricsServer<'_> {
     /// Returns the samples of the last scrape, for the resources that the workload's autoscaler uses.
-    pub(crate) fn readings(&self, now: SimTime, workload: WorkloadId) -> Readings {
+    pub(in crate::engine::controllers) fn readings(&self, now: SimTime, workload: WorkloadId) -> Readings {
         let period = self.model.parameters.hpa.metrics_period;
         let scrape = last_scrape(now, period, scrape_phase(self.model, self.key));
         let autoscaler = &self.cluster.autoscalers[workload.index()];
         let mut readings = Readings::default();
-        if autoscaler.follows(MetricResource::Cpu) {
+        if autoscaler.uses_resource(MetricResource::Cpu) {
             (readings.cpu, readings.sidecar_cpu) = self.cpu_samples(now, workload, scrape);
         }
-        if autoscaler.follows(MetricResource::Memory) {
+        if autoscaler.uses_resource(MetricResource::Memory) {
             let sidecars = self.model.containers_of(workload.index()).iter().filter(|container| !container.is_main);
             readings.sidecar_memory = sidecars.filter_map(|container| container.memory_mib).sum();
             readings.memory = self.memory_samples(workload, scrape);

@@ -24,14 +24,14 @@ pub(super) struct History {
 impl History {
     /// The replicas at the first sync count as a recommendation, so that a new leader does not scale down at once
     /// (`recordInitialRecommendation`).
-    pub fn start(&mut self, now: SimTime, current: u32) {
+    pub(super) fn start(&mut self, now: SimTime, current: u32) {
         if !std::mem::replace(&mut self.has_synced, true) {
             self.recommendations.push_back((now, current));
         }
     }
 
     /// Records a change that the API has accepted (`storeScaleEvent`).
-    pub fn record_change(&mut self, now: SimTime, change: i64, behavior: &ScalingBehavior, defaults: Defaults) {
+    pub(super) fn record_change(&mut self, now: SimTime, change: i64, behavior: &ScalingBehavior, defaults: Defaults) {
         let policies = behavior.scale_up.policies.iter().chain(&behavior.scale_down.policies);
         let longest = policies.map(|policy| period_of(*policy)).fold(defaults.policy_period, SimDuration::max);
         self.changes.retain(|(at, _)| *at + longest > now);
@@ -39,7 +39,7 @@ impl History {
     }
 
     /// Returns the replicas to set. `current` must be within the bounds.
-    pub fn normalize(
+    pub(super) fn normalize(
         &mut self,
         now: SimTime,
         spec: &HorizontalPodAutoscaler,

@@ -7,18 +7,18 @@ use crate::objects::MetricTarget;
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct PodGroups {
     /// Pods whose samples count.
-    pub measured: u32,
+    pub(super) measured: u32,
     /// The sum of their samples.
-    pub usage: u64,
+    pub(super) usage: u64,
     /// Pending pods, and for CPU those that are still starting.
-    pub unready: u32,
+    pub(super) unready: u32,
     /// Other pods without a sample.
-    pub missing: u32,
+    pub(super) missing: u32,
 }
 
 impl PodGroups {
     /// Adds a running pod with its sample, if it has one.
-    pub fn add(&mut self, sample: Option<u64>) {
+    pub(super) fn add(&mut self, sample: Option<u64>) {
         match sample {
             Some(usage) => (self.measured, self.usage) = (self.measured + 1, self.usage.saturating_add(usage)),
             None => self.missing += 1,
@@ -29,8 +29,8 @@ impl PodGroups {
 /// The largest deviations of the usage ratio from 1 that cause no scaling.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Tolerances {
-    pub up: f64,
-    pub down: f64,
+    pub(super) up: f64,
+    pub(super) down: f64,
 }
 
 impl Tolerances {
@@ -40,7 +40,7 @@ impl Tolerances {
 }
 
 /// Returns the replicas that bring a metric to its target, or `None` without samples. `request` is per pod.
-pub(crate) fn desired_replicas(
+pub(super) fn desired_replicas(
     current: u32,
     pods: PodGroups,
     target: MetricTarget,

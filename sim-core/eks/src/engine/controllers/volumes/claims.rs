@@ -41,21 +41,21 @@ impl Volumes {
             let first = workloads().next().expect("a bundle has a workload");
             let id = VolumeId(volumes.table.len() as u32);
             volumes.table.push(Volume { zone, exists: zone.is_some(), shared_gib, ..Volume::new(first, u32::MAX) });
-            volumes.of_workloads.extend(workloads().map(|workload| (workload, id)));
+            volumes.by_workload.extend(workloads().map(|workload| (workload, id)));
         }
         volumes
     }
 
     /// Returns whether any volume of a workload already has a zone.
     pub(crate) fn has_known_zone(&self, workload: WorkloadId) -> bool {
-        let of_ordinals = self.of_claims.range((workload, 0)..=(workload, u32::MAX)).map(|(_, id)| id);
-        of_ordinals.chain(self.of_workloads.get(&workload)).any(|id| self.at(*id).zone.is_some())
+        let of_ordinals = self.by_ordinal.range((workload, 0)..=(workload, u32::MAX)).map(|(_, id)| id);
+        of_ordinals.chain(self.by_workload.get(&workload)).any(|id| self.at(*id).zone.is_some())
     }
 
     /// The zone of the volume that a workload's pod with this ordinal would claim.
     pub(crate) fn known_zone(&self, workload: WorkloadId, ordinal: Option<u32>) -> Option<ZoneId> {
-        let dedicated = ordinal.and_then(|ordinal| self.of_claims.get(&(workload, ordinal)));
-        self.at(*dedicated.or(self.of_workloads.get(&workload))?).zone
+        let dedicated = ordinal.and_then(|ordinal| self.by_ordinal.get(&(workload, ordinal)));
+        self.at(*dedicated.or(self.by_workload.get(&workload))?).zone
     }
 }
 

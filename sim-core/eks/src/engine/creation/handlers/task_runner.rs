@@ -1,6 +1,6 @@
 //! The steps of a creation task that affect only the task itself: its phases, delays and polls.
 
-use crate::engine::creation::tasks::{Asking, Creation};
+use crate::engine::creation::tasks::{Creation, PollingStrategy};
 use crate::engine::event::steps::CreationStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Timeline;
@@ -99,22 +99,22 @@ impl TaskRunner<'_> {
         let parameters = &self.model.parameters.creation;
         let (strategy, shortest, longest) = match work {
             Work::ClusterStack { .. } => {
-                (Asking::TwiceThenSlower, parameters.stack_question, parameters.cluster_question)
+                (PollingStrategy::TwiceThenSlower, parameters.stack_question, parameters.cluster_question)
             }
             Work::NodeGroupStack { .. } | Work::RoleStack { .. } | Work::DisablePublicAccess => {
-                (Asking::Jittered, parameters.stack_question, parameters.stack_question_max)
+                (PollingStrategy::Jittered, parameters.stack_question, parameters.stack_question_max)
             }
             Work::Addon { is_awaited: true, .. } => {
-                (Asking::Jittered, parameters.addon_question, parameters.stack_question_max)
+                (PollingStrategy::Jittered, parameters.addon_question, parameters.stack_question_max)
             }
             Work::FargateProfile { .. } | Work::AfterProfiles { .. } => {
-                (Asking::Doubling, parameters.profile_question, parameters.profile_question)
+                (PollingStrategy::Doubling, parameters.profile_question, parameters.profile_question)
             }
             Work::ControlPlaneReady | Work::NodesReady { .. } if !self.is_api_reachable => {
                 let dial_timeout = self.model.parameters.connection.dial_timeout + self.call_time(1);
                 return self.schedule(dial_timeout, CreationStep::Unreachable);
             }
-            Work::ControlPlaneReady => (Asking::Steady, parameters.api_question, parameters.api_question),
+            Work::ControlPlaneReady => (PollingStrategy::Steady, parameters.api_question, parameters.api_question),
             Work::NodesReady { .. } => return self.deliver_node_event(),
             _ => return,
         };
@@ -185,7 +185,7 @@ impl TaskRunner<'_> {
         self.schedule(self.draw(ROLLBACK, &self.model.parameters.creation.rollback), CreationStep::RolledBack);
     }
 
-    pub(super) fn enter_phase(&mut self, description: &str) {
+    fn enter_phase(&mut self, description: &str) {
         self.creation.phase(self.task, self.now, description.to_owned());
     }
 

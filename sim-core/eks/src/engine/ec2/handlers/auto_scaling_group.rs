@@ -46,7 +46,7 @@ impl World {
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::GroupBounds, involved, text);
             return;
         }
-        self.scale_node_group_by(now, group, desired, None, calendar);
+        self.set_desired_size(now, group, desired, None, calendar);
     }
 
     /// Returns the view that decides whether launches succeed.
@@ -56,7 +56,7 @@ impl World {
     }
 
     /// Sets a group's desired size and reconciles the group.
-    pub(crate) fn scale_node_group_by(
+    pub(crate) fn set_desired_size(
         &mut self,
         now: SimTime,
         group: GroupId,
@@ -73,12 +73,12 @@ impl World {
         let note = || format!("node group {name} is scaled from {before} to {}", counted(after as usize, "instance"));
         let event = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::GroupScaled, subject, note);
         self.cluster.groups[group.index()].story = event;
-        self.node_group(now, group, calendar);
+        self.reconcile_node_group(now, group, calendar);
     }
 
     /// Launches or removes instances until a group has its desired size.
     #[cold]
-    pub(crate) fn node_group(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
+    pub(crate) fn reconcile_node_group(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
         if self.cluster_view().is_node_pool(group) {
             return; // Karpenter decides the size of a NodePool.
         }
@@ -87,25 +87,25 @@ impl World {
             let Some(zone) =
                 self.cluster.groups[group.index()].zone_to_grow(|zone| self.ec2_capacity().lacks_capacity(group, zone))
             else {
-                return self.retry_launch(now, group, calendar);
+                return self.retry_launch_without_capacity(now, group, calendar);
             };
             if let Err(at) = self.cluster.run_instances.take(now) {
-                return self.wait_for_launch(now, group, at, calendar);
+                return self.retry_throttled_launch(now, group, at, calendar);
             }
             let caller = u64::from(group.0) << 32 | u64::from(self.cluster.groups[group.index()].has());
-            if self.aws_call_fails(now, AwsCall::Launch, caller).is_some() {
-                return self.retry_failed_call(now, group, calendar);
+            if self.draw_aws_error(now, AwsCall::Launch, caller).is_some() {
+                return self.retry_launch_after_api_error(now, group, calendar);
             }
-            self.launch(now, group, zone, calendar);
+            self.launch_group_instance(now, group, zone, calendar);
         }
         set_launch_limit(&mut self.cluster, now, group, None);
         while self.cluster.groups[group.index()].has() > self.cluster.groups[group.index()].size() {
-            self.retire_one(now, group, calendar);
+            self.remove_surplus_instance(now, group, calendar);
         }
-        self.zones_may_be_uneven(now, group, calendar);
+        self.check_zone_balance(now, group, calendar);
     }
 
-    fn retry_launch(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
+    fn retry_launch_without_capacity(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
         self.cluster.groups[group.index()].launch_fails(now);
         set_launch_limit(&mut self.cluster, now, group, Some(Limit::Capacity));
         if self.cluster.groups[group.index()].must_retry() {
@@ -124,7 +124,7 @@ impl World {
         }
     }
 
-    fn retry_failed_call(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
+    fn retry_launch_after_api_error(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
         set_launch_limit(&mut self.cluster, now, group, Some(Limit::Throttling));
         if self.cluster.groups[group.index()].must_retry() {
             calendar.schedule(now + self.model.parameters.node_group.launch_failure_retry, Event::NodeGroup(group));
@@ -132,7 +132,7 @@ impl World {
     }
 
     /// Retries a throttled launch at `at`. Groups are staggered so that they do not all retry at once.
-    fn wait_for_launch(&mut self, now: SimTime, group: GroupId, at: SimTime, calendar: &mut Calendar) {
+    fn retry_throttled_launch(&mut self, now: SimTime, group: GroupId, at: SimTime, calendar: &mut Calendar) {
         set_launch_limit(&mut self.cluster, now, group, Some(Limit::Throttling));
         if self.cluster.groups[group.index()].must_retry() {
             let name = &self.model.cluster.node_groups[group.index()].name;
@@ -144,7 +144,7 @@ impl World {
         }
     }
 
-    fn launch(&mut self, now: SimTime, group: GroupId, zone: ZoneId, calendar: &mut Calendar) {
+    fn launch_group_instance(&mut self, now: SimTime, group: GroupId, zone: ZoneId, calendar: &mut Calendar) {
         let offering =
             self.ec2_capacity().next_offering(group, zone).expect("a group grows where it can launch something");
         let replaced = self.cluster.groups[group.index()].replaces_one();
@@ -163,25 +163,25 @@ impl World {
         let subject = Involved::from(zone).with_key(u64::from(offering.0));
         let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, subject, note);
         let launch = Launch { group, offering, zone };
-        let node = self.order_instance(launch, event, replaced.is_some());
+        let node = self.request_instance(launch, event, replaced.is_some());
         let distribution = self.model.parameters.node_group.launch_time.clone();
-        self.after(now, node, &distribution, LAUNCH, InstanceStep::Launched, calendar);
+        self.schedule_instance_step(now, node, &distribution, LAUNCH, InstanceStep::Launched, calendar);
     }
 
     /// Creates the node of a newly requested instance and reserves its IP address.
-    pub(crate) fn order_instance(&mut self, launch: Launch, cause: Cause, replaces: bool) -> NodeId {
+    pub(crate) fn request_instance(&mut self, launch: Launch, cause: Cause, replaces: bool) -> NodeId {
         let node = NodeId(self.cluster.node_count());
         self.cluster.groups[launch.group.index()].launched(launch.zone);
-        self.cluster.probe.instance_is_launched(replaces);
-        self.cluster.scaling.instance_is_launched();
+        self.cluster.metrics.on_instance_launched(replaces);
+        self.cluster.scaling.on_instance_launched();
         let plan = self.model.clone();
         self.cluster.add_node(&plan, Node::ordered(launch, cause, replaces));
-        self.node_takes_address(node);
+        self.allocate_node_address(node);
         node
     }
 
     /// Terminates an instance that failed its health check, so that it is replaced.
-    pub(crate) fn instance_is_found_impaired(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(super) fn replace_impaired_instance(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (zone, cause) = (self.cluster.zone_of(node), self.cluster.nodes[node.index()].story);
         let name = self.model.zone_name(zone);
         let note = || format!("Auto Scaling terminates an unhealthy instance in {name}");
@@ -191,11 +191,11 @@ impl World {
             let group = self.cluster.nodes[node.index()].group;
             self.cluster.groups[group.index()].lost_one(event.or(cause));
         }
-        self.terminate(now, node, calendar);
+        self.terminate_instance(now, node, calendar);
     }
 
     /// Terminates an instance. The cloud controller manager deletes its Node later, once that is NotReady.
-    pub(crate) fn terminate(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn terminate_instance(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let is_micro_vm = self.is_micro_vm(node);
         let state = &mut self.cluster.nodes[node.index()];
         let (group, zone, was_running) = (state.group, state.zone, state.lives());
@@ -204,22 +204,22 @@ impl World {
         }
         state.terminates();
         self.bill.returns(now, node);
-        self.cluster.probe.instance_is_terminated(node);
-        self.leave_no_life(now, node, was_running);
-        self.node_returns_addresses(node);
+        self.cluster.metrics.on_instance_terminated(node);
+        self.kill_node_processes(now, node, was_running);
+        self.release_node_addresses(node);
         if self.cluster.nodes[node.index()].ready().is_some_and(|ready| ready != Ready::True) {
             self.cluster.cloud_nodes.notice(node);
         }
         self.on_karpenter_instance_terminated(now, node);
         match is_micro_vm {
-            true => self.micro_vm_is_gone(now, node, calendar),
-            false => self.node_group(now, group, calendar),
+            true => self.on_micro_vm_terminated(now, node, calendar),
+            false => self.reconcile_node_group(now, group, calendar),
         }
     }
 
     /// Removes one surplus instance. EKS first drains a managed group's node, up to a time limit. Other instances are
     /// terminated with their pods.
-    fn retire_one(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
+    fn remove_surplus_instance(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
         let node = choose_instance_to_remove(&self.model, &self.cluster, group);
         let (zone, managed) = (self.cluster.zone_of(node), self.model.cluster.node_groups[group.index()].managed);
         let (cause, name) = (self.cluster.groups[group.index()].story, self.model.zone_name(zone));
@@ -231,11 +231,11 @@ impl World {
         let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, note);
         self.cluster.nodes[node.index()].story = event.or(cause);
         let timeout = if managed { self.model.parameters.node_group.drain_limit } else { SimDuration::ZERO };
-        self.retire(now, node, timeout, managed, calendar);
+        self.retire_instance(now, node, timeout, managed, calendar);
     }
 
     /// Takes an instance out of its group and terminates it within `timeout`, optionally draining it first.
-    pub(crate) fn retire(
+    pub(super) fn retire_instance(
         &mut self,
         now: SimTime,
         node: NodeId,
@@ -253,9 +253,9 @@ impl World {
         calendar.schedule(ends, Event::Instance(node, self.cluster.nodes[index].life(), InstanceStep::Drained));
         if should_drain {
             for pod in self.cluster.nodes[index].pods().to_vec() {
-                self.evict(now, pod, calendar);
+                self.request_eviction(now, pod, calendar);
             }
-            self.retired_node_may_be_empty(now, node, calendar);
+            self.terminate_retiring_node_if_drained(now, node, calendar);
         }
     }
 
@@ -266,22 +266,22 @@ impl World {
     }
 
     /// Schedules the termination of a retiring instance, if its last pod is gone.
-    pub(crate) fn retired_node_may_be_empty(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn terminate_retiring_node_if_drained(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let mut pods = self.cluster.nodes[node.index()].pods().iter();
         if self.is_retiring(node) && pods.all(|pod| self.cluster.pods[pod.index()].is_daemon()) {
             let distribution = self.model.parameters.node_group.terminate_time.clone();
-            self.after(now, node, &distribution, RETIRED, InstanceStep::Drained, calendar);
+            self.schedule_instance_step(now, node, &distribution, RETIRED, InstanceStep::Drained, calendar);
         }
     }
 
     /// Shuts down a retiring or reclaimed instance, which kills its remaining pods unless the kubelet shuts them down
     /// gracefully.
-    pub(crate) fn retired_instance_ends(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(super) fn shut_down_instance(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if !self.cluster.nodes[node.index()].is_shutting_down() {
             let pods = self.cluster.nodes[node.index()].pods().iter().map(|pod| &self.cluster.pods[pod.index()]);
             let killed = pods.filter(|pod| pod.standing().serving).count() as u64;
-            self.cluster.probe.pods_are_killed(killed);
-            if self.shutdown_waits_for_pods(now, node, calendar) {
+            self.cluster.metrics.on_pods_killed(killed);
+            if self.begin_graceful_shutdown(now, node, calendar) {
                 return;
             }
             if killed > 0 {
@@ -292,7 +292,7 @@ impl World {
                 self.cluster.nodes[node.index()].story = event.or(cause);
             }
         }
-        self.terminate(now, node, calendar);
+        self.terminate_instance(now, node, calendar);
     }
 }
 
@@ -301,6 +301,6 @@ fn set_launch_limit(cluster: &mut ClusterState, now: SimTime, group: GroupId, li
     cluster.groups[group.index()].limit = limit;
     for limit in [Limit::Capacity, Limit::Throttling] {
         let is_limited = cluster.groups.iter().any(|group| group.limit == Some(limit));
-        cluster.scaling.limits(now, limit, is_limited);
+        cluster.scaling.set_limited(now, limit, is_limited);
     }
 }

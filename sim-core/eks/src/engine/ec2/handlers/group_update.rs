@@ -31,7 +31,7 @@ const TERMINATES: Purpose = Purpose::new("update/terminates");
 impl World {
     /// Starts the update of a managed node group for the plan step `index`.
     #[inline(never)]
-    pub(crate) fn update_node_group(
+    pub(crate) fn start_node_group_update(
         &mut self,
         now: SimTime,
         index: u32,
@@ -41,7 +41,7 @@ impl World {
     ) {
         let is_in_progress = |update: &GroupUpdate| update.group == group && update.phase() != Phase::Ended;
         if self.cluster.updates.iter().any(is_in_progress) {
-            return self.no_target(now, index, "node group update is rejected: another update is in progress");
+            return self.record_no_effect(now, index, "node group update is rejected: another update is in progress");
         }
         let is_member = |node: &Node| node.group == group && is_in_service(node);
         let nodes = (0..).map(NodeId).zip(&self.cluster.nodes);
@@ -54,13 +54,13 @@ impl World {
         let before = self.cluster.groups[group.index()].wanted();
         self.cluster.updates.push(GroupUpdate::new(group, before, max_unavailable, force, old, cause));
         let update = self.cluster.updates.len() as u16 - 1;
-        self.cluster.probe.group_update_begins(now, update);
+        self.cluster.metrics.on_group_update_started(now, update);
         let setup = &self.model.parameters.node_group.update_setup;
         let delay = self.cluster.updates[usize::from(update)].draw_poll_delay(self.key, update, setup, SETUP);
         calendar.schedule(now + delay, Event::GroupUpdate(update, UpdateStep::Looks));
     }
 
-    fn update_looks_later(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
+    fn schedule_update_poll(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
         let interval = &self.model.parameters.node_group.update_look;
         let delay = self.cluster.updates[usize::from(update)].draw_poll_delay(self.key, update, interval, POLL);
         calendar.schedule(now + delay, Event::GroupUpdate(update, UpdateStep::Looks));
@@ -68,19 +68,25 @@ impl World {
 
     /// Handles a step of an update. Does nothing if the update has ended.
     #[inline(never)]
-    pub(crate) fn group_update(&mut self, now: SimTime, update: u16, step: UpdateStep, calendar: &mut Calendar) {
+    pub(crate) fn handle_group_update_event(
+        &mut self,
+        now: SimTime,
+        update: u16,
+        step: UpdateStep,
+        calendar: &mut Calendar,
+    ) {
         let state = &self.cluster.updates[usize::from(update)];
         match (step, state.phase()) {
             (_, Phase::Ended) => {}
-            (UpdateStep::Looks, Phase::SetUp) => self.update_scales_up(now, update, calendar),
-            (UpdateStep::Looks, Phase::ScaleUp) => self.update_looks_for_new_nodes(now, update, calendar),
-            (UpdateStep::Looks, Phase::Upgrade) => self.update_goes_on(now, update, calendar),
-            (UpdateStep::Looks, Phase::ScaleDown) => self.update_scales_down(now, update, calendar),
+            (UpdateStep::Looks, Phase::SetUp) => self.start_update_surge(now, update, calendar),
+            (UpdateStep::Looks, Phase::ScaleUp) => self.cordon_old_nodes_if_surge_ready(now, update, calendar),
+            (UpdateStep::Looks, Phase::Upgrade) => self.drain_next_old_nodes(now, update, calendar),
+            (UpdateStep::Looks, Phase::ScaleDown) => self.scale_down_update_surge(now, update, calendar),
             (UpdateStep::GivesUp, Phase::ScaleUp) => {
                 self.fail_update(now, update, "NodeCreationFailure: new nodes did not join the cluster in every zone");
             }
             (UpdateStep::DrainLimit(node), _) if state.drains(node) => {
-                self.drain_takes_too_long(now, update, node, calendar)
+                self.on_update_drain_timeout(now, update, node, calendar)
             }
             (UpdateStep::Settled(node), _) => {
                 let distribution = self.model.parameters.node_group.terminate_time.clone();
@@ -89,16 +95,16 @@ impl World {
             }
             (UpdateStep::Terminated(node), _) => {
                 if self.cluster.nodes[node.index()].instance() != Instance::Terminated {
-                    self.terminate(now, node, calendar);
+                    self.terminate_instance(now, node, calendar);
                 }
                 self.cluster.updates[usize::from(update)].is_gone(node);
-                self.update_looks_later(now, update, calendar);
+                self.schedule_update_poll(now, update, calendar);
             }
             (UpdateStep::GivesUp | UpdateStep::DrainLimit(_), _) => {}
         }
     }
 
-    fn update_scales_up(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
+    fn start_update_surge(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
         let state = &mut self.cluster.updates[usize::from(update)];
         let group = state.group;
         let surge = state.surge(self.model.cluster.node_groups[group.index()].zones.len() as u32);
@@ -107,14 +113,14 @@ impl World {
         let what = format!("scales up by {}", counted(surge as usize, "instance"));
         let cause = self.record_update_progress(now, update, EventKind::UpdateScaleUp, &what);
         self.cluster.groups[group.index()].surges(surge, cause);
-        self.node_group(now, group, calendar);
+        self.reconcile_node_group(now, group, calendar);
         let limit = now + self.model.parameters.creation.group_join_limit;
         calendar.schedule(limit, Event::GroupUpdate(update, UpdateStep::GivesUp));
-        self.update_looks_later(now, update, calendar);
+        self.schedule_update_poll(now, update, calendar);
     }
 
     /// Cordons the old nodes once all new nodes are Ready and every zone with an old node has a new one.
-    fn update_looks_for_new_nodes(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
+    fn cordon_old_nodes_if_surge_ready(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
         let state = &self.cluster.updates[usize::from(update)];
         let is_new =
             |(id, node): &(NodeId, &Node)| node.group == state.group && is_in_service(node) && !state.replaces(*id);
@@ -123,7 +129,7 @@ impl World {
         let all_ready = new().all(|node| node.ready() == Some(Ready::True));
         let exists = |node: &&NodeId| self.cluster.nodes[node.index()].instance() != Instance::Terminated;
         if !all_ready || !state.old().iter().filter(exists).all(|node| has_new_node(self.cluster.zone_of(*node))) {
-            return self.update_looks_later(now, update, calendar);
+            return self.schedule_update_poll(now, update, calendar);
         }
         let old = state.old().to_vec();
         self.cluster.updates[usize::from(update)].turns(Phase::Upgrade);
@@ -138,11 +144,11 @@ impl World {
             self.cordon_for_removal(now, node, cause, calendar);
         }
         let wait = now + self.model.parameters.node_group.update_wait;
-        self.update_looks_later(wait, update, calendar);
+        self.schedule_update_poll(wait, update, calendar);
     }
 
     /// Drains old nodes up to `maxUnavailable`, and starts the scale-down phase once all are terminated.
-    fn update_goes_on(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
+    fn drain_next_old_nodes(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
         while let Some(node) = self.cluster.updates[usize::from(update)].next_to_go() {
             if self.cluster.nodes[node.index()].instance() == Instance::Terminated {
                 self.cluster.updates[usize::from(update)].is_gone(node);
@@ -151,9 +157,9 @@ impl World {
             let limit = now + self.model.parameters.node_group.update_drain_limit;
             calendar.schedule(limit, Event::GroupUpdate(update, UpdateStep::DrainLimit(node)));
             for pod in self.cluster.nodes[node.index()].pods().to_vec() {
-                self.evict(now, pod, calendar);
+                self.request_eviction(now, pod, calendar);
             }
-            self.updated_node_may_be_empty(now, node, calendar);
+            self.terminate_old_node_if_drained(now, node, calendar);
         }
         if self.cluster.updates[usize::from(update)].has_replaced_all() {
             self.cluster.updates[usize::from(update)].turns(Phase::ScaleDown);
@@ -165,7 +171,7 @@ impl World {
                 EventKind::UpdateScaleDown,
                 "scales down: all old nodes are replaced",
             );
-            self.update_looks_later(now, update, calendar);
+            self.schedule_update_poll(now, update, calendar);
         }
     }
 
@@ -175,14 +181,14 @@ impl World {
     }
 
     /// Schedules the termination of a node that an update is draining, if its last pod is gone.
-    pub(crate) fn updated_node_may_be_empty(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn terminate_old_node_if_drained(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let Some(update) = self.cluster.updates.iter().position(|update| update.drains(node)) else { return };
         let pods = self.cluster.nodes[node.index()].pods().iter();
         let is_empty = { pods }.all(|pod| self.cluster.pods[pod.index()].is_daemon());
         if !is_empty || !self.cluster.updates[update].is_empty_now(node) {
             return;
         }
-        self.cluster.probe.node_is_drained();
+        self.cluster.metrics.on_node_drained();
         let (zone, cause) = (self.cluster.zone_of(node), self.cluster.updates[update].story);
         let name = self.model.zone_name(zone);
         let note = || format!("node in {name} is drained");
@@ -192,7 +198,7 @@ impl World {
     }
 
     /// Fails the update after a drain timeout, or deletes the remaining pods if the update is forced.
-    fn drain_takes_too_long(&mut self, now: SimTime, update: u16, node: NodeId, calendar: &mut Calendar) {
+    fn on_update_drain_timeout(&mut self, now: SimTime, update: u16, node: NodeId, calendar: &mut Calendar) {
         if !self.cluster.updates[usize::from(update)].force {
             let reason = "PodEvictionFailure: a PodDisruptionBudget kept pods on a node past the drain timeout";
             return self.fail_update(now, update, reason);
@@ -206,20 +212,20 @@ impl World {
         for pod in self.cluster.nodes[node.index()].pods().to_vec() {
             let state = &self.cluster.pods[pod.index()];
             if state.is_active() && !state.is_being_deleted && !state.is_daemon() {
-                self.order_deletion(now, pod, Controller::Drain, cause, calendar);
+                self.request_pod_deletion(now, pod, Controller::Drain, cause, calendar);
             }
         }
     }
 
     /// Removes the surge instances one at a time, waiting for each drain but not for the termination. Like EKS, stops
     /// early if an autoscaler scales the group up in the meantime.
-    fn update_scales_down(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
+    fn scale_down_update_surge(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
         let state = &self.cluster.updates[usize::from(update)];
         let (group, before, surplus, left) = (state.group, state.before, state.surplus, state.left);
         let is_retiring =
             |node: &&Node| node.group == group && node.is_cordoned() && node.instance() != Instance::Terminated;
         if self.cluster.nodes.iter().filter(is_retiring).any(|node| !self.cluster_view().is_empty(node)) {
-            return self.update_looks_later(now, update, calendar);
+            return self.schedule_update_poll(now, update, calendar);
         }
         let is_scaling_up = left.is_some_and(|left| self.cluster.groups[group.index()].wanted() > left);
         if surplus == 0 || is_scaling_up {
@@ -229,15 +235,15 @@ impl World {
                 "completes"
             };
             self.record_update_progress(now, update, EventKind::UpdateEnds, what);
-            self.cluster.probe.group_update_ends(now, update);
+            self.cluster.metrics.on_group_update_completed(now, update);
             return self.cluster.updates[usize::from(update)].turns(Phase::Ended);
         }
         let cause = self.cluster.updates[usize::from(update)].story;
         self.cluster.groups[group.index()].gives_one_back(before, cause);
         let state = &mut self.cluster.updates[usize::from(update)];
         (state.surplus, state.left) = (surplus - 1, Some(self.cluster.groups[group.index()].wanted()));
-        self.node_group(now, group, calendar);
-        self.update_looks_later(now, update, calendar);
+        self.reconcile_node_group(now, group, calendar);
+        self.schedule_update_poll(now, update, calendar);
     }
 
     /// Records an update's progress on the timeline, and returns the cause for what follows from it.

@@ -29,7 +29,7 @@ const POWER: Purpose = Purpose::new("instance/power");
 
 impl World {
     /// Handles a lifecycle step of an instance. Ignores steps from an earlier `generation` of its node.
-    pub(crate) fn instance(
+    pub(crate) fn handle_instance_event(
         &mut self,
         now: SimTime,
         node: NodeId,
@@ -43,36 +43,36 @@ impl World {
         match step {
             InstanceStep::Launched => {
                 self.cluster.nodes[node.index()].launched = Some(now);
-                self.boot(now, node, calendar);
+                self.boot_instance(now, node, calendar);
             }
-            InstanceStep::KubeletStarts if self.bootstrap_fails(now, node, Arrival::Registered) => {}
+            InstanceStep::KubeletStarts if self.apply_bootstrap_faults(now, node, Arrival::Registered) => {}
             InstanceStep::KubeletStarts => {
                 let state = &mut self.cluster.nodes[node.index()];
                 state.kubelet_runs();
                 let (is_registered, cause) = (state.ready().is_some(), state.story);
-                self.kubelet_starts(now, node, cause, calendar);
+                self.start_kubelet(now, node, cause, calendar);
                 if is_registered {
-                    self.network_may_follow(now, node, calendar);
+                    self.start_node_network(now, node, calendar);
                 }
             }
-            InstanceStep::NetworkReady => self.network_is_ready(now, node, calendar),
-            InstanceStep::FoundImpaired => self.instance_is_found_impaired(now, node, calendar),
-            InstanceStep::PowerReturns if self.is_retiring(node) => self.retired_instance_ends(now, node, calendar),
+            InstanceStep::NetworkReady => self.on_node_network_ready(now, node, calendar),
+            InstanceStep::FoundImpaired => self.replace_impaired_instance(now, node, calendar),
+            InstanceStep::PowerReturns if self.is_retiring(node) => self.shut_down_instance(now, node, calendar),
             InstanceStep::PowerReturns => {
-                if self.may_boot(node) {
+                if self.can_boot(node) {
                     self.cluster.nodes[node.index()].wakes();
-                    self.boot(now, node, calendar);
+                    self.boot_instance(now, node, calendar);
                 }
             }
-            InstanceStep::Reclaimed => self.retired_instance_ends(now, node, calendar),
-            InstanceStep::Drained if self.is_micro_vm(node) => self.micro_vm_ends(now, node, calendar),
-            InstanceStep::Drained => self.retired_instance_ends(now, node, calendar),
+            InstanceStep::Reclaimed => self.shut_down_instance(now, node, calendar),
+            InstanceStep::Drained if self.is_micro_vm(node) => self.terminate_micro_vm(now, node, calendar),
+            InstanceStep::Drained => self.shut_down_instance(now, node, calendar),
         }
     }
 
-    fn boot(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        self.instance_is_billed(now, node);
-        self.nat_follows(now, self.cluster.zone_of(node), calendar);
+    fn boot_instance(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        self.bill_instance(now, node);
+        self.expand_regional_nat(now, self.cluster.zone_of(node), calendar);
         self.cluster.nodes[node.index()].boots();
         self.record_startup_step(now, node, EventKind::InstanceBoots, "instance boots");
         let state = &self.cluster.nodes[node.index()];
@@ -89,7 +89,7 @@ impl World {
     }
 
     /// Schedules an instance's next step after a random delay, which is drawn for its node's current generation.
-    pub(crate) fn after(
+    pub(crate) fn schedule_instance_step(
         &mut self,
         now: SimTime,
         node: NodeId,
@@ -104,19 +104,19 @@ impl World {
     }
 
     /// Brings up a node's network, unless a DaemonSet pod provides it. A micro-VM has its network immediately.
-    fn network_may_follow(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    fn start_node_network(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.is_micro_vm(node) {
-            self.network_is_ready(now, node, calendar);
+            self.on_node_network_ready(now, node, calendar);
         } else if !self.daemon_set_view().has_network_provider(node) {
             let distribution = self.model.parameters.node_group.cni_time.clone();
-            self.after(now, node, &distribution, CNI, InstanceStep::NetworkReady, calendar);
+            self.schedule_instance_step(now, node, &distribution, CNI, InstanceStep::NetworkReady, calendar);
         }
     }
 
     /// Starts the CNI pod that provides a node's network.
-    pub(crate) fn start_network(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn start_cni_pod(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         let generation = self.cluster.nodes[node.index()].life();
-        self.start_needs_no_more(pod);
+        self.clear_pull_progress(pod);
         let state = &mut self.cluster.pods[pod.index()];
         state.starts();
         let image = (self.cluster.images.own(state.deployment), state.revision);
@@ -127,38 +127,38 @@ impl World {
     }
 
     /// Brings up a node's network if this running pod is its CNI pod.
-    pub(crate) fn network_may_come(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn start_network_if_cni_pod(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let Some(node) = state.node.filter(|_| self.daemon_set_view().provides_network(state)) else { return };
         if self.cluster.nodes[node.index()].lives() && !self.cluster.nodes[node.index()].has_network() {
-            self.network_is_ready(now, node, calendar);
+            self.on_node_network_ready(now, node, calendar);
         }
     }
 
     /// Handles the creation of a Node object, after which the VPC CNI starts on the node.
-    pub(crate) fn node_registers(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn on_node_registered(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let state = &mut self.cluster.nodes[node.index()];
         if state.ready().is_some() || state.is_deleted() {
             return;
         }
         state.registers();
         let is_running = state.lives();
-        self.cluster.probe.node_registers();
-        self.creation_sees_join(now, node);
+        self.cluster.metrics.on_node_registered();
+        self.record_node_join_time(now, node);
         self.cluster.lifecycle.condition(node, Some(Ready::False));
         self.cluster.placement.exists(node, true);
         self.record_startup_step(now, node, EventKind::NodeJoined, "node joins the cluster");
         record_startup_latency(&mut self.cluster, now, node, Arrival::Registered);
-        self.node_falls_ill(now, node, calendar);
-        self.node_may_be_shifted(now, node, calendar);
+        self.start_node_repair_timer(now, node, calendar);
+        self.cordon_if_shifted(now, node, calendar);
         if is_running {
-            self.network_may_follow(now, node, calendar);
+            self.start_node_network(now, node, calendar);
         }
-        self.daemons_may_come(now, node, calendar);
+        self.check_daemon_sets_on_node(now, node, calendar);
     }
 
-    fn network_is_ready(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        if self.bootstrap_fails(now, node, Arrival::Initialised) {
+    fn on_node_network_ready(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        if self.apply_bootstrap_faults(now, node, Arrival::Initialised) {
             return;
         }
         self.record_startup_step(now, node, EventKind::NodeInitialised, "node network becomes ready");
@@ -166,16 +166,16 @@ impl World {
         let state = &mut self.cluster.nodes[node.index()];
         state.network_comes_up();
         let cause = state.story;
-        self.pool_begins(now, node, calendar);
-        self.kubelet_reports_ready(now, node, cause, calendar);
-        self.kubelet_listed(now, node, calendar);
+        self.start_vpc_cni(now, node, calendar);
+        self.report_node_status(now, node, cause, calendar);
+        self.on_kubelet_relisted(now, node, calendar);
         if !self.is_micro_vm(node) {
-            self.workloads_start_on(now, node, calendar);
+            self.start_workload_clients_on(now, node, calendar);
         }
     }
 
     /// Handles a node status update that the API server has stored.
-    pub(crate) fn node_reports(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn on_node_status_updated(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         self.sync_pressure_taints(now, node, calendar);
         let state = &mut self.cluster.nodes[node.index()];
         let (Some(previous), Some(current)) = (state.reports(), state.ready()) else { return };
@@ -183,19 +183,19 @@ impl World {
             return;
         }
         self.cluster.lifecycle.condition(node, Some(current));
-        self.cluster.probe.node_reports(now, previous, current);
+        self.cluster.metrics.on_node_status(now, previous, current);
         if current == Ready::True {
-            self.note_ready(now, node);
-            self.creation_hears(now, calendar);
-            self.node_at_risk_may_go(now, node, calendar);
+            self.record_node_ready(now, node);
+            self.notify_eksctl_of_ready_node(now, calendar);
+            self.drain_replaced_spot_node(now, node, calendar);
         }
         if current == Ready::True && self.is_micro_vm(node) {
-            self.micro_vm_is_ready(now, node, calendar);
+            self.on_micro_vm_ready(now, node, calendar);
         }
-        self.node_may_open(now, node, calendar);
+        self.update_node_schedulability(now, node, calendar);
     }
 
-    fn note_ready(&mut self, now: SimTime, node: NodeId) {
+    fn record_node_ready(&mut self, now: SimTime, node: NodeId) {
         record_startup_latency(&mut self.cluster, now, node, Arrival::Ready);
         let state = &mut self.cluster.nodes[node.index()];
         let (zone, cause) = (state.zone, state.story);
@@ -212,13 +212,13 @@ impl World {
     }
 
     /// Stops all instances in a zone that lost power.
-    pub(crate) fn zone_power_lost(&mut self, now: SimTime, zone: ZoneId, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn stop_instances_in_zone(&mut self, now: SimTime, zone: ZoneId, cause: Cause, calendar: &mut Calendar) {
         let nodes: Vec<NodeId> = (0..self.cluster.node_count()).map(NodeId).collect();
-        self.instances_stop(now, zone, &nodes, cause, calendar);
+        self.stop_instances(now, zone, &nodes, cause, calendar);
     }
 
     /// Stops those of `nodes` that are in `zone`, without any notification.
-    pub(crate) fn instances_stop(
+    pub(crate) fn stop_instances(
         &mut self,
         now: SimTime,
         zone: ZoneId,
@@ -226,13 +226,13 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        let dead_before = self.cluster.probe.dead_endpoints();
+        let dead_before = self.cluster.metrics.dead_endpoints();
         for &node in nodes {
             if self.cluster.zone_of(node) == zone {
-                self.instance_stops(now, node, cause, calendar);
+                self.stop_instance(now, node, cause, calendar);
             }
         }
-        let dead = self.cluster.probe.dead_endpoints() - dead_before;
+        let dead = self.cluster.metrics.dead_endpoints() - dead_before;
         if dead > 0 {
             let name = self.model.zone_name(zone);
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodsDead, zone, || {
@@ -245,39 +245,51 @@ impl World {
     }
 
     /// Restarts the instances in a zone whose power is restored, unless they were terminated in the meantime.
-    pub(crate) fn zone_power_returned(&mut self, now: SimTime, zone: ZoneId, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn restart_instances_in_zone(
+        &mut self,
+        now: SimTime,
+        zone: ZoneId,
+        cause: Cause,
+        calendar: &mut Calendar,
+    ) {
         let nodes = (0..self.cluster.node_count()).map(NodeId).filter(|node| self.cluster.zone_of(*node) == zone);
-        self.instances_return(now, cause, nodes.collect(), calendar);
+        self.restart_instances(now, cause, nodes.collect(), calendar);
     }
 
     /// Boots stopped instances after random delays, unless they still lack power or a fault keeps them down.
-    pub(crate) fn instances_return(&mut self, now: SimTime, cause: Cause, nodes: Vec<NodeId>, calendar: &mut Calendar) {
+    pub(crate) fn restart_instances(
+        &mut self,
+        now: SimTime,
+        cause: Cause,
+        nodes: Vec<NodeId>,
+        calendar: &mut Calendar,
+    ) {
         let distribution = self.model.parameters.node_group.power_return_spread.clone();
         for node in nodes {
             // A micro-VM cannot restart, because it keeps its state only in memory.
             if self.cluster.nodes[node.index()].instance() == Instance::Dark
                 && !self.is_micro_vm(node)
-                && self.may_boot(node)
+                && self.can_boot(node)
             {
                 self.cluster.nodes[node.index()].returns_by = cause;
-                self.after(now, node, &distribution, POWER, InstanceStep::PowerReturns, calendar);
+                self.schedule_instance_step(now, node, &distribution, POWER, InstanceStep::PowerReturns, calendar);
             }
         }
     }
 
-    fn may_boot(&self, node: NodeId) -> bool {
-        self.zones.has_power(self.cluster.zone_of(node)) && !self.faults.hold_instance(node)
+    fn can_boot(&self, node: NodeId) -> bool {
+        self.zones.has_power(self.cluster.zone_of(node)) && !self.faults.is_instance_held_down(node)
     }
 
     /// Stops an instance with its kubelet and containers, without any notification.
-    pub(crate) fn instance_stops(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn stop_instance(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         let was_running = self.cluster.nodes[node.index()].lives();
         if !self.cluster.nodes[node.index()].goes_dark(cause) {
             return;
         }
-        self.cluster.probe.node_stops(node);
-        self.leave_no_life(now, node, was_running);
-        self.streams_look(now, cause, calendar);
+        self.cluster.metrics.on_node_stopped(node);
+        self.kill_node_processes(now, node, was_running);
+        self.update_exec_streams(now, cause, calendar);
         let is_in_node_pool = self.cluster_view().is_node_pool(self.cluster.nodes[node.index()].group);
         if is_in_node_pool {
             self.karpenter.on_instance_stopped(ClusterView::new(&self.model, &self.cluster), self.key, now, node);
@@ -285,22 +297,22 @@ impl World {
         let has_health_check = self.model.parameters.node_group.replace_instances && !is_in_node_pool;
         if has_health_check || self.is_micro_vm(node) {
             let distribution = self.model.parameters.node_group.impaired_detection.clone();
-            self.after(now, node, &distribution, IMPAIRED, InstanceStep::FoundImpaired, calendar);
+            self.schedule_instance_step(now, node, &distribution, IMPAIRED, InstanceStep::FoundImpaired, calendar);
         }
     }
 
     /// Kills the kubelet and the containers of an instance that stops or is terminated.
-    pub(crate) fn leave_no_life(&mut self, now: SimTime, node: NodeId, was_running: bool) {
-        self.traffic_follows_node(now, node);
+    pub(super) fn kill_node_processes(&mut self, now: SimTime, node: NodeId, was_running: bool) {
+        self.sync_node_to_traffic(now, node);
         if was_running {
-            self.kubelet_dies(now, node);
+            self.stop_kubelet(now, node);
         }
         for index in 0..self.cluster.nodes[node.index()].pods().len() {
             let pod = self.cluster.nodes[node.index()].pods()[index];
-            self.change_pod(now, pod, Pod::dies_with_its_node);
-            self.stateful_pod_is_missed(now, pod, self.cluster.nodes[node.index()].story);
+            self.update_pod(now, pod, Pod::dies_with_its_node);
+            self.on_stateful_pod_lost(now, pod, self.cluster.nodes[node.index()].story);
         }
-        self.pool_loses_all_pods(now, node);
+        self.release_all_pod_addresses(now, node);
         self.cluster.volumes.on_kubelet_lost(node);
         self.cluster.image_stores.stops(node);
     }
@@ -321,6 +333,6 @@ impl World {
 fn record_startup_latency(cluster: &mut ClusterState, now: SimTime, node: NodeId, milestone: Arrival) {
     let state = &cluster.nodes[node.index()];
     if let Some(launched) = state.launched.filter(|_| !state.has_been_ready()) {
-        cluster.scaling.node_comes(now, launched, milestone);
+        cluster.scaling.on_node_stage(now, launched, milestone);
     }
 }

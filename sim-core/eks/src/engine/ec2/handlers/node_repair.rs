@@ -18,15 +18,15 @@ const CHECK: Purpose = Purpose::new("repair/look");
 
 impl World {
     /// Starts the repair timer of a node that became NotReady, if its group has auto repair.
-    pub(crate) fn node_falls_ill(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn start_node_repair_timer(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let group = self.cluster.nodes[node.index()].group;
         if self.model.cluster.node_groups.get(group.index()).is_some_and(|config| config.auto_repair) {
             let delay = self.model.parameters.node_group.repair_after;
-            self.look_at_ill_node(now + delay, node, calendar);
+            self.schedule_node_repair_check(now + delay, node, calendar);
         }
     }
 
-    fn look_at_ill_node(&mut self, from: SimTime, node: NodeId, calendar: &mut Calendar) {
+    fn schedule_node_repair_check(&mut self, from: SimTime, node: NodeId, calendar: &mut Calendar) {
         let check = self.cluster.nodes[node.index()].awaits_repair();
         let distribution = &self.model.parameters.node_group.repair_look;
         let time = distribution.duration(&mut self.key.draw(CHECK, u64::from(node.0), u64::from(check)));
@@ -47,14 +47,14 @@ impl World {
             let reason = if is_shifted { "a zonal shift is active" } else { "too many nodes are NotReady" };
             let note = || format!("node auto repair is suspended for node group {name}: {reason}");
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::RepairStopped, group, note);
-            return self.look_at_ill_node(now, node, calendar);
+            return self.schedule_node_repair_check(now, node, calendar);
         }
         let name = self.model.zone_name(zone);
         let note = || format!("node auto repair terminates a NotReady node in {name}");
         let event = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::NodeRepaired, zone, note);
-        self.cluster.probe.node_is_repaired();
+        self.cluster.metrics.on_node_repaired();
         self.cluster.nodes[node.index()].story = event.or(cause);
         self.cluster.groups[group.index()].lost_one(event.or(cause));
-        self.terminate(now, node, calendar);
+        self.terminate_instance(now, node, calendar);
     }
 }

@@ -30,7 +30,7 @@ enum Wait {
 
 impl World {
     /// Schedules a rebalance check if a group's zones are unbalanced.
-    pub(crate) fn zones_may_be_uneven(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
+    pub(super) fn check_zone_balance(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
         let is_enabled =
             self.model.parameters.node_group.rebalance && !self.model.cluster.node_groups[group.index()].stays_uneven;
         if is_enabled && self.cluster.groups[group.index()].is_uneven() {
@@ -40,7 +40,7 @@ impl World {
 
     /// Starts rebalancing a group, or finishes it once the new instances are in service.
     #[cold]
-    pub(crate) fn rebalance(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
+    pub(crate) fn handle_rebalance_event(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
         self.cluster.groups[group.index()].looks_at_zones();
         let state = &self.cluster.groups[group.index()];
         let is_updated = |phase| !matches!(phase, Phase::SetUp | Phase::Ended);
@@ -48,20 +48,20 @@ impl World {
             self.cluster.updates.iter().any(|update| update.group == group && is_updated(update.phase()))
                 || self.ec2_capacity().avoided_zone(group).is_some();
         match state.moving() {
-            0 if is_suspended => self.zones_may_be_uneven(now, group, calendar),
+            0 if is_suspended => self.check_zone_balance(now, group, calendar),
             0 => match state.moves(|zone| self.ec2_capacity().lacks_capacity(group, zone)) {
-                0 => self.zones_may_be_uneven(now, group, calendar),
-                moves => self.move_instances(now, group, moves, calendar),
+                0 => self.check_zone_balance(now, group, calendar),
+                moves => self.start_rebalancing(now, group, moves, calendar),
             },
             _ if state.has() < state.size() => self.schedule_rebalance_check(now, group, Wait::InService, calendar),
             _ => {
                 self.cluster.groups[group.index()].has_moved();
-                self.node_group(now, group, calendar);
+                self.reconcile_node_group(now, group, calendar);
             }
         }
     }
 
-    fn move_instances(&mut self, now: SimTime, group: GroupId, moves: u32, calendar: &mut Calendar) {
+    fn start_rebalancing(&mut self, now: SimTime, group: GroupId, moves: u32, calendar: &mut Calendar) {
         let name = &self.model.cluster.node_groups[group.index()].name;
         let new = counted(moves as usize, "instance");
         let note = || {
@@ -69,13 +69,13 @@ impl World {
         };
         let state = &self.cluster.groups[group.index()];
         let to = state.zone_to_grow(|zone| self.ec2_capacity().lacks_capacity(group, zone));
-        let cause = to.and_then(|zone| self.faults.stories[zone.index()]).or(state.story);
+        let cause = to.and_then(|zone| self.faults.zone_causes[zone.index()]).or(state.story);
         let subject = Involved::from(group).with_key(u64::from(moves));
         let event = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::GroupRebalances, subject, note);
         self.cluster.groups[group.index()].begins_to_move(moves, event.or(cause));
-        self.cluster.probe.instances_are_moved(moves);
+        self.cluster.metrics.on_instances_moved(moves);
         self.schedule_rebalance_check(now, group, Wait::InService, calendar);
-        self.node_group(now, group, calendar);
+        self.reconcile_node_group(now, group, calendar);
     }
 
     /// Schedules a rebalance check, unless one is pending.

@@ -24,11 +24,11 @@ use sim_kernel::SimTime;
 impl World {
     /// Starts a fault that reclaims Spot Instances. If it has an end time, EC2 sends rebalance recommendations now and
     /// the interruption notices then.
-    pub(crate) fn spot_is_reclaimed(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
+    pub(crate) fn start_spot_reclaim(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
         let nodes: Vec<NodeId> = fault.nodes.keys().copied().collect();
         let (step, count, all) = (fault.step, nodes.len(), self.candidate_node_count(fault));
         if fault.until.is_none() {
-            return self.spot_gets_notice(now, step, &nodes, all, calendar);
+            return self.send_interruption_notices(now, step, &nodes, all, calendar);
         }
         let note = || format!("EC2 sends a rebalance recommendation for {count} of {all} Spot Instances");
         let cause =
@@ -39,13 +39,13 @@ impl World {
             self.cluster.spot_at_risk.push(AtRisk { step, node, is_replaced });
             if is_replaced {
                 self.cluster.groups[group.index()].surges(1, cause);
-                self.node_group(now, group, calendar);
+                self.reconcile_node_group(now, group, calendar);
             }
         }
     }
 
     /// Drains one at-risk node of a managed group, now that a `new` node of that group is Ready.
-    pub(crate) fn node_at_risk_may_go(&mut self, now: SimTime, new: NodeId, calendar: &mut Calendar) {
+    pub(super) fn drain_replaced_spot_node(&mut self, now: SimTime, new: NodeId, calendar: &mut Calendar) {
         let group = self.cluster.nodes[new.index()].group;
         let is_next = |at_risk: &AtRisk| {
             at_risk.is_replaced && at_risk.node != new && self.cluster.nodes[at_risk.node.index()].group == group
@@ -54,13 +54,13 @@ impl World {
         let AtRisk { node, .. } = self.cluster.spot_at_risk.remove(position);
         self.cluster.groups[group.index()].end_spot_surge();
         if is_in_service(&self.cluster.nodes[node.index()]) {
-            self.retire(now, node, self.model.parameters.node_group.drain_limit, true, calendar);
+            self.retire_instance(now, node, self.model.parameters.node_group.drain_limit, true, calendar);
         }
-        self.node_group(now, group, calendar);
+        self.reconcile_node_group(now, group, calendar);
     }
 
     /// Sends the interruption notice to the at-risk instances that have not been replaced.
-    pub(crate) fn spot_recommendation_ends(&mut self, now: SimTime, step: u32, calendar: &mut Calendar) {
+    pub(crate) fn interrupt_at_risk_instances(&mut self, now: SimTime, step: u32, calendar: &mut Calendar) {
         let all = std::mem::take(&mut self.cluster.spot_at_risk);
         let (mut affected, others): (Vec<AtRisk>, _) = all.into_iter().partition(|at_risk| at_risk.step == step);
         self.cluster.spot_at_risk = others;
@@ -76,10 +76,17 @@ impl World {
             self.metrics.timeline.record(now, Weight::Step, None, EventKind::SpotReplaced, u64::from(step), note);
             return;
         }
-        self.spot_gets_notice(now, step, &nodes, count, calendar);
+        self.send_interruption_notices(now, step, &nodes, count, calendar);
     }
 
-    fn spot_gets_notice(&mut self, now: SimTime, step: u32, nodes: &[NodeId], total: usize, calendar: &mut Calendar) {
+    fn send_interruption_notices(
+        &mut self,
+        now: SimTime,
+        step: u32,
+        nodes: &[NodeId],
+        total: usize,
+        calendar: &mut Calendar,
+    ) {
         let (count, notice) = (nodes.len(), show_duration(self.model.parameters.node_group.spot_notice));
         let note = || format!("EC2 sends a {notice} interruption notice to {count} of {total} Spot Instances");
         let cause: Cause =
@@ -87,11 +94,11 @@ impl World {
         for &node in nodes {
             let state = &mut self.cluster.nodes[node.index()];
             (state.story, state.is_taken_back) = (cause, true);
-            self.take_notice(now, node, calendar);
+            self.on_interruption_notice(now, node, calendar);
         }
     }
 
-    fn take_notice(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    fn on_interruption_notice(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let state = &self.cluster.nodes[node.index()];
         let (group, generation): (GroupId, u32) = (state.group, state.life());
         let notice = self.model.parameters.node_group.spot_notice;
@@ -99,8 +106,8 @@ impl World {
             // EKS launches a replacement immediately.
             let cause = state.story;
             self.cluster.groups[group.index()].lost_one(cause);
-            self.retire(now, node, notice, true, calendar);
-            return self.node_group(now, group, calendar);
+            self.retire_instance(now, node, notice, true, calendar);
+            return self.reconcile_node_group(now, group, calendar);
         }
         // Staggers instances that are reclaimed together.
         let ends = now + notice + self.model.parameters.controllers.pace * u64::from(node.0);

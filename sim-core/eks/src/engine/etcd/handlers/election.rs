@@ -8,8 +8,8 @@
 
 use crate::cause::Cause;
 use crate::engine::etcd::consensus::{Etcd, Leadership};
-use crate::engine::etcd::environment::{Surroundings, surroundings};
-use crate::engine::etcd::raft::{Effect, Turn};
+use crate::engine::etcd::environment::{ClusterEnvironment, etcd_environment};
+use crate::engine::etcd::raft::{Effect, RaftContext};
 use crate::engine::etcd::state::EtcdCluster;
 use crate::engine::event::steps::EtcdStep;
 use crate::engine::event::{Calendar, Event};
@@ -32,7 +32,7 @@ pub(crate) struct EtcdMembers<'a> {
 }
 
 impl World {
-    pub(crate) fn etcd_members(&mut self) -> EtcdMembers<'_> {
+    pub(super) fn etcd_members(&mut self) -> EtcdMembers<'_> {
         EtcdMembers {
             model: &self.model,
             key: self.key,
@@ -43,8 +43,8 @@ impl World {
     }
 
     /// Handles a Raft message or timer.
-    pub(crate) fn etcd_step(&mut self, now: SimTime, step: EtcdStep, calendar: &mut Calendar) {
-        self.etcd_turn(now, None, calendar, |etcd, turn| etcd.step(turn, step));
+    pub(crate) fn handle_etcd_event(&mut self, now: SimTime, step: EtcdStep, calendar: &mut Calendar) {
+        self.step_raft(now, None, calendar, |etcd, turn| etcd.step(turn, step));
         match step {
             EtcdStep::Meet(a, b, _) if self.etcd.raft.is_linked(a, b) => {
                 self.etcd_failures().deliver_forwarded_writes(now, (a, b), calendar)
@@ -60,18 +60,18 @@ impl World {
     }
 
     /// Runs `act` on the Raft state, schedules its effects, and resumes the requests that it unblocks.
-    pub(crate) fn etcd_turn(
+    pub(crate) fn step_raft(
         &mut self,
         now: SimTime,
         cause: Cause,
         calendar: &mut Calendar,
-        act: impl FnOnce(&mut Etcd, &mut Turn<'_, Surroundings<'_>>),
+        act: impl FnOnce(&mut Etcd, &mut RaftContext<'_, ClusterEnvironment<'_>>),
     ) {
         let mut effects = Vec::new();
-        let mut cause = cause.or(self.etcd.story);
-        let environment = surroundings!(self, (0, 0));
+        let mut cause = cause.or(self.etcd.connectivity_cause);
+        let environment = etcd_environment!(self, (0, 0));
         let version = self.etcd.raft.news();
-        act(&mut self.etcd.raft, &mut Turn { now, ground: &environment, effects: &mut effects });
+        act(&mut self.etcd.raft, &mut RaftContext { now, ground: &environment, effects: &mut effects });
         let mut notified = Vec::new();
         for effect in effects {
             match effect {
@@ -97,20 +97,20 @@ impl World {
             return; // a heartbeat, or a message that changed nothing
         }
         self.etcd_members().update_leadership(now, cause);
-        self.servers_may_hear(now, calendar);
+        self.update_stale_api_servers(now, calendar);
         for member in notified {
             self.etcd_failures().on_leader_found(now, member, calendar);
         }
         // The change may have decided the entries of pending writes.
         for request in self.etcd.raft.held() {
             if self.requests.lives(request) {
-                self.ask_consensus(now, request.slot, calendar);
+                self.resolve_pending_write(now, request.slot, calendar);
             }
         }
     }
 
     /// Crashes a member without closing its connections.
-    pub(crate) fn member_dies(&mut self, now: SimTime, member: MemberId, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn crash_etcd_member(&mut self, now: SimTime, member: MemberId, cause: Cause, calendar: &mut Calendar) {
         if !self.etcd.raft.is_up(member) {
             return;
         }
@@ -129,7 +129,7 @@ impl World {
             .timeline
             .record(now, weight, cause, kind, subject, || format!("etcd {role} in {zone} is down"));
         let cause = recorded.or(cause);
-        self.etcd_turn(now, cause, calendar, |etcd, turn| etcd.die(turn, member, cause));
+        self.step_raft(now, cause, calendar, |etcd, turn| etcd.die(turn, member, cause));
         self.etcd_members().schedule_failure_detection(now, member, calendar);
         for server in 0..self.api.servers.len() as u16 {
             self.etcd_links().start_keepalive_timeout(now, ApiServerId(server), member, calendar);
@@ -137,13 +137,13 @@ impl World {
     }
 
     /// Restarts a failed member. The API servers reconnect to it if it is a voter.
-    pub(crate) fn member_starts(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+    pub(crate) fn restart_etcd_member(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         let zone = self.model.zone_name(self.etcd.zone_of(member));
         let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::EtcdMemberBack, u64::from(member.0), || {
             format!("etcd member in {zone} is running again")
         });
-        self.etcd_turn(now, cause, calendar, |etcd, turn| etcd.start(turn, member));
+        self.step_raft(now, cause, calendar, |etcd, turn| etcd.start(turn, member));
         self.etcd.machines.restart(member, &self.model.parameters.etcd);
         if !self.etcd.raft.is_voter(member) {
             return self.etcd_members().on_learner_started(now, member, calendar);
@@ -152,7 +152,7 @@ impl World {
     }
 
     /// Recomputes the connectivity between members from the zones and the active partitions.
-    pub(crate) fn etcd_ways_change(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn update_etcd_connectivity(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
         let cut_off = |member: &MemberId| {
             self.faults.etcd_partitions().any(|fault| fault.members().any(|partitioned| partitioned == *member))
         };
@@ -164,15 +164,15 @@ impl World {
         };
         let pairs = self.etcd.raft.ids().flat_map(|a| self.etcd.raft.ids().map(move |b| (a, b)));
         let partitioned: Vec<(MemberId, MemberId)> = pairs.filter(|(a, b)| is_partitioned(a, b)).collect();
-        self.etcd.story = cause;
-        self.etcd_turn(now, cause, calendar, |etcd, turn| etcd.ways(turn, |a, b| !partitioned.contains(&(a, b))));
-        self.servers_may_hear(now, calendar);
+        self.etcd.connectivity_cause = cause;
+        self.step_raft(now, cause, calendar, |etcd, turn| etcd.ways(turn, |a, b| !partitioned.contains(&(a, b))));
+        self.update_stale_api_servers(now, calendar);
     }
 }
 
 impl EtcdMembers<'_> {
     /// Records that a leader blocks on an fsync long enough for its followers to notice.
-    pub(crate) fn record_blocked_leader(&mut self, now: SimTime, leader: MemberId, until: SimTime) -> Cause {
+    fn record_blocked_leader(&mut self, now: SimTime, leader: MemberId, until: SimTime) -> Cause {
         let (zone, cause) = (self.model.zone_name(self.etcd.zone_of(leader)), self.etcd.volumes.trouble(leader));
         let blocked = show_elapsed(until.saturating_since(now));
         self.timeline.record(now, Weight::Step, cause, EventKind::EtcdHangs, u64::from(leader.0), || {
@@ -180,7 +180,7 @@ impl EtcdMembers<'_> {
         })
     }
 
-    pub(crate) fn record_step_down(&mut self, now: SimTime, member: MemberId, newer: bool) {
+    fn record_step_down(&mut self, now: SimTime, member: MemberId, newer: bool) {
         if self.etcd.has_journal() {
             return;
         }
@@ -199,7 +199,7 @@ impl EtcdMembers<'_> {
         );
     }
 
-    pub(crate) fn update_leadership(&mut self, now: SimTime, cause: Cause) {
+    fn update_leadership(&mut self, now: SimTime, cause: Cause) {
         let Some(Leadership::Taken { by, again, since, cause }) = self.etcd.raft.leadership(now, cause) else { return };
         if self.etcd.has_journal() {
             return; // the journal needs no leader

@@ -17,7 +17,7 @@ use crate::engine::api_server::requests::Requests;
 use crate::engine::api_server::requests::{Entry, MemberCall, Request};
 use crate::engine::api_server::server::ApiServer;
 use crate::engine::api_server::server::LinkState;
-use crate::engine::etcd::raft::Fate;
+use crate::engine::etcd::raft::EntryStatus;
 use crate::engine::etcd::state::EtcdCluster;
 use crate::engine::event::steps::{EtcdStep, LinkStep, RequestStep};
 use crate::engine::event::{Calendar, Event};
@@ -39,9 +39,9 @@ enum Lost {
     /// Forwarded by a follower to a failed leader.
     Forwarded,
     /// Only in the log of a failed leader.
-    Unshared,
+    Unreplicated,
     /// In flight between partitioned members.
-    OnTheWay,
+    InFlight,
 }
 
 /// The state needed to stall, retry or fail a request in etcd. Successful requests never build it.
@@ -57,7 +57,7 @@ pub(crate) struct EtcdFailures<'a> {
 }
 
 impl World {
-    pub(crate) fn etcd_failures(&mut self) -> EtcdFailures<'_> {
+    pub(super) fn etcd_failures(&mut self) -> EtcdFailures<'_> {
         EtcdFailures {
             model: &self.model,
             key: self.key,
@@ -71,23 +71,23 @@ impl World {
     }
 
     /// Handles a write whose entry did not commit at its precomputed time.
-    pub(crate) fn commit_fails_to_come(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(super) fn on_commit_missed(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         if !self.api.is_same_process(&self.requests, slot) {
             self.requests.drop_from_server(slot);
         } else if request.is_in_hand() && self.etcd.raft.life(request.member) != request.member_life {
             self.etcd_failures().fail_with_connection(now, slot, calendar);
         }
-        self.ask_consensus(now, slot, calendar);
+        self.resolve_pending_write(now, slot, calendar);
     }
 
     /// Continues a write from the Raft status of its entry, because its precomputed times are invalid.
-    pub(crate) fn ask_consensus(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        let commit = match self.etcd.entry_fate(now, self.requests.at(slot)) {
-            Fate::Lost => return self.etcd_failures().on_entry_lost(now, slot, calendar),
-            Fate::Open => return self.etcd_failures().await_fate(now, slot, calendar),
-            Fate::Committed => now,
-            Fate::Due(at) => at,
+    pub(super) fn resolve_pending_write(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        let commit = match self.etcd.entry_status(now, self.requests.at(slot)) {
+            EntryStatus::Lost => return self.etcd_failures().on_entry_lost(now, slot, calendar),
+            EntryStatus::Open => return self.etcd_failures().await_decision(now, slot, calendar),
+            EntryStatus::Committed => now,
+            EntryStatus::Due(at) => at,
         };
         let request = self.requests.at(slot);
         let by = self.etcd.raft.leader().unwrap_or(request.leader);
@@ -95,17 +95,17 @@ impl World {
         let known_at = self.etcd.raft.learns(request.member, now, request.index, back);
         let is_proposed = request.entry == Entry::Proposed;
         match (self.etcd_failures().is_call_pending(slot), known_at) {
-            (true, Some(at)) => self.answer_reaches_server(slot, at.max(commit), calendar),
+            (true, Some(at)) => self.schedule_etcd_response(slot, at.max(commit), calendar),
             _ if is_proposed => {
                 calendar.schedule(commit, attempt_event(&self.requests, slot, RequestStep::Committed));
             }
-            (true, None) => self.etcd_failures().await_fate(now, slot, calendar),
+            (true, None) => self.etcd_failures().await_decision(now, slot, calendar),
             (false, _) => self.requests.free_if_over(slot),
         }
     }
 
     /// Handles a failed attempt. The etcd client retries a read on another member, but a write or a LIST fails.
-    pub(crate) fn etcd_failed(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(crate) fn on_etcd_call_failed(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         if !request.is_in_hand() {
             return;
@@ -118,20 +118,20 @@ impl World {
             return self.etcd_failures().fail_with_connection(now, slot, calendar);
         }
         if request.asks == Work::QuorumRead && link != LinkState::Ready && !out_of_time {
-            return self.ask_etcd(now, slot, calendar);
+            return self.call_etcd(now, slot, calendar);
         }
-        self.leave_server(now, slot, Outcome::ServerError, calendar);
+        self.finish_on_server(now, slot, Outcome::ServerError, calendar);
     }
 }
 
 impl EtcdFailures<'_> {
     /// Stalls a call to an unreachable member until its connection is closed.
-    pub(crate) fn stall(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(super) fn stall(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         let (server, member) = (request.server, request.member);
         let (from, to) = (self.servers[server.index()].zone, self.etcd.zone_of(member));
-        let partition_cause = if self.zones.reaches(from, to) { None } else { self.faults.stories[from.index()] };
-        let zone_cause = self.faults.stories[to.index()].or(partition_cause);
+        let partition_cause = if self.zones.reaches(from, to) { None } else { self.faults.zone_causes[from.index()] };
+        let zone_cause = self.faults.zone_causes[to.index()].or(partition_cause);
         let failure = self.etcd.raft.down_since(member).map_or(zone_cause, |(_, cause)| cause);
         self.requests.at_mut(slot).call = MemberCall::Stalled(now);
         let given_up = self.call_on_silent_link(now, server, member, calendar);
@@ -139,7 +139,7 @@ impl EtcdFailures<'_> {
     }
 
     /// Fails a call together with its connection, because the member will never respond.
-    pub(crate) fn fail_with_connection(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(super) fn fail_with_connection(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         let (server, member, failure) = (request.server, request.member, request.trouble);
         // A ready connection must be a new one, so the connection that carried the call is already closed.
@@ -151,7 +151,7 @@ impl EtcdFailures<'_> {
     }
 
     /// Fails the current attempt at `at`, or at the API server's request timeout if that is earlier.
-    pub(crate) fn fail_at(&mut self, now: SimTime, slot: u32, at: SimTime, failure: Cause, calendar: &mut Calendar) {
+    pub(super) fn fail_at(&mut self, now: SimTime, slot: u32, at: SimTime, failure: Cause, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
         request.trouble = request.trouble.or(failure);
         let latest = request.begun + self.model.parameters.api_server.request_timeout;
@@ -159,19 +159,19 @@ impl EtcdFailures<'_> {
     }
 
     /// Queues a request at a member without a leader, for at most the member's request timeout.
-    pub(crate) fn wait_for_leader(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(super) fn wait_for_leader(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         self.etcd.raft.wait(self.requests.at(slot).member, self.requests.life(slot));
         let failure = self.etcd.failure_cause();
         self.start_request_timeout(now, slot, failure, calendar);
     }
 
     /// Resumes the requests that waited at a member for a leader.
-    pub(crate) fn on_leader_found(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+    pub(super) fn on_leader_found(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         let distribution = &self.model.parameters.network.loopback;
         for request in self.etcd.raft.found(member) {
             let waits = |entry: &Request| entry.is_in_hand() && entry.member == member;
             if self.requests.lives(request) && waits(self.requests.at(request.slot)) {
-                let cause = self.etcd.story.or(self.requests.at(request.slot).trouble);
+                let cause = self.etcd.connectivity_cause.or(self.requests.at(request.slot).trouble);
                 self.timeline.record(now, Weight::Step, cause, EventKind::EtcdWaited, (), || {
                     "etcd request resumes after waiting for a leader".to_owned()
                 });
@@ -183,7 +183,7 @@ impl EtcdFailures<'_> {
     }
 
     /// Handles a request forwarded into a partition. TCP retransmits a write until the members close the connection.
-    pub(crate) fn on_forwarded_into_partition(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(super) fn on_forwarded_into_partition(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         let (member, leader) = (request.member, request.leader);
         let closes = self.etcd.peer_timeout_at(self.key, &self.model.parameters.etcd, member, leader);
@@ -198,7 +198,7 @@ impl EtcdFailures<'_> {
     }
 
     /// Delivers the writes that were queued on a restored connection between two members.
-    pub(crate) fn deliver_forwarded_writes(
+    pub(super) fn deliver_forwarded_writes(
         &mut self,
         now: SimTime,
         (a, b): (MemberId, MemberId),
@@ -215,29 +215,29 @@ impl EtcdFailures<'_> {
     }
 
     /// Drops the writes that were queued on a closed connection between two members.
-    pub(crate) fn drop_forwarded_writes(&mut self, now: SimTime, (a, b): (MemberId, MemberId)) {
+    pub(super) fn drop_forwarded_writes(&mut self, now: SimTime, (a, b): (MemberId, MemberId)) {
         let failure = self.etcd.failure_cause();
         for request in self.etcd.raft.were_on_the_way(a, b) {
             if self.requests.lives(request) {
-                self.record_lost_write(now, failure, Lost::OnTheWay);
+                self.record_lost_write(now, failure, Lost::InFlight);
             }
         }
     }
 
     /// Handles a forwarded request that reached no leader. A read is retried, and a write is lost and times out.
-    pub(crate) fn on_forward_lost(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(super) fn on_forward_lost(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         let crash_cause = self.etcd.raft.down_since(request.leader).and_then(|(_, cause)| cause);
         let failure = crash_cause.or_else(|| self.etcd.failure_cause());
         if request.asks != Work::Write {
             return self.retry_read_index(now, slot, calendar);
         }
-        self.record_lost_write(now, failure, if crash_cause.is_some() { Lost::Forwarded } else { Lost::OnTheWay });
+        self.record_lost_write(now, failure, if crash_cause.is_some() { Lost::Forwarded } else { Lost::InFlight });
         self.start_request_timeout(now, slot, failure, calendar);
     }
 
     /// Retries a ReadIndex request that got no response.
-    pub(crate) fn retry_read_index(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(super) fn retry_read_index(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let again = now + self.model.parameters.etcd.read_retry;
         let failure = self.etcd.failure_cause();
         self.start_request_timeout(now, slot, failure, calendar);
@@ -247,7 +247,7 @@ impl EtcdFailures<'_> {
     }
 
     /// Holds a write whose leader has lost its quorum or has not yet established one.
-    pub(crate) fn on_no_quorum(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(super) fn on_no_quorum(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let cause = self.etcd.failure_cause();
         let led = self.etcd.raft.leads_since(self.requests.at(slot).leader);
         if self.etcd.raft.vacant_since().is_some_and(|(since, _)| led < since) {
@@ -261,7 +261,7 @@ impl EtcdFailures<'_> {
     }
 
     /// Returns whether the API server still waits for its call, and neither it nor the member has failed since.
-    pub(crate) fn is_call_pending(&self, slot: u32) -> bool {
+    fn is_call_pending(&self, slot: u32) -> bool {
         let request = self.requests.at(slot);
         request.is_in_hand()
             && self.servers[request.server.index()].life() == request.server_life
@@ -269,7 +269,7 @@ impl EtcdFailures<'_> {
     }
 
     /// Holds a write until its entry is decided and its member knows the result.
-    pub(crate) fn await_fate(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    fn await_decision(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         self.etcd.raft.hold(self.requests.life(slot));
         if self.is_call_pending(slot) {
             let failure = self.etcd.failure_cause();
@@ -278,11 +278,11 @@ impl EtcdFailures<'_> {
     }
 
     /// Handles a write whose log entry was overwritten.
-    pub(crate) fn on_entry_lost(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    fn on_entry_lost(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
         let failure = request.trouble;
         if std::mem::replace(&mut request.entry, Entry::Absent) == Entry::Proposed {
-            self.record_lost_write(now, failure, Lost::Unshared);
+            self.record_lost_write(now, failure, Lost::Unreplicated);
         }
         match self.requests.at(slot).is_in_hand() {
             true => self.start_request_timeout(now, slot, failure, calendar),
@@ -296,15 +296,15 @@ impl EtcdFailures<'_> {
         self.timeline.record(now, Weight::Step, cause, EventKind::EtcdWriteLost, how as u64, || {
             let lost = match how {
                 Lost::Forwarded => "a follower had forwarded it to the failed leader",
-                Lost::Unshared => "the leader failed before replicating it",
-                Lost::OnTheWay => "the follower cannot reach the leader",
+                Lost::Unreplicated => "the leader failed before replicating it",
+                Lost::InFlight => "the follower cannot reach the leader",
             };
             format!("etcd write is lost and times out: {lost}")
         });
     }
 
     /// Schedules the failure of a request at the member's request timeout.
-    pub(crate) fn start_request_timeout(&mut self, now: SimTime, slot: u32, failure: Cause, calendar: &mut Calendar) {
+    pub(super) fn start_request_timeout(&mut self, now: SimTime, slot: u32, failure: Cause, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
         request.trouble = request.trouble.or(failure);
         if request.call == MemberCall::UnderWay {
@@ -315,7 +315,7 @@ impl EtcdFailures<'_> {
     }
 
     /// Sends a call on an unresponsive connection and returns when the connection will be closed.
-    pub(crate) fn call_on_silent_link(
+    fn call_on_silent_link(
         &mut self,
         now: SimTime,
         server: ApiServerId,
@@ -337,7 +337,7 @@ impl EtcdFailures<'_> {
     }
 
     /// Resumes the calls that stalled on a connection, at TCP's next retransmission.
-    pub(crate) fn resume_stalled_calls(
+    pub(super) fn resume_stalled_calls(
         &mut self,
         now: SimTime,
         server: ApiServerId,

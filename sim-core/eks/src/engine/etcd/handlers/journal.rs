@@ -20,7 +20,7 @@ const JOURNAL: Purpose = Purpose::new("etcd/journal");
 
 impl World {
     /// Handles a request at a running member.
-    pub(crate) fn journal_request(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(super) fn on_journal_request(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let zones = self.etcd.raft.ids().map(|member| self.etcd.zone_of(member));
         if zones.filter(|zone| self.zones.has_power(*zone)).count() < 2 {
             let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::EtcdNoJournal, (), || {
@@ -47,6 +47,6 @@ impl World {
         let request = self.requests.at_mut(slot);
         (request.leader, request.commit, request.breaks) = (member, decided, breaks);
         request.entry = if write { Entry::Proposed } else { Entry::Absent };
-        self.answer_reaches_server(slot, self.etcd.machines.answers(member, answered), calendar);
+        self.schedule_etcd_response(slot, self.etcd.machines.answers(member, answered), calendar);
     }
 }

@@ -43,7 +43,7 @@ impl World {
 
     /// Restores the connections to members that are reachable again. Open connections resume, and closed ones are
     /// reopened.
-    pub(crate) fn links_return(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(crate) fn restore_etcd_links(&mut self, now: SimTime, calendar: &mut Calendar) {
         for (server, member) in self.etcd_links().all() {
             let from = &self.api.servers[server.index()];
             let is_reachable =
@@ -67,7 +67,7 @@ impl World {
 
 impl EtcdLinks<'_> {
     /// Returns every pair of API server and member.
-    pub(crate) fn all(&self) -> Vec<(ApiServerId, MemberId)> {
+    fn all(&self) -> Vec<(ApiServerId, MemberId)> {
         let members: Vec<MemberId> = self.etcd.raft.ids().collect();
         (0..self.servers.len() as u16)
             .map(ApiServerId)
@@ -76,7 +76,7 @@ impl EtcdLinks<'_> {
     }
 
     /// Schedules the keepalive timeout, which closes an idle connection to an unreachable member.
-    pub(crate) fn start_keepalive_timeout(
+    pub(super) fn start_keepalive_timeout(
         &mut self,
         now: SimTime,
         server: ApiServerId,
@@ -97,13 +97,7 @@ impl EtcdLinks<'_> {
         }
     }
 
-    pub(crate) fn schedule_close(
-        &mut self,
-        at: SimTime,
-        server: ApiServerId,
-        member: MemberId,
-        calendar: &mut Calendar,
-    ) {
+    fn schedule_close(&mut self, at: SimTime, server: ApiServerId, member: MemberId, calendar: &mut Calendar) {
         let up = self.servers[server.index()].is_up() && self.etcd.has_link(server, member);
         let link = &mut self.servers[server.index()].links[member.index()];
         if up && link.state == LinkState::Ready {
@@ -114,7 +108,7 @@ impl EtcdLinks<'_> {
     }
 
     /// Closes the connections to a member that shuts down gracefully. The API servers notice after one network delay.
-    pub(crate) fn close_gracefully(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+    pub(super) fn close_gracefully(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         for server in 0..self.servers.len() as u16 {
             let delay = self.zones.mean(self.etcd.zone_of(member), self.servers[usize::from(server)].zone);
             self.schedule_close(now + delay, ApiServerId(server), member, calendar);
@@ -156,14 +150,14 @@ impl EtcdLinks<'_> {
     }
 
     /// Reconnects all API servers to a member that accepts requests again.
-    pub(crate) fn reconnect_all(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+    pub(super) fn reconnect_all(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         for server in 0..self.servers.len() as u16 {
             self.reconnect(now, ApiServerId(server), member, calendar);
         }
     }
 
     /// Schedules an API server's next connection attempt to a member that is available again.
-    pub(crate) fn reconnect(&mut self, now: SimTime, server: ApiServerId, member: MemberId, calendar: &mut Calendar) {
+    fn reconnect(&mut self, now: SimTime, server: ApiServerId, member: MemberId, calendar: &mut Calendar) {
         if self.etcd.is_load_balanced() {
             return; // the server keeps dialling the load balancer until any member accepts
         }

@@ -16,8 +16,8 @@
 
 use super::election::EtcdMembers;
 use crate::engine::etcd::consensus::MemberReplacement;
-use crate::engine::etcd::environment::{Surroundings, surroundings};
-use crate::engine::etcd::raft::{Fate, MemberChange};
+use crate::engine::etcd::environment::{ClusterEnvironment, etcd_environment};
+use crate::engine::etcd::raft::{EntryStatus, MemberChange};
 use crate::engine::event::steps::MemberStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
@@ -34,7 +34,7 @@ const VOLUME: Purpose = Purpose::new("etcd/volume-move");
 impl World {
     /// Handles a replacement event, unless it belongs to an earlier generation of the member.
     #[cold]
-    pub(crate) fn member_life(
+    pub(crate) fn handle_etcd_member_event(
         &mut self,
         now: SimTime,
         member: MemberId,
@@ -51,14 +51,14 @@ impl World {
                 self.etcd_members().retry_later(now, member, step, calendar)
             }
             MemberStep::FoundDead => self.etcd_members().launch_replacement(now, member, calendar),
-            MemberStep::Launched => self.member_launched(now, member, calendar),
-            MemberStep::Looked => self.membership_goes_on(now, member, calendar),
-            MemberStep::GoesHome => self.member_goes_home(now, member, calendar),
+            MemberStep::Launched => self.on_etcd_instance_launched(now, member, calendar),
+            MemberStep::Looked => self.advance_membership_change(now, member, calendar),
+            MemberStep::GoesHome => self.rebalance_etcd_member(now, member, calendar),
         }
     }
 
     /// Launches an instance in a member's original zone, if that zone has power and the cluster is healthy.
-    fn member_goes_home(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+    fn rebalance_etcd_member(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         let home = home_zone(member);
         let is_stable = self.etcd.raft.vacant_since().is_none() && self.etcd.replacements.iter().all(Option::is_none);
         let are_all_up = self.etcd.raft.ids().all(|other| self.etcd.raft.is_up(other));
@@ -68,9 +68,14 @@ impl World {
         let generation = self.etcd.raft.life(member);
         let (from, to) = (self.model.zone_name(self.etcd.zone_of(member)), self.model.zone_name(home));
         let subject = u64::from(generation) << 8 | u64::from(member.0);
-        self.metrics.timeline.record(now, Weight::Step, self.etcd.story, EventKind::EtcdGoesHome, subject, || {
-            format!("EKS moves the etcd member in {from} back to {to} to restore one member per zone")
-        });
+        self.metrics.timeline.record(
+            now,
+            Weight::Step,
+            self.etcd.connectivity_cause,
+            EventKind::EtcdGoesHome,
+            subject,
+            || format!("EKS moves the etcd member in {from} back to {to} to restore one member per zone"),
+        );
         self.etcd.replacements[member.index()] = Some(MemberReplacement::Elsewhere(home));
         let launch = &self.model.parameters.etcd.launch_time;
         let ready = launch.duration(&mut self.key.draw(LAUNCH, u64::from(member.0), u64::from(generation)));
@@ -79,7 +84,7 @@ impl World {
     }
 
     /// Brings a replacement instance into service, unless its zone has failed in the meantime.
-    fn member_launched(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+    fn on_etcd_instance_launched(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         let replacement = self.etcd.replacements[member.index()];
         let zone = match replacement {
             Some(MemberReplacement::Elsewhere(zone)) => zone,
@@ -92,18 +97,18 @@ impl World {
         self.faults.release_member(member, |effect| *effect == Effect::Stop);
         if replacement == Some(MemberReplacement::InPlace) {
             self.etcd.replacements[member.index()] = None;
-            return self.member_starts(now, member, calendar);
+            return self.restart_etcd_member(now, member, calendar);
         }
-        self.membership_goes_on(now, member, calendar);
+        self.advance_membership_change(now, member, calendar);
     }
 
     /// Advances the replacement by an empty member: removes the old member, then promotes the learner.
-    fn membership_goes_on(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+    fn advance_membership_change(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         let Some(replacement) = self.etcd.replacements[member.index()] else { return };
         let change = match replacement {
             MemberReplacement::InPlace => return,
             MemberReplacement::Elsewhere(zone) if !self.etcd.raft.is_voter(member) => {
-                return self.learner_takes_the_place(now, member, zone, calendar); // the old member was never promoted
+                return self.add_etcd_learner(now, member, zone, calendar); // the old member was never promoted
             }
             MemberReplacement::Elsewhere(_) => MemberChange::Replace(member),
             MemberReplacement::Learns => MemberChange::Promote(member),
@@ -111,19 +116,19 @@ impl World {
         let ready_fraction = self.model.parameters.etcd.learner_ready_share;
         let (generation, mut next) = (self.etcd.raft.life(member), None);
         match self.etcd.raft.change_under_way(now) {
-            Some((decided, Fate::Committed)) => {
-                self.change_holds(now, decided, calendar);
+            Some((decided, EntryStatus::Committed)) => {
+                self.apply_membership_change(now, decided, calendar);
                 if decided == change {
                     return;
                 }
             }
-            Some((_, Fate::Lost)) => self.etcd_turn(now, None, calendar, |etcd, turn| etcd.settle_change(turn)),
-            Some((_, Fate::Due(at))) => next = Some(at),
+            Some((_, EntryStatus::Lost)) => self.step_raft(now, None, calendar, |etcd, turn| etcd.settle_change(turn)),
+            Some((_, EntryStatus::Due(at))) => next = Some(at),
             Some(_) => {}
             None if replacement == MemberReplacement::Learns
                 && !self.etcd.raft.has_caught_up(now, member, ready_fraction) => {}
             None => {
-                let environment = surroundings!(self, (u64::MAX - u64::from(member.0), now.as_nanos()));
+                let environment = etcd_environment!(self, (u64::MAX - u64::from(member.0), now.as_nanos()));
                 next = self.etcd.raft.propose_change(now, change, &environment);
             }
         }
@@ -134,30 +139,32 @@ impl World {
     }
 
     /// Applies a committed membership change.
-    fn change_holds(&mut self, now: SimTime, change: MemberChange, calendar: &mut Calendar) {
+    fn apply_membership_change(&mut self, now: SimTime, change: MemberChange, calendar: &mut Calendar) {
         if let MemberChange::Replace(member) = change
             && self.etcd.raft.is_up(member)
         {
             self.etcd_links().close_gracefully(now, member, calendar);
         }
-        self.etcd_turn(now, None, calendar, |etcd, turn| etcd.settle_change(turn));
+        self.step_raft(now, None, calendar, |etcd, turn| etcd.settle_change(turn));
         match change {
             MemberChange::Replace(member) => {
                 if let Some(MemberReplacement::Elsewhere(zone)) = self.etcd.replacements[member.index()] {
-                    self.learner_takes_the_place(now, member, zone, calendar);
+                    self.add_etcd_learner(now, member, zone, calendar);
                 }
             }
-            MemberChange::Promote(member) if self.etcd.raft.is_up(member) => self.learner_votes(now, member, calendar),
+            MemberChange::Promote(member) if self.etcd.raft.is_up(member) => {
+                self.on_learner_promoted(now, member, calendar)
+            }
             MemberChange::Promote(_) => {} // it failed in the meantime
         }
     }
 
-    fn learner_votes(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+    fn on_learner_promoted(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         self.etcd.replacements[member.index()] = None;
         let name = self.model.zone_name(self.etcd.zone_of(member));
         let (voters, quorum) = self.etcd.raft.voters();
         let subject = u64::from(self.etcd.raft.life(member)) << 8 | u64::from(member.0);
-        self.metrics.timeline.record(now, Weight::Turn, self.etcd.story, EventKind::EtcdPromoted, subject, || {
+        self.metrics.timeline.record(now, Weight::Turn, self.etcd.connectivity_cause, EventKind::EtcdPromoted, subject, || {
             format!(
                 "etcd learner in {name} has caught up and is promoted to a voting member (quorum: {quorum} of {voters})"
             )
@@ -167,7 +174,7 @@ impl World {
     }
 
     /// Starts an empty learner in another zone in place of the removed member.
-    fn learner_takes_the_place(&mut self, now: SimTime, member: MemberId, zone: ZoneId, calendar: &mut Calendar) {
+    fn add_etcd_learner(&mut self, now: SimTime, member: MemberId, zone: ZoneId, calendar: &mut Calendar) {
         let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
         let (from, to) = (self.model.zone_name(self.etcd.zone_of(member)), self.model.zone_name(zone));
         let (voters, quorum) = self.etcd.raft.voters();
@@ -178,18 +185,18 @@ impl World {
                  {to} joins as a learner"
             )
         });
-        self.etcd.places[member.index()] = zone;
+        self.etcd.member_zones[member.index()] = zone;
         self.etcd.volumes.heal(member, &self.model.parameters.etcd);
         self.etcd.database.copy_to(member);
         self.faults.release_member(member, |_| true);
-        self.etcd_ways_change(now, recorded.or(cause), calendar);
-        self.member_starts(now, member, calendar);
+        self.update_etcd_connectivity(now, recorded.or(cause), calendar);
+        self.restart_etcd_member(now, member, calendar);
     }
 }
 
 impl EtcdMembers<'_> {
     /// Schedules the Auto Scaling group's detection of a failed instance.
-    pub(crate) fn schedule_failure_detection(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+    pub(super) fn schedule_failure_detection(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         self.etcd.replacements[member.index()] = None;
         if !self.model.parameters.control_plane.repair {
             return;
@@ -201,20 +208,20 @@ impl EtcdMembers<'_> {
     }
 
     /// Schedules the attempt to move a relocated member back to its original zone.
-    pub(crate) fn schedule_rebalance(&self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+    fn schedule_rebalance(&self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         if self.etcd.zone_of(member) != home_zone(member) {
             let at = now + self.model.parameters.etcd.home_after;
             calendar.schedule(at, Event::Member(member, self.etcd.raft.life(member), MemberStep::GoesHome));
         }
     }
 
-    pub(crate) fn retry_later(&self, now: SimTime, member: MemberId, step: MemberStep, calendar: &mut Calendar) {
+    fn retry_later(&self, now: SimTime, member: MemberId, step: MemberStep, calendar: &mut Calendar) {
         let again = now + self.model.parameters.etcd.member_change_retry;
         calendar.schedule(again, Event::Member(member, self.etcd.raft.life(member), step));
     }
 
     /// Launches a replacement for a failed instance.
-    pub(crate) fn launch_replacement(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+    fn launch_replacement(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         let (old, generation) = (self.etcd.zone_of(member), self.etcd.raft.life(member));
         let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
         let from = self.model.zone_name(old);
@@ -249,7 +256,7 @@ impl EtcdMembers<'_> {
     }
 
     /// Starts polling a new learner, to promote it once it has caught up.
-    pub(crate) fn on_learner_started(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+    pub(super) fn on_learner_started(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         self.etcd.replacements[member.index()] = Some(MemberReplacement::Learns);
         self.retry_later(now, member, MemberStep::Looked, calendar);
     }

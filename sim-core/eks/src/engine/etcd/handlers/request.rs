@@ -14,8 +14,8 @@ use crate::api_op::{Outcome, Work};
 use crate::engine::api_server::requests::{Entry, Request, Requests};
 use crate::engine::api_server::server::LinkState;
 use crate::engine::etcd::cpu::{ObjectTimes, Pace};
-use crate::engine::etcd::environment::{Surroundings, surroundings};
-use crate::engine::etcd::raft::{Fate, Ground, View};
+use crate::engine::etcd::environment::{ClusterEnvironment, etcd_environment};
+use crate::engine::etcd::raft::{EntryStatus, RaftEnvironment, View};
 use crate::engine::event::steps::{EtcdStep, RequestStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
@@ -30,23 +30,23 @@ pub(super) const ETCD_BACK: Purpose = Purpose::new("request/etcd-back");
 
 impl World {
     /// Sends a request on to etcd. A write first passes the admission webhooks.
-    pub(crate) fn goes_to_etcd(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(crate) fn send_to_etcd(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         match self.requests.at(slot).asks {
-            Work::Write => self.admit(now, slot, calendar),
-            _ => self.ask_etcd(now, slot, calendar),
+            Work::Write => self.run_admission_webhooks(now, slot, calendar),
+            _ => self.call_etcd(now, slot, calendar),
         }
     }
 
     /// Calls an etcd member. A LIST from the watch cache gets the current revision and waits until the cache reaches
     /// it.
-    pub(crate) fn ask_etcd(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(crate) fn call_etcd(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
         request.next_try();
         let (server, work) = (request.server.index(), request.asks);
         let mut draw = attempt_draw(self.key, self.requests.at(slot), ETCD);
         let from = &self.api.servers[server];
         let Some(member) = self.etcd.route(now, server, from, &mut draw) else {
-            return self.leave_server(now, slot, Outcome::ServerError, calendar);
+            return self.finish_on_server(now, slot, Outcome::ServerError, calendar);
         };
         let parameters = &self.model.parameters;
         let mut delay = self.zones.delay(from.zone, self.etcd.zone_of(member), &mut draw);
@@ -69,7 +69,7 @@ impl World {
     }
 
     /// Handles a request at a member, which processes it, forwards it to the leader, or queues it until there is one.
-    pub(crate) fn request_at_member(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(crate) fn on_request_at_member(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let member = self.requests.at(slot).member;
         self.requests.at_mut(slot).member_life = self.etcd.raft.life(member);
         let view = self.etcd.raft.view(member);
@@ -81,15 +81,15 @@ impl World {
         }
         match view {
             View::Down => self.etcd_failures().stall(now, slot, calendar),
-            _ if self.etcd.has_journal() => self.journal_request(now, slot, calendar),
+            _ if self.etcd.has_journal() => self.on_journal_request(now, slot, calendar),
             View::Leaderless => self.etcd_failures().wait_for_leader(now, slot, calendar),
             View::Leads => {
                 self.requests.at_mut(slot).leader = member;
-                self.request_at_leader(now, slot, calendar);
+                self.on_request_at_leader(now, slot, calendar);
             }
             View::Follows(leader) => {
                 self.requests.at_mut(slot).leader = leader;
-                let handled = self.leaves_follower(now, slot);
+                let handled = self.forward_time(now, slot);
                 let sent = self.etcd.raft.sends(member, handled);
                 if sent > now + request_timeout(&self.model.parameters.etcd) {
                     let failure = self.etcd.volumes.trouble(member);
@@ -113,20 +113,20 @@ impl World {
     }
 
     /// Returns the time at which a follower forwards a request. Writes are forwarded singly and reads in batches.
-    fn leaves_follower(&mut self, now: SimTime, slot: u32) -> SimTime {
+    fn forward_time(&mut self, now: SimTime, slot: u32) -> SimTime {
         let request = self.requests.at(slot);
         let (member, leader) = (request.member, request.leader);
         let pace = self.etcd_pace(slot);
         if request.asks == Work::Write {
             return self.etcd.machines.handle(member, now, pace.without_copies());
         }
-        let environment = Surroundings { overhead: pace.overhead, ..surroundings!(self, (0, 0)) };
+        let environment = ClusterEnvironment { overhead: pace.overhead, ..etcd_environment!(self, (0, 0)) };
         let confirm = |asked| self.etcd.raft.confirm(asked, leader, &environment);
         self.etcd.machines.ask(member, leader, (now, pace), |a, b| environment.delay(a, b), confirm)
     }
 
     /// Handles a forwarded request at its target, which may no longer be the leader.
-    pub(crate) fn request_at_leader(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(crate) fn on_request_at_leader(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         let (member, leader, work) = (request.member, request.leader, request.asks);
         if !self.etcd.raft.is_linked(member, leader) {
@@ -143,23 +143,23 @@ impl World {
                 self.requests.at_mut(slot).leader = other;
                 calendar.schedule(now + delay, attempt_event(&self.requests, slot, RequestStep::AtLeader));
             }
-            View::Leads if work == Work::Write => self.propose(now, slot, calendar),
-            View::Leads => self.confirm(now, slot, calendar),
+            View::Leads if work == Work::Write => self.propose_write(now, slot, calendar),
+            View::Leads => self.confirm_read(now, slot, calendar),
         }
     }
 
     /// Proposes a write and computes when it is committed and applied.
-    fn propose(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    fn propose_write(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         let (member, leader, write) = (request.member, request.leader, (request.entity, request.ordinal));
         self.etcd.raft.append_unlogged(leader, std::mem::take(&mut self.steady_state.unlogged_writes));
         let pace = self.etcd_pace(slot);
         let object = ObjectTimes::of(self.requests.at(slot).body_bytes, &self.model.parameters.etcd);
         let arrives = if member == leader { object.network } else { object.network * 2 };
-        let base = surroundings!(self, write);
+        let base = etcd_environment!(self, write);
         // The object travels only to the followers, but only the round-trip total matters, so each direction gets half.
         let overhead = pace.overhead + object.network / 2;
-        let environment = Surroundings { bytes: object.disk, overhead, turn: pace.of(base.turn), ..base };
+        let environment = ClusterEnvironment { bytes: object.disk, overhead, turn: pace.of(base.turn), ..base };
         let (etcd, mut entry) = (&mut self.etcd.raft, None);
         let done = self.etcd.machines.write(
             member,
@@ -179,11 +179,11 @@ impl World {
         let Some(done) = done else { return self.etcd_failures().on_no_quorum(now, slot, calendar) };
         request.commit = done.decided;
         if member == leader {
-            return self.answer_reaches_server(slot, done.answered, calendar);
+            return self.schedule_etcd_response(slot, done.answered, calendar);
         }
         let back = self.zones.present_mean(self.etcd.zone_of(leader), self.etcd.zone_of(member));
         match self.etcd.raft.learns(member, now, entry.index, back) {
-            Some(at) => self.answer_reaches_server(slot, at.max(done.answered), calendar),
+            Some(at) => self.schedule_etcd_response(slot, at.max(done.answered), calendar),
             None => {
                 // the member cannot respond yet, so force a check at commit time
                 self.requests.at_mut(slot).breaks = breaks.wrapping_sub(1);
@@ -193,11 +193,11 @@ impl World {
     }
 
     /// Confirms leadership with a quorum for a linearizable read (ReadIndex).
-    fn confirm(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    fn confirm_read(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         let (member, leader) = (request.member, request.leader);
         let pace = self.etcd_pace(slot);
-        let environment = Surroundings { overhead: pace.overhead, ..surroundings!(self, (0, 0)) };
+        let environment = ClusterEnvironment { overhead: pace.overhead, ..etcd_environment!(self, (0, 0)) };
         let confirm = |asked| self.etcd.raft.confirm(asked, leader, &environment);
         let done = self.etcd.machines.read(member, leader, (now, pace), |a, b| environment.delay(a, b), confirm);
         let (index, back) = (self.etcd.raft.read_index(leader, now), environment.delay(leader, member));
@@ -208,11 +208,11 @@ impl World {
         let breaks = self.etcd.raft.breaks();
         let request = self.requests.at_mut(slot);
         (request.commit, request.breaks) = (done.decided, breaks);
-        self.answer_reaches_server(slot, seen.max(done.answered), calendar);
+        self.schedule_etcd_response(slot, seen.max(done.answered), calendar);
     }
 
     /// Schedules the arrival of a member's response. A random delay keeps one batch from arriving at the same instant.
-    pub(crate) fn answer_reaches_server(&mut self, slot: u32, responded: SimTime, calendar: &mut Calendar) {
+    pub(super) fn schedule_etcd_response(&mut self, slot: u32, responded: SimTime, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         let server = self.api.servers[request.server.index()].zone;
         let delay = self.zones.delay(
@@ -229,32 +229,32 @@ impl World {
     }
 
     /// Handles the arrival time of etcd's response to a read.
-    pub(crate) fn request_read(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        self.etcd_has_answered(now, slot, self.etcd.is_precomputed_valid(self.requests.at(slot)), calendar);
+    pub(crate) fn on_etcd_read_due(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        self.on_etcd_response(now, slot, self.etcd.is_precomputed_valid(self.requests.at(slot)), calendar);
     }
 
     /// Handles the arrival time of etcd's response to a write. The write takes effect even if its API server has failed
     /// or timed out.
-    pub(crate) fn request_committed(&mut self, now: SimTime, slot: u32, attempt: u8, calendar: &mut Calendar) {
+    pub(crate) fn on_etcd_commit_due(&mut self, now: SimTime, slot: u32, attempt: u8, calendar: &mut Calendar) {
         let is_precomputed = self.etcd.is_precomputed_valid(self.requests.at(slot));
         if self.requests.at(slot).entry == Entry::Proposed {
-            if !is_precomputed && self.etcd.entry_fate(now, self.requests.at(slot)) != Fate::Committed {
-                return self.commit_fails_to_come(now, slot, calendar);
+            if !is_precomputed && self.etcd.entry_status(now, self.requests.at(slot)) != EntryStatus::Committed {
+                return self.on_commit_missed(now, slot, calendar);
             }
-            self.write_takes_effect(now, slot, is_precomputed, calendar);
+            self.apply_committed_write(now, slot, is_precomputed, calendar);
         }
         let request = self.requests.at(slot);
         if !self.api.is_same_process(&self.requests, slot) {
             self.requests.drop_from_server(slot);
         } else if request.is_in_hand() && request.etcd_try == attempt {
-            self.etcd_has_answered(now, slot, is_precomputed, calendar);
+            self.on_etcd_response(now, slot, is_precomputed, calendar);
         } else {
             self.requests.free_if_over(slot);
         }
     }
 
     /// Applies the effects of a committed write.
-    fn write_takes_effect(&mut self, now: SimTime, slot: u32, is_precomputed: bool, calendar: &mut Calendar) {
+    fn apply_committed_write(&mut self, now: SimTime, slot: u32, is_precomputed: bool, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
         request.entry = Entry::Committed;
         let Request { aim: op, begun, cause, term, trouble: failure, .. } = *request;
@@ -264,35 +264,35 @@ impl World {
             });
         }
         self.etcd.record_write(now, self.requests.at(slot), &self.model.parameters);
-        self.committed(now, op, begun, cause, calendar);
+        self.on_write_committed(now, op, begun, cause, calendar);
     }
 
     /// Completes a call that the API server still waits for, if the member is able to respond.
-    fn etcd_has_answered(&mut self, now: SimTime, slot: u32, is_precomputed: bool, calendar: &mut Calendar) {
+    fn on_etcd_response(&mut self, now: SimTime, slot: u32, is_precomputed: bool, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         if self.etcd.raft.life(request.member) != request.member_life {
             // the member has failed since it got the request
             self.etcd_failures().fail_with_connection(now, slot, calendar);
         } else if is_precomputed || self.etcd.can_respond(now, request, &self.zones) {
-            self.done_in_etcd(now, slot, calendar);
+            self.finish_in_etcd(now, slot, calendar);
         } else if request.asks == Work::Write {
-            self.ask_consensus(now, slot, calendar);
+            self.resolve_pending_write(now, slot, calendar);
         } else {
             self.etcd_failures().retry_read_index(now, slot, calendar);
         }
     }
 
     /// Finishes a request in etcd. A DELETE that has read its object continues with the write.
-    fn done_in_etcd(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    fn finish_in_etcd(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         self.metrics.inner.etcd_answers(now, request.at_member, request.asks == Work::Write);
         let work = request.aim.work();
         if request.asks == work {
-            return self.leave_server(now, slot, Outcome::Succeeded, calendar);
+            return self.finish_on_server(now, slot, Outcome::Succeeded, calendar);
         }
         self.sample_first_read(now, slot);
         self.requests.at_mut(slot).asks = work;
-        self.goes_to_etcd(now, slot, calendar);
+        self.send_to_etcd(now, slot, calendar);
     }
 }
 

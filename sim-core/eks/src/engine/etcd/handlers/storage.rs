@@ -61,14 +61,14 @@ impl World {
 
     /// Handles a database event.
     #[cold]
-    pub(crate) fn etcd_storage(&mut self, now: SimTime, step: StorageStep, calendar: &mut Calendar) {
+    pub(crate) fn handle_etcd_storage_event(&mut self, now: SimTime, step: StorageStep, calendar: &mut Calendar) {
         match step {
             StorageStep::Polled => {
                 self.etcd.database_gauge.set(now, self.etcd.database.largest_file() as f64 / GIGABYTE);
                 calendar.schedule(now + self.model.parameters.etcd.database_poll, Event::EtcdStorage(step));
             }
             StorageStep::Compacts => self.etcd_database().compact(now, calendar),
-            StorageStep::Creates(runaway, number) => self.runaway_creates(now, runaway, number, calendar),
+            StorageStep::Creates(runaway, number) => self.create_runaway_object(now, runaway, number, calendar),
             StorageStep::RepairBegins(alarm) => {
                 if self.etcd.database.alarm().is_some() && self.etcd.database.alarms() == alarm {
                     self.etcd_database().start_repair(now, calendar);
@@ -83,15 +83,15 @@ impl World {
     }
 
     /// Starts the runaway client of a scenario step, which fills the database.
-    pub(crate) fn runaway_begins(&mut self, now: SimTime, step: u32, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn start_runaway_client(&mut self, now: SimTime, step: u32, cause: Cause, calendar: &mut Calendar) {
         let Some(number) = self.etcd.runaways.iter().position(|runaway| runaway.step == step) else { return };
         self.etcd.fill_cause = cause;
         self.etcd.runaways[number].active = true;
-        self.runaway_creates(now, number as u32, 0, calendar);
+        self.create_runaway_object(now, number as u32, 0, calendar);
     }
 
     /// Creates a runaway client's next object. The client continues whatever the response is.
-    fn runaway_creates(&mut self, now: SimTime, number: u32, object: u32, calendar: &mut Calendar) {
+    fn create_runaway_object(&mut self, now: SimTime, number: u32, object: u32, calendar: &mut Calendar) {
         let runaway = self.etcd.runaways[number as usize];
         let fault = self.faults.active().find(|fault| fault.step == runaway.step && runaway.active);
         let Some(Effect::CreateObjects { per_second }) = fault.map(|fault| &fault.effect) else { return };
@@ -99,7 +99,13 @@ impl World {
         // Uniform between zero and twice the mean, so that clients do not run in lockstep.
         let interval = SimDuration::from_secs_f64(2.0 * draw.uniform() / f64::from(*per_second));
         calendar.schedule(now + interval, Event::EtcdStorage(StorageStep::Creates(number, object + 1)));
-        self.call(now, Caller::External(runaway.client), ApiOp::Apply(object), self.etcd.fill_cause, calendar);
+        self.send_api_request(
+            now,
+            Caller::External(runaway.client),
+            ApiOp::Apply(object),
+            self.etcd.fill_cause,
+            calendar,
+        );
     }
 }
 
@@ -119,7 +125,7 @@ impl EtcdStorage<'_> {
     }
 
     /// Returns the size in bytes of all live objects, including etcd's overhead per revision.
-    pub(crate) fn live_bytes(&self) -> u64 {
+    fn live_bytes(&self) -> u64 {
         let bytes = &self.model.parameters.object_bytes;
         let nodes = self.cluster.node_objects();
         let kinds = [
@@ -133,7 +139,7 @@ impl EtcdStorage<'_> {
     }
 
     /// Runs the API server's periodic compaction. The compactor first writes its own key, so it fails during an alarm.
-    pub(crate) fn compact(&mut self, now: SimTime, calendar: &mut Calendar) {
+    fn compact(&mut self, now: SimTime, calendar: &mut Calendar) {
         let etcd = &self.model.parameters.etcd;
         calendar.schedule(now + etcd.compaction_interval, Event::EtcdStorage(StorageStep::Compacts));
         let served = self.api.servers.iter().any(|server| server.is_up());
@@ -159,7 +165,7 @@ impl EtcdStorage<'_> {
     }
 
     /// Compacts the database after the deletion, and starts to defragment one member at a time.
-    pub(crate) fn on_objects_deleted(&mut self, now: SimTime, calendar: &mut Calendar) {
+    fn on_objects_deleted(&mut self, now: SimTime, calendar: &mut Calendar) {
         for runaway in &mut self.etcd.runaways {
             self.etcd.database.write(runaway.objects * self.model.parameters.object_bytes.revision);
             runaway.objects = 0;
@@ -177,7 +183,7 @@ impl EtcdStorage<'_> {
         self.defragment_next(now, calendar);
     }
 
-    pub(crate) fn defragment_next(&mut self, now: SimTime, calendar: &mut Calendar) {
+    fn defragment_next(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((cause, queue)) = &mut self.etcd.repairing else { return };
         let cause = *cause;
         let Some(member) = queue.pop() else { return self.finish_repair(now) };
@@ -191,7 +197,7 @@ impl EtcdStorage<'_> {
         calendar.schedule(until, Event::EtcdStorage(StorageStep::Defragmented(member.0)));
     }
 
-    pub(crate) fn finish_repair(&mut self, now: SimTime) {
+    fn finish_repair(&mut self, now: SimTime) {
         let Some((cause, _)) = self.etcd.repairing.take() else { return };
         let size = self.etcd.database.largest_file() as f64 / GIGABYTE;
         self.etcd.database_gauge.set(now, size);
@@ -211,7 +217,7 @@ impl EtcdStorage<'_> {
 
 impl EtcdFailures<'_> {
     /// Records that a put exceeds the request size limit.
-    pub(crate) fn record_too_large(&mut self, now: SimTime, slot: u32) {
+    fn record_too_large(&mut self, now: SimTime, slot: u32) {
         let bytes = self.requests.at(slot).body_bytes;
         let runaway = self.etcd.runaway_of(self.requests.at(slot).caller);
         let cause = runaway.and(self.etcd.fill_cause);
@@ -222,7 +228,7 @@ impl EtcdFailures<'_> {
     }
 
     /// Records that a put exceeds the quota, raising the alarm on the first. Returns the alarm's timeline event.
-    pub(crate) fn on_no_space(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) -> Cause {
+    fn on_no_space(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) -> Cause {
         let member = self.requests.at(slot).member;
         if self.etcd.database.raise(now) {
             self.on_alarm_raised(now, member, calendar);
@@ -234,7 +240,7 @@ impl EtcdFailures<'_> {
         cause
     }
 
-    pub(crate) fn on_alarm_raised(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+    fn on_alarm_raised(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         let size = self.etcd.database.file(member) as f64 / GIGABYTE;
         let alarm = self.etcd.database.alarms();
         let cause = self.etcd.fill_cause;
@@ -249,7 +255,7 @@ impl EtcdFailures<'_> {
 
     /// Responds to a put with an error, without proposing it.
     #[cold]
-    pub(crate) fn reject_put(
+    pub(super) fn reject_put(
         &mut self,
         now: SimTime,
         slot: u32,

@@ -6,65 +6,79 @@
 //! ```
 
 use super::log::{Index, Term};
-use super::messages::Content;
-use super::{Effect, End, Ground, Lead, Raft, Role, Turn, Unsettled};
+use super::messages::Payload;
+use super::{ContactLoss, Effect, LeaderState, Raft, RaftContext, RaftEnvironment, Role, Unsettled};
 use crate::ids::MemberId;
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
-const PATIENCE: Purpose = Purpose::new("etcd/patience");
+const ELECTION_TIMEOUT: Purpose = Purpose::new("etcd/patience");
 
 impl Raft {
     /// Restarts a member's randomized election timer, counted in its own ticks from `from`.
-    pub(super) fn set_clock<G: Ground>(&mut self, context: &mut Turn<'_, G>, member: MemberId, from: SimTime) {
-        let (key, election_ticks) = (self.key, self.rules.patience_ticks);
+    pub(super) fn reset_election_timer<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        member: MemberId,
+        from: SimTime,
+    ) {
+        let (key, election_ticks) = (self.key, self.config.election_ticks);
         let state = self.at_mut(member);
-        state.clock += 1;
-        state.heard = from;
-        let clock = state.clock;
-        let more = key.draw(PATIENCE, u64::from(member.0), u64::from(clock)).below(self.rules.spread_ticks);
-        let ends = self.next_tick(member, from) + self.rules.tick * (election_ticks + more - 1);
+        state.timer_generation += 1;
+        state.last_contact = from;
+        let clock = state.timer_generation;
+        let more = key.draw(ELECTION_TIMEOUT, u64::from(member.0), u64::from(clock)).below(self.config.spread_ticks);
+        let ends = self.next_tick(member, from) + self.config.tick * (election_ticks + more - 1);
         context.effects.push(Effect::Patience(ends.max(context.now), member, clock));
     }
 
     /// Starts a campaign, unless the member has had contact with a leader since the timer was set.
-    pub fn patience_ends<G: Ground>(&mut self, context: &mut Turn<'_, G>, member: MemberId, clock: u32) {
+    pub(in crate::engine::etcd) fn on_election_timeout<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        member: MemberId,
+        clock: u32,
+    ) {
         let state = self.at(member);
-        if !state.up || state.clock != clock || state.hears.is_some() || state.lead.is_some() {
+        if !state.up || state.timer_generation != clock || state.contact.is_some() || state.leader_state.is_some() {
             return;
         }
         // Ticks share a goroutine with the fsync (etcd, server/etcdserver/raft.go), so a blocked member does not tick.
-        let resumes = self.sends(member, context.now);
-        if resumes - context.now >= self.rules.tick {
-            return self.set_clock(context, member, resumes);
+        let resumes = self.next_send_time(member, context.now);
+        if resumes - context.now >= self.config.tick {
+            return self.reset_election_timer(context, member, resumes);
         }
         if !self.is_voter(member) {
-            return self.set_clock(context, member, context.now); // a learner does not campaign
+            return self.reset_election_timer(context, member, context.now); // a learner does not campaign
         }
-        if !self.rules.pre_vote {
-            return self.becomes_candidate(context, member);
+        if !self.config.pre_vote {
+            return self.become_candidate(context, member);
         }
         let state = self.at_mut(member);
         (state.role, state.leader) = (Role::PreCandidate, None);
         (state.granted, state.refused) = (1 << member.0, 0);
-        self.set_clock(context, member, context.now);
-        self.ask_for_votes(context, member, true);
+        self.reset_election_timer(context, member, context.now);
+        self.request_votes(context, member, true);
         self.count_votes(context, member);
     }
 
-    fn becomes_candidate<G: Ground>(&mut self, context: &mut Turn<'_, G>, member: MemberId) {
+    fn become_candidate<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, member: MemberId) {
         let state = self.at_mut(member);
         state.term += 1;
         state.vote = Some(member);
         (state.role, state.leader) = (Role::Candidate, None);
         (state.granted, state.refused) = (0, 0);
         let term = state.term;
-        let saved = self.save(context, member);
-        self.set_clock(context, member, context.now);
-        self.set_itself(context, member, saved, Content::VoteSaved { term });
+        let saved = self.persist(context, member);
+        self.reset_election_timer(context, member, context.now);
+        self.set_timer(context, member, saved, Payload::VoteSaved { term });
     }
 
     /// Persists the term and vote, and returns when they are durable.
-    pub(super) fn save<G: Ground>(&mut self, context: &mut Turn<'_, G>, member: MemberId) -> SimTime {
+    pub(super) fn persist<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        member: MemberId,
+    ) -> SimTime {
         let state = self.at_mut(member);
         state.fsyncs += 1;
         let (disk, fsyncs) = (&mut state.disk, state.fsyncs);
@@ -76,36 +90,41 @@ impl Raft {
         at
     }
 
-    pub(super) fn vote_saved<G: Ground>(&mut self, context: &mut Turn<'_, G>, member: MemberId, term: Term) {
+    pub(super) fn on_vote_persisted<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        member: MemberId,
+        term: Term,
+    ) {
         let state = self.at_mut(member);
         if state.role == Role::Candidate && state.term == term {
             state.granted |= 1 << member.0;
-            self.ask_for_votes(context, member, false);
+            self.request_votes(context, member, false);
             self.count_votes(context, member);
         }
     }
 
-    fn ask_for_votes<G: Ground>(&mut self, context: &mut Turn<'_, G>, member: MemberId, pre: bool) {
+    fn request_votes<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, member: MemberId, pre: bool) {
         let state = self.at(member);
         let term = state.term + Term::from(pre);
         let (last_term, last) = (state.log.last_term(), state.log.last());
         let voters = self.voters;
         for voter in self.ids().filter(|voter| *voter != member && voters & (1 << voter.0) != 0) {
-            self.send(context, member, voter, Content::AskVote { term, last_term, last, pre });
+            self.send(context, member, voter, Payload::RequestVote { term, last_term, last, pre });
         }
     }
 
     /// Handles a vote or pre-vote request.
-    pub(super) fn asked_for_vote<G: Ground>(
+    pub(super) fn on_vote_request<G: RaftEnvironment>(
         &mut self,
-        context: &mut Turn<'_, G>,
+        context: &mut RaftContext<'_, G>,
         voter: MemberId,
         candidate: MemberId,
         (term, pre): (Term, bool),
         (last_term, last): (Term, Index),
     ) {
         let current_term = self.at(voter).term;
-        if term > current_term && self.rules.check_quorum && self.is_in_lease(context, voter) {
+        if term > current_term && self.config.check_quorum && self.is_in_lease(context, voter) {
             return; // ignored without a response
         }
         if term < current_term {
@@ -114,13 +133,13 @@ impl Raft {
                     context,
                     voter,
                     candidate,
-                    Content::Vote { term: current_term, granted: false, pre },
+                    Payload::Vote { term: current_term, granted: false, pre },
                 );
             }
             return;
         }
         if term > current_term && !pre {
-            self.turns_to(context, voter, term); // the term is persisted together with the vote
+            self.reset_to_term(context, voter, term); // the term is persisted together with the vote
         }
         let state = self.at_mut(voter);
         let free = state.vote.is_none() && state.leader.is_none();
@@ -128,44 +147,44 @@ impl Raft {
         let granted = can_vote && state.log.is_up_to_date_with(last_term, last);
         if pre {
             let term = if granted { term } else { state.term };
-            return self.send_after_fsync(context, voter, candidate, Content::Vote { term, granted, pre });
+            return self.send_after_fsync(context, voter, candidate, Payload::Vote { term, granted, pre });
         }
         if granted {
             state.vote = Some(candidate);
-            self.set_clock(context, voter, context.now);
+            self.reset_election_timer(context, voter, context.now);
         }
-        let saved = self.save(context, voter);
-        let response = Content::Send { to: candidate, content: Box::new(Content::Vote { term, granted, pre }) };
-        self.set_itself(context, voter, saved, response);
+        let saved = self.persist(context, voter);
+        let response = Payload::Send { to: candidate, content: Box::new(Payload::Vote { term, granted, pre }) };
+        self.set_timer(context, voter, saved, response);
     }
 
     /// Sends a message once the member's current fsync, if any, has ended.
-    fn send_after_fsync<G: Ground>(
+    fn send_after_fsync<G: RaftEnvironment>(
         &mut self,
-        context: &mut Turn<'_, G>,
+        context: &mut RaftContext<'_, G>,
         from: MemberId,
         to: MemberId,
-        content: Content,
+        content: Payload,
     ) {
-        match self.sends(from, context.now) {
+        match self.next_send_time(from, context.now) {
             at if at > context.now => {
-                self.set_itself(context, from, at, Content::Send { to, content: Box::new(content) })
+                self.set_timer(context, from, at, Payload::Send { to, content: Box::new(content) })
             }
             _ => self.send(context, from, to, content),
         }
     }
 
     /// Handles a response to a vote or pre-vote request.
-    pub(super) fn vote_arrives<G: Ground>(
+    pub(super) fn on_vote_response<G: RaftEnvironment>(
         &mut self,
-        context: &mut Turn<'_, G>,
+        context: &mut RaftContext<'_, G>,
         member: MemberId,
         voter: MemberId,
         (term, pre): (Term, bool),
         granted: bool,
     ) {
         if !(pre && granted) {
-            self.hears_of_term(context, member, term);
+            self.observe_term(context, member, term);
         }
         let state = self.at_mut(member);
         let expected_role = if pre { Role::PreCandidate } else { Role::Candidate };
@@ -181,38 +200,53 @@ impl Raft {
         self.count_votes(context, member);
     }
 
-    fn count_votes<G: Ground>(&mut self, context: &mut Turn<'_, G>, member: MemberId) {
+    fn count_votes<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, member: MemberId) {
         let state = self.at(member);
         let (granted, refused) = (state.granted.count_ones() as usize, state.refused.count_ones() as usize);
         let (role, term) = (state.role, state.term);
         match role {
-            Role::PreCandidate if granted >= self.quorum() => self.becomes_candidate(context, member),
-            Role::Candidate if granted >= self.quorum() => self.becomes_leader(context, member),
-            _ if refused >= self.quorum() => self.becomes_follower(context, member, term),
+            Role::PreCandidate if granted >= self.quorum() => self.become_candidate(context, member),
+            Role::Candidate if granted >= self.quorum() => self.become_leader(context, member),
+            _ if refused >= self.quorum() => self.become_follower(context, member, term),
             _ => {}
         }
     }
 
     /// Makes a member a follower without a leader if `term` is higher than its own.
-    pub(super) fn hears_of_term<G: Ground>(&mut self, context: &mut Turn<'_, G>, member: MemberId, term: Term) {
+    pub(super) fn observe_term<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        member: MemberId,
+        term: Term,
+    ) {
         if term > self.at(member).term {
-            self.becomes_follower(context, member, term);
+            self.become_follower(context, member, term);
         }
     }
 
     /// Makes a member a follower without a leader in `term`, and persists a higher term.
-    pub(super) fn becomes_follower<G: Ground>(&mut self, context: &mut Turn<'_, G>, member: MemberId, term: Term) {
-        if self.turns_to(context, member, term) {
-            self.save(context, member);
+    pub(super) fn become_follower<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        member: MemberId,
+        term: Term,
+    ) {
+        if self.reset_to_term(context, member, term) {
+            self.persist(context, member);
         }
     }
 
     /// Makes a member a follower without persisting the term. Returns whether the term is higher.
-    pub(super) fn turns_to<G: Ground>(&mut self, context: &mut Turn<'_, G>, member: MemberId, term: Term) -> bool {
+    pub(super) fn reset_to_term<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        member: MemberId,
+        term: Term,
+    ) -> bool {
         let newer = term > self.at(member).term;
-        self.steps_down(context, member, newer);
-        self.falls_silent(context, member, End::FollowerLeft);
-        self.set_clock(context, member, context.now);
+        self.step_down(context, member, newer);
+        self.end_contact(context, member, ContactLoss::FollowerLeft);
+        self.reset_election_timer(context, member, context.now);
         let state = self.at_mut(member);
         (state.role, state.leader) = (Role::Follower, None);
         if newer {
@@ -222,27 +256,27 @@ impl Raft {
     }
 
     /// Makes an elected member the leader and appends its no-op entry.
-    fn becomes_leader<G: Ground>(&mut self, context: &mut Turn<'_, G>, member: MemberId) {
+    fn become_leader<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, member: MemberId) {
         let (now, members) = (context.now, self.members.len());
         let state = self.at_mut(member);
         (state.role, state.leader) = (Role::Leader, Some(member));
-        state.clock += 1;
+        state.timer_generation += 1;
         state.fsyncs += 1;
         let before = state.log.last();
         let index = state.log.append(state.term);
         let (disk, fsyncs) = (&mut state.disk, state.fsyncs);
         let durable = disk.sync(now, SimDuration::ZERO, |at| context.ground.fsync(member, fsyncs, at));
-        let mut lead = Lead::new(members, state.term, now, index, state.commit);
+        let mut lead = LeaderState::new(members, state.term, now, index, state.commit);
         lead.window.push_back(Unsettled { index, proposed: now, durable, commit: SimTime::MAX });
-        state.lead = Some(Box::new(lead));
+        state.leader_state = Some(Box::new(lead));
         context.effects.push(Effect::Leads(member));
         for follower in self.ids().filter(|id| *id != member) {
             if self.at(follower).up && self.is_linked(member, follower) {
                 self.probe(context, member, follower, (before, index));
             }
         }
-        self.commit_anew(context, member);
-        self.doubts(context, member);
-        self.await_beat(context, member);
+        self.recompute_commits(context, member);
+        self.schedule_check_quorum(context, member);
+        self.schedule_heartbeat(context, member);
     }
 }

@@ -3,9 +3,9 @@
 //! Heartbeat times are normally computed, not simulated. With explicit heartbeats they are messages, and only the
 //! observed arrival times are used.
 
-use super::link::End;
-use super::messages::Content;
-use super::{Effect, Ground, Hearing, Raft, Term, Turn};
+use super::link::ContactLoss;
+use super::messages::Payload;
+use super::{Effect, LeaderContact, Raft, RaftContext, RaftEnvironment, Term};
 use crate::ids::MemberId;
 use sim_kernel::{SimDuration, SimTime};
 
@@ -13,193 +13,217 @@ impl Raft {
     /// Returns a member's first tick after `after`.
     pub(super) fn next_tick(&self, member: MemberId, after: SimTime) -> SimTime {
         let first = SimTime::ZERO + self.at(member).tick_phase;
-        if after < first { first } else { first + self.rules.tick * (self.ticks(member, after)) }
+        if after < first { first } else { first + self.config.tick * (self.ticks(member, after)) }
     }
 
     /// Returns the number of a member's ticks up to `at`.
     fn ticks(&self, member: MemberId, at: SimTime) -> u64 {
         let first = SimTime::ZERO + self.at(member).tick_phase;
-        if at < first { 0 } else { at.saturating_since(first).as_nanos() / self.rules.tick.as_nanos() + 1 }
+        if at < first { 0 } else { at.saturating_since(first).as_nanos() / self.config.tick.as_nanos() + 1 }
     }
 
     /// Returns the number of a member's ticks after `from`, up to and including `to`.
-    pub(super) fn ticks_between(&self, member: MemberId, from: SimTime, to: SimTime) -> u64 {
+    fn ticks_between(&self, member: MemberId, from: SimTime, to: SimTime) -> u64 {
         self.ticks(member, to).saturating_sub(self.ticks(member, from))
     }
 
     /// Computes the send time of a leader's last heartbeat up to `at`.
-    fn last_beat(&self, leader: MemberId, at: SimTime) -> Option<SimTime> {
+    fn last_heartbeat_sent(&self, leader: MemberId, at: SimTime) -> Option<SimTime> {
         let ticks = self.ticks(leader, at);
-        let since = self.at(leader).lead.as_deref().map_or(SimTime::MAX, |lead| lead.since);
-        let last = SimTime::ZERO + self.at(leader).tick_phase + self.rules.tick * ticks.checked_sub(1)?;
+        let since = self.at(leader).leader_state.as_deref().map_or(SimTime::MAX, |lead| lead.since);
+        let last = SimTime::ZERO + self.at(leader).tick_phase + self.config.tick * ticks.checked_sub(1)?;
         (last > since).then_some(last)
     }
 
     /// Returns the time of the last message that a follower received from its leader.
-    pub(super) fn last_heard(
+    pub(super) fn last_contact_at(
         &self,
         follower: MemberId,
-        contact: Hearing,
+        contact: LeaderContact,
         (now, delay): (SimTime, SimDuration),
-        end: End,
+        end: ContactLoss,
     ) -> SimTime {
-        let lead = self.at(contact.leader).lead.as_deref().expect("the contact is a leader");
+        let lead = self.at(contact.leader).leader_state.as_deref().expect("the contact is a leader");
         // A leader steps down on a tick, just before it would have sent a heartbeat.
         let gone = SimDuration::from_nanos(1);
-        let sent_by = if end.lets_arrive() { earlier(now, gone) } else { earlier(now, delay) };
-        let beat = match (self.rules.explicit_heartbeats, end) {
-            (false, _) => self.last_beat(contact.leader, sent_by).map(|sent| sent + delay),
-            (true, End::LeaderGone | End::LeaderHangs) => lead.last_beat.map(|sent| sent + delay),
-            (true, _) => Some(self.at(follower).beat),
+        let sent_by = if end.delivers_in_flight() { earlier(now, gone) } else { earlier(now, delay) };
+        let beat = match (self.config.explicit_heartbeats, end) {
+            (false, _) => self.last_heartbeat_sent(contact.leader, sent_by).map(|sent| sent + delay),
+            (true, ContactLoss::LeaderGone | ContactLoss::LeaderBlocked) => {
+                lead.last_heartbeat.map(|sent| sent + delay)
+            }
+            (true, _) => Some(self.at(follower).last_heartbeat),
         };
         let progress = &lead.progress[follower.index()];
-        let arrived = progress.flights.iter().take_while(|flight| flight.arrives <= now).last();
+        let arrived = progress.inflights.iter().take_while(|flight| flight.arrives <= now).last();
         let append = arrived.map_or(progress.arrived, |flight| flight.arrives);
         contact.since.max(append).max(beat.unwrap_or(SimTime::ZERO))
     }
 
     /// Returns the time of the last response that a leader received from a connected follower.
-    pub(super) fn last_answer(
+    pub(super) fn last_response_at(
         &self,
         follower: MemberId,
-        contact: Hearing,
+        contact: LeaderContact,
         (now, delay): (SimTime, SimDuration),
     ) -> SimTime {
-        let lead = self.at(contact.leader).lead.as_deref().expect("the contact is a leader");
+        let lead = self.at(contact.leader).leader_state.as_deref().expect("the contact is a leader");
         let progress = &lead.progress[follower.index()];
-        let beat = if self.rules.explicit_heartbeats {
-            Some(progress.beat)
+        let beat = if self.config.explicit_heartbeats {
+            Some(progress.heartbeat_acked)
         } else {
-            let sent = self.last_beat(contact.leader, earlier(now, delay * 2));
+            let sent = self.last_heartbeat_sent(contact.leader, earlier(now, delay * 2));
             sent.filter(|sent| *sent + delay > contact.since).map(|sent| sent + delay * 2)
         };
-        let acked = progress.flights.iter().take_while(|flight| flight.acked <= now).last();
+        let acked = progress.inflights.iter().take_while(|flight| flight.acked <= now).last();
         let append = acked.map_or(progress.acked, |flight| flight.acked.max(progress.acked));
         append.max(beat.unwrap_or(SimTime::ZERO))
     }
 
     /// Returns whether a member had leader contact within the base election timeout. If so, it ignores vote requests.
-    pub(super) fn is_in_lease<G: Ground>(&self, context: &Turn<'_, G>, member: MemberId) -> bool {
+    pub(super) fn is_in_lease<G: RaftEnvironment>(&self, context: &RaftContext<'_, G>, member: MemberId) -> bool {
         let state = self.at(member);
-        if state.lead.is_some() {
+        if state.leader_state.is_some() {
             return true;
         }
-        let heard = match state.hears {
+        let heard = match state.contact {
             Some(contact) => {
                 let delay = context.ground.delay(contact.leader, member);
-                self.last_heard(member, contact, (context.now, delay), End::Cut)
+                self.last_contact_at(member, contact, (context.now, delay), ContactLoss::Partition)
             }
-            None => state.heard,
+            None => state.last_contact,
         };
-        state.leader.is_some() && self.ticks_between(member, heard, context.now) < self.rules.patience_ticks
+        state.leader.is_some() && self.ticks_between(member, heard, context.now) < self.config.election_ticks
     }
 
     /// Schedules CheckQuorum for a leader without a quorum. The check runs once per election timeout.
-    pub(super) fn doubts<G: Ground>(&mut self, context: &mut Turn<'_, G>, leader: MemberId) {
-        let heard = self.is_heard_by_a_quorum(leader);
-        let (tick, election_ticks) = (self.rules.tick, self.rules.patience_ticks);
-        let Some(lead) = self.at(leader).lead.as_deref() else { return };
-        if !self.rules.check_quorum || heard || lead.check_due.is_some() || lead.hangs_until.is_some() {
+    pub(super) fn schedule_check_quorum<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        leader: MemberId,
+    ) {
+        let heard = self.has_quorum(leader);
+        let (tick, election_ticks) = (self.config.tick, self.config.election_ticks);
+        let Some(lead) = self.at(leader).leader_state.as_deref() else { return };
+        if !self.config.check_quorum || heard || lead.check_due.is_some() || lead.blocked_until.is_some() {
             return;
         }
         let first = self.next_tick(leader, lead.since) + tick * (election_ticks - 1);
         let period = tick * election_ticks;
         let passed = context.now.saturating_since(first).as_nanos() / period.as_nanos();
         let due = if context.now < first { first } else { first + period * (passed + 1) };
-        let lead = self.at_mut(leader).lead.as_mut().expect("the member is a leader");
+        let lead = self.at_mut(leader).leader_state.as_mut().expect("the member is a leader");
         lead.check += 1;
         lead.check_due = Some(due);
         context.effects.push(Effect::CheckQuorum(due, leader, lead.check));
     }
 
     /// Makes a leader step down unless a quorum has responded since the previous check.
-    pub fn check_quorum<G: Ground>(&mut self, context: &mut Turn<'_, G>, leader: MemberId, check: u32) {
-        if self.at(leader).lead.as_ref().is_some_and(|lead| lead.check == check) {
+    pub(in crate::engine::etcd) fn check_quorum<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        leader: MemberId,
+        check: u32,
+    ) {
+        if self.at(leader).leader_state.as_ref().is_some_and(|lead| lead.check == check) {
             self.check_if_due(context, leader);
         }
     }
 
-    pub(super) fn check_if_due<G: Ground>(&mut self, context: &mut Turn<'_, G>, leader: MemberId) {
-        let Some(lead) = self.at_mut(leader).lead.as_mut().filter(|lead| lead.check_due == Some(context.now)) else {
+    pub(super) fn check_if_due<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, leader: MemberId) {
+        let Some(lead) = self.at_mut(leader).leader_state.as_mut().filter(|lead| lead.check_due == Some(context.now))
+        else {
             return;
         };
         lead.check_due = None;
-        if lead.hangs_until.is_some() {
+        if lead.blocked_until.is_some() {
             return; // a blocked leader does not tick
         }
-        let since = earlier(context.now, self.rules.tick * self.rules.patience_ticks);
-        let answered =
-            |id: &MemberId| *id != leader && self.is_voter(*id) && self.answered_after(context, leader, *id, since);
+        let since = earlier(context.now, self.config.tick * self.config.election_ticks);
+        let answered = |id: &MemberId| {
+            *id != leader && self.is_voter(*id) && self.has_responded_since(context, leader, *id, since)
+        };
         if 1 + self.ids().filter(answered).count() < self.quorum() {
             let term = self.at(leader).term;
-            return self.becomes_follower(context, leader, term);
+            return self.become_follower(context, leader, term);
         }
-        self.doubts(context, leader);
+        self.schedule_check_quorum(context, leader);
     }
 
-    fn answered_after<G: Ground>(
+    fn has_responded_since<G: RaftEnvironment>(
         &self,
-        context: &Turn<'_, G>,
+        context: &RaftContext<'_, G>,
         leader: MemberId,
         follower: MemberId,
         since: SimTime,
     ) -> bool {
-        let lead = self.at(leader).lead.as_deref().expect("only a leader asks");
-        let last = match self.at(follower).hears.filter(|_| self.hears(follower, leader)) {
-            Some(contact) => self.last_answer(follower, contact, (context.now, context.ground.delay(leader, follower))),
+        let lead = self.at(leader).leader_state.as_deref().expect("only a leader asks");
+        let last = match self.at(follower).contact.filter(|_| self.is_in_contact(follower, leader)) {
+            Some(contact) => {
+                self.last_response_at(follower, contact, (context.now, context.ground.delay(leader, follower)))
+            }
             None => lead.progress[follower.index()].acked,
         };
         last > since
     }
 
     /// Schedules the next heartbeats, if they are explicit.
-    pub(super) fn await_beat<G: Ground>(&mut self, context: &mut Turn<'_, G>, leader: MemberId) {
-        if self.rules.explicit_heartbeats {
+    pub(super) fn schedule_heartbeat<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        leader: MemberId,
+    ) {
+        if self.config.explicit_heartbeats {
             let at = self.next_tick(leader, context.now);
             context.effects.push(Effect::Beat(at, leader, self.at(leader).term));
         }
     }
 
     /// Sends explicit heartbeats to all followers.
-    pub fn beat<G: Ground>(&mut self, context: &mut Turn<'_, G>, leader: MemberId, term: Term) {
+    pub(in crate::engine::etcd) fn send_heartbeats<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        leader: MemberId,
+        term: Term,
+    ) {
         let now = context.now;
         self.check_if_due(context, leader);
-        match &mut self.at_mut(leader).lead {
+        match &mut self.at_mut(leader).leader_state {
             Some(lead) if lead.term != term => return,
-            Some(lead) if lead.hangs_until.is_some() => return self.await_beat(context, leader),
-            Some(lead) => lead.last_beat = Some(now),
+            Some(lead) if lead.blocked_until.is_some() => return self.schedule_heartbeat(context, leader),
+            Some(lead) => lead.last_heartbeat = Some(now),
             None => return,
         }
         for follower in self.ids().filter(|id| *id != leader) {
-            self.send(context, leader, follower, Content::Heartbeat { term });
+            self.send(context, leader, follower, Payload::Heartbeat { term });
         }
-        self.await_beat(context, leader);
+        self.schedule_heartbeat(context, leader);
     }
 
-    pub(super) fn heartbeat_arrives<G: Ground>(
+    pub(super) fn on_heartbeat<G: RaftEnvironment>(
         &mut self,
-        context: &mut Turn<'_, G>,
+        context: &mut RaftContext<'_, G>,
         follower: MemberId,
         leader: MemberId,
         term: Term,
     ) {
-        if self.hears(follower, leader) && self.at(follower).term == term {
-            self.at_mut(follower).beat = context.now;
-            self.send(context, follower, leader, Content::HeartbeatHeard { term });
+        if self.is_in_contact(follower, leader) && self.at(follower).term == term {
+            self.at_mut(follower).last_heartbeat = context.now;
+            self.send(context, follower, leader, Payload::HeartbeatResponse { term });
         }
     }
 
-    pub(super) fn heartbeat_answered<G: Ground>(
+    pub(super) fn on_heartbeat_response<G: RaftEnvironment>(
         &mut self,
-        context: &mut Turn<'_, G>,
+        context: &mut RaftContext<'_, G>,
         leader: MemberId,
         follower: MemberId,
         term: Term,
     ) {
-        if self.hears(follower, leader)
-            && let Some(lead) = self.at_mut(leader).lead.as_mut().filter(|lead| lead.term == term)
+        if self.is_in_contact(follower, leader)
+            && let Some(lead) = self.at_mut(leader).leader_state.as_mut().filter(|lead| lead.term == term)
         {
-            lead.progress[follower.index()].beat = context.now;
+            lead.progress[follower.index()].heartbeat_acked = context.now;
         }
     }
 }

@@ -2,38 +2,44 @@
 
 use super::heartbeats::earlier;
 use super::log::Index;
-use super::messages::Content;
-use super::{Contact, Effect, Flight, Ground, Hearing, Lead, Raft, Role, Term, Turn};
+use super::messages::Payload;
+use super::{
+    Effect, Inflight, LeaderContact, LeaderState, ProgressState, Raft, RaftContext, RaftEnvironment, Role, Term,
+};
 use crate::ids::MemberId;
 use sim_kernel::{SimDuration, SimTime};
 
 /// The reason that a follower lost contact with its leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum End {
+pub(super) enum ContactLoss {
     /// The two are partitioned.
-    Cut,
+    Partition,
     /// The leader failed or stepped down. Messages that it already sent still arrive.
     LeaderGone,
     /// The leader is blocked on an fsync. Messages that it already sent still arrive.
-    LeaderHangs,
+    LeaderBlocked,
     /// The follower failed.
     FollowerGone,
     /// The follower moved to another term.
     FollowerLeft,
 }
 
-impl End {
+impl ContactLoss {
     /// Returns whether the leader's in-flight messages still arrive.
-    pub(super) fn lets_arrive(self) -> bool {
-        matches!(self, End::LeaderGone | End::LeaderHangs)
+    pub(super) fn delivers_in_flight(self) -> bool {
+        matches!(self, ContactLoss::LeaderGone | ContactLoss::LeaderBlocked)
     }
 }
 
 impl Raft {
     /// Crashes a member, which loses everything that was not durable.
-    pub fn die<G: Ground>(&mut self, context: &mut Turn<'_, G>, member: MemberId) {
-        self.gives_up_lead(context, member);
-        self.falls_silent(context, member, End::FollowerGone);
+    pub(in crate::engine::etcd) fn crash<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        member: MemberId,
+    ) {
+        self.end_leadership(context, member);
+        self.end_contact(context, member, ContactLoss::FollowerGone);
         let state = self.at_mut(member);
         let lost = state.unsynced.iter().filter(|(at, _)| *at > context.now).map(|(_, from)| *from).min();
         if let Some(from) = lost {
@@ -49,115 +55,133 @@ impl Raft {
         (state.term, state.vote) = (term, vote);
         (state.role, state.leader, state.up) = (Role::Follower, None, false);
         state.disk = Default::default();
-        state.clock += 1;
-        state.lives += 1;
+        state.timer_generation += 1;
+        state.generation += 1;
         self.breaks += 1;
         self.news += 1;
         for leader in self.ids() {
-            self.loses_contact(context, leader, member);
+            self.reset_progress(context, leader, member);
         }
     }
 
     /// Restarts a member and its election timer. Leaders probe it at their next tick.
-    pub fn start<G: Ground>(&mut self, context: &mut Turn<'_, G>, member: MemberId) {
+    pub(in crate::engine::etcd) fn start<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        member: MemberId,
+    ) {
         self.at_mut(member).up = true;
         self.news += 1;
-        self.set_clock(context, member, context.now);
+        self.reset_election_timer(context, member, context.now);
         for leader in self.ids() {
-            self.await_tick(context, leader, member);
+            self.schedule_probe(context, leader, member);
         }
     }
 
     /// Updates the connectivity between members. A pair is connected if `reaches` holds in both directions.
-    pub fn ways<G: Ground>(&mut self, context: &mut Turn<'_, G>, reaches: impl Fn(MemberId, MemberId) -> bool) {
+    pub(in crate::engine::etcd) fn set_connectivity<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        reaches: impl Fn(MemberId, MemberId) -> bool,
+    ) {
         for a in self.ids() {
             for b in self.ids().filter(|b| *b > a) {
                 let passes = reaches(a, b) && reaches(b, a);
                 let (was_up, link) = (self.is_linked(a, b), self.links[a.index() * self.members.len() + b.index()]);
-                if passes == link.passes {
+                if passes == link.is_path_up {
                     continue;
                 }
-                let (cut, transitions) = (if was_up { context.now } else { link.cut }, link.turns + 1);
+                let (cut, transitions) = (if was_up { context.now } else { link.partitioned_at }, link.transitions + 1);
                 for (from, to) in [(a, b), (b, a)] {
                     let link = &mut self.links[from.index() * self.members.len() + to.index()];
-                    (link.passes, link.cut, link.turns) = (passes, cut, transitions);
+                    (link.is_path_up, link.partitioned_at, link.transitions) = (passes, cut, transitions);
                 }
                 if passes {
                     let at = context.ground.carries_on(a, b, cut, context.now);
                     context.effects.push(Effect::Meet(at, a, b, transitions));
                 } else if was_up {
-                    self.cut_off(context, a, b);
+                    self.disconnect(context, a, b);
                 }
             }
         }
     }
 
     /// Disconnects two members.
-    fn cut_off<G: Ground>(&mut self, context: &mut Turn<'_, G>, a: MemberId, b: MemberId) {
+    fn disconnect<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, a: MemberId, b: MemberId) {
         self.set_link(a, b, false);
         for (leader, follower) in [(a, b), (b, a)] {
-            if self.hears(follower, leader) {
-                self.falls_silent(context, follower, End::Cut);
+            if self.is_in_contact(follower, leader) {
+                self.end_contact(context, follower, ContactLoss::Partition);
             }
-            self.loses_contact(context, leader, follower);
+            self.reset_progress(context, leader, follower);
         }
     }
 
     /// Resumes the connection between two members, unless it was partitioned again. A leader then probes the other
     /// member.
-    pub fn meet<G: Ground>(&mut self, context: &mut Turn<'_, G>, a: MemberId, b: MemberId, transitions: u32) {
+    pub(in crate::engine::etcd) fn reconnect<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        a: MemberId,
+        b: MemberId,
+        transitions: u32,
+    ) {
         let link = self.links[a.index() * self.members.len() + b.index()];
-        if link.up || link.turns != transitions {
+        if link.up || link.transitions != transitions {
             return;
         }
         self.set_link(a, b, true);
         for (leader, follower) in [(a, b), (b, a)] {
             let term = self.at(leader).term;
-            self.turn_to(context, leader, follower, term);
+            self.probe_if_needed(context, leader, follower, term);
         }
     }
 
     /// Handles the start or end of a long fsync on a leader.
-    pub fn hangs<G: Ground>(&mut self, context: &mut Turn<'_, G>, leader: MemberId) {
-        let until = self.sends(leader, context.now);
-        let Some(lead) = &mut self.at_mut(leader).lead else { return };
-        let hung = lead.hangs_until;
+    pub(in crate::engine::etcd) fn on_long_fsync<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        leader: MemberId,
+    ) {
+        let until = self.next_send_time(leader, context.now);
+        let Some(lead) = &mut self.at_mut(leader).leader_state else { return };
+        let hung = lead.blocked_until;
         if hung.is_some_and(|until| until > context.now) {
             return;
         }
-        lead.hangs_until = None;
+        lead.blocked_until = None;
         if hung.is_some() {
-            self.goes_on(context, leader);
+            self.unblock_leader(context, leader);
         }
-        if until.saturating_since(context.now) >= self.rules.long_fsync {
-            self.falls_into_fsync(context, leader, until);
+        if until.saturating_since(context.now) >= self.config.long_fsync {
+            self.block_leader(context, leader, until);
         }
     }
 
     /// Blocks a leader, which sends neither heartbeats nor entries before `until`.
-    fn falls_into_fsync<G: Ground>(&mut self, context: &mut Turn<'_, G>, leader: MemberId, until: SimTime) {
-        self.at_mut(leader).lead.as_mut().expect("the member is a leader").hangs_until = Some(until);
+    fn block_leader<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, leader: MemberId, until: SimTime) {
+        self.at_mut(leader).leader_state.as_mut().expect("the member is a leader").blocked_until = Some(until);
         for follower in self.ids() {
-            if self.hears(follower, leader) {
-                self.falls_silent(context, follower, End::LeaderHangs);
+            if self.is_in_contact(follower, leader) {
+                self.end_contact(context, follower, ContactLoss::LeaderBlocked);
             }
         }
-        for progress in &mut self.at_mut(leader).lead.as_mut().expect("the member is a leader").progress {
-            progress.state = Contact::None;
+        for progress in &mut self.at_mut(leader).leader_state.as_mut().expect("the member is a leader").progress {
+            progress.state = ProgressState::None;
         }
         context.effects.push(Effect::Hangs(until, leader));
     }
 
     /// Resumes a leader after a long fsync and sends its followers the entries that accumulated.
-    fn goes_on<G: Ground>(&mut self, context: &mut Turn<'_, G>, leader: MemberId) {
+    fn unblock_leader<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, leader: MemberId) {
         let term = self.at(leader).term;
         for follower in self.ids().filter(|id| *id != leader) {
             self.messages.supersede(leader, follower);
-            self.turn_to(context, leader, follower, term);
+            self.probe_if_needed(context, leader, follower, term);
         }
         // The leader did not tick while blocked, so CheckQuorum runs a full election timeout from now.
-        let due = self.next_tick(leader, context.now) + self.rules.tick * self.rules.patience_ticks;
-        if let Some(lead) = self.at_mut(leader).lead.as_mut().filter(|lead| lead.check_due.is_none()) {
+        let due = self.next_tick(leader, context.now) + self.config.tick * self.config.election_ticks;
+        if let Some(lead) = self.at_mut(leader).leader_state.as_mut().filter(|lead| lead.check_due.is_none()) {
             lead.check += 1;
             lead.check_due = Some(due);
             context.effects.push(Effect::CheckQuorum(due, leader, lead.check));
@@ -166,10 +190,10 @@ impl Raft {
 
     /// Returns the last index of a probe that starts after `from`. The probe carries the missing entries if they can be
     /// sent within one tick. Otherwise they follow its response.
-    fn first_part(&self, lead: &Lead, log: Index, from: Index, now: SimTime) -> Index {
+    fn probe_end(&self, lead: &LeaderState, log: Index, from: Index, now: SimTime) -> Index {
         let due = lead.window.iter().filter(|entry| entry.proposed > now).count() as u64;
         let missing = (log - due).saturating_sub(from);
-        if self.rules.entry_time * missing <= self.rules.tick { from + missing } else { from }
+        if self.config.entry_time * missing <= self.config.tick { from + missing } else { from }
     }
 
     pub(super) fn set_link(&mut self, a: MemberId, b: MemberId, up: bool) {
@@ -181,63 +205,73 @@ impl Raft {
     }
 
     /// Resets a leader's replication state for a follower.
-    fn loses_contact<G: Ground>(&mut self, context: &mut Turn<'_, G>, leader: MemberId, follower: MemberId) {
-        if let Some(lead) = &mut self.at_mut(leader).lead {
-            lead.progress[follower.index()].state = Contact::None;
-            self.doubts(context, leader);
+    fn reset_progress<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        leader: MemberId,
+        follower: MemberId,
+    ) {
+        if let Some(lead) = &mut self.at_mut(leader).leader_state {
+            lead.progress[follower.index()].state = ProgressState::None;
+            self.schedule_check_quorum(context, leader);
         }
     }
 
     /// Schedules a probe of a connected follower at the leader's next tick.
-    pub(super) fn await_tick<G: Ground>(&mut self, context: &mut Turn<'_, G>, leader: MemberId, follower: MemberId) {
+    fn schedule_probe<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        leader: MemberId,
+        follower: MemberId,
+    ) {
         let passes = leader != follower && self.at(follower).up && self.is_linked(leader, follower);
-        if let Some(lead) = self.at(leader).lead.as_ref().filter(|_| passes) {
+        if let Some(lead) = self.at(leader).leader_state.as_ref().filter(|_| passes) {
             let term = lead.term;
             let at = self.next_tick(leader, context.now);
-            self.set_itself(context, leader, at, Content::TurnTo { follower, term });
+            self.set_timer(context, leader, at, Payload::Probe { follower, term });
         }
     }
 
     /// Probes a follower that has no contact with the leader.
-    pub(super) fn turn_to<G: Ground>(
+    pub(super) fn probe_if_needed<G: RaftEnvironment>(
         &mut self,
-        context: &mut Turn<'_, G>,
+        context: &mut RaftContext<'_, G>,
         leader: MemberId,
         follower: MemberId,
         term: Term,
     ) {
-        let leads = |raft: &Raft| raft.at(leader).lead.as_ref().filter(|lead| lead.term == term).is_some();
+        let leads = |raft: &Raft| raft.at(leader).leader_state.as_ref().filter(|lead| lead.term == term).is_some();
         if leads(self) {
             self.check_if_due(context, leader);
         }
         if !leads(self) || !self.at(follower).up || !self.is_linked(leader, follower) {
             return;
         }
-        let lead = self.at(leader).lead.as_deref().expect("the member is a leader");
+        let lead = self.at(leader).leader_state.as_deref().expect("the member is a leader");
         let progress = &lead.progress[follower.index()];
-        if progress.state == Contact::None && lead.hangs_until.is_none() {
+        if progress.state == ProgressState::None && lead.blocked_until.is_none() {
             let from = if progress.matched > 0 { progress.matched } else { lead.first - 1 };
-            let upto = self.first_part(lead, self.at(leader).log.last(), from, context.now);
+            let upto = self.probe_end(lead, self.at(leader).log.last(), from, context.now);
             self.probe(context, leader, follower, (from, upto));
         }
     }
 
     /// Ends a member's leadership. It keeps its log, apart from entries that it had not yet proposed.
-    pub(super) fn gives_up_lead<G: Ground>(&mut self, context: &mut Turn<'_, G>, member: MemberId) {
+    fn end_leadership<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, member: MemberId) {
         if !self.leads(member) {
             return;
         }
         self.note_commits(context.now);
         for follower in self.ids() {
-            if self.hears(follower, member) {
-                self.falls_silent(context, follower, End::LeaderGone);
+            if self.is_in_contact(follower, member) {
+                self.end_contact(context, follower, ContactLoss::LeaderGone);
             }
         }
         self.breaks += 1;
         self.news += 1;
         let now = context.now;
         let state = self.at_mut(member);
-        let lead = state.lead.take().expect("the member was a leader");
+        let lead = state.leader_state.take().expect("the member was a leader");
         state.commit = state.commit.max(lead.committed_by(now));
         if let Some(first) = lead.window.iter().find(|entry| entry.proposed > now) {
             state.log.truncate(first.index - 1);
@@ -248,55 +282,67 @@ impl Raft {
     }
 
     /// Ends a follower's contact with its leader and invalidates the precomputed replication from now on.
-    pub(super) fn falls_silent<G: Ground>(&mut self, context: &mut Turn<'_, G>, follower: MemberId, end: End) {
-        let Some(contact) = self.at(follower).hears else { return };
+    pub(super) fn end_contact<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        follower: MemberId,
+        end: ContactLoss,
+    ) {
+        let Some(contact) = self.at(follower).contact else { return };
         let (now, leader) = (context.now, contact.leader);
         let delay = context.ground.delay(leader, follower);
-        let heard = self.last_heard(follower, contact, (now, delay), end);
-        let acked = self.last_answer(follower, contact, (now, delay));
+        let heard = self.last_contact_at(follower, contact, (now, delay), end);
+        let acked = self.last_response_at(follower, contact, (now, delay));
         let commit = self.known_commit(follower, contact, (now, delay));
-        let mut lead = self.at_mut(leader).lead.take().expect("the contact is a leader");
+        let mut lead = self.at_mut(leader).leader_state.take().expect("the contact is a leader");
         let progress = &mut lead.progress[follower.index()];
-        progress.state = Contact::None;
+        progress.state = ProgressState::None;
         progress.acked = acked;
-        self.keep_what_arrived(now, (leader, follower), &mut lead);
-        if end.lets_arrive() {
-            self.let_arrive_what_was_sent(context, (leader, follower), &lead);
+        self.keep_delivered_entries(now, (leader, follower), &mut lead);
+        if end.delivers_in_flight() {
+            self.deliver_in_flight_appends(context, (leader, follower), &lead);
         }
-        lead.progress[follower.index()].flights.clear();
-        self.at_mut(leader).lead = Some(lead);
+        lead.progress[follower.index()].inflights.clear();
+        self.at_mut(leader).leader_state = Some(lead);
         let state = self.at_mut(follower);
         state.commit = state.commit.max(commit.min(state.log.last()));
-        state.hears = None;
-        state.heard_before = Some((contact, now));
+        state.contact = None;
+        state.previous_contact = Some((contact, now));
         self.breaks += 1;
         self.news += 1;
         match end {
-            End::Cut | End::LeaderGone | End::LeaderHangs => self.set_clock(context, follower, heard),
-            End::FollowerGone => {}
-            End::FollowerLeft => self.await_tick(context, leader, follower),
+            ContactLoss::Partition | ContactLoss::LeaderGone | ContactLoss::LeaderBlocked => {
+                self.reset_election_timer(context, follower, heard)
+            }
+            ContactLoss::FollowerGone => {}
+            ContactLoss::FollowerLeft => self.schedule_probe(context, leader, follower),
         }
-        if end != End::LeaderGone {
-            self.commit_anew(context, leader);
-            self.doubts(context, leader);
+        if end != ContactLoss::LeaderGone {
+            self.recompute_commits(context, leader);
+            self.schedule_check_quorum(context, leader);
         }
     }
 
     /// Adds the delivered entries to the follower's log, and the acknowledged ones to the leader's match index.
-    fn keep_what_arrived(&mut self, now: SimTime, (leader, follower): (MemberId, MemberId), lead: &mut Lead) {
+    fn keep_delivered_entries(
+        &mut self,
+        now: SimTime,
+        (leader, follower): (MemberId, MemberId),
+        lead: &mut LeaderState,
+    ) {
         let progress = &mut lead.progress[follower.index()];
         let mut upto = progress.matched;
         let mut on_disk = now;
         let mut unsynced = Vec::new();
-        for flight in progress.flights.iter().take_while(|flight| flight.arrives <= now) {
+        for flight in progress.inflights.iter().take_while(|flight| flight.arrives <= now) {
             if flight.durable > now {
                 unsynced.push((flight.durable, upto + 1));
             }
             on_disk = on_disk.max(flight.durable);
             upto = flight.index;
         }
-        let acked = |flight: &&Flight| flight.acked <= now;
-        let matched = progress.flights.iter().take_while(acked).last().map_or(progress.matched, |last| last.index);
+        let acked = |flight: &&Inflight| flight.acked <= now;
+        let matched = progress.inflights.iter().take_while(acked).last().map_or(progress.matched, |last| last.index);
         progress.matched = matched;
         let log = std::mem::take(&mut self.at_mut(leader).log);
         let state = self.at_mut(follower);
@@ -304,25 +350,25 @@ impl Raft {
         state.unsynced.append(&mut unsynced);
         state.log.adopt(&log, upto);
         let others = state.unsynced.iter().map(|(at, _)| *at).chain(state.saved.iter().map(|(at, ..)| *at));
-        state.disk.forget_after(others.fold(on_disk, SimTime::max));
+        state.disk.cancel_after(others.fold(on_disk, SimTime::max));
         self.at_mut(leader).log = log;
     }
 
     /// Turns the appends that a lost leader had already sent into messages.
-    fn let_arrive_what_was_sent<G: Ground>(
+    fn deliver_in_flight_appends<G: RaftEnvironment>(
         &mut self,
-        context: &mut Turn<'_, G>,
+        context: &mut RaftContext<'_, G>,
         (leader, follower): (MemberId, MemberId),
-        lead: &Lead,
+        lead: &LeaderState,
     ) {
         let progress = &lead.progress[follower.index()];
         let mut previous = progress.matched;
-        for flight in &progress.flights {
+        for flight in &progress.inflights {
             if flight.arrives > context.now && flight.sent <= context.now {
                 let mut entries = self.at(leader).log.clone();
                 entries.truncate(flight.index);
                 let append =
-                    Content::Append { term: lead.term, previous, entries, commit: lead.committed_by(context.now) };
+                    Payload::Append { term: lead.term, previous, entries, commit: lead.committed_by(context.now) };
                 self.send_to_arrive(context, leader, follower, flight.arrives, append);
             }
             previous = flight.index;
@@ -330,15 +376,20 @@ impl Raft {
     }
 
     /// Returns the commit index that a follower knows while it is in contact with its leader.
-    fn known_commit(&self, follower: MemberId, contact: Hearing, (now, delay): (SimTime, SimDuration)) -> Index {
-        let lead = self.at(contact.leader).lead.as_deref().expect("the contact is a leader");
+    fn known_commit(&self, follower: MemberId, contact: LeaderContact, (now, delay): (SimTime, SimDuration)) -> Index {
+        let lead = self.at(contact.leader).leader_state.as_deref().expect("the contact is a leader");
         lead.committed_by(earlier(now, delay)).min(lead.progress[follower.index()].received(now))
     }
 
     /// Returns a member's applied index, which a serializable read sees.
-    pub fn applied<G: Ground>(&self, now: SimTime, member: MemberId, environment: &G) -> Index {
+    pub(in crate::engine::etcd) fn applied<G: RaftEnvironment>(
+        &self,
+        now: SimTime,
+        member: MemberId,
+        environment: &G,
+    ) -> Index {
         let state = self.at(member);
-        match (&state.lead, state.hears) {
+        match (&state.leader_state, state.contact) {
             (Some(lead), _) => lead.committed_by(now),
             (None, Some(contact)) => {
                 let delay = environment.delay(contact.leader, member);
@@ -349,9 +400,14 @@ impl Raft {
     }
 
     /// Makes a leader step down while it keeps running.
-    pub(super) fn steps_down<G: Ground>(&mut self, context: &mut Turn<'_, G>, member: MemberId, newer: bool) {
+    pub(super) fn step_down<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        member: MemberId,
+        newer: bool,
+    ) {
         if self.leads(member) {
-            self.gives_up_lead(context, member);
+            self.end_leadership(context, member);
             context.effects.push(Effect::StepsDown(member, newer));
         }
     }
@@ -360,10 +416,10 @@ impl Raft {
 impl super::Progress {
     /// Returns the highest index that is durable on the follower at `now`.
     fn received(&self, now: SimTime) -> Index {
-        if self.state != Contact::Streaming {
+        if self.state != ProgressState::Streaming {
             return 0;
         }
-        let arrived = self.flights.iter().take_while(|flight| flight.durable <= now);
+        let arrived = self.inflights.iter().take_while(|flight| flight.durable <= now);
         arrived.last().map_or(self.matched, |flight| flight.index)
     }
 }

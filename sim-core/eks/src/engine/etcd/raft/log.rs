@@ -21,7 +21,7 @@ pub struct Log {
 
 impl Log {
     /// Creates a log of `last` entries of one term.
-    pub fn of(term: Term, last: Index) -> Self {
+    pub(super) fn of(term: Term, last: Index) -> Self {
         let mut log = Log::default();
         if last > 0 {
             log.put(term, last);
@@ -30,17 +30,17 @@ impl Log {
     }
 
     /// Returns the index of the last entry, or 0 if the log is empty.
-    pub fn last(&self) -> Index {
+    pub(super) fn last(&self) -> Index {
         self.runs.last().map_or(0, |run| run.last)
     }
 
     /// Returns the term of the last entry, or 0 if the log is empty.
-    pub fn last_term(&self) -> Term {
+    pub(super) fn last_term(&self) -> Term {
         self.runs.last().map_or(0, |run| run.term)
     }
 
     /// Returns the term of an entry: 0 for index 0, and `None` beyond the end.
-    pub fn term_at(&self, index: Index) -> Option<Term> {
+    pub(super) fn term_at(&self, index: Index) -> Option<Term> {
         if index == 0 {
             return Some(0);
         }
@@ -56,7 +56,7 @@ impl Log {
     }
 
     /// Appends an entry and returns its index.
-    pub fn append(&mut self, term: Term) -> Index {
+    pub(super) fn append(&mut self, term: Term) -> Index {
         let index = self.last() + 1;
         self.put(term, index);
         index
@@ -75,7 +75,7 @@ impl Log {
     }
 
     /// Removes the entries after `last`.
-    pub fn truncate(&mut self, last: Index) {
+    pub(super) fn truncate(&mut self, last: Index) {
         while let Some(run) = self.runs.last().copied() {
             if run.last <= last {
                 return;
@@ -89,7 +89,7 @@ impl Log {
     }
 
     /// Returns the last index up to which two logs are equal.
-    pub fn agrees_up_to(&self, other: &Log) -> Index {
+    pub(super) fn agrees_up_to(&self, other: &Log) -> Index {
         let mut index = self.last().min(other.last());
         while let (Some(ours), Some(theirs)) = (self.term_at(index), other.term_at(index)) {
             if ours == theirs {
@@ -108,7 +108,7 @@ impl Log {
     }
 
     /// Copies another log's entries up to `upto`, truncating this log at the first conflict.
-    pub fn adopt(&mut self, other: &Log, upto: Index) {
+    pub(super) fn adopt(&mut self, other: &Log, upto: Index) {
         let equal = self.agrees_up_to(other);
         if equal >= upto {
             return;
@@ -125,7 +125,7 @@ impl Log {
     }
 
     /// Returns whether a candidate's log that ends at `last_term` and `last` is at least as up to date as this one.
-    pub fn is_up_to_date_with(&self, last_term: Term, last: Index) -> bool {
+    pub(super) fn is_up_to_date_with(&self, last_term: Term, last: Index) -> bool {
         (last_term, last) >= (self.last_term(), self.last())
     }
 }

@@ -5,7 +5,7 @@
 //! In etcd each member adopts it when it applies the entry, a few milliseconds later.
 
 use super::log::{Index, Log, Term};
-use super::{Fate, Ground, Progress, Proposed, Raft, Role, Turn};
+use super::{EntryStatus, Progress, Proposed, Raft, RaftContext, RaftEnvironment, Role};
 use crate::ids::MemberId;
 use sim_kernel::SimTime;
 use std::collections::VecDeque;
@@ -21,7 +21,7 @@ pub enum MemberChange {
 
 /// A change whose entry is in a leader's log.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct UnderWay {
+pub(super) struct PendingChange {
     change: MemberChange,
     term: Term,
     index: Index,
@@ -29,54 +29,60 @@ pub(super) struct UnderWay {
 
 impl Raft {
     /// Returns the quorum size.
-    pub fn quorum(&self) -> usize {
-        if self.rules.majority { self.voters.count_ones() as usize / 2 + 1 } else { 1 }
+    pub(in crate::engine::etcd) fn quorum(&self) -> usize {
+        if self.config.majority { self.voters.count_ones() as usize / 2 + 1 } else { 1 }
     }
 
-    pub fn is_voter(&self, member: MemberId) -> bool {
+    pub(in crate::engine::etcd) fn is_voter(&self, member: MemberId) -> bool {
         self.voters & (1 << member.0) != 0
     }
 
     /// Returns the number of voters.
-    pub fn voters(&self) -> usize {
+    pub(in crate::engine::etcd) fn voters(&self) -> usize {
         self.voters.count_ones() as usize
     }
 
     /// Proposes a membership change. Returns `None` while another is pending.
-    pub fn propose_change<G: Ground>(
+    pub(in crate::engine::etcd) fn propose_change<G: RaftEnvironment>(
         &mut self,
         now: SimTime,
         leader: MemberId,
         change: MemberChange,
         environment: &G,
     ) -> Option<Proposed> {
-        if self.under_way.is_some() {
+        if self.pending_change.is_some() {
             return None;
         }
         let proposed = self.propose(now, now, leader, environment);
-        self.under_way = Some(UnderWay { change, term: proposed.term, index: proposed.index });
+        self.pending_change = Some(PendingChange { change, term: proposed.term, index: proposed.index });
         Some(proposed)
     }
 
     /// Returns the pending change and the status of its entry.
-    pub fn change_under_way(&mut self, now: SimTime) -> Option<(MemberChange, Fate)> {
-        let UnderWay { change, term, index } = self.under_way?;
-        Some((change, self.fate(now, term, index)))
+    pub(in crate::engine::etcd) fn pending_change_status(
+        &mut self,
+        now: SimTime,
+    ) -> Option<(MemberChange, EntryStatus)> {
+        let PendingChange { change, term, index } = self.pending_change?;
+        Some((change, self.entry_status(now, term, index)))
     }
 
     /// Applies the pending change if it is committed, or discards it if it is lost. Returns the change if it was
     /// applied.
-    pub fn settle_change<G: Ground>(&mut self, context: &mut Turn<'_, G>) -> Option<MemberChange> {
-        let (change, fate) = self.change_under_way(context.now)?;
+    pub(in crate::engine::etcd) fn settle_change<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+    ) -> Option<MemberChange> {
+        let (change, fate) = self.pending_change_status(context.now)?;
         match fate {
-            Fate::Committed => {}
-            Fate::Lost => {
-                self.under_way = None;
+            EntryStatus::Committed => {}
+            EntryStatus::Lost => {
+                self.pending_change = None;
                 return None;
             }
-            Fate::Due(_) | Fate::Open => return None,
+            EntryStatus::Due(_) | EntryStatus::Open => return None,
         }
-        self.under_way = None;
+        self.pending_change = None;
         let (MemberChange::Replace(member) | MemberChange::Promote(member)) = change;
         for state in &mut self.members {
             state.granted &= !(1 << member.0);
@@ -85,7 +91,7 @@ impl Raft {
         match change {
             MemberChange::Replace(_) => {
                 if self.is_up(member) {
-                    self.die(context, member); // a removed member shuts down
+                    self.crash(context, member); // a removed member shuts down
                 }
                 self.wipe(member);
             }
@@ -94,8 +100,8 @@ impl Raft {
         self.breaks += 1;
         self.news += 1;
         for leader in self.ids() {
-            self.commit_anew(context, leader);
-            self.doubts(context, leader);
+            self.recompute_commits(context, leader);
+            self.schedule_check_quorum(context, leader);
         }
         Some(change)
     }
@@ -105,7 +111,7 @@ impl Raft {
         self.voters &= !(1 << member.0);
         for other in self.ids().filter(|id| *id != member) {
             self.set_link(member, other, self.is_linked(member, other));
-            if let Some(lead) = &mut self.at_mut(other).lead {
+            if let Some(lead) = &mut self.at_mut(other).leader_state {
                 lead.progress[member.index()] = Progress::unknown();
             }
         }
@@ -114,14 +120,14 @@ impl Raft {
         state.saved = VecDeque::from([(SimTime::ZERO, 0, None)]);
         (state.log, state.commit) = (Log::default(), 0);
         state.unsynced.clear();
-        (state.hears, state.heard_before) = (None, None);
+        (state.contact, state.previous_contact) = (None, None);
     }
 
     /// Returns whether a learner has persisted at least the fraction `fraction` of the leader's log.
-    pub fn has_caught_up(&self, now: SimTime, learner: MemberId, fraction: f64) -> bool {
-        let leads = |leader: &MemberId| self.hears(learner, *leader);
+    pub(in crate::engine::etcd) fn has_caught_up(&self, now: SimTime, learner: MemberId, fraction: f64) -> bool {
+        let leads = |leader: &MemberId| self.is_in_contact(learner, *leader);
         let Some(leader) = self.ids().find(leads) else { return false };
-        let lead = self.at(leader).lead.as_deref().expect("the contact is a leader");
+        let lead = self.at(leader).leader_state.as_deref().expect("the contact is a leader");
         let last = self.at(leader).log.last();
         lead.progress[learner.index()].acknowledged_by(now) as f64 >= last as f64 * fraction
     }
@@ -131,18 +137,18 @@ impl Progress {
     /// Returns the progress of a follower that the leader knows nothing about.
     pub(super) fn unknown() -> Self {
         Progress {
-            state: super::Contact::None,
+            state: super::ProgressState::None,
             matched: 0,
-            flights: VecDeque::new(),
+            inflights: VecDeque::new(),
             arrived: SimTime::ZERO,
             acked: SimTime::ZERO,
-            beat: SimTime::ZERO,
+            heartbeat_acked: SimTime::ZERO,
         }
     }
 
     /// Returns the highest index that the follower has acknowledged by `now`.
     fn acknowledged_by(&self, now: SimTime) -> Index {
-        let acked = self.flights.iter().take_while(|flight| flight.acked <= now);
+        let acked = self.inflights.iter().take_while(|flight| flight.acked <= now);
         acked.last().map_or(self.matched, |flight| flight.index)
     }
 }

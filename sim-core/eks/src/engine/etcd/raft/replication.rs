@@ -1,8 +1,11 @@
 //! Log replication: proposals, fsyncs, acknowledgements, ReadIndex and follower catch-up.
 
 use super::log::{Index, Log, Term};
-use super::messages::Content;
-use super::{Contact, Flight, Ground, Hearing, Lead, Progress, Proposed, Raft, Role, Turn, Unsettled};
+use super::messages::Payload;
+use super::{
+    Inflight, LeaderContact, LeaderState, Progress, ProgressState, Proposed, Raft, RaftContext, RaftEnvironment, Role,
+    Unsettled,
+};
 use crate::ids::MemberId;
 use sim_kernel::{SimDuration, SimTime};
 
@@ -10,14 +13,14 @@ use sim_kernel::{SimDuration, SimTime};
 const MEMBERS_MAX: usize = 7;
 
 /// The arrival times of the followers' responses.
-struct Answers {
+struct Responses {
     at: [SimTime; MEMBERS_MAX],
     count: usize,
 }
 
-impl Answers {
+impl Responses {
     fn new() -> Self {
-        Answers { at: [SimTime::MAX; MEMBERS_MAX], count: 0 }
+        Responses { at: [SimTime::MAX; MEMBERS_MAX], count: 0 }
     }
 
     fn add(&mut self, at: SimTime) {
@@ -26,7 +29,7 @@ impl Answers {
     }
 
     /// Returns the time at which `followers` responses have arrived, or [`SimTime::MAX`] if there are fewer.
-    fn of(mut self, followers: usize) -> SimTime {
+    fn nth_arrival(mut self, followers: usize) -> SimTime {
         match followers {
             0 => SimTime::ZERO,
             1 => self.at.into_iter().min().unwrap_or(SimTime::MAX),
@@ -41,21 +44,27 @@ impl Answers {
 impl Raft {
     /// Proposes a write whose entry is ready at `ready`, which is not before `now`. The leader sends the entry when its
     /// fsync starts. The entry commits once it is durable on the leader and on enough followers for a quorum.
-    pub fn propose<G: Ground>(&mut self, now: SimTime, ready: SimTime, leader: MemberId, environment: &G) -> Proposed {
-        let mut lead = self.at_mut(leader).lead.take().expect("only a leader proposes");
+    pub(in crate::engine::etcd) fn propose<G: RaftEnvironment>(
+        &mut self,
+        now: SimTime,
+        ready: SimTime,
+        leader: MemberId,
+        environment: &G,
+    ) -> Proposed {
+        let mut lead = self.at_mut(leader).leader_state.take().expect("only a leader proposes");
         lead.settle(now);
         let state = self.at_mut(leader);
         let index = state.log.append(lead.term);
         let bytes = environment.write();
         let durable = state.disk.sync(ready, bytes, |at| environment.fsync(leader, 0, at));
         let sent = state.disk.begins();
-        let mut responses = Answers::new();
+        let mut responses = Responses::new();
         for (follower, progress) in (0u8..).map(MemberId).zip(&mut lead.progress) {
-            if progress.state == Contact::Streaming {
+            if progress.state == ProgressState::Streaming {
                 let disk = &mut self.members[follower.index()].disk;
                 let sync = |arrives| disk.sync(arrives, bytes, |at| environment.fsync(follower, 0, at));
                 let delays = (environment.way(leader, follower, index), environment.way(follower, leader, index));
-                lead.longest_way = lead.longest_way.max(delays.0);
+                lead.longest_delay = lead.longest_delay.max(delays.0);
                 let acked = progress.send(sent, delays, index, sync);
                 if self.voters & (1 << follower.0) != 0 {
                     responses.add(acked);
@@ -64,120 +73,126 @@ impl Raft {
         }
         let (proposed, earlier) =
             lead.window.back().map_or((sent, SimTime::ZERO), |last| (last.proposed.max(sent), last.commit));
-        let commit = durable.max(responses.of(self.quorum() - 1)).max(earlier);
+        let commit = durable.max(responses.nth_arrival(self.quorum() - 1)).max(earlier);
         lead.window.push_back(Unsettled { index, proposed, durable, commit });
         let term = lead.term;
-        self.at_mut(leader).lead = Some(lead);
-        let hangs = (durable.saturating_since(sent) >= self.rules.long_fsync).then_some(sent);
+        self.at_mut(leader).leader_state = Some(lead);
+        let hangs = (durable.saturating_since(sent) >= self.config.long_fsync).then_some(sent);
         Proposed { term, index, commit: (commit < SimTime::MAX).then_some(commit), hangs }
     }
 
     /// Adds entries to a leader's log that are replicated with the one that it is about to propose.
-    pub(crate) fn append_unlogged(&mut self, leader: MemberId, count: u64) {
+    pub(in crate::engine::etcd) fn append_unlogged(&mut self, leader: MemberId, count: u64) {
         let state = self.at_mut(leader);
         if count > 0 {
-            state.log.append_many(state.lead.as_ref().expect("only a leader proposes").term, count);
+            state.log.append_many(state.leader_state.as_ref().expect("only a leader proposes").term, count);
         }
     }
 
     /// Returns whether a leader has a quorum, no membership change is pending, and all replication finishes before
     /// `by`.
-    pub(crate) fn is_settled(&self, by: SimTime) -> bool {
-        let Some(lead) = self.leader_of_a_quorum().and_then(|leader| self.at(leader).lead.as_deref()) else {
+    pub(in crate::engine::etcd) fn is_settled(&self, by: SimTime) -> bool {
+        let Some(lead) = self.leader_with_quorum().and_then(|leader| self.at(leader).leader_state.as_deref()) else {
             return false;
         };
         let is_prompt = |progress: &Progress| match progress.state {
-            Contact::None => true,
-            Contact::Probing => false,
-            Contact::Streaming => progress.flights.back().is_none_or(|flight| flight.acked <= by),
+            ProgressState::None => true,
+            ProgressState::Probing => false,
+            ProgressState::Streaming => progress.inflights.back().is_none_or(|flight| flight.acked <= by),
         };
-        self.under_way.is_none()
-            && lead.hangs_until.is_none()
+        self.pending_change.is_none()
+            && lead.blocked_until.is_none()
             && lead.first_commit <= by
             && lead.window.back().is_none_or(|entry| entry.commit <= by)
             && lead.progress.iter().all(is_prompt)
     }
 
     /// Returns whether a member is the leader or receives entries as they are proposed.
-    pub(crate) fn is_in_step(&self, member: MemberId) -> bool {
+    pub(in crate::engine::etcd) fn is_replicating(&self, member: MemberId) -> bool {
         let Some(leader) = self.leader() else { return false };
-        let streams = |lead: &Lead| lead.progress[member.index()].state == Contact::Streaming;
+        let streams = |lead: &LeaderState| lead.progress[member.index()].state == ProgressState::Streaming;
         member == leader
-            || self.hears(member, leader)
+            || self.is_in_contact(member, leader)
                 && self.is_linked(member, leader)
-                && self.at(leader).lead.as_deref().is_some_and(streams)
+                && self.at(leader).leader_state.as_deref().is_some_and(streams)
     }
 
     /// Returns the time at which a quorum confirms the leader for a linearizable read. Returns `None` without a quorum,
     /// or while the leader's no-op entry cannot commit.
-    pub fn confirm<G: Ground>(&self, asked: SimTime, leader: MemberId, environment: &G) -> Option<SimTime> {
-        let lead = self.at(leader).lead.as_deref().expect("only a leader confirms");
+    pub(in crate::engine::etcd) fn confirm<G: RaftEnvironment>(
+        &self,
+        asked: SimTime,
+        leader: MemberId,
+        environment: &G,
+    ) -> Option<SimTime> {
+        let lead = self.at(leader).leader_state.as_deref().expect("only a leader confirms");
         if lead.first_commit == SimTime::MAX {
             return None;
         }
-        let from = self.sends(leader, asked.max(lead.first_commit));
-        let mut responses = Answers::new();
-        for follower in self.ids().filter(|id| self.is_voter(*id) && self.hears(*id, leader)) {
+        let from = self.next_send_time(leader, asked.max(lead.first_commit));
+        let mut responses = Responses::new();
+        for follower in self.ids().filter(|id| self.is_voter(*id) && self.is_in_contact(*id, leader)) {
             let asked = from.as_nanos();
-            let answered = self.sends(follower, from + environment.way(leader, follower, asked));
+            let answered = self.next_send_time(follower, from + environment.way(leader, follower, asked));
             responses.add(answered + environment.way(follower, leader, asked));
         }
-        let at = responses.of(self.quorum() - 1).max(from);
-        (at < SimTime::MAX).then(|| self.sends(leader, at))
+        let at = responses.nth_arrival(self.quorum() - 1).max(from);
+        (at < SimTime::MAX).then(|| self.next_send_time(leader, at))
     }
 
     /// Returns the read index for a read that reaches the leader at `asked`.
-    pub fn read_index(&self, leader: MemberId, asked: SimTime) -> Index {
-        self.at(leader).lead.as_deref().map_or(0, |lead| lead.committed_by(asked.max(lead.first_commit)))
+    pub(in crate::engine::etcd) fn read_index(&self, leader: MemberId, asked: SimTime) -> Index {
+        self.at(leader).leader_state.as_deref().map_or(0, |lead| lead.committed_by(asked.max(lead.first_commit)))
     }
 
     /// Returns whether a quorum was in continuous contact with `leader` from `from` to `until`.
-    pub fn was_heard(&self, leader: MemberId, from: SimTime, until: SimTime) -> bool {
-        let heard = |id: &MemberId| *id != leader && self.is_voter(*id) && self.has_heard(*id, leader, from, until);
+    pub(in crate::engine::etcd) fn had_quorum(&self, leader: MemberId, from: SimTime, until: SimTime) -> bool {
+        let heard =
+            |id: &MemberId| *id != leader && self.is_voter(*id) && self.was_in_contact(*id, leader, from, until);
         1 + self.ids().filter(heard).count() >= self.quorum()
     }
 
     /// Sends the first append after a loss of contact, with the entries after `previous` up to `upto`.
-    pub(super) fn probe<G: Ground>(
+    pub(super) fn probe<G: RaftEnvironment>(
         &mut self,
-        context: &mut Turn<'_, G>,
+        context: &mut RaftContext<'_, G>,
         leader: MemberId,
         follower: MemberId,
         (previous, upto): (Index, Index),
     ) {
-        let commit = self.at(leader).lead.as_deref().map_or(0, |lead| lead.committed_by(context.now));
+        let commit = self.at(leader).leader_state.as_deref().map_or(0, |lead| lead.committed_by(context.now));
         let term = self.at(leader).term;
         let mut entries = self.at(leader).log.clone();
         entries.truncate(upto);
-        if let Some(lead) = &mut self.at_mut(leader).lead {
-            lead.progress[follower.index()].state = Contact::Probing;
+        if let Some(lead) = &mut self.at_mut(leader).leader_state {
+            lead.progress[follower.index()].state = ProgressState::Probing;
         }
-        self.send(context, leader, follower, Content::Append { term, previous, entries, commit });
+        self.send(context, leader, follower, Payload::Append { term, previous, entries, commit });
     }
 
     /// Handles an append that was sent as a message: a probe, or an append from a former leader.
-    pub(super) fn append_arrives<G: Ground>(
+    pub(super) fn on_append<G: RaftEnvironment>(
         &mut self,
-        context: &mut Turn<'_, G>,
+        context: &mut RaftContext<'_, G>,
         leader: MemberId,
         follower: MemberId,
         (term, previous, commit): (Term, Index, Index),
         entries: &Log,
     ) {
         if term < self.at(follower).term {
-            if self.rules.check_quorum || self.rules.pre_vote {
+            if self.config.check_quorum || self.config.pre_vote {
                 let term = self.at(follower).term;
-                self.send(context, follower, leader, Content::NewerTerm { term });
+                self.send(context, follower, leader, Payload::NewerTerm { term });
             }
             return;
         }
-        let newer = self.recognise(context, follower, leader, term);
+        let newer = self.observe_leader(context, follower, leader, term);
         let matched = entries.last();
         let log = &self.at(follower).log;
         let fits = log.term_at(previous) == entries.term_at(previous);
         let fresh = fits && log.agrees_up_to(entries) < matched;
         if newer || fresh {
-            let durable = self.save(context, follower); // one fsync for the term and the entries
+            let durable = self.persist(context, follower); // one fsync for the term and the entries
             if fresh {
                 let state = self.at_mut(follower);
                 state.log.adopt(entries, matched);
@@ -185,48 +200,49 @@ impl Raft {
             }
         }
         if !fits {
-            return self.send(context, follower, leader, Content::Missing { term });
+            return self.send(context, follower, leader, Payload::AppendRejected { term });
         }
         let state = self.at_mut(follower);
         state.commit = state.commit.max(commit.min(matched));
         let waits = state.unsynced.iter().filter(|(_, from)| *from <= matched).map(|(at, _)| *at);
         let durable = waits.max().unwrap_or(context.now).max(context.now);
-        let response = Content::Send { to: leader, content: Box::new(Content::Appended { term, matched }) };
-        self.set_itself(context, follower, durable, response);
+        let response = Payload::Send { to: leader, content: Box::new(Payload::Appended { term, matched }) };
+        self.set_timer(context, follower, durable, response);
     }
 
     /// Records the leader of a member's current or higher term. Returns whether the term is higher and must be
     /// persisted.
-    fn recognise<G: Ground>(
+    fn observe_leader<G: RaftEnvironment>(
         &mut self,
-        context: &mut Turn<'_, G>,
+        context: &mut RaftContext<'_, G>,
         member: MemberId,
         leader: MemberId,
         term: Term,
     ) -> bool {
-        let newer = self.at(member).term < term && self.turns_to(context, member, term);
+        let newer = self.at(member).term < term && self.reset_to_term(context, member, term);
         // A blocked leader sent this message before its fsync, so it does not establish contact.
-        let leads = self.at(leader).lead.as_ref().is_some_and(|lead| lead.term == term && lead.hangs_until.is_none());
+        let leads =
+            self.at(leader).leader_state.as_ref().is_some_and(|lead| lead.term == term && lead.blocked_until.is_none());
         let now = context.now;
         let state = self.at_mut(member);
         state.role = Role::Follower;
         state.leader = Some(leader);
-        if leads && state.hears.is_none() {
-            state.hears = Some(Hearing { leader, term, since: now });
-            state.beat = now;
-            state.clock += 1;
+        if leads && state.contact.is_none() {
+            state.contact = Some(LeaderContact { leader, term, since: now });
+            state.last_heartbeat = now;
+            state.timer_generation += 1;
             self.news += 1;
         } else if !leads {
-            self.set_clock(context, member, now);
+            self.reset_election_timer(context, member, now);
         }
         context.effects.push(super::Effect::Follows(member));
         newer
     }
 
     /// Handles a rejected append by probing again from the last index at which the logs agree.
-    pub(super) fn missing<G: Ground>(
+    pub(super) fn on_append_rejected<G: RaftEnvironment>(
         &mut self,
-        context: &mut Turn<'_, G>,
+        context: &mut RaftContext<'_, G>,
         leader: MemberId,
         follower: MemberId,
         term: Term,
@@ -238,36 +254,36 @@ impl Raft {
     }
 
     fn is_probing(&self, leader: MemberId, follower: MemberId, term: Term) -> bool {
-        let lead = self.at(leader).lead.as_ref().filter(|lead| lead.term == term);
-        lead.is_some_and(|lead| lead.progress[follower.index()].state == Contact::Probing)
-            && self.hears(follower, leader)
+        let lead = self.at(leader).leader_state.as_ref().filter(|lead| lead.term == term);
+        lead.is_some_and(|lead| lead.progress[follower.index()].state == ProgressState::Probing)
+            && self.is_in_contact(follower, leader)
     }
 
     /// Handles an accepted probe: sends the missing entries and starts streaming new ones.
-    pub(super) fn appended<G: Ground>(
+    pub(super) fn on_append_accepted<G: RaftEnvironment>(
         &mut self,
-        context: &mut Turn<'_, G>,
+        context: &mut RaftContext<'_, G>,
         leader: MemberId,
         follower: MemberId,
         term: Term,
         matched: Index,
     ) {
-        if self.learns_while_it_hangs(context, leader, follower, (term, matched))
+        if self.record_ack_if_blocked(context, leader, follower, (term, matched))
             || !self.is_probing(leader, follower, term)
         {
             return;
         }
-        let mut lead = self.at_mut(leader).lead.take().expect("only a leader probes");
-        lead.longest_way = lead.longest_way.max(context.ground.delay(leader, follower));
+        let mut lead = self.at_mut(leader).leader_state.take().expect("only a leader probes");
+        lead.longest_delay = lead.longest_delay.max(context.ground.delay(leader, follower));
         let last = self.at(leader).log.last();
         // A proposed entry is sent once it is ready, which may be in the future.
         let due = lead.window.iter().filter(|entry| entry.proposed > context.now).count() as u64;
         let transfer = self.transfer_time(context, &lead, (matched, last - due));
         let progress = &mut lead.progress[follower.index()];
-        progress.state = Contact::Streaming;
+        progress.state = ProgressState::Streaming;
         progress.matched = matched;
         progress.acked = context.now;
-        progress.flights.clear();
+        progress.inflights.clear();
         let state = &mut self.members[follower.index()];
         let mut send = |ready, index| {
             state.fsyncs += 1;
@@ -283,63 +299,63 @@ impl Raft {
         for entry in lead.window.iter().filter(|entry| entry.proposed > context.now) {
             send(entry.proposed, entry.index);
         }
-        self.at_mut(leader).lead = Some(lead);
-        self.commit_anew(context, leader);
+        self.at_mut(leader).leader_state = Some(lead);
+        self.recompute_commits(context, leader);
     }
 
     /// Records an acknowledgement at a blocked leader, which sends nothing in return. Returns whether the leader is
     /// blocked.
-    fn learns_while_it_hangs<G: Ground>(
+    fn record_ack_if_blocked<G: RaftEnvironment>(
         &mut self,
-        context: &mut Turn<'_, G>,
+        context: &mut RaftContext<'_, G>,
         leader: MemberId,
         follower: MemberId,
         (term, matched): (Term, Index),
     ) -> bool {
-        let Some(lead) = self.at_mut(leader).lead.as_mut().filter(|lead| lead.hangs_until.is_some()) else {
+        let Some(lead) = self.at_mut(leader).leader_state.as_mut().filter(|lead| lead.blocked_until.is_some()) else {
             return false;
         };
         if lead.term == term {
             let progress = &mut lead.progress[follower.index()];
             progress.matched = progress.matched.max(matched);
             progress.acked = context.now;
-            self.commit_anew(context, leader);
+            self.recompute_commits(context, leader);
         }
         true
     }
 
     /// Returns the time to send a follower the entries after `matched`. It includes a snapshot if the leader has
     /// already discarded them.
-    fn transfer_time<G: Ground>(
+    fn transfer_time<G: RaftEnvironment>(
         &self,
-        context: &Turn<'_, G>,
-        lead: &Lead,
+        context: &RaftContext<'_, G>,
+        lead: &LeaderState,
         (matched, upto): (Index, Index),
     ) -> SimDuration {
         let applied = lead.committed_by(context.now);
-        let snapshot = applied - applied % self.rules.snapshot_count;
-        if matched < snapshot.saturating_sub(self.rules.entries_kept) {
-            return context.ground.snapshot() + self.rules.entry_time * upto.saturating_sub(applied);
+        let snapshot = applied - applied % self.config.snapshot_count;
+        if matched < snapshot.saturating_sub(self.config.entries_kept) {
+            return context.ground.snapshot() + self.config.entry_time * upto.saturating_sub(applied);
         }
-        self.rules.entry_time * upto.saturating_sub(matched)
+        self.config.entry_time * upto.saturating_sub(matched)
     }
 
     /// Recomputes the commit times of pending entries after the set of connected followers has changed.
-    pub(super) fn commit_anew<G: Ground>(&mut self, context: &mut Turn<'_, G>, leader: MemberId) {
+    pub(super) fn recompute_commits<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, leader: MemberId) {
         let now = context.now;
         self.news += 1;
         let (followers, voters) = (self.quorum() - 1, self.voters);
-        let Some(lead) = &mut self.at_mut(leader).lead else { return };
+        let Some(lead) = &mut self.at_mut(leader).leader_state else { return };
         let mut earlier = SimTime::ZERO;
         let mut window = std::mem::take(&mut lead.window);
         for entry in &mut window {
             if entry.commit > now {
-                let mut responses = Answers::new();
+                let mut responses = Responses::new();
                 let votes = |(follower, _): &(u32, &Progress)| voters & (1 << follower) != 0;
                 for (_, progress) in (0u32..).zip(&lead.progress).filter(votes) {
                     responses.add(progress.acknowledged(entry.index, now));
                 }
-                entry.commit = entry.durable.max(responses.of(followers)).max(earlier).max(now);
+                entry.commit = entry.durable.max(responses.nth_arrival(followers)).max(earlier).max(now);
             }
             earlier = entry.commit;
         }
@@ -353,22 +369,22 @@ impl Raft {
     }
 }
 
-impl Lead {
+impl LeaderState {
     /// Drops the entries and acknowledgements that all members know by `now`.
     fn settle(&mut self, now: SimTime) {
         while let Some(first) = self.window.front().copied() {
-            if first.commit >= SimTime::MAX || first.commit + self.longest_way >= now {
+            if first.commit >= SimTime::MAX || first.commit + self.longest_delay >= now {
                 break;
             }
             self.settled = first.index;
             self.window.pop_front();
         }
         for progress in &mut self.progress {
-            while let Some(first) = progress.flights.front().copied() {
+            while let Some(first) = progress.inflights.front().copied() {
                 if first.acked >= now {
                     break;
                 }
-                progress.flights.pop_front();
+                progress.inflights.pop_front();
                 progress.matched = first.index;
                 (progress.arrived, progress.acked) = (first.arrives, first.acked);
             }
@@ -386,11 +402,11 @@ impl Progress {
         index: Index,
         sync: impl FnOnce(SimTime) -> SimTime,
     ) -> SimTime {
-        let last = self.flights.back();
+        let last = self.inflights.back();
         let arrives = (ready + there).max(last.map_or(SimTime::ZERO, |flight| flight.arrives));
         let durable = sync(arrives).max(last.map_or(SimTime::ZERO, |flight| flight.durable));
         let acked = (durable + back).max(last.map_or(SimTime::ZERO, |flight| flight.acked));
-        self.flights.push_back(Flight { index, sent: ready, arrives, durable, acked });
+        self.inflights.push_back(Inflight { index, sent: ready, arrives, durable, acked });
         acked
     }
 
@@ -400,7 +416,7 @@ impl Progress {
         if self.matched >= index {
             return now;
         }
-        let at = self.flights.partition_point(|flight| flight.index < index);
-        self.flights.get(at).map_or(SimTime::MAX, |flight| flight.acked)
+        let at = self.inflights.partition_point(|flight| flight.index < index);
+        self.inflights.get(at).map_or(SimTime::MAX, |flight| flight.acked)
     }
 }

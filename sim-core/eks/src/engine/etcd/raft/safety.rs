@@ -8,23 +8,23 @@ use std::collections::{BTreeMap, BinaryHeap};
 
 const DELAY: Purpose = Purpose::new("safety/delay");
 const FSYNC: Purpose = Purpose::new("safety/fsync");
-const CARRIES_ON: Purpose = Purpose::new("safety/carries-on");
+const RECONNECT: Purpose = Purpose::new("safety/carries-on");
 const PLAN: Purpose = Purpose::new("safety/plan");
 const MS: SimDuration = SimDuration::from_nanos(1_000_000);
 
 /// A random environment: each pair of members has its own delay, and some fsyncs are long.
 #[derive(Clone)]
-struct Wires {
+struct RandomEnvironment {
     key: RunKey,
     /// The number of times that the delays were redrawn.
-    weather: u64,
+    delay_epoch: u64,
     writes: u64,
 }
 
-impl Ground for Wires {
+impl RaftEnvironment for RandomEnvironment {
     fn delay(&self, from: MemberId, to: MemberId) -> SimDuration {
         let pair = u64::from(from.0.min(to.0)) << 8 | u64::from(from.0.max(to.0));
-        let mut draw = self.key.draw(DELAY, pair, self.weather);
+        let mut draw = self.key.draw(DELAY, pair, self.delay_epoch);
         let longest = if draw.chance(0.1) { 300.0 } else { 3.0 };
         MS.scaled(0.1 + longest * draw.uniform())
     }
@@ -41,13 +41,13 @@ impl Ground for Wires {
     }
 
     fn carries_on(&self, a: MemberId, b: MemberId, cut: SimTime, now: SimTime) -> SimTime {
-        let mut draw = self.key.draw(CARRIES_ON, u64::from(a.0) << 8 | u64::from(b.0), cut.as_nanos());
+        let mut draw = self.key.draw(RECONNECT, u64::from(a.0) << 8 | u64::from(b.0), cut.as_nanos());
         now + MS.scaled(1500.0 * draw.uniform() * draw.uniform())
     }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Todo {
+enum Task {
     Message(u32),
     Patience(MemberId, u32),
     CheckQuorum(MemberId, u32),
@@ -93,37 +93,37 @@ struct Tally {
     /// The number of entries whose fsync was long enough for followers to notice.
     hung: u64,
     /// The timed events, for comparing histories.
-    facts: Vec<(SimTime, String)>,
+    events: Vec<(SimTime, String)>,
 }
 
 /// One random history, with its event queue and the state that the invariants need.
 struct Trial {
     raft: Raft,
-    wires: Wires,
+    environment: RandomEnvironment,
     now: SimTime,
-    todo: BinaryHeap<Reverse<(SimTime, u64, Todo)>>,
+    todo: BinaryHeap<Reverse<(SimTime, u64, Task)>>,
     scheduled: u64,
     writes: Vec<Write>,
     reads: Vec<Read>,
     acknowledged: Vec<(Index, Term)>,
     leaders: BTreeMap<Term, MemberId>,
     tally: Tally,
-    weather: bool,
+    varies_delays: bool,
     /// Whether failed members restart with an empty log and still vote.
-    forgets: bool,
+    restarts_empty: bool,
 }
 
 impl Trial {
-    fn new(seed: u64, change: impl FnOnce(&mut Rules)) -> Trial {
+    fn new(seed: u64, change: impl FnOnce(&mut Config)) -> Trial {
         let key = RunKey::new(seed, 0);
         let mut parameters = Parameters::default().etcd;
         (parameters.snapshot_count, parameters.snapshot_entries_kept) = (20, 5);
         let members = if key.draw(PLAN, 0, u64::MAX).chance(0.3) { 5 } else { 3 };
         let mut raft = Raft::new(members, MemberId(0), &parameters, false, key);
-        change(&mut raft.rules);
+        change(&mut raft.config);
         let mut trial = Trial {
             raft,
-            wires: Wires { key, weather: 0, writes: 0 },
+            environment: RandomEnvironment { key, delay_epoch: 0, writes: 0 },
             now: SimTime::ZERO,
             todo: BinaryHeap::new(),
             scheduled: 0,
@@ -132,52 +132,52 @@ impl Trial {
             acknowledged: Vec::new(),
             leaders: BTreeMap::from([(1, MemberId(0))]),
             tally: Tally::default(),
-            weather: false,
-            forgets: false,
+            varies_delays: false,
+            restarts_empty: false,
         };
         trial.turn(|raft, turn| raft.begin(turn)).expect("no faults yet");
         trial
     }
 
-    fn later(&mut self, at: SimTime, todo: Todo) {
+    fn schedule(&mut self, at: SimTime, todo: Task) {
         self.scheduled += 1;
         self.todo.push(Reverse((at, self.scheduled, todo)));
     }
 
     /// Runs a Raft step, schedules its effects and checks the invariants.
-    fn turn(&mut self, act: impl FnOnce(&mut Raft, &mut Turn<'_, Wires>)) -> Result<(), String> {
+    fn turn(&mut self, act: impl FnOnce(&mut Raft, &mut RaftContext<'_, RandomEnvironment>)) -> Result<(), String> {
         let (mut effects, news) = (Vec::new(), self.raft.news());
-        act(&mut self.raft, &mut Turn { now: self.now, ground: &self.wires, effects: &mut effects });
+        act(&mut self.raft, &mut RaftContext { now: self.now, ground: &self.environment, effects: &mut effects });
         for effect in effects {
             match effect {
-                Effect::Message(at, place) => self.later(at, Todo::Message(place)),
-                Effect::Patience(at, member, clock) => self.later(at, Todo::Patience(member, clock)),
-                Effect::CheckQuorum(at, member, check) => self.later(at, Todo::CheckQuorum(member, check)),
-                Effect::Beat(at, member, term) => self.later(at, Todo::Beat(member, term)),
-                Effect::Decides(at) => self.later(at, Todo::Decided),
-                Effect::Hangs(at, leader) => self.later(at, Todo::Hangs(leader)),
-                Effect::Meet(at, a, b, turns) => self.later(at, Todo::Meet(a, b, turns)),
-                Effect::Leads(member) => self.leads(member)?,
+                Effect::Message(at, place) => self.schedule(at, Task::Message(place)),
+                Effect::Patience(at, member, clock) => self.schedule(at, Task::Patience(member, clock)),
+                Effect::CheckQuorum(at, member, check) => self.schedule(at, Task::CheckQuorum(member, check)),
+                Effect::Beat(at, member, term) => self.schedule(at, Task::Beat(member, term)),
+                Effect::Decides(at) => self.schedule(at, Task::Decided),
+                Effect::Hangs(at, leader) => self.schedule(at, Task::Hangs(leader)),
+                Effect::Meet(at, a, b, turns) => self.schedule(at, Task::Meet(a, b, turns)),
+                Effect::Leads(member) => self.check_new_leader(member)?,
                 Effect::Follows(_) => {}
                 Effect::StepsDown(member, _) => {
                     self.tally.steps_down += 1;
-                    self.tally.facts.push((self.now, format!("{member} steps down")));
+                    self.tally.events.push((self.now, format!("{member} steps down")));
                 }
             }
         }
         if self.raft.news() != news {
             for write in 0..self.writes.len() {
-                self.pursue(write)?;
+                self.poll_write(write)?;
             }
         }
         Ok(())
     }
 
     /// Checks that each term has one leader and that the leader has every acknowledged entry.
-    fn leads(&mut self, member: MemberId) -> Result<(), String> {
+    fn check_new_leader(&mut self, member: MemberId) -> Result<(), String> {
         let term = self.raft.term(member);
         self.tally.leaders += 1;
-        self.tally.facts.push((self.now, format!("{member} leads term {term}")));
+        self.tally.events.push((self.now, format!("{member} leads term {term}")));
         if let Some(other) = self.leaders.insert(term, member)
             && other != member
         {
@@ -191,38 +191,38 @@ impl Trial {
     }
 
     fn propose(&mut self, leader: MemberId) {
-        self.wires.writes += 1;
-        let proposed = self.raft.propose(self.now, self.now, leader, &self.wires);
+        self.environment.writes += 1;
+        let proposed = self.raft.propose(self.now, self.now, leader, &self.environment);
         if let Some(at) = proposed.hangs {
             self.tally.hung += 1;
-            self.later(at, Todo::Hangs(leader));
+            self.schedule(at, Task::Hangs(leader));
         }
         self.writes.push(Write { term: proposed.term, index: proposed.index, over: false });
         if let Some(commit) = proposed.commit {
-            self.later(commit, Todo::Answer(self.writes.len() - 1));
+            self.schedule(commit, Task::Answer(self.writes.len() - 1));
         }
     }
 
     /// Acknowledges a write as soon as its entry is committed.
-    fn pursue(&mut self, write: usize) -> Result<(), String> {
+    fn poll_write(&mut self, write: usize) -> Result<(), String> {
         let Write { term, index, over } = self.writes[write];
         if over {
             return Ok(());
         }
-        match self.raft.fate(self.now, term, index) {
-            Fate::Open => return Ok(()),
-            Fate::Due(at) => {
-                self.later(at, Todo::Answer(write));
+        match self.raft.entry_status(self.now, term, index) {
+            EntryStatus::Open => return Ok(()),
+            EntryStatus::Due(at) => {
+                self.schedule(at, Task::Answer(write));
                 return Ok(());
             }
-            Fate::Lost => {
+            EntryStatus::Lost => {
                 self.tally.lost += 1;
-                self.tally.facts.push((self.now, format!("write {write} is lost")));
+                self.tally.events.push((self.now, format!("write {write} is lost")));
             }
-            Fate::Committed => {
+            EntryStatus::Committed => {
                 self.tally.acknowledged += 1;
                 self.acknowledged.push((index, term));
-                self.on_a_quorum_of_disks(term, index)?;
+                self.check_durable_on_quorum(term, index)?;
             }
         }
         self.writes[write].over = true;
@@ -230,11 +230,14 @@ impl Trial {
     }
 
     /// Checks that an acknowledged entry would survive on a quorum if all members crashed now.
-    fn on_a_quorum_of_disks(&self, term: Term, index: Index) -> Result<(), String> {
+    fn check_durable_on_quorum(&self, term: Term, index: Index) -> Result<(), String> {
         let survives = |id: &MemberId| {
             let mut copy = self.raft.clone();
             if copy.is_up(*id) {
-                copy.die(&mut Turn { now: self.now, ground: &self.wires, effects: &mut Vec::new() }, *id);
+                copy.crash(
+                    &mut RaftContext { now: self.now, ground: &self.environment, effects: &mut Vec::new() },
+                    *id,
+                );
             }
             copy.at(*id).log.term_at(index) == Some(term)
         };
@@ -259,31 +262,31 @@ impl Trial {
             Some(MemberChange::Promote(_)) => self.tally.promoted += 1,
             None => {}
         }
-        let Some(leader) = self.raft.leader_of_a_quorum() else { return Ok(()) };
+        let Some(leader) = self.raft.leader_with_quorum() else { return Ok(()) };
         let dead = self.raft.ids().find(|id| !self.raft.is_up(*id) && self.raft.is_voter(*id));
         let mut learners = self.raft.ids().filter(|id| !self.raft.is_voter(*id));
         let ready = learners.find(|id| self.raft.has_caught_up(self.now, *id, 0.9));
         let change = ready.map(MemberChange::Promote).or(dead.map(MemberChange::Replace));
         if let Some(change) = change {
-            self.wires.writes += 1;
-            self.raft.propose_change(self.now, leader, change, &self.wires);
+            self.environment.writes += 1;
+            self.raft.propose_change(self.now, leader, change, &self.environment);
         }
         Ok(())
     }
 
     fn read(&mut self, leader: MemberId) {
-        let Some(confirmed) = self.raft.confirm(self.now, leader, &self.wires) else { return };
+        let Some(confirmed) = self.raft.confirm(self.now, leader, &self.environment) else { return };
         let sees = self.raft.read_index(leader, self.now);
         let must_see = self.acknowledged.iter().map(|(index, _)| *index).max().unwrap_or(0);
         let (asked, breaks) = (self.now, self.raft.breaks());
         self.reads.push(Read { leader, asked, confirmed, sees, must_see, breaks });
-        self.later(confirmed, Todo::ReadAnswer(self.reads.len() - 1));
+        self.schedule(confirmed, Task::ReadAnswer(self.reads.len() - 1));
     }
 
     /// Checks that a linearizable read is not stale.
-    fn read_answered(&mut self, read: usize) -> Result<(), String> {
+    fn check_read(&mut self, read: usize) -> Result<(), String> {
         let Read { leader, asked, confirmed, sees, must_see, breaks } = self.reads[read];
-        if breaks != self.raft.breaks() && !self.raft.was_heard(leader, asked, confirmed) {
+        if breaks != self.raft.breaks() && !self.raft.had_quorum(leader, asked, confirmed) {
             return Ok(()); // the read would be retried
         }
         self.tally.reads += 1;
@@ -297,28 +300,30 @@ impl Trial {
     fn run(&mut self, until: SimTime, act: fn(&mut Trial, Draw) -> Result<(), String>) -> Result<(), String> {
         while let Some(Reverse((at, _, todo))) = self.todo.pop() {
             if at > until {
-                self.later(at, todo);
+                self.schedule(at, todo);
                 break;
             }
             self.now = at;
             match todo {
-                Todo::Message(place) => self.turn(|raft, turn| raft.deliver(turn, place))?,
-                Todo::Patience(member, clock) => self.turn(|raft, turn| raft.patience_ends(turn, member, clock))?,
-                Todo::CheckQuorum(member, check) => self.turn(|raft, turn| raft.check_quorum(turn, member, check))?,
-                Todo::Beat(member, term) => self.turn(|raft, turn| raft.beat(turn, member, term))?,
-                Todo::Decided => self.turn(|raft, _| raft.decides())?,
-                Todo::Hangs(leader) => self.turn(|raft, turn| raft.hangs(turn, leader))?,
-                Todo::Meet(a, b, turns) => self.turn(|raft, turn| raft.meet(turn, a, b, turns))?,
-                Todo::Answer(write) => self.pursue(write)?,
-                Todo::ReadAnswer(read) => self.read_answered(read)?,
-                Todo::Change => {
-                    self.later(self.now + MS * 150, Todo::Change);
+                Task::Message(place) => self.turn(|raft, turn| raft.deliver(turn, place))?,
+                Task::Patience(member, clock) => {
+                    self.turn(|raft, turn| raft.on_election_timeout(turn, member, clock))?
+                }
+                Task::CheckQuorum(member, check) => self.turn(|raft, turn| raft.check_quorum(turn, member, check))?,
+                Task::Beat(member, term) => self.turn(|raft, turn| raft.send_heartbeats(turn, member, term))?,
+                Task::Decided => self.turn(|raft, _| raft.on_noop_committed())?,
+                Task::Hangs(leader) => self.turn(|raft, turn| raft.on_long_fsync(turn, leader))?,
+                Task::Meet(a, b, turns) => self.turn(|raft, turn| raft.reconnect(turn, a, b, turns))?,
+                Task::Answer(write) => self.poll_write(write)?,
+                Task::ReadAnswer(read) => self.check_read(read)?,
+                Task::Change => {
+                    self.schedule(self.now + MS * 150, Task::Change);
                     self.change()?;
                 }
-                Todo::Act(count) => {
-                    let mut draw = self.wires.key.draw(PLAN, 1, count);
+                Task::Act(count) => {
+                    let mut draw = self.environment.key.draw(PLAN, 1, count);
                     let pause = MS.scaled(600.0 * draw.exponential());
-                    self.later(self.now + pause, Todo::Act(count + 1));
+                    self.schedule(self.now + pause, Task::Act(count + 1));
                     act(self, draw)?;
                 }
             }
@@ -329,26 +334,26 @@ impl Trial {
 }
 
 /// Injects a random fault or recovery, then writes and reads at every member that considers itself the leader.
-fn anything(trial: &mut Trial, mut draw: Draw) -> Result<(), String> {
+fn inject_random_fault(trial: &mut Trial, mut draw: Draw) -> Result<(), String> {
     let members = trial.raft.members.len() as u64;
     let one = MemberId(draw.below(members) as u8);
     let other = MemberId(draw.below(members) as u8);
     match draw.below(12) {
-        0 if trial.raft.is_up(one) => trial.turn(|raft, turn| raft.die(turn, one))?,
-        0..=2 if !trial.raft.is_up(one) && trial.forgets => {
+        0 if trial.raft.is_up(one) => trial.turn(|raft, turn| raft.crash(turn, one))?,
+        0..=2 if !trial.raft.is_up(one) && trial.restarts_empty => {
             trial.raft.wipe(one);
             trial.raft.voters |= 1 << one.0;
             trial.turn(|raft, turn| raft.start(turn, one))?;
         }
         0..=2 if !trial.raft.is_up(one) => trial.turn(|raft, turn| raft.start(turn, one))?,
-        3 => change_ways(trial, |a, b, up| up && a != one && b != one)?,
-        4 => change_ways(trial, |a, b, up| up && (a, b) != (one, other) && (b, a) != (one, other))?,
-        5 => change_ways(trial, |a, b, up| up || (a, b) == (one, other) || (b, a) == (one, other))?,
-        6 => change_ways(trial, |_, _, _| true)?,
-        7 if trial.weather => trial.wires.weather += 1,
+        3 => change_connectivity(trial, |a, b, up| up && a != one && b != one)?,
+        4 => change_connectivity(trial, |a, b, up| up && (a, b) != (one, other) && (b, a) != (one, other))?,
+        5 => change_connectivity(trial, |a, b, up| up || (a, b) == (one, other) || (b, a) == (one, other))?,
+        6 => change_connectivity(trial, |_, _, _| true)?,
+        7 if trial.varies_delays => trial.environment.delay_epoch += 1,
         8 => {
             if let Some(leader) = trial.raft.leader() {
-                trial.turn(|raft, turn| raft.die(turn, leader))?;
+                trial.turn(|raft, turn| raft.crash(turn, leader))?;
             }
         }
         _ => {}
@@ -364,39 +369,39 @@ fn anything(trial: &mut Trial, mut draw: Draw) -> Result<(), String> {
     Ok(())
 }
 
-fn change_ways(trial: &mut Trial, up: impl Fn(MemberId, MemberId, bool) -> bool) -> Result<(), String> {
+fn change_connectivity(trial: &mut Trial, up: impl Fn(MemberId, MemberId, bool) -> bool) -> Result<(), String> {
     let before = trial.raft.clone();
-    trial.turn(|raft, turn| raft.ways(turn, |a, b| up(a.min(b), a.max(b), before.is_linked(a, b))))
+    trial.turn(|raft, turn| raft.set_connectivity(turn, |a, b| up(a.min(b), a.max(b), before.is_linked(a, b))))
 }
 
-fn nothing(_: &mut Trial, _: Draw) -> Result<(), String> {
+fn inject_nothing(_: &mut Trial, _: Draw) -> Result<(), String> {
     Ok(())
 }
 
 /// Returns whether failed members are replaced by empty ones, which holds in half of the histories.
 fn replaces(trial: &Trial) -> bool {
-    trial.wires.key.draw(PLAN, 2, 0).chance(0.5)
+    trial.environment.key.draw(PLAN, 2, 0).chance(0.5)
 }
 
 /// Runs 30 s of faults, then restores all members and links.
-fn history(seed: u64, varies_delays: bool, change: impl FnOnce(&mut Rules)) -> Result<Tally, String> {
+fn history(seed: u64, varies_delays: bool, change: impl FnOnce(&mut Config)) -> Result<Tally, String> {
     let mut trial = Trial::new(seed, change);
-    trial.weather = varies_delays;
-    trial.later(SimTime::ZERO + MS, Todo::Act(0));
+    trial.varies_delays = varies_delays;
+    trial.schedule(SimTime::ZERO + MS, Task::Act(0));
     if replaces(&trial) {
-        trial.later(SimTime::ZERO + MS * 100, Todo::Change);
+        trial.schedule(SimTime::ZERO + MS * 100, Task::Change);
     }
-    trial.run(SimTime::ZERO + MS * 30_000, anything)?;
-    change_ways(&mut trial, |_, _, _| true)?;
+    trial.run(SimTime::ZERO + MS * 30_000, inject_random_fault)?;
+    change_connectivity(&mut trial, |_, _, _| true)?;
     for member in trial.raft.ids() {
         if !trial.raft.is_up(member) {
             trial.turn(|raft, turn| raft.start(turn, member))?;
         }
     }
-    trial.run(SimTime::ZERO + MS * 60_000, nothing)?;
-    let leader = trial.raft.leader_of_a_quorum().ok_or("no leader 30 s after the last fault")?;
+    trial.run(SimTime::ZERO + MS * 60_000, inject_nothing)?;
+    let leader = trial.raft.leader_with_quorum().ok_or("no leader 30 s after the last fault")?;
     trial.propose(leader);
-    trial.run(SimTime::ZERO + MS * 70_000, nothing)?;
+    trial.run(SimTime::ZERO + MS * 70_000, inject_nothing)?;
     match trial.writes.iter().position(|write| !write.over) {
         Some(write) => Err(format!("write {write} is undecided 10 s after a later write")),
         None => Ok(trial.tally),
@@ -443,9 +448,9 @@ fn histories_are_unsafe_without_the_quorum_rule() {
 fn histories_are_unsafe_without_learners() {
     let violation = |seed: &u64| {
         let mut trial = Trial::new(*seed, |_| {});
-        trial.forgets = true;
-        trial.later(SimTime::ZERO + MS, Todo::Act(0));
-        trial.run(SimTime::ZERO + MS * 30_000, anything).err()
+        trial.restarts_empty = true;
+        trial.schedule(SimTime::ZERO + MS, Task::Act(0));
+        trial.run(SimTime::ZERO + MS * 30_000, inject_random_fault).err()
     };
     let violation: Vec<String> = (0..200).filter_map(|seed| violation(&seed)).collect();
     assert!(violation.len() > 20, "{} of 200", violation.len());
@@ -464,20 +469,20 @@ fn explicit_and_computed_heartbeats_give_the_same_histories() {
 }
 
 /// Isolates a member for ten seconds.
-fn cut_off(member: MemberId, change: impl FnOnce(&mut Rules)) -> Trial {
+fn cut_off(member: MemberId, change: impl FnOnce(&mut Config)) -> Trial {
     let mut trial = Trial::new(4, change);
-    trial.run(SimTime::ZERO + MS * 5_000, nothing).expect("no faults yet");
-    change_ways(&mut trial, |a, b, _| a != member && b != member).expect("safe");
-    trial.run(SimTime::ZERO + MS * 15_000, nothing).expect("safe");
+    trial.run(SimTime::ZERO + MS * 5_000, inject_nothing).expect("no faults yet");
+    change_connectivity(&mut trial, |a, b, _| a != member && b != member).expect("safe");
+    trial.run(SimTime::ZERO + MS * 15_000, inject_nothing).expect("safe");
     trial
 }
 
-fn is_deposed_by_a_returning_member(change: impl FnOnce(&mut Rules)) -> bool {
+fn is_deposed_by_a_returning_member(change: impl FnOnce(&mut Config)) -> bool {
     let mut trial = cut_off(MemberId(2), change);
     assert_eq!(trial.tally, Tally::default(), "the others are not disturbed while it is away");
-    change_ways(&mut trial, |_, _, _| true).expect("safe");
-    trial.run(SimTime::ZERO + MS * 25_000, nothing).expect("safe");
-    assert!(trial.raft.leader_of_a_quorum().is_some());
+    change_connectivity(&mut trial, |_, _, _| true).expect("safe");
+    trial.run(SimTime::ZERO + MS * 25_000, inject_nothing).expect("safe");
+    assert!(trial.raft.leader_with_quorum().is_some());
     trial.tally.steps_down > 0
 }
 
@@ -490,7 +495,7 @@ fn pre_vote_stops_a_rejoining_member_from_deposing_the_leader() {
 #[test]
 fn check_quorum_makes_an_isolated_leader_step_down() {
     let trial = cut_off(MemberId(0), |_| {});
-    let (at, event) = trial.tally.facts.iter().find(|(_, event)| event.contains("steps down")).expect("it steps down");
+    let (at, event) = trial.tally.events.iter().find(|(_, event)| event.contains("steps down")).expect("it steps down");
     let after = at.saturating_since(SimTime::ZERO + MS * 5_000);
     assert_eq!(event, "etcd-0 steps down");
     assert!((MS * 1_000..MS * 2_000).contains(&after), "one to two election timeouts: {after:?}");

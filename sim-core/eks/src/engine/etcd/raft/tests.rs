@@ -13,7 +13,7 @@ fn at_ms(ms: u64) -> SimTime {
 }
 
 /// An environment in which every message and fsync takes 1 ms, except on the given members.
-struct Even {
+struct FixedEnvironment {
     slow: Option<MemberId>,
     slow_fsync: SimDuration,
     far: Option<MemberId>,
@@ -22,9 +22,10 @@ struct Even {
     lossy: Option<MemberId>,
 }
 
-const EVEN: Even = Even { slow: None, slow_fsync: SimDuration::ZERO, far: None, lossy: None };
+const UNIFORM: FixedEnvironment =
+    FixedEnvironment { slow: None, slow_fsync: SimDuration::ZERO, far: None, lossy: None };
 
-impl Ground for Even {
+impl RaftEnvironment for FixedEnvironment {
     fn delay(&self, from: MemberId, to: MemberId) -> SimDuration {
         if self.far.is_some_and(|far| far == from || far == to) { MS * 20 } else { MS }
     }
@@ -44,22 +45,22 @@ impl Ground for Even {
 }
 
 /// A test cluster with its pending timers and recorded notifications.
-struct Stage {
+struct TestCluster {
     raft: Raft,
-    ground: Even,
-    to_come: Vec<(SimTime, Effect)>,
-    news: Vec<(SimTime, Effect)>,
+    environment: FixedEnvironment,
+    pending: Vec<(SimTime, Effect)>,
+    notifications: Vec<(SimTime, Effect)>,
 }
 
-impl Stage {
-    fn new(seed: u64) -> Stage {
+impl TestCluster {
+    fn new(seed: u64) -> TestCluster {
         let raft = Raft::new(3, A, &Parameters::default().etcd, false, RunKey::new(seed, 0));
-        Stage { raft, ground: EVEN, to_come: Vec::new(), news: Vec::new() }
+        TestCluster { raft, environment: UNIFORM, pending: Vec::new(), notifications: Vec::new() }
     }
 
-    fn turn(&mut self, now: SimTime, act: impl FnOnce(&mut Raft, &mut Turn<'_, Even>)) {
+    fn turn(&mut self, now: SimTime, act: impl FnOnce(&mut Raft, &mut RaftContext<'_, FixedEnvironment>)) {
         let mut effects = Vec::new();
-        act(&mut self.raft, &mut Turn { now, ground: &self.ground, effects: &mut effects });
+        act(&mut self.raft, &mut RaftContext { now, ground: &self.environment, effects: &mut effects });
         for effect in effects {
             match effect {
                 Effect::Message(at, _)
@@ -68,34 +69,34 @@ impl Stage {
                 | Effect::Beat(at, ..)
                 | Effect::Hangs(at, _)
                 | Effect::Meet(at, ..)
-                | Effect::Decides(at) => self.to_come.push((at, effect)),
-                news => self.news.push((now, news)),
+                | Effect::Decides(at) => self.pending.push((at, effect)),
+                news => self.notifications.push((now, news)),
             }
         }
     }
 
     fn run(&mut self, until: SimTime) {
         while let Some(next) =
-            (0..self.to_come.len()).min_by_key(|i| self.to_come[*i].0).filter(|i| self.to_come[*i].0 <= until)
+            (0..self.pending.len()).min_by_key(|i| self.pending[*i].0).filter(|i| self.pending[*i].0 <= until)
         {
-            let (now, effect) = self.to_come.swap_remove(next);
+            let (now, effect) = self.pending.swap_remove(next);
             match effect {
                 Effect::Message(_, place) => self.turn(now, |raft, turn| raft.deliver(turn, place)),
                 Effect::Patience(_, member, clock) => {
-                    self.turn(now, |raft, turn| raft.patience_ends(turn, member, clock));
+                    self.turn(now, |raft, turn| raft.on_election_timeout(turn, member, clock));
                 }
                 Effect::CheckQuorum(_, member, check) => {
                     self.turn(now, |raft, turn| raft.check_quorum(turn, member, check));
                 }
-                Effect::Hangs(_, leader) => self.turn(now, |raft, turn| raft.hangs(turn, leader)),
-                Effect::Meet(_, a, b, turns) => self.turn(now, |raft, turn| raft.meet(turn, a, b, turns)),
+                Effect::Hangs(_, leader) => self.turn(now, |raft, turn| raft.on_long_fsync(turn, leader)),
+                Effect::Meet(_, a, b, turns) => self.turn(now, |raft, turn| raft.reconnect(turn, a, b, turns)),
                 _ => {}
             }
         }
     }
 
     fn die(&mut self, now: SimTime, member: MemberId) {
-        self.turn(now, |raft, turn| raft.die(turn, member));
+        self.turn(now, |raft, turn| raft.crash(turn, member));
     }
 
     fn start(&mut self, now: SimTime, member: MemberId) {
@@ -105,17 +106,17 @@ impl Stage {
     /// Isolates these members from all others and restores all other links.
     fn cut_off(&mut self, now: SimTime, members: &[MemberId]) {
         let members = members.to_vec();
-        self.turn(now, |raft, turn| raft.ways(turn, |a, b| !members.contains(&a) && !members.contains(&b)));
+        self.turn(now, |raft, turn| raft.set_connectivity(turn, |a, b| !members.contains(&a) && !members.contains(&b)));
     }
 
     fn propose(&mut self, now: SimTime, leader: MemberId) -> Proposed {
-        let proposed = self.raft.propose(now, now, leader, &self.ground);
-        self.to_come.extend(proposed.hangs.map(|at| (at, Effect::Hangs(at, leader))));
+        let proposed = self.raft.propose(now, now, leader, &self.environment);
+        self.pending.extend(proposed.hangs.map(|at| (at, Effect::Hangs(at, leader))));
         proposed
     }
 
     fn when(&self, expected: Effect) -> Option<SimTime> {
-        self.news.iter().find(|(_, news)| *news == expected).map(|(at, _)| *at)
+        self.notifications.iter().find(|(_, news)| *news == expected).map(|(at, _)| *at)
     }
 }
 
@@ -123,25 +124,25 @@ impl Stage {
 /// commit, but a slow or distant leader does.
 #[test]
 fn a_write_commits_with_the_leader_and_the_faster_follower() {
-    let commit = |ground: Even| {
-        let mut cluster = Stage::new(1);
-        cluster.ground = ground;
+    let commit = |ground: FixedEnvironment| {
+        let mut cluster = TestCluster::new(1);
+        cluster.environment = ground;
         cluster.propose(at_ms(0), A).commit.expect("a quorum").saturating_since(at_ms(0))
     };
-    assert_eq!(commit(EVEN), MS * 3, "1 there, 1 on disk, 1 back");
-    assert_eq!(commit(Even { slow: Some(C), slow_fsync: MS * 100, ..EVEN }), MS * 3);
-    assert_eq!(commit(Even { slow: Some(A), slow_fsync: MS * 100, ..EVEN }), MS * 100);
-    assert_eq!(commit(Even { far: Some(C), ..EVEN }), MS * 3);
-    assert_eq!(commit(Even { far: Some(A), ..EVEN }), MS * 41);
+    assert_eq!(commit(UNIFORM), MS * 3, "1 there, 1 on disk, 1 back");
+    assert_eq!(commit(FixedEnvironment { slow: Some(C), slow_fsync: MS * 100, ..UNIFORM }), MS * 3);
+    assert_eq!(commit(FixedEnvironment { slow: Some(A), slow_fsync: MS * 100, ..UNIFORM }), MS * 100);
+    assert_eq!(commit(FixedEnvironment { far: Some(C), ..UNIFORM }), MS * 3);
+    assert_eq!(commit(FixedEnvironment { far: Some(A), ..UNIFORM }), MS * 41);
 }
 
 #[test]
 fn a_leader_without_followers_commits_nothing_and_steps_down() {
-    let mut cluster = Stage::new(1);
+    let mut cluster = TestCluster::new(1);
     cluster.die(at_ms(5_000), B);
     cluster.die(at_ms(5_000), C);
     assert_eq!(cluster.propose(at_ms(5_001), A).commit, None);
-    assert_eq!(cluster.raft.confirm(at_ms(5_001), A, &cluster.ground), None);
+    assert_eq!(cluster.raft.confirm(at_ms(5_001), A, &cluster.environment), None);
     cluster.run(at_ms(60_000));
     let after = cluster.when(Effect::StepsDown(A, false)).expect("it steps down").saturating_since(at_ms(5_000));
     assert!((MS * 1_000..=MS * 2_000).contains(&after), "{after:?}");
@@ -151,26 +152,34 @@ fn a_leader_without_followers_commits_nothing_and_steps_down() {
 /// An entry in flight when its leader crashes is delivered and survives. An entry that reached no follower is lost.
 #[test]
 fn sent_entry_survives_leader_crash_and_unreplicated_entry_is_lost() {
-    let mut cluster = Stage::new(2);
+    let mut cluster = TestCluster::new(2);
     cluster.cut_off(at_ms(4_000), &[C]);
     let survives = cluster.propose(at_ms(5_000), A);
     cluster.die(at_ms(5_000), A);
     cluster.cut_off(at_ms(5_100), &[]);
     cluster.run(at_ms(8_000));
     assert_eq!(cluster.raft.leader(), Some(B), "C lacks the entry, so it gets no vote");
-    assert_eq!(cluster.raft.fate(at_ms(8_000), survives.term, survives.index), Fate::Committed);
+    assert_eq!(cluster.raft.entry_status(at_ms(8_000), survives.term, survives.index), EntryStatus::Committed);
 
-    let mut cluster = Stage::new(2);
+    let mut cluster = TestCluster::new(2);
     cluster.cut_off(at_ms(4_999), &[A]);
     let lost = cluster.propose(at_ms(5_000), A);
     assert_eq!(lost.commit, None);
     cluster.run(at_ms(5_500));
-    assert_eq!(cluster.raft.fate(at_ms(5_500), lost.term, lost.index), Fate::Open, "its leader holds it");
+    assert_eq!(
+        cluster.raft.entry_status(at_ms(5_500), lost.term, lost.index),
+        EntryStatus::Open,
+        "its leader holds it"
+    );
     cluster.run(at_ms(9_000));
-    assert_eq!(cluster.raft.fate(at_ms(9_000), lost.term, lost.index), Fate::Lost, "another leader has begun");
+    assert_eq!(
+        cluster.raft.entry_status(at_ms(9_000), lost.term, lost.index),
+        EntryStatus::Lost,
+        "another leader has begun"
+    );
     cluster.cut_off(at_ms(9_000), &[]);
     cluster.run(at_ms(10_000));
-    let applied = |member| cluster.raft.applied(at_ms(10_000), member, &cluster.ground);
+    let applied = |member| cluster.raft.applied(at_ms(10_000), member, &cluster.environment);
     let leader = cluster.raft.leader().expect("B or C");
     assert_eq!(applied(A), applied(leader), "the old leader has the new one's log");
     assert_eq!(cluster.raft.at(leader).log.term_at(applied(A)), Some(2));
@@ -179,18 +188,18 @@ fn sent_entry_survives_leader_crash_and_unreplicated_entry_is_lost() {
 /// An entry in flight on a partitioned link is dropped, so its commit waits for the slower follower.
 #[test]
 fn partition_drops_in_flight_entries() {
-    let mut cluster = Stage::new(1);
-    cluster.ground.far = Some(C);
+    let mut cluster = TestCluster::new(1);
+    cluster.environment.far = Some(C);
     let now = at_ms(5_000);
     let proposed = cluster.propose(now, A);
     assert_eq!(proposed.commit, Some(now + MS * 3));
     cluster.cut_off(now + MS / 2, &[B]);
-    assert_eq!(cluster.raft.fate(now + MS / 2, proposed.term, proposed.index), Fate::Due(now + MS * 41));
+    assert_eq!(cluster.raft.entry_status(now + MS / 2, proposed.term, proposed.index), EntryStatus::Due(now + MS * 41));
     cluster.cut_off(now + MS, &[]);
     cluster.run(now + MS * 200);
-    let log = |member| cluster.raft.at(member).lead.as_deref().map(|lead| lead.progress[B.index()].matched);
+    let log = |member| cluster.raft.at(member).leader_state.as_deref().map(|lead| lead.progress[B.index()].matched);
     assert!(log(A).expect("A leads") >= proposed.index - 1);
-    assert_eq!(cluster.raft.applied(now + MS * 400, B, &cluster.ground), proposed.index, "it was sent again");
+    assert_eq!(cluster.raft.applied(now + MS * 400, B, &cluster.environment), proposed.index, "it was sent again");
 }
 
 /// With `resetRandomizedElectionTimeout` (etcd-io/raft, raft.go), the first of two followers times out after 1.18 to
@@ -199,10 +208,10 @@ fn partition_drops_in_flight_entries() {
 fn a_dead_leader_is_detected_after_one_to_two_election_timeouts() {
     let died = at_ms(10_000);
     let elected = |seed| {
-        let mut cluster = Stage::new(seed);
+        let mut cluster = TestCluster::new(seed);
         cluster.die(died, A);
         cluster.run(died + MS * 5_000);
-        let news = cluster.news.iter().find(|(_, news)| matches!(news, Effect::Leads(_)));
+        let news = cluster.notifications.iter().find(|(_, news)| matches!(news, Effect::Leads(_)));
         news.expect("someone leads").0.saturating_since(died).as_secs_f64()
     };
     let times: Vec<f64> = (0..4000).map(elected).collect();
@@ -216,7 +225,7 @@ fn a_dead_leader_is_detected_after_one_to_two_election_timeouts() {
 /// A candidate persists its term and vote before it requests votes, and a voter before it responds.
 #[test]
 fn election_takes_two_round_trips_and_two_fsyncs_before_the_noop_entry() {
-    let mut cluster = Stage::new(3);
+    let mut cluster = TestCluster::new(3);
     cluster.die(at_ms(10_000), A);
     cluster.run(at_ms(13_000));
     let leader = cluster.raft.leader().expect("someone leads");
@@ -224,14 +233,14 @@ fn election_takes_two_round_trips_and_two_fsyncs_before_the_noop_entry() {
     let timeout_at = led.saturating_since(at_ms(0)).as_nanos() - (MS * 6).as_nanos();
     let phase = cluster.raft.at(leader).tick_phase.as_nanos();
     assert_eq!((timeout_at - phase) % (MS * 100).as_nanos(), 0, "the election timeout expires on a tick");
-    let lead = cluster.raft.at(leader).lead.as_deref().expect("it leads");
+    let lead = cluster.raft.at(leader).leader_state.as_deref().expect("it leads");
     assert_eq!(lead.first_commit, led + MS * 3, "1 there, 1 on disk, 1 back");
-    assert_eq!(cluster.raft.confirm(led, leader, &cluster.ground), Some(led + MS * 5), "no read before that");
+    assert_eq!(cluster.raft.confirm(led, leader, &cluster.environment), Some(led + MS * 5), "no read before that");
 }
 
 #[test]
 fn member_with_a_stale_log_cannot_win_an_election() {
-    let mut cluster = Stage::new(3);
+    let mut cluster = TestCluster::new(3);
     cluster.cut_off(at_ms(4_000), &[C]);
     cluster.propose(at_ms(5_000), A);
     cluster.run(at_ms(8_000));
@@ -248,7 +257,7 @@ fn member_with_a_stale_log_cannot_win_an_election() {
 #[test]
 fn restarted_member_catches_up_by_entries_or_snapshot() {
     let caught_up_after = |missed: u64| {
-        let mut cluster = Stage::new(1);
+        let mut cluster = TestCluster::new(1);
         cluster.die(at_ms(1_000), C);
         for entry in 0..missed {
             cluster.propose(at_ms(1_001 + entry), A);
@@ -271,13 +280,13 @@ fn restarted_member_catches_up_by_entries_or_snapshot() {
 /// An isolated leader serves increasingly stale serializable reads and confirms no linearizable read.
 #[test]
 fn serializable_reads_at_a_cut_off_member_are_stale() {
-    let mut cluster = Stage::new(1);
+    let mut cluster = TestCluster::new(1);
     cluster.cut_off(at_ms(5_000), &[A]);
     cluster.run(at_ms(9_000));
     let leader = cluster.raft.leader().expect("B or C");
     let proposed = cluster.propose(at_ms(9_000), leader);
     cluster.run(at_ms(9_500));
-    let applied = |member| cluster.raft.applied(at_ms(9_500), member, &cluster.ground);
+    let applied = |member| cluster.raft.applied(at_ms(9_500), member, &cluster.environment);
     assert_eq!((applied(B), applied(C)), (proposed.index, proposed.index));
     assert_eq!(applied(A), proposed.index - 2, "it lacks the new leader's first entry, and the write");
 }
@@ -285,14 +294,14 @@ fn serializable_reads_at_a_cut_off_member_are_stale() {
 #[test]
 fn fully_partitioned_members_elect_a_leader_once_reconnected() {
     for seed in 0..50 {
-        let mut cluster = Stage::new(seed);
+        let mut cluster = TestCluster::new(seed);
         cluster.cut_off(at_ms(5_000), &[A, B, C]);
         cluster.run(at_ms(30_000));
         assert_eq!(cluster.raft.leader(), None);
         assert!([A, B, C].iter().all(|member| cluster.raft.term(*member) == 1), "pre-vote raises no term");
         cluster.cut_off(at_ms(30_000), &[]);
         cluster.run(at_ms(34_000));
-        assert!(cluster.raft.leader_of_a_quorum().is_some(), "seed {seed}");
+        assert!(cluster.raft.leader_with_quorum().is_some(), "seed {seed}");
     }
 }
 
@@ -301,14 +310,14 @@ fn fully_partitioned_members_elect_a_leader_once_reconnected() {
 #[test]
 fn removal_lowers_the_quorum_and_only_promotion_raises_it() {
     let (d, e) = (MemberId(3), MemberId(4));
-    let mut cluster = Stage::new(1);
+    let mut cluster = TestCluster::new(1);
     cluster.raft = Raft::new(5, A, &Parameters::default().etcd, false, RunKey::new(1, 0));
     for (ms, member) in [(10, d), (20, e)] {
         cluster.die(at_ms(ms), member);
     }
-    let commit_change = |cluster: &mut Stage, ms: u64, change| {
-        let proposed = cluster.raft.propose_change(at_ms(ms), A, change, &EVEN).expect("no other is under way");
-        assert_eq!(cluster.raft.propose_change(at_ms(ms), A, change, &EVEN), None, "one at a time");
+    let commit_change = |cluster: &mut TestCluster, ms: u64, change| {
+        let proposed = cluster.raft.propose_change(at_ms(ms), A, change, &UNIFORM).expect("no other is under way");
+        assert_eq!(cluster.raft.propose_change(at_ms(ms), A, change, &UNIFORM), None, "one at a time");
         let commit = proposed.commit.expect("a quorum is there");
         let mut settled = None;
         cluster.turn(commit, |raft, turn| settled = raft.settle_change(turn));
@@ -320,18 +329,22 @@ fn removal_lowers_the_quorum_and_only_promotion_raises_it() {
     commit_change(&mut cluster, 40, MemberChange::Replace(e));
     assert_eq!((cluster.raft.voters(), cluster.raft.quorum()), (3, 2));
     cluster.die(at_ms(50), C);
-    assert!(cluster.raft.propose(at_ms(60), at_ms(60), A, &EVEN).commit.is_some(), "two of three decide");
+    assert!(cluster.raft.propose(at_ms(60), at_ms(60), A, &UNIFORM).commit.is_some(), "two of three decide");
     cluster.start(at_ms(100), d);
     cluster.run(at_ms(5_000));
     assert!(!cluster.raft.has_caught_up(at_ms(5_000), d, 0.9), "the database takes ten seconds");
     assert_eq!(cluster.raft.quorum(), 2, "a learner does not vote");
     cluster.run(at_ms(11_000));
     assert!(cluster.raft.has_caught_up(at_ms(11_000), d, 0.9));
-    let write = cluster.raft.propose(at_ms(11_000), at_ms(11_000), A, &EVEN);
-    let without = cluster.raft.confirm(at_ms(11_000), A, &EVEN);
+    let write = cluster.raft.propose(at_ms(11_000), at_ms(11_000), A, &UNIFORM);
+    let without = cluster.raft.confirm(at_ms(11_000), A, &UNIFORM);
     assert!(write.commit.is_some() && without.is_some());
     cluster.die(at_ms(11_010), B);
-    assert_eq!(cluster.raft.propose(at_ms(11_020), at_ms(11_020), A, &EVEN).commit, None, "a learner does not count");
+    assert_eq!(
+        cluster.raft.propose(at_ms(11_020), at_ms(11_020), A, &UNIFORM).commit,
+        None,
+        "a learner does not count"
+    );
     cluster.start(at_ms(11_030), B);
     cluster.run(at_ms(11_900));
     commit_change(&mut cluster, 11_900, MemberChange::Promote(d));
@@ -343,13 +356,13 @@ fn removal_lowers_the_quorum_and_only_promotion_raises_it() {
 #[test]
 fn retransmitted_entry_delays_later_entries() {
     let commits = |lossy| {
-        let mut cluster = Stage::new(1);
-        cluster.ground = Even { lossy, ..EVEN };
+        let mut cluster = TestCluster::new(1);
+        cluster.environment = FixedEnvironment { lossy, ..UNIFORM };
         let base = cluster.raft.at(A).log.last();
         let mut took = Vec::new();
         for (index, ms) in (base + 1..).zip((10_000..10_060).step_by(10)) {
             let at = at_ms(ms);
-            let proposed = cluster.raft.propose(at, at, A, &cluster.ground);
+            let proposed = cluster.raft.propose(at, at, A, &cluster.environment);
             assert_eq!(proposed.index, index);
             let commit = proposed.commit.expect("a quorum is there");
             took.push((index % 3, commit.saturating_since(at).as_nanos() / 1_000_000));
@@ -372,17 +385,17 @@ fn retransmitted_entry_delays_later_entries() {
 fn leader_blocked_past_the_election_timeout_is_replaced_but_its_entry_commits() {
     let replaced = |fsync_ms: u64| {
         let of = |seed: &u64| {
-            let mut cluster = Stage::new(*seed);
-            cluster.ground = Even { slow: Some(A), slow_fsync: MS * fsync_ms, ..EVEN };
+            let mut cluster = TestCluster::new(*seed);
+            cluster.environment = FixedEnvironment { slow: Some(A), slow_fsync: MS * fsync_ms, ..UNIFORM };
             let written = cluster.propose(at_ms(10_000), A);
-            cluster.ground = EVEN;
+            cluster.environment = UNIFORM;
             cluster.run(at_ms(20_000));
             assert_eq!(
-                cluster.raft.fate(at_ms(20_000), written.term, written.index),
-                Fate::Committed,
+                cluster.raft.entry_status(at_ms(20_000), written.term, written.index),
+                EntryStatus::Committed,
                 "it had been sent"
             );
-            cluster.raft.leader_of_a_quorum().expect("a leader") != A
+            cluster.raft.leader_with_quorum().expect("a leader") != A
         };
         (0..50).filter(of).count()
     };
@@ -394,12 +407,13 @@ fn leader_blocked_past_the_election_timeout_is_replaced_but_its_entry_commits() 
 /// responses.
 #[test]
 fn leader_makes_progress_between_long_fsyncs() {
-    let mut cluster = Stage::new(1);
-    cluster.ground = Even { slow: Some(A), slow_fsync: MS * 900, ..EVEN };
+    let mut cluster = TestCluster::new(1);
+    cluster.environment = FixedEnvironment { slow: Some(A), slow_fsync: MS * 900, ..UNIFORM };
     let entries: Vec<Proposed> = (0..4).map(|count| cluster.propose(at_ms(10_000 + 10 * count), A)).collect();
     cluster.run(at_ms(10_950));
-    let fates = |cluster: &mut Stage, ms| {
-        let of = |entry: &Proposed| cluster.raft.fate(at_ms(ms), entry.term, entry.index) == Fate::Committed;
+    let fates = |cluster: &mut TestCluster, ms| {
+        let of =
+            |entry: &Proposed| cluster.raft.entry_status(at_ms(ms), entry.term, entry.index) == EntryStatus::Committed;
         entries.iter().map(of).collect::<Vec<bool>>()
     };
     assert_eq!(fates(&mut cluster, 10_950), [true, false, false, false], "the first fsync is over");

@@ -18,7 +18,7 @@ use crate::engine::cluster::pod::Object;
 use crate::engine::event::steps::{FargateStep, InstanceStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::fargate::handlers::patching::schedule_next_zone;
-use crate::engine::fargate::launcher::{Turn, unsupported_reason};
+use crate::engine::fargate::launcher::{NextLaunch, unsupported_reason};
 use crate::engine::world::World;
 use crate::ids::{Component, GroupId, NodeId, PodId, WorkloadId};
 use crate::record::{EventKind, Weight};
@@ -36,7 +36,7 @@ impl World {
     }
 
     /// Starts a new leader of the Fargate scheduler, which lists all its pending pods.
-    pub(crate) fn fargate_begins(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(crate) fn start_fargate_scheduler(&mut self, now: SimTime, calendar: &mut Calendar) {
         if self.model.cluster.fargate_profiles.is_empty() {
             return;
         }
@@ -47,7 +47,7 @@ impl World {
                 continue;
             }
             match state.node {
-                None => self.fargate_takes(now, pod),
+                None => self.enqueue_fargate_pod(now, pod),
                 Some(node) => self.bind_to_micro_vm(now, node, calendar),
             }
         }
@@ -55,7 +55,7 @@ impl World {
     }
 
     /// Delivers the watch event for a new Fargate pod to the Fargate scheduler.
-    pub(crate) fn fargate_hears(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn on_fargate_pod_created(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         if let Some((_, generation)) = self.leader(CLOUD) {
             let observed_at = now + self.watch_delay(Watcher::Pod(pod));
             calendar.schedule(observed_at, Event::Fargate(generation, FargateStep::Hears(pod)));
@@ -63,12 +63,18 @@ impl World {
     }
 
     /// Handles an event of the Fargate scheduler.
-    pub(crate) fn fargate(&mut self, now: SimTime, generation: u32, step: FargateStep, calendar: &mut Calendar) {
-        if !self.acts(CLOUD, generation) {
+    pub(crate) fn handle_fargate_event(
+        &mut self,
+        now: SimTime,
+        generation: u32,
+        step: FargateStep,
+        calendar: &mut Calendar,
+    ) {
+        if !self.is_current_leader(CLOUD, generation) {
             return;
         }
         match step {
-            FargateStep::Hears(pod) => self.fargate_takes(now, pod),
+            FargateStep::Hears(pod) => self.enqueue_fargate_pod(now, pod),
             FargateStep::NodeReady(node) => return self.bind_to_micro_vm(now, node, calendar),
             FargateStep::Turn if self.cluster.fargate.alarm == Some(now) => self.cluster.fargate.alarm = None,
             FargateStep::Turn => return,
@@ -78,7 +84,7 @@ impl World {
     }
 
     /// Queues the launch for a pending pod, if Fargate has a size for it.
-    fn fargate_takes(&mut self, now: SimTime, pod: PodId) {
+    fn enqueue_fargate_pod(&mut self, now: SimTime, pod: PodId) {
         let state = &mut self.cluster.pods[pod.index()];
         if state.object() != Object::Pending || state.node.is_some() || state.is_gated {
             return;
@@ -111,15 +117,15 @@ impl World {
                 state.object() == Object::Pending && state.node.is_none()
             };
             match self.cluster.fargate.next(now, is_pending) {
-                Turn::Launch(pod, _) => self.launch_micro_vm(now, pod, generation, calendar),
-                Turn::At(at) => {
+                NextLaunch::Launch(pod, _) => self.launch_micro_vm(now, pod, generation, calendar),
+                NextLaunch::At(at) => {
                     if self.cluster.fargate.alarm != Some(at) {
                         self.cluster.fargate.alarm = Some(at);
                         calendar.schedule(at, Event::Fargate(generation, FargateStep::Turn));
                     }
                     return;
                 }
-                Turn::Nobody => return,
+                NextLaunch::Nobody => return,
             }
         }
     }
@@ -135,7 +141,7 @@ impl World {
         let lacks_capacity =
             |zone| !self.zones.has_power(zone) || !self.ec2_capacity().has_free_address(group.index(), zone);
         let Some(zone) = fargate.zone_for(profile, lacks_capacity).filter(|_| has_quota) else {
-            self.note_refused_launch(now, profile, has_quota, cause);
+            self.record_failed_fargate_launch(now, profile, has_quota, cause);
             if self.cluster.fargate.refuses(pod) {
                 let retry_at = now + self.model.parameters.fargate.launch_retry;
                 calendar.schedule(retry_at, Event::Fargate(generation, FargateStep::TriesAgain));
@@ -145,12 +151,12 @@ impl World {
         let name = self.model.zone_name(zone);
         let note = || format!("Fargate launches a micro-VM for a pod in {name}");
         let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::FargateLaunched, zone, note);
-        self.cluster.probe.instance_is_launched(false);
+        self.cluster.metrics.on_instance_launched(false);
         let launch = Launch { group, offering: self.model.cluster.first_offering(group.index()), zone };
         let node = self.cluster.add_micro_vm(Node::ordered(launch, event.or(cause), false), pod, workload);
         self.cluster.nodes[node.index()].boots();
-        self.node_takes_address(node);
-        self.take_room(now, pod, node);
+        self.allocate_node_address(node);
+        self.reserve_pod_resources(now, pod, node);
         self.cluster.pods[pod.index()].node = Some(node);
         let parameters = &self.model.parameters.fargate;
         let mut draw = self.key.draw(BOOT, u64::from(node.0), 0);
@@ -159,7 +165,7 @@ impl World {
         calendar.schedule(now + boot_time, Event::Instance(node, life, InstanceStep::KubeletStarts));
     }
 
-    fn note_refused_launch(&mut self, now: SimTime, profile: usize, has_quota: bool, cause: Cause) {
+    fn record_failed_fargate_launch(&mut self, now: SimTime, profile: usize, has_quota: bool, cause: Cause) {
         let config = &self.model.cluster.fargate_profiles[profile];
         let power_loss = config.zones.iter().find_map(|zone| self.zones.dark_since(*zone)).and_then(|(_, cause)| cause);
         let (kind, reason) = match has_quota {
@@ -178,7 +184,7 @@ impl World {
     }
 
     /// Delivers the watch event for a Ready micro-VM to the Fargate scheduler.
-    pub(crate) fn micro_vm_is_ready(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn on_micro_vm_ready(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(CLOUD) else { return };
         if let Some(pod) = self.cluster.fargate.pod_of(node) {
             let observed_at = now + self.watch_delay(Watcher::Pod(pod));
@@ -192,26 +198,26 @@ impl World {
         let state = &self.cluster.pods[pod.index()];
         let is_waiting = state.object() == Object::Pending && state.node == Some(node);
         if is_waiting && self.cluster.nodes[node.index()].ready() == Some(Ready::True) {
-            self.order(now, ApiOp::BindToMicroVm(pod, node), state.story, calendar);
+            self.queue_request(now, ApiOp::BindToMicroVm(pod, node), state.story, calendar);
         }
     }
 
     /// Handles a pod's binding to a micro-VM. Terminates any other micro-VM that was launched for the pod in the
     /// meantime.
-    pub(crate) fn pod_is_bound_to_micro_vm(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn on_pod_bound_to_micro_vm(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let other = state.node.filter(|other| *other != node && state.object() == Object::Pending);
         if state.object() == Object::Pending {
             self.cluster.fargate.places(now.saturating_since(state.created));
         }
-        self.pod_is_bound(now, pod, node, calendar);
+        self.on_pod_bound(now, pod, node, calendar);
         if let Some(other) = other {
-            self.micro_vm_ends(now, other, calendar);
+            self.terminate_micro_vm(now, other, calendar);
         }
     }
 
     /// Schedules the termination of a deleted pod's micro-VM, if it has one.
-    pub(crate) fn micro_vm_may_lose(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn release_micro_vm_of(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let Some(node) = self.cluster.pods[pod.index()].node.filter(|node| self.is_micro_vm(*node)) else { return };
         let observed_at = now + self.watch_delay(Watcher::Pod(pod));
         let generation = self.cluster.nodes[node.index()].life();
@@ -219,32 +225,32 @@ impl World {
     }
 
     /// Terminates a micro-VM and deletes its Node.
-    pub(crate) fn micro_vm_ends(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn terminate_micro_vm(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.cluster.nodes[node.index()].instance() != Instance::Terminated {
-            self.terminate(now, node, calendar);
+            self.terminate_instance(now, node, calendar);
         }
         if self.cluster.node_object_exists(node) {
             let cause = self.cluster.nodes[node.index()].story;
-            self.order(now, ApiOp::DeleteNode(node), cause, calendar);
+            self.queue_request(now, ApiOp::DeleteNode(node), cause, calendar);
         }
     }
 
     /// Handles a terminated micro-VM. If its pod was not bound yet, queues the pod again.
-    pub(crate) fn micro_vm_is_gone(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn on_micro_vm_terminated(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.cluster.patch.is_gone(node) {
             schedule_next_zone(&self.model, self.key, now, node, calendar);
         }
         let Some(pod) = self.cluster.fargate.ends(node) else { return };
         let state = &self.cluster.pods[pod.index()];
         if state.object() == Object::Pending && state.node == Some(node) {
-            self.give_up_node(now, pod);
-            self.fargate_takes(now, pod);
+            self.forget_assumed_pod(now, pod);
+            self.enqueue_fargate_pod(now, pod);
             self.launch_micro_vms(now, calendar);
         }
     }
 
     /// Stops tracking a pod that waited for a micro-VM, because it is Ready or deleted.
-    pub(crate) fn fargate_pod_ends(&mut self, now: SimTime, pod: PodId, is_ready: bool) {
+    pub(crate) fn on_fargate_pod_resolved(&mut self, now: SimTime, pod: PodId, is_ready: bool) {
         let state = &mut self.cluster.pods[pod.index()];
         if !std::mem::take(&mut state.is_unschedulable) {
             return;
@@ -263,11 +269,11 @@ impl World {
     }
 
     /// Starts billing a pod's micro-VM, which happens when its image pull starts.
-    pub(crate) fn micro_vm_is_billed(&mut self, now: SimTime, workload: WorkloadId, node: NodeId) {
+    pub(crate) fn start_micro_vm_billing(&mut self, now: SimTime, workload: WorkloadId, node: NodeId) {
         let Some(size) = self.cluster.fargate.size_of(workload).filter(|_| self.is_micro_vm(node)) else { return };
         let state = &self.cluster.nodes[node.index()];
         self.bill.rents(now, node, state.offering, state.zone, false);
         self.bill.takes(now, node, size.milli_cpu, size.memory_mib);
-        self.bill_way_out(now, node);
+        self.bill_egress(now, node);
     }
 }

@@ -25,9 +25,9 @@ const PAUSE: Purpose = Purpose::new("fargate/patch-pause");
 impl World {
     /// Starts patching all micro-VMs for the plan step `index`.
     #[inline(never)]
-    pub(crate) fn patch_fargate(&mut self, now: SimTime, index: u32, calendar: &mut Calendar) {
+    pub(crate) fn start_fargate_patching(&mut self, now: SimTime, index: u32, calendar: &mut Calendar) {
         if self.cluster.patch.is_under_way() {
-            return self.no_target(now, index, "Fargate OS patching is already in progress");
+            return self.record_no_effect(now, index, "Fargate OS patching is already in progress");
         }
         let mut zones: BTreeMap<_, Vec<NodeId>> = BTreeMap::new();
         for node in (0..self.cluster.node_count()).map(NodeId).filter(|node| is_running_micro_vm(&self.cluster, *node))
@@ -44,11 +44,11 @@ impl World {
 
     /// Handles a step of the patching.
     #[inline(never)]
-    pub(crate) fn fargate_patch(&mut self, now: SimTime, step: PatchStep, calendar: &mut Calendar) {
+    pub(crate) fn handle_fargate_patch_event(&mut self, now: SimTime, step: PatchStep, calendar: &mut Calendar) {
         match step {
             PatchStep::NextZone => self.patch_next_zone(now, calendar),
-            PatchStep::GivesUp(round) => self.patch_gives_up(now, round, calendar),
-            PatchStep::Deletes(node) => self.patch_deletes(now, node, calendar),
+            PatchStep::GivesUp(round) => self.on_patch_eviction_timeout(now, round, calendar),
+            PatchStep::Deletes(node) => self.delete_unpatched_pod(now, node, calendar),
         }
     }
 
@@ -62,7 +62,7 @@ impl World {
         for &node in &nodes {
             self.cluster.nodes[node.index()].story = cause;
             if let Some(pod) = self.cluster.fargate.pod_of(node) {
-                self.evict(now, pod, calendar);
+                self.request_eviction(now, pod, calendar);
             }
         }
         let limit = now + self.model.parameters.fargate.patch_patience;
@@ -70,7 +70,7 @@ impl World {
     }
 
     /// Schedules the deletion of the pods that were not evicted in time, and moves on to the next zone.
-    fn patch_gives_up(&mut self, now: SimTime, round: u32, calendar: &mut Calendar) {
+    fn on_patch_eviction_timeout(&mut self, now: SimTime, round: u32, calendar: &mut Calendar) {
         let remaining = self.cluster.patch.gives_up(round);
         let Some(&last) = remaining.last() else { return };
         let (notice, cause) = (self.model.parameters.fargate.patch_notice, self.cluster.patch.story);
@@ -85,7 +85,7 @@ impl World {
     }
 
     /// Deletes a pod on its announced date, regardless of its PodDisruptionBudget.
-    fn patch_deletes(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    fn delete_unpatched_pod(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let Some(pod) = self.cluster.fargate.pod_of(node).filter(|_| is_running_micro_vm(&self.cluster, node)) else {
             return;
         };
@@ -95,7 +95,7 @@ impl World {
             let name = self.model.workload_name(state.deployment.index());
             let note = || format!("Fargate OS patching deletes {name} pod regardless of its PodDisruptionBudget");
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::FargateDeleted, state.deployment, note);
-            self.order_deletion(now, pod, Controller::Drain, cause, calendar);
+            self.request_pod_deletion(now, pod, Controller::Drain, cause, calendar);
         }
     }
 }

@@ -30,7 +30,7 @@ impl AwsCall {
     }
 
     /// Returns the event kind of a failure, and a description of the call.
-    fn told(self) -> (EventKind, &'static str) {
+    fn describe_failure(self) -> (EventKind, &'static str) {
         match self {
             Self::Launch => (EventKind::AwsNoInstance, "launch an instance"),
             Self::Scaling => (EventKind::AwsNoInstance, "read or resize Auto Scaling groups"),
@@ -43,7 +43,7 @@ impl AwsCall {
 
 impl World {
     /// Draws whether a call fails, and if so returns the timeline event. `caller` distinguishes simultaneous calls.
-    pub(crate) fn aws_call_fails(&mut self, now: SimTime, call: AwsCall, caller: u64) -> Option<Cause> {
+    pub(crate) fn draw_aws_error(&mut self, now: SimTime, call: AwsCall, caller: u64) -> Option<Cause> {
         let mut draw = None;
         let fails = |fault: &&ActiveFault| match (&fault.target, &fault.effect) {
             // Callers detect a complete outage before they call: see `outage_of`.
@@ -53,13 +53,13 @@ impl World {
             _ => false,
         };
         let cause = self.faults.active().find(fails)?.cause;
-        let (kind, purpose) = call.told();
+        let (kind, purpose) = call.describe_failure();
         let text = || format!("AWS API call to {purpose} fails and will be retried");
         Some(self.metrics.timeline.record(now, Weight::Step, cause, kind, call as u64, text))
     }
 
     /// Returns the cause if EBS operations in a zone are stuck, or the CSI driver's EC2 calls fail.
-    pub(crate) fn volumes_are_stuck(&self, zone: Option<ZoneId>) -> Option<Cause> {
+    pub(crate) fn ebs_outage(&self, zone: Option<ZoneId>) -> Option<Cause> {
         let stuck = |zone| self.faults.find(Target::Ebs(zone), Effect::Stop);
         stuck(None).or(stuck(zone)).or(self.network_view().outage_of(AwsService::Ec2)).map(|fault| fault.cause)
     }

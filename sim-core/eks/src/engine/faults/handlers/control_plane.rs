@@ -23,50 +23,50 @@ const START: Purpose = Purpose::new("power/start");
 const RESTART: Purpose = Purpose::new("power/restart");
 
 impl World {
-    pub(crate) fn zone_loses_power(&mut self, now: SimTime, zone: ZoneId, cause: Cause, calendar: &mut Calendar) {
+    pub(super) fn power_off_zone(&mut self, now: SimTime, zone: ZoneId, cause: Cause, calendar: &mut Calendar) {
         if !self.zones.lose_power(zone, now, cause) {
             return;
         }
-        self.traffic_follows_surroundings(now);
-        self.zone_power_lost(now, zone, cause, calendar);
-        self.hosts_die(now, zone);
+        self.sync_traffic_environment(now);
+        self.stop_instances_in_zone(now, zone, cause, calendar);
+        self.stop_external_clients_in(now, zone);
         if self.api.nlb.has_node(zone) {
-            self.address_dies(now, zone, calendar);
+            self.on_nlb_node_down(now, zone, calendar);
         }
         for server in self.servers_in(zone) {
-            self.server_dies(now, server, cause, calendar);
+            self.stop_api_server(now, server, cause, calendar);
         }
         for member in self.etcd.members_in(zone) {
-            self.member_dies(now, member, cause, calendar);
+            self.crash_etcd_member(now, member, cause, calendar);
         }
-        self.silence_broken(now, cause, calendar);
-        self.interfaces_turn(now, cause, calendar);
-        self.nat_may_reroute(now, calendar);
+        self.mark_broken_connections(now, cause, calendar);
+        self.sync_interfaces(now, cause, calendar);
+        self.schedule_nat_reroutes(now, calendar);
     }
 
-    pub(crate) fn zone_regains_power(&mut self, now: SimTime, zone: ZoneId, cause: Cause, calendar: &mut Calendar) {
+    pub(super) fn power_on_zone(&mut self, now: SimTime, zone: ZoneId, cause: Cause, calendar: &mut Calendar) {
         self.zones.regain_power(zone);
-        self.zone_power_returned(now, zone, cause, calendar);
+        self.restart_instances_in_zone(now, zone, cause, calendar);
         for server in self.servers_in(zone) {
             if self.api.fleet.at(server).role == Role::Serving {
-                self.start_later(now, Part::ApiServer(server), calendar);
+                self.schedule_part_start(now, Part::ApiServer(server), calendar);
             }
         }
         if self.api.nlb.has_node(zone) {
-            self.address_lives(now, zone, calendar);
+            self.on_nlb_node_up(now, zone, calendar);
         }
         for member in self.etcd.members_in(zone) {
-            self.start_later(now, Part::EtcdMember(member), calendar);
+            self.schedule_part_start(now, Part::EtcdMember(member), calendar);
         }
         let up: Vec<bool> = self.api.servers.iter().map(|server| server.is_up()).collect();
-        self.reset_silent(now, |_, server| up[server.index()], calendar);
-        self.interfaces_turn(now, cause, calendar);
-        self.nat_may_reroute(now, calendar);
-        self.dials_hear(now, calendar);
+        self.reset_stale_connections(now, |_, server| up[server.index()], calendar);
+        self.sync_interfaces(now, cause, calendar);
+        self.schedule_nat_reroutes(now, calendar);
+        self.retry_hanging_dials(now, calendar);
     }
 
     /// Records a major timeline event of a zone, and keeps it as the cause of later failures there.
-    pub(crate) fn turn(
+    pub(super) fn record_zone_event(
         &mut self,
         now: SimTime,
         cause: Cause,
@@ -77,13 +77,13 @@ impl World {
     ) -> Cause {
         let subject = Involved::from(zone).with_key(u64::from(index));
         let event = self.metrics.timeline.record(now, Weight::Turn, cause, kind, subject, text);
-        self.faults.stories[zone.index()] = event;
+        self.faults.zone_causes[zone.index()] = event;
         event
     }
 
     /// Terminates an API server's instance. Its kernel resets the connections during shutdown. Its address is then
     /// unresponsive, but gets new flows from the load balancer until health checks fail.
-    pub(crate) fn server_is_terminated(
+    pub(super) fn terminate_api_server(
         &mut self,
         now: SimTime,
         server: ApiServerId,
@@ -93,40 +93,48 @@ impl World {
         self.faults.terminated.insert(server);
         let in_flight = self.api.servers[server.index()].crash(now, cause);
         self.requests.drop_all_from_server(in_flight);
-        self.reset_by_the_machine(now, server, cause, calendar);
-        self.server_dies(now, server, cause, calendar);
+        self.reset_server_connections(now, server, cause, calendar);
+        self.stop_api_server(now, server, cause, calendar);
     }
 
     /// Stops an API server's machine and the components on it, without closing any connection.
-    pub(crate) fn server_dies(&mut self, now: SimTime, server: ApiServerId, cause: Cause, calendar: &mut Calendar) {
+    pub(super) fn stop_api_server(&mut self, now: SimTime, server: ApiServerId, cause: Cause, calendar: &mut Calendar) {
         if self.api.servers[server.index()].is_silent() {
             return;
         }
-        self.components_end(now, server, cause);
+        self.stop_components_on(now, server, cause);
         self.api.token_caches[server.index()].forgets_all();
         let in_flight = self.api.servers[server.index()].die(now, cause);
         self.requests.drop_all_from_server(in_flight);
-        self.silence_broken(now, cause, calendar);
-        self.interfaces_turn(now, cause, calendar);
-        self.will_be_found_dead(now, server, calendar);
+        self.mark_broken_connections(now, cause, calendar);
+        self.sync_interfaces(now, cause, calendar);
+        self.schedule_server_failure_detection(now, server, calendar);
     }
 
     /// Crashes an API server process while its machine and the other components keep running. The kernel resets its
     /// connections and refuses new ones until the process restarts.
-    pub(crate) fn server_crashes(&mut self, now: SimTime, server: ApiServerId, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn crash_api_server(
+        &mut self,
+        now: SimTime,
+        server: ApiServerId,
+        cause: Cause,
+        calendar: &mut Calendar,
+    ) {
         if !self.api.servers[server.index()].is_up() {
             return;
         }
         let zone = self.api.servers[server.index()].zone;
         let (name, life) = (self.model.zone_name(zone), self.api.servers[server.index()].life());
         let cause = self
-            .turn(now, cause, EventKind::ServerCrash, life, zone, || format!("API server in {name} crashes"))
+            .record_zone_event(now, cause, EventKind::ServerCrash, life, zone, || {
+                format!("API server in {name} crashes")
+            })
             .or(cause);
         self.api.token_caches[server.index()].forgets_all();
         let in_flight = self.api.servers[server.index()].crash(now, cause);
         self.requests.drop_all_from_server(in_flight);
-        self.reset_by_the_machine(now, server, cause, calendar);
-        self.interfaces_turn(now, cause, calendar);
+        self.reset_server_connections(now, server, cause, calendar);
+        self.sync_interfaces(now, cause, calendar);
         let life = self.api.servers[server.index()].life();
         let draw = &mut self.key.draw(RESTART, u64::from(server.0), u64::from(life));
         let time = self.model.parameters.api_server.restart_time.duration(draw);
@@ -134,7 +142,7 @@ impl World {
     }
 
     /// Schedules the start of an API server or etcd member after its start time.
-    pub(crate) fn start_later(&mut self, now: SimTime, part: Part, calendar: &mut Calendar) {
+    pub(super) fn schedule_part_start(&mut self, now: SimTime, part: Part, calendar: &mut Calendar) {
         let parameters = &self.model.parameters;
         let (distribution, entity, life) = match part {
             Part::ApiServer(server) => {
@@ -150,8 +158,8 @@ impl World {
     }
 
     /// Starts an API server or etcd member, unless it has failed again or has no power.
-    pub(crate) fn start(&mut self, now: SimTime, part: Part, life: u32, calendar: &mut Calendar) {
-        if self.faults.hold_down(part) {
+    pub(crate) fn handle_start_event(&mut self, now: SimTime, part: Part, life: u32, calendar: &mut Calendar) {
+        if self.faults.is_part_held_down(part) {
             return;
         }
         match part {
@@ -160,39 +168,41 @@ impl World {
                 let gone = self.api.fleet.at(server).role == Role::Gone || process.life() != life || process.is_up();
                 match self.zones.has_power(process.zone) {
                     _ if gone => {}
-                    true => self.server_starts(now, server, calendar),
-                    false => self.will_be_found_dead(now, server, calendar),
+                    true => self.start_api_server(now, server, calendar),
+                    false => self.schedule_server_failure_detection(now, server, calendar),
                 }
             }
             Part::EtcdMember(member) => {
                 let has_power = self.zones.has_power(self.etcd.zone_of(member));
                 let is_replaced = self.etcd.replacements[member.index()].is_some();
                 if has_power && !is_replaced && self.etcd.raft.life(member) == life && !self.etcd.raft.is_up(member) {
-                    self.member_starts(now, member, calendar);
+                    self.restart_etcd_member(now, member, calendar);
                 }
             }
         }
     }
 
-    fn server_starts(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+    fn start_api_server(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let zone = self.api.servers[server.index()].zone;
         let cause = self.api.servers[server.index()].down_since().and_then(|(_, cause)| cause);
         let name = self.model.zone_name(zone);
         let launched = self.api.fleet.at(server).role == Role::Launching;
         let what = if launched { "is launched and running" } else { "is responding again" };
         let subject = u32::from(launched) * u32::from(server.0);
-        self.turn(now, cause, EventKind::ServerBack, subject, zone, || format!("API server in {name} {what}"));
+        self.record_zone_event(now, cause, EventKind::ServerBack, subject, zone, || {
+            format!("API server in {name} {what}")
+        });
         let boots = self.api.servers[server.index()].is_silent();
-        let (etcd, zones, places) = (&self.etcd.raft, &self.zones, &self.etcd.places);
+        let (etcd, zones, places) = (&self.etcd.raft, &self.zones, &self.etcd.member_zones);
         let is_serving = |member: MemberId| etcd.serves(member) && zones.reaches(zone, places[member.index()]);
         self.api.servers[server.index()].start(is_serving);
         self.api.servers[server.index()].watch_cache.starts(now);
         if self.etcd.is_load_balanced() {
             self.etcd_links().dial(now, server, calendar);
         }
-        self.reset_silent(now, |_, other| other == server, calendar);
-        self.dials_hear(now, calendar);
-        self.make_first_lists(now, server, calendar);
+        self.reset_stale_connections(now, |_, other| other == server, calendar);
+        self.retry_hanging_dials(now, calendar);
+        self.start_initial_lists(now, server, calendar);
         if !boots {
             return; // the components on the machine kept running, and reconnect their loopbacks themselves
         }

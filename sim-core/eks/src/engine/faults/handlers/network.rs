@@ -38,7 +38,7 @@ impl World {
     }
 
     /// Silences or resumes the connections of nodes whose partition has begun or ended.
-    pub(super) fn nodes_part_or_rejoin(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
+    pub(super) fn on_node_partition_changed(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
         for slot in 0..self.connections.slots() {
             let node = match self.connections.at(slot).owner {
                 Owner::Kubelet(node) => node,
@@ -47,12 +47,12 @@ impl World {
             };
             if fault.nodes.contains_key(&node) {
                 self.connections.at_mut(slot).origin = self.origin_of(node);
-                self.path_returns(now, slot, calendar);
+                self.on_path_restored(now, slot, calendar);
             }
         }
-        self.silence_broken(now, fault.cause, calendar);
-        self.dials_hear(now, calendar);
-        fault.nodes.keys().for_each(|node| self.traffic_follows_node(now, *node));
+        self.mark_broken_connections(now, fault.cause, calendar);
+        self.retry_hanging_dials(now, calendar);
+        fault.nodes.keys().for_each(|node| self.sync_node_to_traffic(now, *node));
     }
 
     /// Returns the latest active partition of nodes.
@@ -64,9 +64,9 @@ impl World {
 /// Returns `link` with the effect of `fault` added.
 pub(crate) fn impaired(link: PodLink, fault: &ActiveFault) -> PodLink {
     match fault.effect {
-        Effect::Delay(by) => link.slower(by),
-        Effect::Loss(share) => link.losing(share),
-        Effect::Partition => link.losing(1.0),
+        Effect::Delay(by) => link.with_delay(by),
+        Effect::Loss(share) => link.with_loss(share),
+        Effect::Partition => link.with_loss(1.0),
         _ => link,
     }
 }

@@ -16,11 +16,11 @@ use sim_kernel::{Purpose, SimTime};
 const EXPIRY: Purpose = Purpose::new("disturbance/expiry");
 
 impl World {
-    pub(super) fn strike_nodes(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
+    pub(super) fn apply_node_fault(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
         let (nodes, cause): (Vec<NodeId>, _) = (fault.nodes.keys().copied().collect(), fault.cause);
         if let (Target::Nodes(_), Effect::Stop) = (&fault.target, &fault.effect) {
             for zone in (0..self.model.cluster.zones.len() as u8).map(ZoneId) {
-                self.instances_stop(now, zone, &nodes, cause, calendar);
+                self.stop_instances(now, zone, &nodes, cause, calendar);
             }
             return;
         }
@@ -31,56 +31,68 @@ impl World {
                 state.story = cause;
             }
             match &fault.effect {
-                Effect::Stop if self.kubelet_runs(node) => self.kubelet_dies(now, node),
-                Effect::Restart => self.instance_reboots(now, node, cause, calendar),
-                Effect::Terminate { .. } => self.instance_is_taken_away(now, node, cause, calendar),
-                Effect::Taint(taint) => self.kubectl_taints(now, node, taint, cause, calendar),
+                Effect::Stop if self.is_kubelet_running(node) => self.stop_kubelet(now, node),
+                Effect::Restart => self.reboot_instance(now, node, cause, calendar),
+                Effect::Terminate { .. } => self.terminate_faulted_instance(now, node, cause, calendar),
+                Effect::Taint(taint) => self.add_node_taint(now, node, taint, cause, calendar),
                 _ => {}
             }
         }
     }
 
     /// Reverts a fault on nodes. `cause` is the timeline event of its end.
-    pub(super) fn release_nodes(&mut self, now: SimTime, fault: &ActiveFault, cause: Cause, calendar: &mut Calendar) {
+    pub(super) fn revert_node_fault(
+        &mut self,
+        now: SimTime,
+        fault: &ActiveFault,
+        cause: Cause,
+        calendar: &mut Calendar,
+    ) {
         let nodes = fault.nodes.keys().copied();
         match (&fault.target, &fault.effect) {
-            (Target::Kubelets(_), _) => self.kubelets_resume(now, fault, cause, calendar),
-            (_, Effect::Stop) => self.instances_return(now, cause, nodes.collect(), calendar),
-            (_, Effect::Taint(taint)) => nodes.for_each(|node| self.taint_is_removed(now, node, taint, calendar)),
+            (Target::Kubelets(_), _) => self.resume_kubelets(now, fault, cause, calendar),
+            (_, Effect::Stop) => self.restart_instances(now, cause, nodes.collect(), calendar),
+            (_, Effect::Taint(taint)) => nodes.for_each(|node| self.remove_node_taint(now, node, taint, calendar)),
             _ => {}
         }
     }
 
-    fn instance_is_taken_away(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
+    fn terminate_faulted_instance(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         let state = &mut self.cluster.nodes[node.index()];
         state.is_taken_back = true;
         let (group, is_leaving) = (state.group, state.is_cordoned());
         if !is_leaving && !self.cluster_view().is_node_pool(group) {
             self.cluster.groups[group.index()].lost_one(cause);
         }
-        if !self.shutdown_waits_for_pods(now, node, calendar) {
-            self.terminate(now, node, calendar);
+        if !self.begin_graceful_shutdown(now, node, calendar) {
+            self.terminate_instance(now, node, calendar);
         }
     }
 
-    fn instance_reboots(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
-        self.instance_stops(now, node, cause, calendar);
-        self.instance(now, node, self.cluster.nodes[node.index()].life(), InstanceStep::PowerReturns, calendar);
+    fn reboot_instance(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
+        self.stop_instance(now, node, cause, calendar);
+        self.handle_instance_event(
+            now,
+            node,
+            self.cluster.nodes[node.index()].life(),
+            InstanceStep::PowerReturns,
+            calendar,
+        );
     }
 
     /// Restarts stopped kubelets, unless their instances have since stopped or another fault holds them down.
-    fn kubelets_resume(&mut self, now: SimTime, fault: &ActiveFault, cause: Cause, calendar: &mut Calendar) {
+    fn resume_kubelets(&mut self, now: SimTime, fault: &ActiveFault, cause: Cause, calendar: &mut Calendar) {
         for (&node, &life) in &fault.nodes {
             let state = &self.cluster.nodes[node.index()];
-            if state.lives() && state.life() == life && !self.faults.hold_kubelet(node, life) {
-                self.kubelet_starts(now, node, cause, calendar);
-                self.workloads_start_on(now, node, calendar);
+            if state.lives() && state.life() == life && !self.faults.is_kubelet_held_down(node, life) {
+                self.start_kubelet(now, node, cause, calendar);
+                self.start_workload_clients_on(now, node, calendar);
             }
         }
     }
 
     /// Applies bootstrap faults to a new node that is about to reach `stage`. Returns whether its bootstrap has failed.
-    pub(crate) fn bootstrap_fails(&mut self, now: SimTime, node: NodeId, stage: Arrival) -> bool {
+    pub(crate) fn apply_bootstrap_faults(&mut self, now: SimTime, node: NodeId, stage: Arrival) -> bool {
         let state = &self.cluster.nodes[node.index()];
         let failure_of = |fault: &ActiveFault| match (&fault.effect, &stage) {
             (Effect::NeverJoin, Arrival::Registered) if self.selector().is_drawn(node, fault) => {
@@ -97,20 +109,20 @@ impl World {
         {
             self.cluster.nodes[node.index()].story =
                 self.metrics.timeline.record(now, Weight::Step, cause, kind, (), || text.to_owned());
-            self.faults.unborn.insert(node);
+            self.faults.failed_bootstraps.insert(node);
         }
-        self.faults.unborn.contains(&node)
+        self.faults.failed_bootstraps.contains(&node)
     }
 
     /// Returns the cause if the API servers reject a caller's credentials.
-    pub(crate) fn credentials_are_refused(&self, now: SimTime, caller: Caller) -> Option<Cause> {
+    pub(crate) fn credentials_rejection(&self, now: SimTime, caller: Caller) -> Option<Cause> {
         let refuses = |fault: &&ActiveFault| match (&fault.target, &fault.effect, caller) {
             (_, Effect::RevokeCredentials { within }, Caller::Kubelet(node)) => {
                 let left = within.scaled(self.key.draw(EXPIRY, u64::from(node.0), u64::from(fault.step)).uniform());
                 self.selector().is_drawn(node, fault) && now >= fault.since + left
             }
             (&Target::Client(client), Effect::RevokeCredentials { .. }, Caller::External(_)) => {
-                !self.etcd.is_runaway(caller) && self.kind_of(caller) == Some(client)
+                !self.etcd.is_runaway(caller) && self.client_index_of(caller) == Some(client)
             }
             _ => false,
         };

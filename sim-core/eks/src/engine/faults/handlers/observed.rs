@@ -15,7 +15,7 @@ const NO_STEP: u32 = u32::MAX;
 
 impl World {
     /// Starts a permanent crash loop for each pod that was observed crashing. Replacement pods are healthy.
-    pub(crate) fn observed_crash_loops_begin(&mut self, calendar: &mut Calendar) {
+    pub(crate) fn start_observed_crash_loops(&mut self, calendar: &mut Calendar) {
         let model = self.model.clone();
         let mut crashing = model.objects.pods.iter().filter(|pod| pod.is_crash_looping).peekable();
         if crashing.peek().is_none() {
@@ -44,7 +44,7 @@ impl World {
             fault.pods.insert(state.entity(), state.life());
             self.faults.activate(fault);
             self.cluster.pods[pod.index()].story = cause;
-            self.container_restarts(now, pod, calendar);
+            self.restart_container(now, pod, calendar);
         }
     }
 }

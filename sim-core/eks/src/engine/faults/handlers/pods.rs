@@ -12,11 +12,11 @@ use sim_kernel::SimTime;
 
 impl World {
     /// Returns whether a pod is blocked on the I/O of its volume.
-    pub(crate) fn hangs(&self, pod: PodId) -> bool {
+    pub(crate) fn is_pod_hung(&self, pod: PodId) -> bool {
         self.faults_on(pod).any(|fault| fault.effect == Effect::StallDisk)
     }
 
-    pub(super) fn strike_pods(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
+    pub(super) fn apply_pod_fault(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
         for pod in fault.affected_pods(&self.cluster) {
             let state = &mut self.cluster.pods[pod.index()];
             if state.containers() != Containers::Running {
@@ -26,9 +26,9 @@ impl World {
             match fault.effect {
                 Effect::Terminate { grace } => {
                     state.deletion_grace = grace;
-                    self.pod_is_deleted(now, pod, fault.cause, calendar);
+                    self.mark_pod_deleted(now, pod, fault.cause, calendar);
                 }
-                Effect::Restart | Effect::CrashLoop => self.container_restarts(now, pod, calendar),
+                Effect::Restart | Effect::CrashLoop => self.restart_container(now, pod, calendar),
                 Effect::Stress(uses) if uses.milli_cpu > 0 => {
                     self.cluster.loads[state.deployment.index()].story = fault.cause;
                 }
@@ -39,14 +39,14 @@ impl World {
 
     /// Schedules another readiness probe for a starting container that is blocked on its volume or that the probe
     /// cannot reach. Returns whether it did.
-    pub(crate) fn start_is_held_up(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
+    pub(crate) fn postpone_blocked_start(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
         if self.faults_on(pod).next().is_none() {
             return false;
         }
         let state = &self.cluster.pods[pod.index()];
         let server = self.model.traffic.servers.iter().find(|server| server.deployment == state.deployment.index());
         let again = match server.and_then(|server| server.readiness_probe) {
-            _ if self.hangs(pod) => self.model.parameters.volumes.stuck_retry,
+            _ if self.is_pod_hung(pod) => self.model.parameters.volumes.stuck_retry,
             Some(probe) if self.probe_delay(now, pod).is_none_or(|delay| delay > probe.timeout) => probe.period,
             _ => return false,
         };
@@ -55,7 +55,7 @@ impl World {
     }
 
     /// Restarts a starting container that a crash loop fault affects. Returns whether it did.
-    pub(crate) fn crashes_again(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
+    pub(crate) fn restart_if_crash_looping(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
         let state = &self.cluster.pods[pod.index()];
         let crashes = |fault: &&ActiveFault| fault.effect == Effect::CrashLoop;
         let Some(cause) = self.faults_on(pod).find(crashes).map(|fault| fault.cause) else {
@@ -63,7 +63,7 @@ impl World {
         };
         let text = || format!("{} pod is in CrashLoopBackOff", self.model.workload_name(state.deployment.index()));
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodCrashLoop, state.deployment, text);
-        self.container_restarts(now, pod, calendar);
+        self.restart_container(now, pod, calendar);
         true
     }
 }

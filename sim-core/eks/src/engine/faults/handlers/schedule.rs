@@ -15,16 +15,16 @@ use sim_kernel::SimTime;
 use std::sync::Arc;
 
 impl World {
-    pub(crate) fn steps_begin(&mut self, calendar: &mut Calendar) {
-        self.cluster.probe.faults_change(&self.model, &self.model.objects);
+    pub(crate) fn start_steps(&mut self, calendar: &mut Calendar) {
+        self.cluster.metrics.reload_faults(&self.model, &self.model.objects);
         for index in (0..).map_while(|position| self.faults.due_at_position(position)).collect::<Vec<_>>() {
             self.expect_step(self.faults.step(index).start, index);
         }
-        self.await_step(0, calendar);
+        self.schedule_step(0, calendar);
     }
 
     /// Each step schedules the next, so that those of one instant keep their order.
-    fn await_step(&mut self, position: u32, calendar: &mut Calendar) {
+    fn schedule_step(&mut self, position: u32, calendar: &mut Calendar) {
         if let Some(index) = self.faults.due_at_position(position) {
             calendar.schedule(self.faults.step(index).start, Event::Step(position));
         }
@@ -32,18 +32,18 @@ impl World {
 
     /// Handles a due step. Faults that end at the same instant end first.
     #[cold]
-    pub(crate) fn step_is_due(&mut self, now: SimTime, position: u32, calendar: &mut Calendar) {
+    pub(crate) fn handle_step_event(&mut self, now: SimTime, position: u32, calendar: &mut Calendar) {
         let index = self.faults.due_at_position(position).expect("only steps that exist are scheduled");
-        self.await_step(position + 1, calendar);
+        self.schedule_step(position + 1, calendar);
         self.end_faults(now, calendar);
         self.try_step(now, index, calendar);
     }
 
     /// Applies a change that the model does not have, as if it were planned for now.
-    pub(crate) fn make_change_now(&mut self, now: SimTime, change: &Change, calendar: &mut Calendar) {
+    pub(crate) fn apply_change_now(&mut self, now: SimTime, change: &Change, calendar: &mut Calendar) {
         let index = self.faults.add_step(Step::of_change(&self.model, now, change));
         self.steady_state.note_change(now);
-        self.stop_skipping_tries(now, calendar);
+        self.stop_skipping_attempts(now, calendar);
         self.expect_step(now, index);
         self.try_step(now, index, calendar);
     }
@@ -56,44 +56,44 @@ impl World {
         if is_too_late || step.is_fault && self.faults.are_stopped {
             return;
         }
-        if step.is_a_write && !self.api_takes_writes() {
-            return self.write_is_rejected(now, index, &step, calendar);
+        if step.is_write && !self.is_api_writable() {
+            return self.retry_rejected_step(now, index, &step, calendar);
         }
-        self.bill_stands(now);
+        self.freeze_baseline_bill(now);
         self.faults.first = self.faults.first.or(step.is_fault.then_some(now));
-        let event_count = self.metrics.timeline.count_of_facts();
+        let event_count = self.metrics.timeline.event_count();
         match &step.action {
             Action::Fault(fault) => self.begin_fault(now, index, fault, calendar),
-            Action::Change(change) => self.make_change(now, index, change, calendar),
+            Action::Change(change) => self.apply_change(now, index, change, calendar),
         }
-        self.faults.latest = self.metrics.timeline.fact_at(event_count).or(self.faults.latest);
-        self.traffic_follows_surroundings(now);
+        self.faults.latest = self.metrics.timeline.event_at(event_count).or(self.faults.latest);
+        self.sync_traffic_environment(now);
     }
 
-    fn write_is_rejected(&mut self, now: SimTime, index: u32, step: &Step, calendar: &mut Calendar) {
+    fn retry_rejected_step(&mut self, now: SimTime, index: u32, step: &Step, calendar: &mut Calendar) {
         let text = || format!("{}: the API server rejects writes, and kubectl keeps retrying", step.description);
         let dead = self.api.servers.iter().find_map(ApiServer::down_since).and_then(|(_, cause)| cause);
         let cause = dead.or_else(|| self.etcd.failure_cause());
         self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::ChangeRefused, u64::from(index), text);
-        calendar.schedule(now + self.model.parameters.ci.retry_backoff, Event::StepAgain(index));
+        calendar.schedule(now + self.model.parameters.ci.retry_backoff, Event::RetryStep(index));
     }
 
-    fn make_change(&mut self, now: SimTime, index: u32, change: &Change, calendar: &mut Calendar) {
+    fn apply_change(&mut self, now: SimTime, index: u32, change: &Change, calendar: &mut Calendar) {
         let workload = |index: usize| WorkloadId(index as u32);
         let group = |index: usize| GroupId(index as u16);
         match *change {
-            Change::EndpointAccess { ref access } => self.access_changes(now, access, calendar),
+            Change::EndpointAccess { ref access } => self.update_endpoint_access(now, access, calendar),
             Change::SecurityRule { group, ref rule, allow } => {
-                self.rule_changes(now, index, (group, rule, allow), calendar)
+                self.change_security_group_rule(now, index, (group, rule, allow), calendar)
             }
-            Change::DeleteCluster { client } => self.deletes_cluster(now, client, calendar),
-            Change::UpgradeControlPlane => self.upgrade_begins(now, calendar),
-            Change::ChangeTier { tier } => self.tier_change_begins(now, tier, calendar),
-            Change::RestartApiServers => self.restarts_begin(now, calendar),
+            Change::DeleteCluster { client } => self.start_cluster_deletion(now, client, calendar),
+            Change::UpgradeControlPlane => self.start_upgrade(now, calendar),
+            Change::ChangeTier { tier } => self.start_tier_change(now, tier, calendar),
+            Change::RestartApiServers => self.start_rolling_restart(now, calendar),
             Change::EtcdStorage { what: StorageChange::SpaceRepair, .. } => {
                 self.etcd_database().start_repair(now, calendar)
             }
-            Change::SetParameter { ref path, ref value } => self.parameter_changes(now, index, change, (path, value)),
+            Change::SetParameter { ref path, ref value } => self.set_parameter(now, index, change, (path, value)),
 
             Change::ScaleDeployment { deployment, replicas } => {
                 self.scale_deployment(now, workload(deployment), replicas, calendar);
@@ -103,36 +103,38 @@ impl World {
             }
             Change::UpdateDaemonSet { daemon_set } => self.update_daemon_set(now, index, daemon_set, calendar),
             Change::ChangeLoad { deployment, milli_cpu } => {
-                self.load_changes(now, index, workload(deployment), milli_cpu)
+                self.set_cpu_load(now, index, workload(deployment), milli_cpu)
             }
             Change::SetPriority { deployment, priority } => {
-                self.note_change(now, index, change);
-                self.priority_changes(now, workload(deployment), priority);
+                self.record_change(now, index, change);
+                self.set_workload_priority(now, workload(deployment), priority);
             }
-            Change::ForceDeletePods { deployment } => self.force_delete(now, index, workload(deployment), calendar),
-            Change::StartWorkload { workload } => self.workload_is_deployed(now, index, workload as u32, calendar),
-            Change::RestartWorkload { workload } => self.workload_restarts(now, workload as u32, calendar),
+            Change::ForceDeletePods { deployment } => {
+                self.force_delete_terminating_pods(now, index, workload(deployment), calendar)
+            }
+            Change::StartWorkload { workload } => self.deploy_workload_client(now, index, workload as u32, calendar),
+            Change::RestartWorkload { workload } => self.restart_workload_client(now, workload as u32, calendar),
 
             Change::ScaleNodeGroup { node_group, desired, min, max } => {
                 self.resize_node_group(now, index, group(node_group), (desired, min, max), calendar);
             }
             Change::UpdateNodeGroup { node_group, max_unavailable, force } => {
-                self.update_node_group(now, index, group(node_group), (max_unavailable, force), calendar);
+                self.start_node_group_update(now, index, group(node_group), (max_unavailable, force), calendar);
             }
             Change::DrainNodes { node_group, nodes } => {
                 self.drain_nodes(now, index, group(node_group), nodes, calendar)
             }
-            Change::NewAmi { node_pool } => self.ami_is_found(now, node_pool.map(group), None),
-            Change::PatchFargate => self.patch_fargate(now, index, calendar),
+            Change::NewAmi { node_pool } => self.on_new_ami(now, node_pool.map(group), None),
+            Change::PatchFargate => self.start_fargate_patching(now, index, calendar),
             _ => unreachable!("every other change is compiled into a fault"),
         }
     }
 
     /// Sets a parameter in this run's private copy of the model.
-    fn parameter_changes(&mut self, now: SimTime, index: u32, change: &Change, (path, value): (&str, &str)) {
+    fn set_parameter(&mut self, now: SimTime, index: u32, change: &Change, (path, value): (&str, &str)) {
         match Change::PARAMETERS.contains(&path) && Arc::make_mut(&mut self.model).parameters.set(path, value).is_ok() {
-            true => self.note_change(now, index, change),
-            false => self.no_target(
+            true => self.record_change(now, index, change),
+            false => self.record_no_effect(
                 now,
                 index,
                 "change has no effect: the parameter cannot be set to this value during a run",
@@ -140,14 +142,14 @@ impl World {
         }
     }
 
-    fn note_change(&mut self, now: SimTime, index: u32, change: &Change) {
+    fn record_change(&mut self, now: SimTime, index: u32, change: &Change) {
         self.metrics
             .timeline
             .record(now, Weight::Turn, None, EventKind::ChangeMade, u64::from(index), || self.model.describe(change));
     }
 
     /// Returns whether the API accepts writes: an API server is up, and etcd has quorum.
-    fn api_takes_writes(&self) -> bool {
+    fn is_api_writable(&self) -> bool {
         let serves = |server: ApiServerId| {
             let process = &self.api.servers[server.index()];
             process.is_up() && !process.is_silent()

@@ -87,7 +87,7 @@ impl World {
     }
 
     /// Returns whether a fault affects only requests, and no traffic reaches its target.
-    pub(super) fn finds_no_requests(&self, fault: &ActiveFault) -> bool {
+    pub(super) fn lacks_traffic_for(&self, fault: &ActiveFault) -> bool {
         let (has_traffic, dns) = (self.model.has_traffic(), self.network.coredns.deployment().map(WorkloadId::index));
         let serves = |workload: usize| self.model.traffic.servers.iter().any(|server| server.deployment == workload);
         let is_webhook = |workload: usize| self.model.webhooks.iter().any(|hook| hook.deployment == Some(workload));

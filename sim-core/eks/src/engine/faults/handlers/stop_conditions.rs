@@ -18,7 +18,7 @@ use std::sync::Arc;
 const PHASE: Purpose = Purpose::new("stop-condition/phase");
 
 impl World {
-    pub(crate) fn stop_conditions_begin(&mut self, calendar: &mut Calendar) {
+    pub(crate) fn start_stop_conditions(&mut self, calendar: &mut Calendar) {
         for (index, condition) in (0..).zip(&self.model.stop_conditions) {
             let phase = self.key.draw(PHASE, u64::from(index), 0).part_of(condition.period);
             calendar.schedule(SimTime::ZERO + phase, Event::StopCondition(index));
@@ -30,30 +30,30 @@ impl World {
     pub(crate) fn check_stop_condition(&mut self, now: SimTime, index: u32, calendar: &mut Calendar) {
         let condition = self.model.stop_conditions[index as usize];
         let value = match condition.metric {
-            StopMetric::Requests => self.share_answered(now, index as usize),
-            StopMetric::Replicas => self.cluster.probe.share_serving(),
+            StopMetric::Requests => self.request_success_rate(now, index as usize),
+            StopMetric::Replicas => self.cluster.metrics.replica_availability(),
         };
         match self.faults.alarms[index as usize].fires(self.faults.first.and(value), condition) {
-            true => self.faults_are_stopped(now, condition, calendar),
+            true => self.cancel_faults(now, condition, calendar),
             false => calendar.schedule(now + condition.period, Event::StopCondition(index)),
         }
     }
 
-    fn share_answered(&mut self, now: SimTime, alarm: usize) -> Option<f64> {
-        let flows = &self.serving.as_mut()?.stream.at(now).flows()[..self.model.traffic.sources.len()];
+    fn request_success_rate(&mut self, now: SimTime, alarm: usize) -> Option<f64> {
+        let flows = &self.traffic.as_mut()?.stream.at(now).flows()[..self.model.traffic.sources.len()];
         let windows = || flows.iter().flat_map(|flow| &flow.windows);
         let [answered, failed] = [Counts::answered, Counts::failed].map(|count| windows().map(count).sum());
-        self.faults.alarms[alarm].share_answered(answered, failed)
+        self.faults.alarms[alarm].success_rate(answered, failed)
     }
 
-    fn faults_are_stopped(&mut self, now: SimTime, condition: StopCondition, calendar: &mut Calendar) {
-        self.faults.call_off(now);
+    fn cancel_faults(&mut self, now: SimTime, condition: StopCondition, calendar: &mut Calendar) {
+        self.faults.cancel(now);
         // Metrics read the fault times from the model, so the run continues with a copy in which all faults have ended.
-        let stopped = Arc::make_mut(&mut self.model).call_off_faults(now);
+        let stopped = Arc::make_mut(&mut self.model).abort_faults(now);
         if stopped > 0 {
             let text = || format!("a stop condition ends {}: {}", counted(stopped, "fault"), condition.describe());
             self.metrics.timeline.record(now, Weight::Turn, self.faults.latest, EventKind::FaultStopped, (), text);
-            self.cluster.probe.faults_change(&self.model, &self.model.objects);
+            self.cluster.metrics.reload_faults(&self.model, &self.model.objects);
         }
         self.end_faults(now, calendar);
     }

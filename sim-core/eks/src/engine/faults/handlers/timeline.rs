@@ -16,17 +16,17 @@ impl World {
     }
 
     /// Records that a fault begins.
-    pub(super) fn record_beginning(&mut self, now: SimTime, fault: &ActiveFault) -> Cause {
+    pub(super) fn record_fault_start(&mut self, now: SimTime, fault: &ActiveFault) -> Cause {
         let message = self.fault_messages().start_message(fault)?;
         self.record_fault_event(now, fault, None, message)
     }
 
     /// Records that a fault ends. It is no longer among the active ones.
-    pub(super) fn record_end(&mut self, now: SimTime, fault: &ActiveFault) -> Cause {
+    pub(super) fn record_fault_end(&mut self, now: SimTime, fault: &ActiveFault) -> Cause {
         let message = self.fault_messages().end_message(fault)?;
         let cause = match (&fault.target, &fault.effect) {
             (&Target::Zone(zone), Partition | PartitionFromZones | ImpairBorder { .. }) => {
-                self.faults.stories[zone.index()]
+                self.faults.zone_causes[zone.index()]
             }
             _ => fault.cause,
         };
@@ -34,7 +34,7 @@ impl World {
     }
 
     /// Records that a step has no effect, with the reason.
-    pub(crate) fn no_target(&mut self, now: SimTime, step: u32, text: &str) {
+    pub(crate) fn record_no_effect(&mut self, now: SimTime, step: u32, text: &str) {
         let text = || text.to_owned();
         self.metrics.timeline.record(now, Weight::Turn, None, EventKind::FaultNoTarget, u64::from(step), text);
     }
@@ -43,13 +43,13 @@ impl World {
     fn record_fault_event(&mut self, now: SimTime, fault: &ActiveFault, cause: Cause, (kind, text): Message) -> Cause {
         match (&fault.target, &fault.effect, &fault.parts[..]) {
             (&Target::Zone(zone), Stop | Partition | PartitionFromZones | ImpairBorder { .. }, _) => {
-                self.turn(now, cause, kind, fault.step, zone, || text)
+                self.record_zone_event(now, cause, kind, fault.step, zone, || text)
             }
             (_, _, &[Part::ApiServer(server)]) => {
-                self.turn(now, cause, kind, fault.step, self.api.servers[server.index()].zone, || text)
+                self.record_zone_event(now, cause, kind, fault.step, self.api.servers[server.index()].zone, || text)
             }
             (Target::NatGateways(_) | Target::Interfaces(_) | Target::VpcEndpoint(_), ..) => {
-                self.vpc_turns(now, cause, kind, u64::from(fault.step), text)
+                self.record_vpc_change(now, cause, kind, u64::from(fault.step), text)
             }
             _ => self.metrics.timeline.record(now, Weight::Turn, cause, kind, u64::from(fault.step), || text),
         }

@@ -12,7 +12,12 @@ use sim_traffic::Traffic;
 
 impl Cpu {
     /// Divides each workload's `load` among its ready pods, and reallocates the CPU of outdated nodes.
-    pub fn spread_loads(&mut self, now: SimTime, loads: &[Load], serving: Option<&mut Serving>) {
+    pub(in crate::engine::kubelet) fn spread_loads(
+        &mut self,
+        now: SimTime,
+        loads: &[Load],
+        serving: Option<&mut Serving>,
+    ) {
         if !std::mem::replace(&mut self.are_loads_spread, true) {
             divide_loads(self, loads);
         }
@@ -24,7 +29,7 @@ impl Cpu {
     }
 
     /// Takes metrics-server's samples. Unless `is_exact`, the previous ones are reused if nothing has changed.
-    pub fn scrape(&mut self, now: SimTime, is_exact: bool) {
+    pub(in crate::engine::kubelet) fn scrape(&mut self, now: SimTime, is_exact: bool) {
         if std::mem::replace(&mut self.are_samples_current, true) && !is_exact {
             return self.samples.repeat(now);
         }
@@ -34,7 +39,7 @@ impl Cpu {
     }
 
     /// Adds the container runtime's `work` for a pod start. Returns the most millicores that the runtime can use.
-    pub(crate) fn add_runtime_work(&mut self, node: NodeId, work: SimDuration) -> f64 {
+    pub(in crate::engine::kubelet) fn add_runtime_work(&mut self, node: NodeId, work: SimDuration) -> f64 {
         let Some(state) = self.nodes.get_mut(&node) else { return f64::INFINITY };
         state.wake(self.syncs, &self.profiles);
         state.runtime_work += 1000.0 * work.as_secs_f64();
@@ -75,15 +80,15 @@ pub(super) fn plan_node(
     }
     node.plan(now, profiles);
     let Some(stream) = stream else { return };
-    if let Some(pool) = node.pool.filter(|pool| node.told_pool.replace(*pool) != Some(*pool)) {
+    if let Some(pool) = node.pool.filter(|pool| node.applied_pool.replace(*pool) != Some(*pool)) {
         stream.set_node_cpu(now, sim_traffic::NodeId(id.0), pool);
     }
     for tenant in &mut node.tenants {
         let Some(requests) = &mut tenant.requests else { continue };
-        let Some(grant) = requests.grant.filter(|grant| requests.told != Some(*grant)) else { continue };
+        let Some(grant) = requests.grant.filter(|grant| requests.applied != Some(*grant)) else { continue };
         let pod = sim_traffic::PodId(tenant.pod.0);
         let limit = |grant: Grant| (grant.quota, grant.running_percent);
-        if requests.told.replace(grant).map(limit) != Some(limit(grant)) {
+        if requests.applied.replace(grant).map(limit) != Some(limit(grant)) {
             stream.set_cpu_window(now, pod, f64::from(grant.running_percent) / 100.0);
             stream.change(now, sim_traffic::Change::PodCpu(pod, grant.quota));
         }

@@ -30,7 +30,7 @@ fn burstable(instance_type: &str) -> Option<(&str, Size)> {
 
 /// The baseline bandwidth in Mbit/s. Except for T instances this is an estimate, from the slower general-purpose
 /// families.
-pub fn baseline_mbps(instance_type: &str, vcpu: u64) -> u64 {
+pub(super) fn baseline_mbps(instance_type: &str, vcpu: u64) -> u64 {
     match (burstable(instance_type), vcpu) {
         (Some((_, (.., mbps))), _) => mbps,
         _ if instance_type.contains("-flex.") => 195 * vcpu,
@@ -58,7 +58,7 @@ pub struct Credits {
 impl Credits {
     /// Returns `None` for a type that is not burstable. `age` is in seconds, or `None` if the instance predates the
     /// run.
-    pub fn of(instance_type: &str, vcpu: u64, is_unlimited: Option<bool>, age: Option<f64>) -> Option<Credits> {
+    pub(super) fn of(instance_type: &str, vcpu: u64, is_unlimited: Option<bool>, age: Option<f64>) -> Option<Credits> {
         let (family, (_, t2_credits, t3_credits, _)) = burstable(instance_type)?;
         let baseline = if family == "t2" { t2_credits } else { t3_credits } * CREDIT / 3600.0;
         let is_unlimited = is_unlimited.unwrap_or(family != "t2");
@@ -74,12 +74,12 @@ impl Credits {
     }
 
     /// Returns the millicores available for the next `seconds`.
-    pub fn ceiling(&self, seconds: f64) -> f64 {
+    pub(super) fn ceiling(&self, seconds: f64) -> f64 {
         if self.is_unlimited { f64::INFINITY } else { self.baseline + self.balance / seconds }
     }
 
     /// Records a use of `used` millicores for `seconds`.
-    pub fn spend(&mut self, used: f64, seconds: f64) {
+    pub(super) fn spend(&mut self, used: f64, seconds: f64) {
         let limit = max_balance(self.baseline).max(self.balance);
         self.balance = (self.balance + (self.baseline - used) * seconds).clamp(0.0, limit);
         let Some((elapsed, work)) = self.initial_use.take() else { return };

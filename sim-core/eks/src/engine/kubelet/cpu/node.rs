@@ -28,7 +28,7 @@ const QUIET: f64 = 0.3;
 pub struct Machine {
     /// All vCPUs, in millicores. Kubelet and system reservations limit resource requests, not usage.
     pub cores: f64,
-    pub allocatable: f64,
+    pub(super) allocatable: f64,
     /// Whether it is a Fargate pod, whose size acts as a limit.
     pub is_fargate: bool,
     pub credits: Option<Credits>,
@@ -39,38 +39,38 @@ pub struct Machine {
 pub struct NodeCpu {
     pub machine: Machine,
     /// The usable millicores, which are fewer than `machine.cores` when the credits are exhausted.
-    pub capacity: f64,
-    pub tenants: Vec<Tenant>,
+    pub(in crate::engine::kubelet) capacity: f64,
+    pub(in crate::engine::kubelet) tenants: Vec<Tenant>,
     /// The sum of the CPU requests of all Burstable pods, including idle ones.
-    pub burstable_requests: u64,
+    pub(super) burstable_requests: u64,
     /// The demand of stress processes outside the pods.
-    pub stress: f64,
+    pub(super) stress: f64,
     /// The container runtime's outstanding work for pod starts.
-    pub runtime_work: f64,
+    pub(super) runtime_work: f64,
     /// The current allocations of node stress and the container runtime.
-    outside: [f64; 2],
+    outside_pods: [f64; 2],
     /// The work that requests did beyond the capacity. The next allocation deducts it.
     overdraft: f64,
-    pub accounted: SimTime,
+    pub(in crate::engine::kubelet) accounted: SimTime,
     /// Whether the allocation must be recomputed.
-    pub is_outdated: bool,
+    pub(in crate::engine::kubelet) is_outdated: bool,
     /// Whether usage is constant, so that syncs skip the node and [`NodeCpu::wake`] accounts for them in bulk.
-    pub is_resting: bool,
+    pub(in crate::engine::kubelet) is_dormant: bool,
     is_contended: bool,
     is_quiet: bool,
     /// The millicores that all requests share: the value last sent to the stream, and the allocated value.
-    pub told_pool: Option<u64>,
-    pub pool: Option<u64>,
+    pub(super) applied_pool: Option<u64>,
+    pub(super) pool: Option<u64>,
     pub usage: NodeUsage,
 }
 
 /// The times at which nodes are accounted.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Syncs {
-    pub latest: SimTime,
-    pub period: SimDuration,
+    pub(in crate::engine::kubelet) latest: SimTime,
+    pub(in crate::engine::kubelet) period: SimDuration,
     /// The end of the warm-up.
-    pub counted_from: SimTime,
+    pub(in crate::engine::kubelet) counted_from: SimTime,
 }
 
 impl Syncs {
@@ -97,7 +97,7 @@ impl Cgroups {
 }
 
 impl NodeCpu {
-    pub fn new(now: SimTime, machine: Machine) -> NodeCpu {
+    pub(super) fn new(now: SimTime, machine: Machine) -> NodeCpu {
         NodeCpu {
             capacity: machine.cores.min(machine.credits.as_ref().map_or(f64::INFINITY, |credits| credits.ceiling(1.0))),
             machine,
@@ -105,14 +105,14 @@ impl NodeCpu {
             burstable_requests: 0,
             stress: 0.0,
             runtime_work: 0.0,
-            outside: [0.0; 2],
+            outside_pods: [0.0; 2],
             overdraft: 0.0,
             accounted: now,
             is_outdated: true,
-            is_resting: false,
+            is_dormant: false,
             is_contended: false,
             is_quiet: true,
-            told_pool: None,
+            applied_pool: None,
             pool: None,
             usage: NodeUsage::default(),
         }
@@ -153,14 +153,14 @@ impl NodeCpu {
     }
 
     /// Returns the most millicores that the container runtime could get now.
-    pub fn runtime_share(&self, profiles: &[Profile]) -> f64 {
+    pub(super) fn runtime_share(&self, profiles: &[Profile]) -> f64 {
         let mut cgroups = self.cgroups(profiles, expected_requests);
         cgroups.tree.set_demand(cgroups.outside[1], f64::INFINITY);
         cgroups.tree.shares(self.capacity)[cgroups.outside[1]]
     }
 
     /// Recomputes the CPU allocation from `now` on, if it is outdated.
-    pub fn plan(&mut self, now: SimTime, profiles: &[Profile]) {
+    pub(super) fn plan(&mut self, now: SimTime, profiles: &[Profile]) {
         if !std::mem::take(&mut self.is_outdated) {
             return;
         }
@@ -169,12 +169,12 @@ impl NodeCpu {
         let shares = cgroups.tree.shares(capacity);
         self.is_contended = shares[Hierarchy::ROOT] >= SATURATED * capacity;
         self.is_quiet = shares[Hierarchy::ROOT] <= QUIET * capacity;
-        self.outside = cgroups.outside.map(|leaf| shares[leaf]);
+        self.outside_pods = cgroups.outside.map(|leaf| shares[leaf]);
         for (index, tenant) in self.tenants.iter_mut().enumerate() {
-            tenant.gets = cgroups.parts(&shares, index);
+            tenant.allocated = cgroups.parts(&shares, index);
             let demand = tenant.program_rate(&profiles[tenant.workload.index()]);
             if let Some(startup) = &mut tenant.startup {
-                startup.set_speed(now, if demand > 0.0 { tenant.gets.program / demand } else { 1.0 });
+                startup.set_speed(now, if demand > 0.0 { tenant.allocated.program / demand } else { 1.0 });
             }
         }
         self.plan_requests(profiles, &mut cgroups, capacity);
@@ -187,7 +187,8 @@ impl NodeCpu {
             return;
         }
         let leaves: Vec<usize> = servers.iter().map(|server| cgroups.leaves[*server][0]).collect();
-        let has_background = self.outside != [0.0; 2] || self.tenants.iter().any(|each| each.gets.background() > 0.0);
+        let has_background =
+            self.outside_pods != [0.0; 2] || self.tenants.iter().any(|each| each.allocated.background() > 0.0);
         // `alone` is what a server would get if only it had a backlog. The pool is what the weakest server could win
         // from background work, so that borrowing never gives a server more than its weight allows.
         let (mut alone, mut pool) = (vec![capacity; servers.len()], capacity);
@@ -227,7 +228,7 @@ impl NodeCpu {
 
     /// Accounts for the time since the last call. The usage of each server's requests must have been read first.
     /// `counts` is false during the warm-up.
-    pub fn account(&mut self, now: SimTime, profiles: &[Profile], counts: bool) {
+    pub(in crate::engine::kubelet) fn account(&mut self, now: SimTime, profiles: &[Profile], counts: bool) {
         let seconds = now.saturating_since(std::mem::replace(&mut self.accounted, now)).as_secs_f64();
         if seconds == 0.0 {
             return;
@@ -236,7 +237,7 @@ impl NodeCpu {
         let owed = by_requests + self.overdraft / seconds;
         let left = (self.capacity - owed).max(0.0);
         let had_overdraft = std::mem::replace(&mut self.overdraft, (owed - self.capacity).max(0.0) * seconds) > 0.0;
-        let (mut got, mut outside) = self.background_beside_requests(profiles, by_requests);
+        let (mut got, mut outside) = self.background_allocations(profiles, by_requests);
         let background = got.iter().map(Parts::background).sum::<f64>() + outside[0] + outside[1];
         if background > left * (1.0 + 1e-9) {
             let scale = |milli: &mut f64| *milli *= left / background;
@@ -257,10 +258,10 @@ impl NodeCpu {
                 startup.advance(now);
             }
             if let Some(requests) = &mut tenant.requests {
-                requests.judge_backlog(interval.is_saturated() || self.is_contended);
+                requests.detect_backlog(interval.is_saturated() || self.is_contended);
                 self.is_outdated |= self.is_contended || interval.is_saturated() || requests.has_backlog;
                 // The part of the limit left for background work depends on the requests.
-                self.is_outdated |= profile.limit.is_some() && tenant.gets.background() > 0.0;
+                self.is_outdated |= profile.limit.is_some() && tenant.allocated.background() > 0.0;
             }
         }
         self.usage.add(&interval, self.machine.cores, counts);
@@ -275,13 +276,13 @@ impl NodeCpu {
     }
 
     /// Returns whether the allocation is current and independent of the cgroup weights.
-    pub fn keeps_its_plan(&self) -> bool {
+    pub(super) fn has_stable_allocation(&self) -> bool {
         let is_constant = |tenant: &Tenant| tenant.requests.is_none() && tenant.startup.is_none();
         !self.is_outdated && !self.is_contended && self.tenants.iter().all(is_constant)
     }
 
     /// Returns whether the next sync would record the same usage as the last, unless the node changes.
-    pub fn is_steady(&self) -> bool {
+    pub(in crate::engine::kubelet) fn is_steady(&self) -> bool {
         !self.is_outdated
             && self.usage.saturated_for == 0.0
             && self.overdraft == 0.0
@@ -290,8 +291,8 @@ impl NodeCpu {
     }
 
     /// Accounts for the syncs that a dormant node has skipped. Must be called before any change to the node.
-    pub fn wake(&mut self, syncs: Syncs, profiles: &[Profile]) {
-        if !std::mem::take(&mut self.is_resting) {
+    pub(in crate::engine::kubelet) fn wake(&mut self, syncs: Syncs, profiles: &[Profile]) {
+        if !std::mem::take(&mut self.is_dormant) {
             return;
         }
         let catch_up = |node: &mut NodeCpu, time: SimDuration| {
@@ -317,11 +318,12 @@ impl NodeCpu {
     }
 
     /// Returns the allocations of background work, node stress and the runtime, given the actual usage of requests.
-    fn background_beside_requests(&self, profiles: &[Profile], by_requests: f64) -> (Vec<Parts>, [f64; 2]) {
-        let planned = self.tenants.iter().map(|tenant| tenant.gets);
-        let background = planned.clone().map(|gets| gets.background()).sum::<f64>() + self.outside[0] + self.outside[1];
+    fn background_allocations(&self, profiles: &[Profile], by_requests: f64) -> (Vec<Parts>, [f64; 2]) {
+        let planned = self.tenants.iter().map(|tenant| tenant.allocated);
+        let background =
+            planned.clone().map(|gets| gets.background()).sum::<f64>() + self.outside_pods[0] + self.outside_pods[1];
         if background == 0.0 || by_requests == 0.0 && self.tenants.iter().all(|tenant| tenant.requests.is_none()) {
-            return (planned.collect(), self.outside);
+            return (planned.collect(), self.outside_pods);
         }
         let cgroups = self.cgroups(profiles, |tenant, _| used_by_requests(tenant));
         let shares = cgroups.tree.shares(self.capacity);
@@ -337,7 +339,7 @@ fn used_by_requests(tenant: &Tenant) -> f64 {
 /// Predicts the usage of requests: unchanged, or one core per worker if there is a backlog.
 fn expected_requests(tenant: &Tenant, profile: &Profile) -> f64 {
     match (&tenant.requests, profile.server) {
-        (Some(requests), Some(server)) if requests.has_backlog => server.most,
+        (Some(requests), Some(server)) if requests.has_backlog => server.max_demand,
         _ => used_by_requests(tenant),
     }
 }

@@ -17,39 +17,39 @@ pub enum Qos {
 
 #[derive(Clone, Debug)]
 pub struct Profile {
-    pub qos: Qos,
+    pub(super) qos: Qos,
     /// The CPU request of the whole pod, and of its main container.
     pub request: u64,
-    pub main_request: u64,
+    pub(super) main_request: u64,
     /// The CPU limit of the main container.
     pub limit: Option<u64>,
     /// The constant usage of the main container.
-    pub steady: f64,
+    pub(super) steady: f64,
     /// The total usage of the other containers, each capped by its limit, and the CPU requests of the active ones.
-    pub sidecars: f64,
-    pub sidecar_requests: u64,
-    pub server: Option<ServerProfile>,
-    pub has_load: bool,
+    pub(super) sidecars: f64,
+    pub(super) sidecar_requests: u64,
+    pub(super) server: Option<ServerProfile>,
+    pub(super) has_load: bool,
     /// The application's startup time and the millicores that it needs to achieve it.
-    pub startup: Option<(SimDuration, f64)>,
+    pub(super) startup: Option<(SimDuration, f64)>,
     /// Set only for a workload without traffic.
-    pub readiness_probe: Option<Probe>,
-    pub liveness_probe: Option<Probe>,
+    pub(in crate::engine::kubelet) readiness_probe: Option<Probe>,
+    pub(in crate::engine::kubelet) liveness_probe: Option<Probe>,
 }
 
 /// The CPU settings of a workload that serves requests.
 #[derive(Clone, Copy, Debug)]
 pub struct ServerProfile {
     /// One core for each worker.
-    pub most: f64,
+    pub(super) max_demand: f64,
     /// The size of a request plus its response.
-    pub bytes: f64,
+    pub(super) bytes: f64,
     /// The part of the workload's `load` that its requests already cause.
-    pub load_of_requests: u64,
+    pub(super) load_of_requests: u64,
 }
 
 impl Profile {
-    pub fn of(model: &Model, workload: usize, has_load: bool) -> Profile {
+    pub(in crate::engine::kubelet) fn of(model: &Model, workload: usize, has_load: bool) -> Profile {
         let requests = match model.deployments.get(workload) {
             Some(planned) => planned.requests,
             None => model.cluster.daemon_sets[workload - model.deployments.len()].requests,
@@ -83,7 +83,7 @@ impl Profile {
             sidecars,
             sidecar_requests,
             server: server.map(|server| ServerProfile {
-                most: 1000.0 * server.workers.map_or(defaults.workers as f64, f64::from),
+                max_demand: 1000.0 * server.workers.map_or(defaults.workers as f64, f64::from),
                 bytes: server.bytes.map_or(defaults.request_bytes as f64, f64::from),
                 load_of_requests: server.replaces_load_milli,
             }),
@@ -99,7 +99,7 @@ impl Profile {
         self.server.is_some() || self.has_load || self.steady > 0.0 || self.sidecars > 0.0
     }
 
-    pub fn limit_or_infinity(&self) -> f64 {
+    pub(super) fn limit_or_infinity(&self) -> f64 {
         self.limit.map_or(f64::INFINITY, |limit| limit as f64)
     }
 }

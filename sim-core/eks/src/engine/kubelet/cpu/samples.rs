@@ -16,7 +16,7 @@ pub(crate) struct Samples {
 
 impl Samples {
     /// Replaces all samples with those of a new scrape.
-    pub fn replace(&mut self, now: SimTime, samples: impl Iterator<Item = (PodId, Sample)>) {
+    pub(super) fn replace(&mut self, now: SimTime, samples: impl Iterator<Item = (PodId, Sample)>) {
         (self.at, self.number) = (now, self.number + 1);
         for (pod, sample) in samples {
             if self.latest.len() <= pod.index() {
@@ -27,7 +27,7 @@ impl Samples {
     }
 
     /// Records a scrape whose samples equal the previous ones.
-    pub fn repeat(&mut self, now: SimTime) {
+    pub(super) fn repeat(&mut self, now: SimTime) {
         self.at = now;
     }
 

@@ -4,7 +4,7 @@
 
 /// Divides `capacity` among siblings, given as `(weight, demand)`. Each gets the lesser of its demand and its weighted
 /// share, and unused shares go to the others. Weights must be positive. A demand may be infinite.
-pub fn fair_shares(capacity: f64, claims: &[(f64, f64)]) -> Vec<f64> {
+pub(super) fn fair_shares(capacity: f64, claims: &[(f64, f64)]) -> Vec<f64> {
     let mut shares: Vec<f64> = claims.iter().map(|(_, demand)| *demand).collect();
     if shares.iter().sum::<f64>() <= capacity {
         return shares;
@@ -25,7 +25,7 @@ pub fn fair_shares(capacity: f64, claims: &[(f64, f64)]) -> Vec<f64> {
 
 /// The `cpu.weight` that the kubelet gives a pod or a QoS class with these CPU requests, on cgroup v2. Follows
 /// `MilliCPUToShares` and `getCPUWeight` in upstream's pkg/kubelet/cm.
-pub fn cgroup_weight(milli_cpu: u64) -> f64 {
+pub(super) fn cgroup_weight(milli_cpu: u64) -> f64 {
     let shares = (milli_cpu.saturating_mul(1024) / 1000).clamp(2, 262_144);
     (1 + (shares - 2) * 9999 / 262_142) as f64
 }
@@ -47,11 +47,11 @@ struct Group {
 }
 
 impl Hierarchy {
-    pub const ROOT: usize = 0;
+    pub(super) const ROOT: usize = 0;
     /// The number of cgroups on a node with seven active pods.
     const USUAL_GROUPS: usize = 48;
 
-    pub fn new() -> Self {
+    pub(super) fn new() -> Self {
         let mut groups = Vec::with_capacity(Self::USUAL_GROUPS);
         groups.push(Group::default());
         Hierarchy { groups }
@@ -62,7 +62,7 @@ impl Hierarchy {
     }
 
     /// Adds a cgroup and returns its index. The demand of a cgroup with children is the sum of theirs.
-    pub fn add(&mut self, parent: usize, weight: f64, demand: f64) -> usize {
+    pub(super) fn add(&mut self, parent: usize, weight: f64, demand: f64) -> usize {
         let index = self.groups.len();
         let before = self.groups[parent].children;
         self.groups[parent].children = Some((before.map_or(index, |(first, _)| first), index));
@@ -74,12 +74,12 @@ impl Hierarchy {
     }
 
     /// Sets the demand of a leaf and returns the previous value.
-    pub fn set_demand(&mut self, leaf: usize, demand: f64) -> f64 {
+    pub(super) fn set_demand(&mut self, leaf: usize, demand: f64) -> f64 {
         std::mem::replace(&mut self.groups[leaf].demand, demand)
     }
 
     /// Returns the allocation of each cgroup, by index.
-    pub fn shares(&self, capacity: f64) -> Vec<f64> {
+    pub(super) fn shares(&self, capacity: f64) -> Vec<f64> {
         let mut amounts: Vec<f64> = self.groups.iter().map(|group| group.demand).collect();
         for (index, group) in self.groups.iter().enumerate().rev().filter(|(_, group)| group.children.is_some()) {
             amounts[index] = self.children(group).map(|child| amounts[child]).sum();

@@ -17,12 +17,17 @@ use sim_kernel::SimTime;
 impl Cpu {
     /// Fast path for a pod that uses no CPU: it changes only a cgroup weight, which has no effect while every demand is
     /// met. Returns whether the fast path applied, so that the node needs no new allocation.
-    pub fn try_sync_idle_pod(&mut self, view: KubeletView<'_>, pod: PodId, id: NodeId) -> bool {
+    pub(in crate::engine::kubelet) fn try_sync_idle_pod(
+        &mut self,
+        view: KubeletView<'_>,
+        pod: PodId,
+        id: NodeId,
+    ) -> bool {
         if view.model.objects.exact || view.uses_cpu(self, pod) || view.faults.cpu_stress_on(id) > 0.0 {
             return false;
         }
         let Some(node) = self.nodes.get(&id) else { return true };
-        if node.stress > 0.0 || !node.keeps_its_plan() || node.tenants.iter().any(|tenant| tenant.pod == pod) {
+        if node.stress > 0.0 || !node.has_stable_allocation() || node.tenants.iter().any(|tenant| tenant.pod == pod) {
             return false;
         }
         let requests = view.burstable_requests(self, id);
@@ -33,7 +38,7 @@ impl Cpu {
     }
 
     /// Rebuilds a node's tenants from its pods and faults, and reallocates its CPU.
-    pub fn update_tenants(
+    pub(in crate::engine::kubelet) fn update_tenants(
         &mut self,
         view: KubeletView<'_>,
         mut serving: Option<&mut Serving>,

@@ -17,16 +17,16 @@ const SHARE_USED_UP: f64 = 0.9;
 /// A breakdown of a pod's CPU by kind of work, in millicores.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Parts {
-    pub requests: f64,
+    pub(super) requests: f64,
     /// The application's other work: `load`, constant usage and startup.
-    pub program: f64,
-    pub stress: f64,
-    pub sidecars: f64,
+    pub(super) program: f64,
+    pub(super) stress: f64,
+    pub(super) sidecars: f64,
 }
 
 impl Parts {
     /// Returns the sum of all parts except requests.
-    pub fn background(&self) -> f64 {
+    pub(super) fn background(&self) -> f64 {
         self.program + self.stress + self.sidecars
     }
 }
@@ -42,24 +42,24 @@ pub struct Sample {
 pub struct Tenant {
     pub pod: PodId,
     pub entity: u64,
-    pub workload: WorkloadId,
+    pub(in crate::engine::kubelet) workload: WorkloadId,
     /// Whether the pod is ready and so takes a part of the workload's `load`.
-    pub takes_load: bool,
-    pub load: f64,
-    pub stress: f64,
+    pub(super) takes_load: bool,
+    pub(super) load: f64,
+    pub(super) stress: f64,
     /// The unserved `load`, in millicore-seconds.
     load_backlog: f64,
-    pub startup: Option<Startup>,
+    pub(super) startup: Option<Startup>,
     pub requests: Option<Requests>,
     /// The current allocation of the pod's background work.
-    pub gets: Parts,
+    pub(super) allocated: Parts,
     /// The readiness and liveness probe of a running pod without traffic.
-    pub probers: Option<[Prober; 2]>,
+    pub(in crate::engine::kubelet) probers: Option<[Prober; 2]>,
     pub usage: PodUsage,
 }
 
 impl Tenant {
-    pub fn new(pod: PodId, entity: u64, usage: PodUsage) -> Tenant {
+    pub(super) fn new(pod: PodId, entity: u64, usage: PodUsage) -> Tenant {
         Tenant {
             pod,
             entity,
@@ -70,19 +70,19 @@ impl Tenant {
             load_backlog: 0.0,
             startup: None,
             requests: None,
-            gets: Parts::default(),
+            allocated: Parts::default(),
             probers: None,
             usage,
         }
     }
 
     /// Returns the application's demand, excluding requests and backlog.
-    pub fn program_rate(&self, profile: &Profile) -> f64 {
+    pub(super) fn program_rate(&self, profile: &Profile) -> f64 {
         self.load + profile.steady + self.startup.map_or(0.0, |startup| startup.demand())
     }
 
     /// Returns the pod's demand within its container limits, given the demand of its requests.
-    pub fn demand(&self, profile: &Profile, requests: f64) -> Parts {
+    pub(super) fn demand(&self, profile: &Profile, requests: f64) -> Parts {
         // The backlog is demanded within one second.
         let program = self.program_rate(profile) + self.load_backlog;
         let uncapped = Parts { requests, program, stress: self.stress, sidecars: profile.sidecars };
@@ -100,19 +100,19 @@ impl Tenant {
     /// Returns the percentage of each CFS period for which the main container's quota lasts, given `available`
     /// millicores. Threads that demand more than the limit exhaust it early, and Linux throttles the cgroup until the
     /// next period.
-    pub fn running_percent(&self, profile: &Profile, available: f64) -> u8 {
+    pub(super) fn running_percent(&self, profile: &Profile, available: f64) -> u8 {
         let others = (self.program_rate(profile) + self.stress).min(available);
         profile.limit.map_or(100.0, |limit| (100.0 * limit as f64 / others).clamp(1.0, 100.0)).round() as u8
     }
 
     /// The weights of requests, program and stress in the main container. Requests count as one thread, as in an event
     /// loop.
-    pub fn threads(&self, profile: &Profile) -> [f64; 3] {
+    pub(super) fn threads(&self, profile: &Profile) -> [f64; 3] {
         [0.0, self.program_rate(profile), self.stress].map(|milli| (milli / 1000.0).ceil().max(1.0))
     }
 
     /// Updates the backlog after the application received `got` millicores for `seconds`. Returns whether it changed.
-    pub fn work_off_load(&mut self, profile: &Profile, got: f64, seconds: f64) -> bool {
+    pub(super) fn work_off_load(&mut self, profile: &Profile, got: f64, seconds: f64) -> bool {
         let before = self.load_backlog;
         let max_backlog = before.max(self.load * LOAD_BACKLOG_MAX);
         self.load_backlog = (before + (self.program_rate(profile) - got) * seconds).clamp(0.0, max_backlog);
@@ -123,7 +123,7 @@ impl Tenant {
     }
 
     /// Returns whether the demand is constant and the probes pass.
-    pub fn is_steady(&self) -> bool {
+    pub(super) fn is_steady(&self) -> bool {
         self.requests.is_none()
             && self.startup.is_none()
             && self.load_backlog == 0.0
@@ -131,27 +131,27 @@ impl Tenant {
     }
 
     /// Returns the time that a probe waits behind the `load` backlog.
-    pub fn probe_wait(&self) -> SimDuration {
-        SimDuration::from_secs_f64(self.load_backlog / self.gets.program.max(1.0))
+    pub(in crate::engine::kubelet) fn probe_wait(&self) -> SimDuration {
+        SimDuration::from_secs_f64(self.load_backlog / self.allocated.program.max(1.0))
     }
 
     /// Samples the mean usage of requests since the last sample, plus the current usage of other work. Returns `None`
     /// until one second of requests has been measured.
-    pub fn sample(&mut self, profile: &Profile) -> Option<Sample> {
+    pub(super) fn sample(&mut self, profile: &Profile) -> Option<Sample> {
         let requests = match &mut self.requests {
             Some(requests) => requests.sample()?,
             None => 0.0,
         };
-        let program = self.gets.program.min(self.program_rate(profile));
-        let main = (requests + program + self.gets.stress).min(profile.limit_or_infinity());
-        Some(Sample { main, sidecars: self.gets.sidecars })
+        let program = self.allocated.program.min(self.program_rate(profile));
+        let main = (requests + program + self.allocated.stress).min(profile.limit_or_infinity());
+        Some(Sample { main, sidecars: self.allocated.sidecars })
     }
 }
 
 /// The startup progress of an application that does not respond yet.
 #[derive(Clone, Copy, Debug)]
 pub struct Startup {
-    pub began: SimTime,
+    pub(super) began: SimTime,
     rate: f64,
     /// The fraction of `rate` that is allocated.
     speed: f64,
@@ -163,16 +163,16 @@ pub struct Startup {
 }
 
 impl Startup {
-    pub fn new(now: SimTime, (takes, rate): (SimDuration, f64)) -> Startup {
+    pub(super) fn new(now: SimTime, (takes, rate): (SimDuration, f64)) -> Startup {
         Startup { began: now, rate, speed: 1.0, at: now, left: takes.as_secs_f64(), lost: 0.0 }
     }
 
-    pub fn demand(&self) -> f64 {
+    pub(super) fn demand(&self) -> f64 {
         if self.left > 0.0 { self.rate } else { 0.0 }
     }
 
     /// Advances the progress to `now`, then changes the speed.
-    pub fn set_speed(&mut self, now: SimTime, speed: f64) {
+    pub(super) fn set_speed(&mut self, now: SimTime, speed: f64) {
         let elapsed = now.saturating_since(self.at).as_secs_f64();
         let worked = if self.left > elapsed * self.speed { elapsed } else { self.left / self.speed.max(f64::EPSILON) };
         self.lost += worked * (1.0 - self.speed);
@@ -180,12 +180,12 @@ impl Startup {
         (self.at, self.speed) = (now, if speed > 0.999 { 1.0 } else { speed });
     }
 
-    pub fn advance(&mut self, now: SimTime) {
+    pub(super) fn advance(&mut self, now: SimTime) {
         self.set_speed(now, self.speed);
     }
 
     /// Returns the time lost to CPU shortage so far.
-    pub fn delay(mut self, now: SimTime) -> SimDuration {
+    pub(super) fn delay(mut self, now: SimTime) -> SimDuration {
         self.advance(now);
         SimDuration::from_secs_f64(self.lost)
     }
@@ -195,41 +195,41 @@ impl Startup {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Grant {
     /// The container's limit minus its background work.
-    pub quota: Option<u64>,
+    pub(super) quota: Option<u64>,
     /// The percentage of each CFS period in which the container is not throttled.
-    pub running_percent: u8,
+    pub(super) running_percent: u8,
     /// The guaranteed millicores.
-    pub share: u64,
+    pub(super) share: u64,
     /// Whether requests may also use idle cores.
-    pub borrows: bool,
+    pub(super) borrows: bool,
     /// The millicores that short requests may use without acquiring a core.
-    pub allowance: u64,
+    pub(super) allowance: u64,
 }
 
 /// The CPU usage and grant of a pod's requests.
 #[derive(Clone, Debug)]
 pub struct Requests {
     /// The latest reading and the previous one.
-    pub reading: PodCpu,
-    pub before: PodCpu,
+    pub(super) reading: PodCpu,
+    pub(super) before: PodCpu,
     /// The mean usage between the two readings.
-    pub used: f64,
+    pub(super) used: f64,
     /// Whether the node's CPU limited the requests.
-    pub has_backlog: bool,
+    pub(super) has_backlog: bool,
     /// The grant last sent to the stream, and the allocated grant.
-    pub told: Option<Grant>,
-    pub grant: Option<Grant>,
+    pub(super) applied: Option<Grant>,
+    pub(super) grant: Option<Grant>,
     /// The seconds since the last sample, and their work.
     unsampled: (f64, f64),
 }
 
 impl Requests {
-    pub fn new(reading: PodCpu) -> Requests {
-        let (told, grant) = (None, None);
-        Requests { reading, before: reading, used: 0.0, has_backlog: false, told, grant, unsampled: (0.0, 0.0) }
+    pub(super) fn new(reading: PodCpu) -> Requests {
+        let (applied, grant) = (None, None);
+        Requests { reading, before: reading, used: 0.0, has_backlog: false, applied, grant, unsampled: (0.0, 0.0) }
     }
 
-    pub fn read(&mut self, reading: PodCpu, seconds: f64) {
+    pub(in crate::engine::kubelet) fn read(&mut self, reading: PodCpu, seconds: f64) {
         self.before = std::mem::replace(&mut self.reading, reading);
         // A change of the limit can move work that was counted as done into the future.
         self.reading.used = self.reading.used.max(self.before.used);
@@ -239,12 +239,12 @@ impl Requests {
     }
 
     /// The seconds that requests have waited for the limit and for the node, between the last two readings.
-    pub fn waits(&self) -> (f64, f64) {
+    pub(super) fn waits(&self) -> (f64, f64) {
         let (now, before) = (&self.reading, &self.before);
         ((now.limit_wait - before.limit_wait).as_secs_f64(), (now.node_wait - before.node_wait).as_secs_f64())
     }
 
-    pub fn judge_backlog(&mut self, is_node_saturated: bool) {
+    pub(super) fn detect_backlog(&mut self, is_node_saturated: bool) {
         let has_used_up = self.grant.is_some_and(|grant| self.used >= SHARE_USED_UP * grant.share as f64);
         self.has_backlog =
             self.reading.node_backlog >= CLEAR_BACKLOG || is_node_saturated && has_used_up && self.waits().1 > 0.0;

@@ -7,7 +7,7 @@ use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 
 /// The utilization from which a node counts as saturated.
-pub const SATURATED: f64 = 0.95;
+pub(super) const SATURATED: f64 = 0.95;
 /// The length in seconds of the windows over which peaks are averaged.
 pub const WINDOW: f64 = 10.0;
 
@@ -24,11 +24,11 @@ pub struct Interval {
 }
 
 impl Interval {
-    pub fn new(end: SimTime, seconds: f64, used: f64, capacity: f64, stress: f64) -> Interval {
+    pub(super) fn new(end: SimTime, seconds: f64, used: f64, capacity: f64, stress: f64) -> Interval {
         Interval { end, seconds, used, capacity, stress, bytes: 0.0 }
     }
 
-    pub fn is_saturated(&self) -> bool {
+    pub(super) fn is_saturated(&self) -> bool {
         self.used >= SATURATED * self.capacity
     }
 }
@@ -39,7 +39,7 @@ pub struct Totals {
     pub seconds: f64,
     pub work: f64,
     /// The capacity over the period, in millicore-seconds.
-    pub possible: f64,
+    possible: f64,
     pub bytes: f64,
 }
 
@@ -55,7 +55,7 @@ impl Totals {
         if self.possible > 0.0 { (self.work / self.possible).min(1.0) } else { 0.0 }
     }
 
-    pub fn mbps(&self) -> f64 {
+    fn mbps(&self) -> f64 {
         if self.seconds > 0.0 { self.bytes * 8e-6 / self.seconds } else { 0.0 }
     }
 }
@@ -70,7 +70,7 @@ pub struct NodeUsage {
     pub saturated: f64,
     pub out_of_credits: f64,
     /// The length of the current saturation in seconds, including the warm-up.
-    pub saturated_for: f64,
+    pub(in crate::engine::kubelet) saturated_for: f64,
     /// The longest saturation that ended after the warm-up, in seconds.
     pub longest_saturation: f64,
     pub first_saturated: Option<SimTime>,
@@ -79,7 +79,7 @@ pub struct NodeUsage {
 }
 
 impl NodeUsage {
-    pub fn add(&mut self, interval: &Interval, cores: f64, counts: bool) {
+    pub(super) fn add(&mut self, interval: &Interval, cores: f64, counts: bool) {
         self.saturated_for = if interval.is_saturated() { self.saturated_for + interval.seconds } else { 0.0 };
         if !counts {
             return;
@@ -100,7 +100,7 @@ impl NodeUsage {
     }
 
     /// Returns the seconds until the current window ends.
-    pub fn left_of_window(&self) -> f64 {
+    pub(super) fn left_of_window(&self) -> f64 {
         (WINDOW - 1e-6 - self.window.seconds).max(0.0)
     }
 
@@ -113,7 +113,7 @@ impl NodeUsage {
     }
 
     /// Adds a tenant's usage, `got`, to the totals of the node and of the tenant.
-    pub fn add_tenant(&mut self, interval: &mut Interval, tenant: &mut Tenant, profile: &Profile, got: Parts) {
+    pub(super) fn add_tenant(&mut self, interval: &mut Interval, tenant: &mut Tenant, profile: &Profile, got: Parts) {
         let (seconds, used) = (interval.seconds, got.requests + got.background());
         self.add_user(interval, Some(tenant.workload), used);
         let demand = tenant.program_rate(profile) + tenant.stress;

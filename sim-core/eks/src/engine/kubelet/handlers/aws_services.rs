@@ -16,17 +16,17 @@ use sim_kernel::SimTime;
 
 impl World {
     /// Returns the first AWS service that the VPC CNI pod needs and cannot reach from its node.
-    pub(crate) fn unmet_need(&self, pod: PodId, node: NodeId) -> Option<AwsService> {
+    pub(super) fn unreachable_cni_service(&self, pod: PodId, node: NodeId) -> Option<AwsService> {
         let state = &self.cluster.pods[pod.index()];
         let site = self.origin_of(node).site;
         let image = (self.cluster.images.own(state.deployment), state.revision);
         let has_image = self.cluster.nodes[node.index()].has_image(image);
         let address = self.network_view().first_unreachable(site, &[AwsService::Ec2]);
-        address.or_else(|| (!has_image).then(|| self.ecr_unreached(site)).flatten())
+        address.or_else(|| (!has_image).then(|| self.unreachable_ecr_service(site)).flatten())
     }
 
     /// Schedules another sync of a pod that cannot reach `service`, with exponential backoff.
-    pub(crate) fn retry_pod_start(
+    pub(super) fn retry_pod_start(
         &mut self,
         now: SimTime,
         pod: PodId,
@@ -34,14 +34,14 @@ impl World {
         service: AwsService,
         calendar: &mut Calendar,
     ) {
-        self.note_no_service(now, node, service);
+        self.record_unreachable_service(now, node, service);
         let life = self.cluster.pods[pod.index()].life();
         let backoff = self.image_puller().back_off(pod);
         calendar.schedule(now + backoff, Event::Pod(pod, life, PodStep::Seen));
     }
 
     /// Records that a pod on `node` is waiting for an unreachable AWS service.
-    pub(crate) fn note_no_service(&mut self, now: SimTime, node: NodeId, service: AwsService) -> Cause {
+    pub(super) fn record_unreachable_service(&mut self, now: SimTime, node: NodeId, service: AwsService) -> Cause {
         let site = self.origin_of(node).site;
         let why = self.network_view().unreachable_reason(site, service);
         let (nodes, name) = (self.vpc.site(site).name.clone(), service.name());
@@ -50,7 +50,7 @@ impl World {
         self.metrics.timeline.record(
             now,
             Weight::Step,
-            self.network.vpc_story,
+            self.network.vpc_change_cause,
             EventKind::PodNoService,
             subject,
             || {

@@ -28,7 +28,7 @@ const SYNC_PHASE: Purpose = Purpose::new("cpu/sync-phase");
 
 impl World {
     /// Creates the CPU model at time zero. Must run after the traffic has started.
-    pub(crate) fn cpu_begins(&mut self, calendar: &mut Calendar) {
+    pub(crate) fn start_cpu_model(&mut self, calendar: &mut Calendar) {
         let plan = &self.model;
         if !plan.uses_cpu() {
             return;
@@ -54,17 +54,17 @@ impl World {
         calendar.schedule(now + scrape_phase(plan, self.key), Event::Cpu(CpuStep::Scrape));
         let view = KubeletView { model: plan, key: self.key, cluster: &self.cluster, faults: &self.faults };
         for node in (0..self.cluster.node_count()).map(NodeId) {
-            cpu.update_tenants(view, self.serving.as_deref_mut(), now, node);
+            cpu.update_tenants(view, self.traffic.as_deref_mut(), now, node);
         }
         self.cpu = Some(cpu);
         self.scrape_cpu(now);
     }
 
     #[cold]
-    pub(crate) fn cpu_is_due(&mut self, now: SimTime, step: CpuStep, calendar: &mut Calendar) {
+    pub(crate) fn handle_cpu_event(&mut self, now: SimTime, step: CpuStep, calendar: &mut Calendar) {
         let period = match step {
             CpuStep::Sync => {
-                self.cpu_syncs(now, calendar);
+                self.sync_cpu(now, calendar);
                 self.model.parameters.server.sync_period
             }
             CpuStep::Scrape => {
@@ -75,13 +75,13 @@ impl World {
         calendar.schedule(now + period, Event::Cpu(step));
     }
 
-    pub(crate) fn cpu_syncs(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(crate) fn sync_cpu(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
-        let reader = self.serving.as_deref_mut().map(|serving| serving.stream.at(now));
+        let reader = self.traffic.as_deref_mut().map(|serving| serving.stream.at(now));
         let (mut newly_saturated, mut all_dormant) = (Vec::new(), cpu.are_loads_spread);
         for (id, node) in &mut cpu.nodes {
             let lives = self.cluster.nodes[id.index()].lives();
-            if node.is_resting && lives {
+            if node.is_dormant && lives {
                 continue;
             }
             node.wake(cpu.syncs, &cpu.profiles);
@@ -102,7 +102,7 @@ impl World {
             if was_saturated_for < WINDOW && node.usage.saturated_for >= WINDOW {
                 newly_saturated.push((*id, node.capacity < node.machine.cores));
             }
-            node.is_resting = !self.model.objects.exact && node.is_steady();
+            node.is_dormant = !self.model.objects.exact && node.is_steady();
             all_dormant = false;
         }
         cpu.syncs.latest = now;
@@ -111,15 +111,15 @@ impl World {
         }
         cpu.are_samples_current = false;
         for (node, is_out_of_credits) in newly_saturated {
-            self.note_saturation(now, node, is_out_of_credits);
+            self.record_cpu_saturation(now, node, is_out_of_credits);
         }
         if let Some(cpu) = self.cpu.as_deref_mut() {
-            cpu.spread_loads(now, &self.cluster.loads, self.serving.as_deref_mut());
+            cpu.spread_loads(now, &self.cluster.loads, self.traffic.as_deref_mut());
         }
-        self.kubelets_probe_loaded_pods(now, calendar);
+        self.probe_loaded_pods(now, calendar);
     }
 
-    fn note_saturation(&mut self, now: SimTime, node: NodeId, is_out_of_credits: bool) {
+    fn record_cpu_saturation(&mut self, now: SimTime, node: NodeId, is_out_of_credits: bool) {
         let (kind, text) = match is_out_of_credits {
             true => (EventKind::CpuNoCredits, "has no CPU credits left and is throttled to its baseline"),
             false => (EventKind::CpuSaturated, "has been at full CPU utilization for 10s"),
@@ -130,27 +130,27 @@ impl World {
     }
 
     /// Redistributes the loads after a workload's `load` has changed.
-    pub(crate) fn cpu_follows_load(&mut self, now: SimTime) {
+    pub(crate) fn on_cpu_load_changed(&mut self, now: SimTime) {
         if let Some(cpu) = self.cpu.as_deref_mut() {
             cpu.are_loads_spread = false;
-            cpu.spread_loads(now, &self.cluster.loads, self.serving.as_deref_mut());
+            cpu.spread_loads(now, &self.cluster.loads, self.traffic.as_deref_mut());
         }
     }
 
     /// Updates the CPU model after a pod has changed, or a fault on the pod or its node has begun or ended.
     #[inline]
-    pub(crate) fn cpu_follows_pod(&mut self, now: SimTime, pod: PodId) {
+    pub(crate) fn sync_pod_cpu(&mut self, now: SimTime, pod: PodId) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
         let Some(node) = self.cluster.pods[pod.index()].node else { return };
         let view = KubeletView { model: &self.model, key: self.key, cluster: &self.cluster, faults: &self.faults };
         if !cpu.try_sync_idle_pod(view, pod, node) {
-            cpu.update_tenants(view, self.serving.as_deref_mut(), now, node);
+            cpu.update_tenants(view, self.traffic.as_deref_mut(), now, node);
         }
     }
 
     fn scrape_cpu(&mut self, now: SimTime) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
-        cpu.spread_loads(now, &self.cluster.loads, self.serving.as_deref_mut());
+        cpu.spread_loads(now, &self.cluster.loads, self.traffic.as_deref_mut());
         cpu.scrape(now, self.model.objects.exact);
     }
 }

@@ -18,20 +18,14 @@ use sim_kernel::SimTime;
 
 impl World {
     /// Schedules the next disk check: after the cleanup of the last evicted pod, or else at the next monitoring period.
-    pub(crate) fn await_disk_look(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn schedule_disk_check(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let periodic = self.kubelet_view().next_eviction_check(node, SimTime::from_nanos(now.as_nanos() + 1));
         let check = self.faults.disk(node).cleaned_up.filter(|at| *at > now).unwrap_or(periodic);
         calendar.schedule(check, Event::Disk(node, self.faults.disk(node).awaits(Some(check))));
     }
 
     #[cold]
-    pub(crate) fn kubelet_looks_at_disk(
-        &mut self,
-        now: SimTime,
-        node: NodeId,
-        generation: u32,
-        calendar: &mut Calendar,
-    ) {
+    pub(crate) fn handle_disk_event(&mut self, now: SimTime, node: NodeId, generation: u32, calendar: &mut Calendar) {
         if !self.faults.disk(node).rings(generation)
             || self.cluster.nodes[node.index()].instance() == Instance::Terminated
         {
@@ -39,16 +33,16 @@ impl World {
         }
         let eviction = &self.model.parameters.eviction;
         let (full, transition) = (self.faults.disk_pressure_cause(node, eviction.disk_free), eviction.transition);
-        if self.kubelet_runs(node) {
+        if self.is_kubelet_running(node) {
             if self.faults.disk(node).looks(now, full.is_some(), transition).is_some() {
-                self.disk_pressure_changes(now, node, full, calendar);
+                self.on_disk_pressure_changed(now, node, full, calendar);
             }
             if full.is_some() {
                 self.evict_for_disk(now, node, calendar);
             }
         }
         if full.is_some() || self.faults.disk(node).last_short.is_some() {
-            self.await_disk_look(now, node, calendar);
+            self.schedule_disk_check(now, node, calendar);
         }
     }
 
@@ -56,19 +50,19 @@ impl World {
     pub(super) fn sync_disk_taint(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         match self.faults.disks.get_mut(&node).and_then(Watch::tells) {
             Some(true) => self.cluster.placement.taint(node, disk_pressure()),
-            Some(false) => self.taint_is_removed(now, node, &disk_pressure(), calendar),
+            Some(false) => self.remove_node_taint(now, node, &disk_pressure(), calendar),
             None => {}
         }
     }
 
-    fn disk_pressure_changes(&mut self, now: SimTime, node: NodeId, full: Option<Cause>, calendar: &mut Calendar) {
+    fn on_disk_pressure_changed(&mut self, now: SimTime, node: NodeId, full: Option<Cause>, calendar: &mut Calendar) {
         let (cause, kind, text) = match full {
             Some(cause) => (cause, EventKind::DiskPressure, "node reports DiskPressure and accepts no new pods"),
             None => (self.faults.disk(node).story, EventKind::DiskRelief, "node no longer reports DiskPressure"),
         };
         let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, (), || text.to_owned());
         self.faults.disk(node).story = event;
-        self.status_differs(now, node, event, calendar);
+        self.on_node_status_outdated(now, node, event, calendar);
     }
 
     fn evict_for_disk(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
@@ -80,6 +74,6 @@ impl World {
             format!("kubelet evicts {} pod: the node is low on disk space", self.model.workload_name(workload.index()))
         };
         let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DiskEvicted, workload, text);
-        self.faults.disk(node).cleaned_up = Some(self.kubelet_evicts(now, victim.pod, event, calendar));
+        self.faults.disk(node).cleaned_up = Some(self.evict_for_node_pressure(now, victim.pod, event, calendar));
     }
 }

@@ -18,13 +18,13 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::{SimDuration, SimTime};
 
 /// The first minor version whose Amazon Linux 2023 nodes shut down gracefully.
-const WAITS_SINCE: u32 = 34;
+const GRACEFUL_SHUTDOWN_SINCE: u32 = 34;
 
 impl World {
     /// Starts a graceful shutdown if the node supports it and runs pods. Returns whether the shutdown is delayed.
-    pub(crate) fn shutdown_waits_for_pods(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) -> bool {
+    pub(crate) fn begin_graceful_shutdown(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) -> bool {
         let pods = self.kubelet_view().pods_to_stop(node);
-        if pods.is_empty() || !self.shuts_down_gracefully(node) {
+        if pods.is_empty() || !self.can_shut_down_gracefully(node) {
             return false;
         }
         let (zone, cause) = (self.cluster.zone_of(node), self.cluster.nodes[node.index()].story);
@@ -32,7 +32,7 @@ impl World {
         let text = || format!("node in {name} begins a graceful shutdown");
         let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::NodeShutsDown, zone, text);
         self.cluster.nodes[node.index()].shuts_down(event.or(cause));
-        self.kubelet_reports_ready(now, node, event.or(cause), calendar);
+        self.report_node_status(now, node, event.or(cause), calendar);
         let parameters = &self.model.parameters.node_group;
         let (all, last, end) = (parameters.shutdown_grace, parameters.shutdown_grace_critical, parameters.shutdown_end);
         let is_critical = |pod: &PodId| {
@@ -40,25 +40,25 @@ impl World {
         };
         let (critical, others): (Vec<PodId>, Vec<PodId>) = pods.into_iter().partition(is_critical);
         let first = SimDuration::from_nanos(all.as_nanos().saturating_sub(last.as_nanos()));
-        let stopped = self.pods_stop(now, SimDuration::ZERO, (node, &others), first, calendar);
-        let stopped = self.pods_stop(now, stopped, (node, &critical), last, calendar);
+        let stopped = self.terminate_for_shutdown(now, SimDuration::ZERO, (node, &others), first, calendar);
+        let stopped = self.terminate_for_shutdown(now, stopped, (node, &critical), last, calendar);
         let life = self.cluster.nodes[node.index()].life();
         calendar.schedule(now + stopped + end, Event::Instance(node, life, InstanceStep::Drained));
         true
     }
 
-    fn shuts_down_gracefully(&self, node: NodeId) -> bool {
+    fn can_shut_down_gracefully(&self, node: NodeId) -> bool {
         let state = &self.cluster.nodes[node.index()];
         let Some(group) = self.model.cluster.node_groups.get(state.group.index()) else { return false };
         let kubelet = self.cluster.groups[state.group.index()].kubelet;
-        let since = if group.ami == AmiFamily::AmazonLinux2023 { WAITS_SINCE } else { u32::MAX };
+        let since = if group.ami == AmiFamily::AmazonLinux2023 { GRACEFUL_SHUTDOWN_SINCE } else { u32::MAX };
         let waits = self.model.parameters.node_group.graceful_shutdown.holds(kubelet, since);
-        waits && state.lives() && self.kubelet_runs(node) && !state.is_shutting_down()
+        waits && state.lives() && self.is_kubelet_running(node) && !state.is_shutting_down()
     }
 
     /// Terminates `pods` after `offset` and kills them after `grace`. Returns the time until the last has stopped. The
     /// pods are marked as failed, so that their controllers replace them.
-    fn pods_stop(
+    fn terminate_for_shutdown(
         &mut self,
         now: SimTime,
         offset: SimDuration,
@@ -69,13 +69,13 @@ impl World {
         let (mut signalled, mut last) = (offset, offset);
         for &pod in pods {
             signalled += self.model.parameters.kubelet.pod_pace;
-            self.stateful_pod_is_missed(now, pod, self.cluster.nodes[node.index()].story);
+            self.on_stateful_pod_lost(now, pod, self.cluster.nodes[node.index()].story);
             let state = &mut self.cluster.pods[pod.index()];
             state.has_failed = true;
             let stop = self.model.pod_start(state.deployment).stop;
             let stopped = signalled + stop.takes(self.model.parameters.pod.termination_grace).min(grace);
-            self.change_pod(now, pod, Pod::stops);
-            self.pre_stop_begins(now + signalled, pod, calendar);
+            self.update_pod(now, pod, Pod::stops);
+            self.run_pre_stop_hook(now + signalled, pod, calendar);
             calendar.schedule(now + stopped, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Stopped));
             last = last.max(stopped);
         }

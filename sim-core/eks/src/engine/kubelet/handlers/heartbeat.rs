@@ -24,20 +24,20 @@ const REPORT_PHASE: Purpose = Purpose::new("kubelet/report-phase");
 
 impl World {
     /// Starts the kubelets of the initial nodes, each at a random phase of its periodic loops.
-    pub(crate) fn kubelets_run(&mut self, calendar: &mut Calendar) {
+    pub(crate) fn start_kubelets(&mut self, calendar: &mut Calendar) {
         let timing = self.model.clone();
         let timing = &timing.parameters.kubelet;
         for id in 0..self.cluster.node_count() {
             let node = NodeId(id);
             if !self.cluster.node_object_exists(node) {
-                self.kubelet_starts(SimTime::ZERO, node, None, calendar);
+                self.start_kubelet(SimTime::ZERO, node, None, calendar);
                 continue;
             }
             let origin = self.origin_of(node);
-            let connection = self.open_from_start(Owner::Kubelet(node), origin, calendar);
+            let connection = self.open_initial_connection(Owner::Kubelet(node), origin, calendar);
             self.clients.kubelets.push(Kubelet::new(connection));
             self.clients.kubelets[node.index()].runs_from_the_start();
-            self.watches_run(node, calendar);
+            self.start_kubelet_watches(node, calendar);
             let phase =
                 |purpose, period: SimDuration| period.scaled(self.key.draw(purpose, u64::from(id), 0).uniform());
             let renews = SimTime::ZERO + phase(LEASE_PHASE, timing.lease_renew_interval);
@@ -48,7 +48,7 @@ impl World {
     }
 
     /// Starts a kubelet process. It registers its Node, or renews its lease if the Node exists.
-    pub(crate) fn kubelet_starts(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn start_kubelet(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         let origin = self.origin_of(node);
         while self.clients.kubelets.len() <= node.index() {
             let owner = Owner::Kubelet(NodeId(self.clients.kubelets.len() as u32));
@@ -62,35 +62,35 @@ impl World {
         let reports = now + timing.status_report_interval;
         calendar.schedule(reports, Event::Kubelet(node, generation, KubeletClock::ReportStatus));
         if self.cluster.node_object_exists(node) {
-            self.call(now, Caller::Kubelet(node), ApiOp::RenewLease(node), cause, calendar);
-            self.call(now, Caller::Kubelet(node), ApiOp::ReportStatus(node), cause, calendar);
+            self.send_api_request(now, Caller::Kubelet(node), ApiOp::RenewLease(node), cause, calendar);
+            self.send_api_request(now, Caller::Kubelet(node), ApiOp::ReportStatus(node), cause, calendar);
         } else {
-            self.call(now, Caller::Kubelet(node), ApiOp::RegisterNode(node), cause, calendar);
+            self.send_api_request(now, Caller::Kubelet(node), ApiOp::RegisterNode(node), cause, calendar);
         }
-        self.kubelet_asks(now, node, calendar);
+        self.send_kubelet_list_or_watch(now, node, calendar);
     }
 
     /// Stops a kubelet and abandons its requests and connection.
-    pub(crate) fn kubelet_dies(&mut self, now: SimTime, node: NodeId) {
+    pub(crate) fn stop_kubelet(&mut self, now: SimTime, node: NodeId) {
         let Some(kubelet) = self.clients.kubelets.get_mut(node.index()) else { return };
         kubelet.dies(now);
         let connection = kubelet.connection;
-        self.abandon(now, connection);
-        self.kubelet_hears_no_more(node, None);
-        self.workloads_end_on(now, node);
+        self.abandon_connection(now, connection);
+        self.stop_kubelet_watches(node, None);
+        self.stop_workload_clients_on(now, node);
     }
 
     /// Returns whether a node's kubelet, and with it kube-proxy, is running.
-    pub(crate) fn kubelet_runs(&self, node: NodeId) -> bool {
+    pub(crate) fn is_kubelet_running(&self, node: NodeId) -> bool {
         self.clients.kubelets.get(node.index()).is_some_and(Kubelet::is_running)
     }
 
     /// Returns whether a kubelet receives watch events: it has a watch on a live connection to an API server that is
     /// not stale.
-    pub(crate) fn kubelet_hears(&self, node: NodeId) -> bool {
+    pub(crate) fn is_kubelet_watching(&self, node: NodeId) -> bool {
         self.clients.kubelets.get(node.index()).is_some_and(|kubelet| {
             kubelet.is_running()
-                && kubelet.informer.server().is_some_and(|server| !self.api.deaf_servers.contains(&server))
+                && kubelet.informer.server().is_some_and(|server| !self.api.stale_servers.contains(&server))
                 && matches!(self.connections.at(kubelet.connection).state, ConnectionState::Open { silent: None, .. })
         })
     }
@@ -98,17 +98,17 @@ impl World {
     /// Recomputes which API servers are stale after a change to etcd's members or their connectivity. A server that
     /// reaches no member in contact with the leader keeps its watches open but sends no events. A server that recovers
     /// sends the missed events.
-    pub(crate) fn servers_may_hear(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let stale = self.server_ids().filter(|server| !self.server_learns(*server)).collect();
-        let before = std::mem::replace(&mut self.api.deaf_servers, stale);
-        for server in before.into_iter().filter(|server| !self.api.deaf_servers.contains(server)).collect::<Vec<_>>() {
-            self.watchers_are_informed(now, server, calendar);
+    pub(crate) fn update_stale_api_servers(&mut self, now: SimTime, calendar: &mut Calendar) {
+        let stale = self.server_ids().filter(|server| !self.receives_commits(*server)).collect();
+        let before = std::mem::replace(&mut self.api.stale_servers, stale);
+        for server in before.into_iter().filter(|server| !self.api.stale_servers.contains(server)).collect::<Vec<_>>() {
+            self.resume_kubelet_watches(now, server, calendar);
         }
     }
 
     /// Returns whether an API server receives committed writes. Without a leader nothing commits, so no server is
     /// stale.
-    fn server_learns(&self, server: ApiServerId) -> bool {
+    fn receives_commits(&self, server: ApiServerId) -> bool {
         let zone = self.api.servers[server.index()].zone;
         if self.etcd.has_journal() {
             return !self.cluster.cut_off.contains(zone);
@@ -124,7 +124,7 @@ impl World {
         self.etcd.raft.ids().any(|member| self.zones.reaches(zone, self.etcd.zone_of(member)) && follows_leader(member))
     }
 
-    fn watchers_are_informed(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+    fn resume_kubelet_watches(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         for (node, kubelet) in (0..).map(NodeId).zip(&self.clients.kubelets) {
             if kubelet.informer.server() != Some(server) {
                 continue;
@@ -137,12 +137,18 @@ impl World {
     }
 
     /// Reports the node status immediately, after a change of the Ready condition.
-    pub(crate) fn kubelet_reports_ready(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
-        self.call(now, Caller::Kubelet(node), ApiOp::ReportStatus(node), cause, calendar);
+    pub(crate) fn report_node_status(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
+        self.send_api_request(now, Caller::Kubelet(node), ApiOp::ReportStatus(node), cause, calendar);
     }
 
     /// Schedules a status report for the kubelet's next status check, because the status in the API is outdated.
-    pub(crate) fn status_differs(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn on_node_status_outdated(
+        &mut self,
+        now: SimTime,
+        node: NodeId,
+        cause: Cause,
+        calendar: &mut Calendar,
+    ) {
         let Some(kubelet) = self.clients.kubelets.get_mut(node.index()) else { return };
         if !kubelet.disagrees(cause) {
             return;
@@ -160,7 +166,7 @@ impl World {
 
     /// Prefetches the table rows that a kubelet's next timer reads. In large clusters each row is a cache miss, and
     /// reading them for several kubelets at once overlaps the misses.
-    pub(crate) fn kubelet_comes(&self, node: NodeId) {
+    pub(crate) fn prefetch_kubelet(&self, node: NodeId) {
         let connection = self.connections.at(self.clients.kubelets[node.index()].connection);
         black_box((connection.last_sent, connection.last));
         black_box(self.cluster.lifecycle.is_listed(node));
@@ -170,7 +176,7 @@ impl World {
     }
 
     /// Handles a kubelet timer. Timers of an earlier process generation are ignored.
-    pub(crate) fn kubelet(
+    pub(crate) fn handle_kubelet_event(
         &mut self,
         now: SimTime,
         node: NodeId,
@@ -184,12 +190,12 @@ impl World {
         let caller = Caller::Kubelet(node);
         match clock {
             KubeletClock::RenewLease => self.renew_node_lease(now, node, calendar),
-            KubeletClock::Register => self.call(now, caller, ApiOp::RegisterNode(node), None, calendar),
+            KubeletClock::Register => self.send_api_request(now, caller, ApiOp::RegisterNode(node), None, calendar),
             KubeletClock::ReportStatus => {
                 let next = now + self.model.parameters.kubelet.status_report_interval;
                 calendar.schedule(next, Event::Kubelet(node, generation, KubeletClock::ReportStatus));
                 if self.cluster.node_object_exists(node) {
-                    self.call(now, caller, ApiOp::ReportStatus(node), None, calendar);
+                    self.send_api_request(now, caller, ApiOp::ReportStatus(node), None, calendar);
                 }
             }
             KubeletClock::CompareStatus => {
@@ -197,17 +203,17 @@ impl World {
                     return;
                 }
                 let cause = self.clients.kubelets[node.index()].disagreement();
-                if self.kubelet_hears(node) {
-                    self.call(now, caller, ApiOp::ReportStatus(node), cause, calendar);
+                if self.is_kubelet_watching(node) {
+                    self.send_api_request(now, caller, ApiOp::ReportStatus(node), cause, calendar);
                 } else {
-                    self.status_differs(now, node, cause, calendar);
+                    self.on_node_status_outdated(now, node, cause, calendar);
                 }
             }
         }
     }
 
     /// Handles the response to a kubelet's lease, registration or status request.
-    pub(crate) fn kubelet_answered(
+    pub(crate) fn on_kubelet_response(
         &mut self,
         now: SimTime,
         node: NodeId,
@@ -228,7 +234,7 @@ impl World {
                 let next = now + self.clients.retry_after;
                 calendar.schedule(next, Event::Kubelet(node, generation, KubeletClock::RenewLease));
             }
-            (ApiOp::RenewLease(_), _) => self.lease_not_renewed(now, node, cause, calendar),
+            (ApiOp::RenewLease(_), _) => self.retry_node_lease(now, node, cause, calendar),
             (ApiOp::RegisterNode(_), Outcome::Succeeded) => {
                 calendar.schedule(now, Event::Kubelet(node, generation, KubeletClock::RenewLease));
             }
@@ -237,15 +243,17 @@ impl World {
                 calendar.schedule(now + delay, Event::Kubelet(node, generation, KubeletClock::Register));
             }
             (ApiOp::ReportStatus(_), Outcome::Succeeded) => self.clients.kubelets[node.index()].agrees(),
-            _ => self.status_differs(now, node, cause, calendar),
+            _ => self.on_node_status_outdated(now, node, cause, calendar),
         }
     }
 
     /// Retries a failed lease renewal: immediately at first, then with exponential backoff.
-    fn lease_not_renewed(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
+    fn retry_node_lease(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         let kubelet = &mut self.clients.kubelets[node.index()];
         match kubelet.renewal_failed(&self.model.parameters.kubelet) {
-            Retry::AtOnce => self.call(now, Caller::Kubelet(node), ApiOp::RenewLease(node), cause, calendar),
+            Retry::AtOnce => {
+                self.send_api_request(now, Caller::Kubelet(node), ApiOp::RenewLease(node), cause, calendar)
+            }
             Retry::After(delay) => {
                 let generation = kubelet.generation();
                 calendar.schedule(now + delay, Event::Kubelet(node, generation, KubeletClock::RenewLease));

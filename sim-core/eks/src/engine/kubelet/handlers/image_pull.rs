@@ -31,13 +31,13 @@ const ECR: [AwsService; 3] = [AwsService::EcrApi, AwsService::EcrDkr, AwsService
 
 /// The reason why an image pull fails to start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Refusal {
+enum PullError {
     /// The kubelet's `registryPullQPS` is exceeded.
     Kubelet,
     /// The registry responds with 429.
     TooManyRequests(Registry),
     /// An AWS service is unreachable.
-    Unreached(AwsService),
+    Unreachable(AwsService),
     /// A call to ECR or S3 failed, with the timeline event of the failure.
     Error(Cause),
     /// The internet cannot be reached.
@@ -50,18 +50,18 @@ impl World {
     }
 
     /// Returns the first AWS service needed for ECR pulls that is unreachable from `site`.
-    pub(crate) fn ecr_unreached(&self, site: SiteId) -> Option<AwsService> {
+    pub(super) fn unreachable_ecr_service(&self, site: SiteId) -> Option<AwsService> {
         self.network_view().first_unreachable(site, &ECR)
     }
 
     /// Starts the pod's next container if its image is cached. Otherwise starts or joins a pull.
-    pub(crate) fn pod_needs_image(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(super) fn ensure_image(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let (Some(node), life) = (state.node, state.life()) else { return };
         let (image, always) = self.kubelet_view().next_image(pod);
         let is_cached = self.cluster.nodes[node.index()].has_image(image);
         if is_cached && !always {
-            return self.container_starts(now, pod, calendar);
+            return self.start_next_container(now, pod, calendar);
         }
         let progress = self.cluster.image_stores.progress(pod);
         if progress.waits_since.is_none() {
@@ -70,45 +70,45 @@ impl World {
         }
         let size = if is_cached { PullSize::default() } else { self.image_puller().pull_size(image.0, pod) };
         self.cluster.image_stores.of(node).wants(image, size, (pod, life));
-        self.pulls_go_on(now, node, calendar);
+        self.start_queued_pulls(now, node, calendar);
     }
 
     /// Starts the queued pulls that may run on a node, and schedules the next progress event.
-    fn pulls_go_on(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    fn start_queued_pulls(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         while let Some((image, first)) = self.cluster.image_stores.of(node).next_turn() {
-            match self.pull_begins(now, node, image, first) {
+            match self.start_pull(now, node, image, first) {
                 Ok(until) => self.cluster.image_stores.of(node).begins(now, image, until),
                 Err(refusal) => {
                     for waiter in self.cluster.image_stores.of(node).fails(image) {
-                        self.pull_fails(now, node, waiter, refusal, calendar);
+                        self.on_pull_failed(now, node, waiter, refusal, calendar);
                     }
                 }
             }
         }
         let life = self.cluster.nodes[node.index()].life();
         if let Some((at, generation)) = self.cluster.image_stores.of(node).foresees() {
-            calendar.schedule(at, Event::Images(node, life, generation));
+            calendar.schedule(at, Event::ImagePullProgress(node, life, generation));
         }
     }
 
     /// Requests an image. Returns when the registry will have responded, or the error.
-    fn pull_begins(
+    fn start_pull(
         &mut self,
         now: SimTime,
         node: NodeId,
         image: ImageKey,
         (pod, _): Waiter,
-    ) -> Result<SimTime, Refusal> {
+    ) -> Result<SimTime, PullError> {
         if !self.cluster.image_stores.of(node).may_begin(now) {
             self.metrics.images.kubelet_refuses();
-            return Err(Refusal::Kubelet);
+            return Err(PullError::Kubelet);
         }
         let registry = self.cluster.images.image(image.0).registry;
         let is_cached = self.cluster.nodes[node.index()].has_image(image);
         match registry {
-            Registry::Ecr => self.ask_ecr(now, node, is_cached)?,
-            Registry::Public => self.ask_public_registry(now, node, is_cached)?,
-            Registry::Internet => _ = self.way_to_registries(node)?,
+            Registry::Ecr => self.request_from_ecr(now, node, is_cached)?,
+            Registry::Public => self.request_from_public_registry(now, node, is_cached)?,
+            Registry::Internet => _ = self.route_to_registries(node)?,
         }
         if !is_cached {
             self.image_puller().record_pull(now, pod, image.0);
@@ -117,19 +117,19 @@ impl World {
         Ok(now + self.image_puller().registry_latency(pod))
     }
 
-    fn ask_ecr(&mut self, now: SimTime, node: NodeId, is_cached: bool) -> Result<(), Refusal> {
+    fn request_from_ecr(&mut self, now: SimTime, node: NodeId, is_cached: bool) -> Result<(), PullError> {
         let site = self.origin_of(node).site;
-        if let Some(service) = self.ecr_unreached(site) {
-            return Err(Refusal::Unreached(service));
+        if let Some(service) = self.unreachable_ecr_service(site) {
+            return Err(PullError::Unreachable(service));
         }
-        if let Some(error) = self.aws_call_fails(now, AwsCall::Image, u64::from(node.0)) {
-            return Err(Refusal::Error(error));
+        if let Some(error) = self.draw_aws_error(now, AwsCall::Image, u64::from(node.0)) {
+            return Err(PullError::Error(error));
         }
         let parameters = &self.model.parameters.image;
         let store = self.cluster.image_stores.of(node);
         let calls = EcrCalls { token: store.token_until <= now, layers: if is_cached { 0 } else { parameters.layers } };
         if !self.network.registries.ask_ecr(now, calls) {
-            return Err(Refusal::TooManyRequests(Registry::Ecr));
+            return Err(PullError::TooManyRequests(Registry::Ecr));
         }
         if calls.token {
             store.token_until = now + parameters.ecr_token_life;
@@ -138,41 +138,41 @@ impl World {
     }
 
     /// Checks that a node reaches registries on the internet. Returns the NAT gateway on the route, if any.
-    fn way_to_registries(&self, node: NodeId) -> Result<Option<u8>, Refusal> {
+    fn route_to_registries(&self, node: NodeId) -> Result<Option<u8>, PullError> {
         let ways = self.vpc.ways(self.origin_of(node).site);
         let is_open = ways.internet && self.network_view().has_egress(self.cluster.zone_of(node), ways.nat);
-        if is_open && self.faults.registry_outage().is_none() { Ok(ways.nat) } else { Err(Refusal::NoInternet) }
+        if is_open && self.faults.registry_outage().is_none() { Ok(ways.nat) } else { Err(PullError::NoInternet) }
     }
 
     /// Requests an image from the public registry. Checking the digest of a cached image does not count as a pull.
-    fn ask_public_registry(&mut self, now: SimTime, node: NodeId, is_cached: bool) -> Result<(), Refusal> {
-        let nat = self.way_to_registries(node)?;
+    fn request_from_public_registry(&mut self, now: SimTime, node: NodeId, is_cached: bool) -> Result<(), PullError> {
+        let nat = self.route_to_registries(node)?;
         let source = nat.map_or(Source::Node(node.0), Source::Nat);
         if is_cached || self.network.registries.ask_public(now, source) {
             return Ok(());
         }
-        Err(Refusal::TooManyRequests(Registry::Public))
+        Err(PullError::TooManyRequests(Registry::Public))
     }
 
     /// Records a failed pull and schedules the pod's retry after its backoff.
-    fn pull_fails(
+    fn on_pull_failed(
         &mut self,
         now: SimTime,
         node: NodeId,
         (pod, life): Waiter,
-        refusal: Refusal,
+        refusal: PullError,
         calendar: &mut Calendar,
     ) {
         if self.cluster.pods[pod.index()].life() != life {
             return;
         }
-        self.note_refusal(now, pod, node, refusal);
+        self.record_pull_error(now, pod, node, refusal);
         let delay = self.image_puller().back_off(pod);
         calendar.schedule(now + delay, Event::Pod(pod, life, PodStep::NeedsImage));
     }
 
     /// Advances a node's pulls and starts the containers whose images are complete.
-    pub(crate) fn images_arrive(
+    pub(crate) fn handle_images_event(
         &mut self,
         now: SimTime,
         node: NodeId,
@@ -188,30 +188,30 @@ impl World {
             self.cluster.nodes[node.index()].gains_image(image);
             for (pod, life) in waiters {
                 if self.cluster.pods[pod.index()].life() == life {
-                    self.image_is_there(now, pod, calendar);
+                    self.on_image_pulled(now, pod, calendar);
                 }
             }
         }
-        self.pulls_go_on(now, node, calendar);
+        self.start_queued_pulls(now, node, calendar);
     }
 
-    fn image_is_there(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    fn on_image_pulled(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let progress = self.cluster.image_stores.progress(pod);
         progress.failures = 0;
         let waited = progress.waits_since.take().map_or(SimDuration::ZERO, |since| now.saturating_since(since));
         self.metrics.images.pod_waits_no_more();
         self.metrics.images.pod_has_waited(now, waited);
         self.cluster.pods[pod.index()].pulled += waited;
-        self.container_starts(now, pod, calendar);
+        self.start_next_container(now, pod, calendar);
     }
 
     /// Starts the pod's next init container, or else its main container.
-    fn container_starts(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    fn start_next_container(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let workload = self.cluster.pods[pod.index()].deployment;
         let done = self.cluster.image_stores.progress_of(pod).inits as usize;
         let Some(init) = self.model.pod_start(workload).init_containers.get(done) else {
-            self.start_needs_no_more(pod);
-            return self.own_container_starts(now, pod, calendar);
+            self.clear_pull_progress(pod);
+            return self.start_main_container(now, pod, calendar);
         };
         let state = &mut self.cluster.pods[pod.index()];
         let (entity, ordinal, life) = (state.entity(), state.next_draw(), state.life());
@@ -222,33 +222,35 @@ impl World {
     }
 
     /// Clears a pod's pull progress when its main container starts, or the pod restarts or is deleted.
-    pub(crate) fn start_needs_no_more(&mut self, pod: PodId) {
+    pub(crate) fn clear_pull_progress(&mut self, pod: PodId) {
         let progress = self.cluster.image_stores.forget(pod);
         if progress.is_some_and(|progress| progress.waits_since.is_some()) {
             self.metrics.images.pod_waits_no_more();
         }
     }
 
-    fn note_refusal(&mut self, now: SimTime, pod: PodId, node: NodeId, refusal: Refusal) {
-        let outage = self.faults.registry_outage().filter(|_| refusal == Refusal::NoInternet);
+    fn record_pull_error(&mut self, now: SimTime, pod: PodId, node: NodeId, refusal: PullError) {
+        let outage = self.faults.registry_outage().filter(|_| refusal == PullError::NoInternet);
         let cause = outage.map_or(self.cluster.pods[pod.index()].story, |outage| outage.cause);
         let parameters = &self.model.parameters.image;
         let (subject, text) = match refusal {
-            Refusal::Unreached(service) => {
-                self.cluster.pods[pod.index()].way.kept_by = self.note_no_service(now, node, service);
+            PullError::Unreachable(service) => {
+                self.cluster.pods[pod.index()].way.kept_by = self.record_unreachable_service(now, node, service);
                 return;
             }
-            Refusal::Error(event) => {
+            PullError::Error(event) => {
                 self.cluster.pods[pod.index()].way.kept_by = event;
                 return;
             }
-            Refusal::NoInternet => (0, "the public registry is unreachable".to_owned()),
-            Refusal::Kubelet => {
+            PullError::NoInternet => (0, "the public registry is unreachable".to_owned()),
+            PullError::Kubelet => {
                 let qps = self.cluster.image_stores.settings_of(node).qps;
                 (1, format!("the kubelet limits image pulls to {qps} per second (registryPullQPS)"))
             }
-            Refusal::TooManyRequests(Registry::Ecr) => (2, "ECR throttles the account's image pulls (429)".to_owned()),
-            Refusal::TooManyRequests(_) => {
+            PullError::TooManyRequests(Registry::Ecr) => {
+                (2, "ECR throttles the account's image pulls (429)".to_owned())
+            }
+            PullError::TooManyRequests(_) => {
                 let nat = self.vpc.ways(self.origin_of(node).site).nat;
                 let owner = nat.map_or("a node", |_| "the shared NAT gateway");
                 let (pulls, period) = (parameters.public_pulls, parameters.public_period);

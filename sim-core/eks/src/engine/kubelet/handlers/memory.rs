@@ -28,7 +28,7 @@ const CLEANUP: Purpose = Purpose::new("memory/cleanup");
 
 impl World {
     /// Tracks the initial pods whose usage differs from their request, and schedules each kubelet's first check.
-    pub(crate) fn memory_begins(&mut self, calendar: &mut Calendar) {
+    pub(crate) fn start_memory_tracking(&mut self, calendar: &mut Calendar) {
         // Every run must have the same metrics, even if a stop condition cancels the fault.
         self.cluster.memory.is_watched = Spec::of(&self.model).schedule().any(StepSpec::takes_memory);
         if self.model.deployments.iter().all(|planned| planned.control.memory.used_mib.is_none()) {
@@ -37,18 +37,18 @@ impl World {
         self.cluster.memory.is_watched = true;
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
             if self.cluster.pods[pod.index()].containers() == Containers::Running {
-                self.usage_begins(SimTime::ZERO, pod);
+                self.set_memory_usage(SimTime::ZERO, pod);
             }
         }
         for node in (0..self.cluster.node_count()).map(NodeId) {
             let check = self.kubelet_view().next_eviction_check(node, SimTime::ZERO);
-            let generation = self.watch(node).awaits(Some(check));
+            let generation = self.memory_monitor(node).awaits(Some(check));
             calendar.schedule(check, Event::Memory(node, generation));
         }
     }
 
     /// Starts a memory leak in a workload's running containers, and in later containers of the current revisions.
-    pub(crate) fn workload_leaks(
+    pub(crate) fn start_memory_leak(
         &mut self,
         now: SimTime,
         index: u32,
@@ -66,26 +66,26 @@ impl World {
         let running: Vec<PodId> = members.iter().filter(|(_, pod)| uses_memory(pod)).map(|(id, _)| *id).collect();
         let (per_second, most) = (bytes(per_minute_mib) / 60, up_to_mib.map_or(u64::MAX, bytes));
         self.cluster.memory.leaks(workload, Leak { per_second, most, revision, story });
-        running.iter().for_each(|pod| self.usage_begins(now, *pod));
+        running.iter().for_each(|pod| self.set_memory_usage(now, *pod));
         let nodes = running.iter().filter_map(|pod| self.cluster.pods[pod.index()].node);
         for node in nodes.collect::<BTreeSet<NodeId>>() {
-            self.await_memory(now, node, calendar);
+            self.schedule_memory_event(now, node, calendar);
         }
     }
 
     /// Reschedules the memory events of `nodes` after a memory stress fault has begun or ended.
-    pub(crate) fn memory_use_changes(&mut self, now: SimTime, nodes: &BTreeSet<NodeId>, calendar: &mut Calendar) {
+    pub(crate) fn on_memory_stress_changed(&mut self, now: SimTime, nodes: &BTreeSet<NodeId>, calendar: &mut Calendar) {
         self.cluster.memory.is_watched = true;
         for &node in nodes {
             if self.cluster.nodes[node.index()].lives() {
-                self.await_memory(now, node, calendar);
+                self.schedule_memory_event(now, node, calendar);
             }
         }
     }
 
     /// Tracks the memory of a pod whose containers have started.
     #[inline]
-    pub(crate) fn memory_is_taken(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn track_pod_memory(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         if !self.cluster.memory.is_watched {
             return;
         }
@@ -93,15 +93,15 @@ impl World {
         let (life, node) = (state.life(), state.node);
         if !self.cluster.memory.knows(pod, life) {
             self.cluster.memory.forgets_usage(pod);
-            self.usage_begins(now, pod);
+            self.set_memory_usage(now, pod);
         }
         if let Some(node) = node {
-            self.await_memory(now, node, calendar);
+            self.schedule_memory_event(now, node, calendar);
         }
     }
 
     /// Sets a container's usage from `now` on, if it differs from its request. Leak rates vary between containers.
-    fn usage_begins(&mut self, now: SimTime, pod: PodId) {
+    fn set_memory_usage(&mut self, now: SimTime, pod: PodId) {
         let state = &self.cluster.pods[pod.index()];
         let (workload, life) = (state.deployment, state.life());
         let Some(planned) = self.model.deployments.get(workload.index()) else { return };
@@ -122,22 +122,22 @@ impl World {
 
     /// Handles a node's memory event: runs any OOM kills and the eviction check that are due.
     #[cold]
-    pub(crate) fn memory_is_due(&mut self, now: SimTime, node: NodeId, generation: u32, calendar: &mut Calendar) {
-        let watch = *self.watch(node);
+    pub(crate) fn handle_memory_event(&mut self, now: SimTime, node: NodeId, generation: u32, calendar: &mut Calendar) {
+        let watch = *self.memory_monitor(node);
         if !watch.rings(generation) || !self.cluster.nodes[node.index()].lives() {
             return;
         }
         while let Some(pod) = self.kubelet_view().oom_victim(now, node) {
-            self.container_is_killed(now, node, pod, calendar);
+            self.oom_kill_for_usage(now, node, pod, calendar);
         }
         if watch.look.is_some_and(|check| check <= now) {
-            self.kubelet_looks_at_memory(now, node, calendar);
+            self.check_memory_pressure(now, node, calendar);
         }
-        self.await_memory(now, node, calendar);
+        self.schedule_memory_event(now, node, calendar);
     }
 
     /// Schedules a node's next possible OOM kill or eviction check, if there is one.
-    fn await_memory(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    fn schedule_memory_event(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let view = self.kubelet_view();
         let (tenants, [allocatable, all]) = (view.memory_tenants(node), view.memory_thresholds(node));
         let uses = used(&tenants, now);
@@ -150,33 +150,33 @@ impl World {
             true => Some(SimTime::from_nanos(now.as_nanos() + 1)),
             false => reach(&tenants, now, allocatable.saturating_add(1)),
         };
-        let watch = *self.watch(node);
+        let watch = *self.memory_monitor(node);
         let relief = watch.last_short.map(|last| last + self.model.parameters.eviction.transition);
         let periodic =
             [short, relief].into_iter().flatten().min().map(|from| self.kubelet_view().next_eviction_check(node, from));
         let check = watch.cleaned_up.or(periodic);
-        let generation = self.watch(node).awaits(check);
+        let generation = self.memory_monitor(node).awaits(check);
         if let Some(at) = [kill, reach_limit(&tenants, now), check].into_iter().flatten().min() {
             calendar.schedule(at, Event::Memory(node, generation));
         }
     }
 
     /// OOM-kills a pod's container because of its limit or its node's memory.
-    fn container_is_killed(&mut self, now: SimTime, node: NodeId, pod: PodId, calendar: &mut Calendar) {
+    fn oom_kill_for_usage(&mut self, now: SimTime, node: NodeId, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let workload = state.deployment;
         let view = self.kubelet_view();
         let limit = view.memory_limit(workload).filter(|limit| view.memory_usage(pod).at(now) > *limit);
-        let cause = self.memory_trouble(node, pod);
+        let cause = self.memory_pressure_cause(node, pod);
         let (kind, why) = match limit {
             Some(limit) => (EventKind::MemoryLimit, format!("it exceeded its memory limit of {} MiB", limit / MIB)),
             None => (EventKind::MemoryNoneLeft, "its node ran out of memory".to_owned()),
         };
-        self.container_is_oom_killed(now, pod, cause, (kind, &why), calendar);
+        self.oom_kill_container(now, pod, cause, (kind, &why), calendar);
     }
 
     /// Records and counts an OOM kill, and restarts the container.
-    pub(crate) fn container_is_oom_killed(
+    pub(crate) fn oom_kill_container(
         &mut self,
         now: SimTime,
         pod: PodId,
@@ -190,32 +190,32 @@ impl World {
         self.metrics.timeline.record(now, Weight::Step, cause, kind, workload, text);
         self.cluster.pods[pod.index()].story = cause; // so that further kills are counted with this one
         self.cluster.memory.killed += 1;
-        self.container_restarts(now, pod, calendar);
+        self.restart_container(now, pod, calendar);
     }
 
     /// Kills a pod's container and restarts it with exponential backoff.
-    pub(crate) fn container_restarts(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn restart_container(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         self.cluster.pod_counts.on_restart(self.cluster.pods[pod.index()].entity());
-        self.change_pod(now, pod, Pod::crashes);
+        self.update_pod(now, pod, Pod::crashes);
         let parameters = &self.model.parameters.pod;
         let (base, max) = (parameters.restart_backoff_base, parameters.restart_backoff_max);
         let backoff = self.cluster.memory.pause(now, pod, base, max);
-        self.own_container_starts(now + backoff, pod, calendar);
-        self.kubelet_turns_to(now, pod, calendar);
+        self.start_main_container(now + backoff, pod, calendar);
+        self.sync_pod(now, pod, calendar);
     }
 
     /// Updates the MemoryPressure condition, and evicts one pod if memory is low.
-    fn kubelet_looks_at_memory(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    fn check_memory_pressure(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let view = self.kubelet_view();
         let (tenants, [allocatable, _]) = (view.memory_tenants(node), view.memory_thresholds(node));
         let is_short = used(&tenants, now) > allocatable;
         let victim = is_short.then(|| to_evict(&view.evictable(node), now)).flatten();
         let transition = self.model.parameters.eviction.transition;
-        if let Some(is_short) = self.watch(node).looks(now, is_short, transition) {
-            let (zone, watch) = (self.cluster.zone_of(node), *self.watch(node));
+        if let Some(is_short) = self.memory_monitor(node).looks(now, is_short, transition) {
+            let (zone, watch) = (self.cluster.zone_of(node), *self.memory_monitor(node));
             let worst = to_kill(&tenants, now, is_short); // the cause, though another pod may be evicted
             let cause = worst
-                .map_or(watch.story, |worst| self.memory_trouble(node, worst))
+                .map_or(watch.story, |worst| self.memory_pressure_cause(node, worst))
                 .max(self.faults.memory_stress_cause(node));
             let (kind, what) = match is_short {
                 true => (EventKind::MemoryPressure, "reports MemoryPressure"),
@@ -224,35 +224,35 @@ impl World {
             let name = self.model.zone_name(zone);
             let text = || format!("node in {name} {what}");
             let story = self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, text).or(cause);
-            self.watch(node).story = story;
-            self.status_differs(now, node, story, calendar);
+            self.memory_monitor(node).story = story;
+            self.on_node_status_outdated(now, node, story, calendar);
         }
         if let Some(pod) = victim {
-            self.pod_is_evicted_for_memory(now, node, pod, calendar);
+            self.evict_for_memory(now, node, pod, calendar);
         }
     }
 
-    fn pod_is_evicted_for_memory(&mut self, now: SimTime, node: NodeId, pod: PodId, calendar: &mut Calendar) {
-        let (workload, cause) = (self.cluster.pods[pod.index()].deployment, self.watch(node).story);
+    fn evict_for_memory(&mut self, now: SimTime, node: NodeId, pod: PodId, calendar: &mut Calendar) {
+        let (workload, cause) = (self.cluster.pods[pod.index()].deployment, self.memory_monitor(node).story);
         let name = self.model.workload_name(workload.index());
         let text = || format!("kubelet evicts {name} pod: the node is low on memory");
         let subject = Involved::from(workload);
         let story =
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::MemoryEvicted, subject, text).or(cause);
         self.cluster.memory.evicted += 1;
-        self.watch(node).cleaned_up = Some(self.kubelet_evicts(now, pod, story, calendar));
+        self.memory_monitor(node).cleaned_up = Some(self.evict_for_node_pressure(now, pod, story, calendar));
     }
 
     /// Evicts a pod with a minimal grace period. Returns when its cleanup ends, which the kubelet waits for.
-    pub(crate) fn kubelet_evicts(
+    pub(super) fn evict_for_node_pressure(
         &mut self,
         now: SimTime,
         pod: PodId,
         story: Cause,
         calendar: &mut Calendar,
     ) -> SimTime {
-        self.stateful_pod_is_missed(now, pod, story);
-        self.change_pod(now, pod, Pod::stops);
+        self.on_stateful_pod_lost(now, pod, story);
+        self.update_pod(now, pod, Pod::stops);
         let state = &mut self.cluster.pods[pod.index()];
         (state.story, state.has_failed) = (story, true);
         let (life, entity) = (state.life(), state.entity());
@@ -269,22 +269,22 @@ impl World {
         if !self.cluster.memory.is_watched {
             return;
         }
-        let Some(is_short) = self.watch(node).tells() else { return };
+        let Some(is_short) = self.memory_monitor(node).tells() else { return };
         self.cluster.placement.set_short_of_memory(node, is_short);
         if !is_short && self.cluster.placement.is_open(node) {
-            self.node_opens(now, calendar);
+            self.on_node_schedulable(now, calendar);
         }
     }
 
     /// Returns the cause of a pod's memory problem: the latest of its own cause, its leak and node stress, or else the
     /// node's.
-    fn memory_trouble(&mut self, node: NodeId, pod: PodId) -> Cause {
+    fn memory_pressure_cause(&mut self, node: NodeId, pod: PodId) -> Cause {
         let state = &self.cluster.pods[pod.index()];
         let leak = self.cluster.memory.leak_of(state.deployment).and_then(|leak| leak.story);
-        state.story.max(leak).max(self.faults.memory_stress_cause(node)).or(self.watch(node).story)
+        state.story.max(leak).max(self.faults.memory_stress_cause(node)).or(self.memory_monitor(node).story)
     }
 
-    fn watch(&mut self, node: NodeId) -> &mut Watch {
+    fn memory_monitor(&mut self, node: NodeId) -> &mut Watch {
         self.cluster.memory.node(node, self.cluster.nodes[node.index()].life())
     }
 }

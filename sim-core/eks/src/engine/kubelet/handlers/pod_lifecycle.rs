@@ -22,29 +22,36 @@ const REPORT_RETRY: Purpose = Purpose::new("pod/report-retry");
 
 impl World {
     /// Handles a step of a pod's lifecycle. Container steps of an earlier generation are ignored.
-    pub(crate) fn pod(&mut self, now: SimTime, pod: PodId, life: u32, step: PodStep, calendar: &mut Calendar) {
+    pub(crate) fn handle_pod_event(
+        &mut self,
+        now: SimTime,
+        pod: PodId,
+        life: u32,
+        step: PodStep,
+        calendar: &mut Calendar,
+    ) {
         let is_stale = self.cluster.pods[pod.index()].life() != life;
         match step {
-            PodStep::Seen | PodStep::DeletionSeen => self.kubelet_turns_to(now, pod, calendar),
+            PodStep::Seen | PodStep::DeletionSeen => self.sync_pod(now, pod, calendar),
             PodStep::NeedsImage | PodStep::Started | PodStep::Ready | PodStep::Stopped if is_stale => {}
-            PodStep::NeedsImage => self.pod_needs_image(now, pod, calendar),
-            PodStep::Started => self.pod_changes(now, pod, PodChange::Started, None, calendar),
-            PodStep::FinishSeen => self.finish_is_seen(now, pod, calendar),
-            PodStep::Ungated => self.gate_is_lifted(now, pod, calendar),
-            PodStep::Ready if self.crashes_again(now, pod, calendar) => {}
-            PodStep::Ready if self.start_lacks_cpu(now, pod, calendar) => {}
+            PodStep::NeedsImage => self.ensure_image(now, pod, calendar),
+            PodStep::Started => self.on_pod_changed(now, pod, PodChange::Started, None, calendar),
+            PodStep::FinishSeen => self.delete_finished_trace_pod(now, pod, calendar),
+            PodStep::Ungated => self.on_scheduling_gate_removed(now, pod, calendar),
+            PodStep::Ready if self.restart_if_crash_looping(now, pod, calendar) => {}
+            PodStep::Ready if self.postpone_starved_start(now, pod, calendar) => {}
             PodStep::Ready if self.restart_if_probe_fails(now, pod, calendar) => {}
-            PodStep::Ready if self.start_is_held_up(now, pod, calendar) => {}
-            PodStep::Ready if self.waits_for_credentials(now, pod, calendar) => {}
-            PodStep::Ready => self.pod_changes(now, pod, PodChange::Runs, None, calendar),
-            PodStep::Stopped => self.pod_changes(now, pod, PodChange::Stopped, None, calendar),
-            PodStep::Published | PodStep::Withdrawn => self.rules_change(now, pod),
+            PodStep::Ready if self.postpone_blocked_start(now, pod, calendar) => {}
+            PodStep::Ready if self.wait_for_credentials(now, pod, calendar) => {}
+            PodStep::Ready => self.on_pod_changed(now, pod, PodChange::Runs, None, calendar),
+            PodStep::Stopped => self.on_pod_changed(now, pod, PodChange::Stopped, None, calendar),
+            PodStep::Published | PodStep::Withdrawn => self.update_kube_proxy_rules(now, pod),
         }
     }
 
     /// Syncs all unsettled pods of a node after its kubelet has reconnected and relisted.
-    pub(crate) fn kubelet_listed(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        self.rules_follow(now, node, calendar);
+    pub(crate) fn on_kubelet_relisted(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        self.resync_kube_proxy_rules(now, node, calendar);
         let mut sync_at = now;
         for &pod in self.cluster.nodes[node.index()].pods() {
             let state = &self.cluster.pods[pod.index()];
@@ -56,35 +63,35 @@ impl World {
     }
 
     /// Compares a pod's desired state with its containers and takes the next step, as upstream's `SyncPod` does.
-    pub(crate) fn kubelet_turns_to(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn sync_pod(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let Some(node) = state.node else { return };
         let host = &self.cluster.nodes[node.index()];
         let has_network = host.has_network() || host.lives() && self.daemon_set_view().uses_host_network(state);
-        if state.reports || !has_network || !self.kubelet_hears(node) {
+        if state.reports || !has_network || !self.is_kubelet_watching(node) {
             return;
         }
         match (state.object(), state.containers()) {
             (Object::Bound, Containers::Absent) => self.start_pod(now, pod, node, calendar),
             (Object::Bound, Containers::Started) if !state.start_is_told() => {
-                self.report(now, pod, node, ApiOp::ReportPodStarted(pod), calendar);
+                self.report_pod_status(now, pod, node, ApiOp::ReportPodStarted(pod), calendar);
             }
             (Object::Bound, Containers::Stopped) => {
-                self.report(now, pod, node, ApiOp::ReportPodFinished(pod), calendar);
+                self.report_pod_status(now, pod, node, ApiOp::ReportPodFinished(pod), calendar);
             }
             (Object::Bound, Containers::Running) if self.is_kept_unready(pod) => match state.is_ready() {
-                true => self.report(now, pod, node, ApiOp::ReportPodUnready(pod), calendar),
-                false => self.containers_are_ready(now, pod),
+                true => self.report_pod_status(now, pod, node, ApiOp::ReportPodUnready(pod), calendar),
+                false => self.on_containers_ready(now, pod),
             },
             (Object::Bound, Containers::Running) if !state.is_ready() => {
-                self.report(now, pod, node, ApiOp::ReportPodReady(pod), calendar);
+                self.report_pod_status(now, pod, node, ApiOp::ReportPodReady(pod), calendar);
             }
             (Object::Bound, Containers::Restarting) if state.is_ready() => {
-                self.report(now, pod, node, ApiOp::ReportPodUnready(pod), calendar);
+                self.report_pod_status(now, pod, node, ApiOp::ReportPodUnready(pod), calendar);
             }
             (Object::Terminating, Containers::Starting | Containers::Started | Containers::Running) => {
-                self.change_pod(now, pod, Pod::stops);
-                self.pre_stop_begins(now, pod, calendar);
+                self.update_pod(now, pod, Pod::stops);
+                self.run_pre_stop_hook(now, pod, calendar);
                 let state = &self.cluster.pods[pod.index()];
                 let life = state.life();
                 let mut stop = self.model.pod_start(state.deployment).stop;
@@ -93,15 +100,15 @@ impl World {
                 calendar.schedule(now + takes, Event::Pod(pod, life, PodStep::Stopped));
             }
             (Object::Terminating, Containers::Restarting) => {
-                self.change_pod(now, pod, Pod::stops);
+                self.update_pod(now, pod, Pod::stops);
                 let life = self.cluster.pods[pod.index()].life();
                 calendar.schedule(now, Event::Pod(pod, life, PodStep::Stopped));
             }
             (Object::Terminating, Containers::Absent | Containers::Stopped) => {
                 // The object is removed only after the volume is unmounted.
-                let is_mounted = self.keeps_volume(now, pod, node, calendar);
+                let is_mounted = self.wait_for_volume_unmount(now, pod, node, calendar);
                 if !is_mounted {
-                    self.report(now, pod, node, ApiOp::RemovePod(pod), calendar);
+                    self.report_pod_status(now, pod, node, ApiOp::RemovePod(pod), calendar);
                 }
             }
             _ => {}
@@ -109,39 +116,39 @@ impl World {
     }
 
     fn start_pod(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
-        if self.lacks_volume(now, pod, node, calendar) {
+        if self.wait_for_volume_mount(now, pod, node, calendar) {
             return;
         }
         if self.daemon_set_view().provides_network(&self.cluster.pods[pod.index()]) {
-            return match self.unmet_need(pod, node) {
+            return match self.unreachable_cni_service(pod, node) {
                 Some(service) => self.retry_pod_start(now, pod, node, service, calendar),
-                None => self.start_network(now, pod, node, calendar),
+                None => self.start_cni_pod(now, pod, node, calendar),
             };
         }
-        if !self.pod_takes_address(now, pod, node, calendar) {
+        if !self.assign_pod_address(now, pod, node, calendar) {
             return;
         }
         let state = &mut self.cluster.pods[pod.index()];
         let workload = state.deployment;
         state.starts();
-        self.micro_vm_is_billed(now, workload, node);
+        self.start_micro_vm_billing(now, workload, node);
         let state = &mut self.cluster.pods[pod.index()];
         state.pulled = SimDuration::ZERO;
         state.way.starts = now;
         let life = state.life();
-        self.start_needs_no_more(pod);
+        self.clear_pull_progress(pod);
         let sandbox_time = self.kubelet_view().startup(pod).times().sandbox;
-        let sandbox = (now + sandbox_time).max(self.node_has_cpu_for_start(now, node));
+        let sandbox = (now + sandbox_time).max(self.reserve_start_cpu(now, node));
         observe_start(&mut self.cluster, now, pod, WaitPhase::ImagePull);
         match self.kubelet_view().has_all_images(pod, node) {
-            true => self.own_container_starts(sandbox, pod, calendar),
+            true => self.start_main_container(sandbox, pod, calendar),
             false => calendar.schedule(sandbox, Event::Pod(pod, life, PodStep::NeedsImage)),
         }
     }
 
     /// Returns when a node finishes the CPU work of one more pod start. Fargate's start times already include that
     /// work.
-    fn node_has_cpu_for_start(&mut self, now: SimTime, node: NodeId) -> SimTime {
+    fn reserve_start_cpu(&mut self, now: SimTime, node: NodeId) -> SimTime {
         if self.is_micro_vm(node) {
             return now;
         }
@@ -153,7 +160,7 @@ impl World {
     }
 
     /// Starts a pod's main container at `from`.
-    pub(crate) fn own_container_starts(&mut self, from: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(super) fn start_main_container(&mut self, from: SimTime, pod: PodId, calendar: &mut Calendar) {
         observe_start(&mut self.cluster, from, pod, WaitPhase::Starting);
         let startup = self.kubelet_view().startup(pod);
         let times = startup.times();
@@ -171,21 +178,27 @@ impl World {
         calendar.schedule(started + probe, Event::Pod(pod, life, PodStep::Ready));
     }
 
-    fn report(&mut self, now: SimTime, pod: PodId, node: NodeId, op: ApiOp, calendar: &mut Calendar) {
+    fn report_pod_status(&mut self, now: SimTime, pod: PodId, node: NodeId, op: ApiOp, calendar: &mut Calendar) {
         let state = &mut self.cluster.pods[pod.index()];
         state.reports = true;
         let cause = state.story;
-        self.call(now, Caller::Kubelet(node), op, cause, calendar);
+        self.send_api_request(now, Caller::Kubelet(node), op, cause, calendar);
     }
 
     /// Handles the response to a pod status report. After a broken connection, the kubelet resumes when it relists.
-    pub(crate) fn pod_report_ended(&mut self, now: SimTime, pod: PodId, outcome: Outcome, calendar: &mut Calendar) {
+    pub(crate) fn on_pod_status_response(
+        &mut self,
+        now: SimTime,
+        pod: PodId,
+        outcome: Outcome,
+        calendar: &mut Calendar,
+    ) {
         let state = &mut self.cluster.pods[pod.index()];
         state.reports = false;
         let life = state.life();
         match outcome {
             Outcome::Abandoned => {}
-            Outcome::Succeeded => self.kubelet_turns_to(now, pod, calendar),
+            Outcome::Succeeded => self.sync_pod(now, pod, calendar),
             _ => {
                 // Jitter keeps reports that fail together from being retried at the same instant.
                 let (entity, ordinal) = (state.entity(), state.next_draw());
@@ -198,41 +211,41 @@ impl World {
     }
 
     /// Marks a pod's containers as started in the API, and records the startup latency that a watcher observes.
-    pub(crate) fn start_is_reported(&mut self, now: SimTime, pod: PodId) {
+    pub(crate) fn on_pod_start_reported(&mut self, now: SimTime, pod: PodId) {
         let mut is_new = false;
-        self.change_pod(now, pod, |pod| is_new = pod.tells_start());
+        self.update_pod(now, pod, |pod| is_new = pod.tells_start());
         let state = &self.cluster.pods[pod.index()];
         let counts = state.object() == Object::Bound && !state.is_unschedulable && !state.is_daemon();
         if is_new && counts {
             let (created, pulled) = (state.created, state.pulled);
             let seen = now + self.watch_delay(Watcher::Pod(pod));
             let took = SimDuration::from_nanos(seen.saturating_since(created + pulled).as_nanos());
-            self.cluster.latency.pod_starts(now, took);
+            self.cluster.latency.on_pod_started(now, took);
         }
     }
 
     /// Sets a pod's deletion timestamp. Its ReplicaSet stops counting it, its endpoint is removed and its kubelet stops
     /// it.
-    pub(crate) fn pod_is_deleted(&mut self, now: SimTime, pod: PodId, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn mark_pod_deleted(&mut self, now: SimTime, pod: PodId, cause: Cause, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         match (state.object(), state.node) {
             (Object::Bound, Some(node)) => {
-                let cause = self.note_eviction(now, pod, node, cause);
+                let cause = self.record_taint_eviction(now, pod, node, cause);
                 if self.cluster.pods[pod.index()].is_evicted {
-                    self.stateful_pod_is_missed(now, pod, cause);
+                    self.on_stateful_pod_lost(now, pod, cause);
                 }
-                self.pod_changes(now, pod, PodChange::Deleted, cause, calendar);
+                self.on_pod_changed(now, pod, PodChange::Deleted, cause, calendar);
             }
-            (Object::Pending, _) => self.pod_goes(now, pod, cause, calendar),
+            (Object::Pending, _) => self.remove_pod_object(now, pod, cause, calendar),
             _ => {}
         }
     }
 
-    fn note_eviction(&mut self, now: SimTime, pod: PodId, node: NodeId, cause: Cause) -> Cause {
+    fn record_taint_eviction(&mut self, now: SimTime, pod: PodId, node: NodeId, cause: Cause) -> Cause {
         if !self.cluster.pods[pod.index()].is_evicted {
             return cause;
         }
-        self.cluster.probe.pod_is_evicted(now);
+        self.cluster.metrics.on_pod_evicted(now);
         let zone = self.cluster.zone_of(node);
         let name = self.model.zone_name(zone);
         let text = || format!("pod is evicted from a tainted node in {name}");
@@ -240,10 +253,10 @@ impl World {
     }
 
     /// Removes a pod object and frees its resources.
-    pub(crate) fn pod_goes(&mut self, now: SimTime, pod: PodId, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn remove_pod_object(&mut self, now: SimTime, pod: PodId, cause: Cause, calendar: &mut Calendar) {
         let was = self.cluster.pods[pod.index()].object();
         if was != Object::Gone {
-            self.pod_changes(now, pod, PodChange::Gone(was), cause, calendar);
+            self.on_pod_changed(now, pod, PodChange::Gone(was), cause, calendar);
             self.cluster.pods.free_if_over(pod);
         }
     }

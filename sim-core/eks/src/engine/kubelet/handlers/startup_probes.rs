@@ -16,7 +16,7 @@ use sim_kernel::{SimDuration, SimTime};
 impl World {
     /// Postpones a start that a CPU shortage has slowed, to the earliest time it can be ready or killed. Returns
     /// whether it did.
-    pub(crate) fn start_lacks_cpu(&self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
+    pub(super) fn postpone_starved_start(&self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
         let node = self.cluster.pods[pod.index()].node;
         let Some((began, delay)) = self.cpu.as_ref().and_then(|cpu| cpu.startup_delay(now, pod, node?)) else {
             return false;
@@ -31,7 +31,7 @@ impl World {
     }
 
     /// Restarts a container whose start has ended with a failed probe. Returns whether it has.
-    pub(crate) fn restart_if_probe_fails(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
+    pub(super) fn restart_if_probe_fails(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
         let state = &self.cluster.pods[pod.index()];
         let workload = state.deployment;
         if !state.is_served() || self.model.pod_start(workload).readiness.is_none() {
@@ -46,7 +46,7 @@ impl World {
         let event =
             self.metrics.timeline.record(now, Weight::Step, state.story, EventKind::PodProbeFailed, workload, text);
         self.cluster.pods[pod.index()].way.kept_by = event;
-        self.container_restarts(now, pod, calendar);
+        self.restart_container(now, pod, calendar);
         true
     }
 }

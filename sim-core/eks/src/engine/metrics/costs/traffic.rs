@@ -16,7 +16,7 @@ impl RunCost {
     /// Adds the traffic of a run that ends at `end`. The baseline includes the traffic up to `baseline_end`.
     pub(crate) fn add_traffic(&mut self, plan: &Plan, flows: &[Flow], baseline_end: Option<SimTime>, end: SimTime) {
         self.lines.extend(lines(plan, flows, end, self.hours));
-        if let (Some((standing, hours)), Some(until)) = (&mut self.standing, baseline_end) {
+        if let (Some((standing, hours)), Some(until)) = (&mut self.baseline, baseline_end) {
             let first = plan.disturbance().map(|(from, _)| from).filter(|from| *from > SimTime::ZERO + plan.warm_up);
             standing.extend(lines(plan, flows, first.unwrap_or(until).min(end), *hours));
         }

@@ -9,7 +9,7 @@ use crate::engine::network::vpc::DnsView;
 use crate::engine::network::zones::Origin;
 use crate::engine::world::World;
 use crate::record::Blockage;
-use crate::record::trace::{Closure, NO_NAMES};
+use crate::record::trace::{BlockReason, NO_NAMES};
 use sim_kernel::SimTime;
 
 impl World {
@@ -30,7 +30,7 @@ impl World {
                     || self.network_view().failed_nat_to(origin, *address).is_some())
         });
         let kind = FailureKind {
-            client: self.kind_of(caller),
+            client: self.client_index_of(caller),
             class: op.class(),
             level: op.flow_schema(caller).level(),
             outcome,
@@ -38,10 +38,10 @@ impl World {
             blocked: address.map(|address| (origin.site, address.number())),
         };
         let blocked_by = match address {
-            _ if !may_be_blocked || self.metrics.api_causes.knows(&kind) => None,
+            _ if !may_be_blocked || self.metrics.api_causes.has_failure(&kind) => None,
             Some(address) => self.blockage(origin, address),
             None => (self.vpc.view(origin.site) == DnsView::Nothing)
-                .then(|| Blockage::Setting(Closure::NoAddress { why: NO_NAMES.to_owned() })),
+                .then(|| Blockage::Setting(BlockReason::NoAddress { why: NO_NAMES.to_owned() })),
         };
         self.metrics.api_causes.add_failure(now, begun, kind, blocked_by);
     }

@@ -9,15 +9,15 @@ use sim_kernel::SimTime;
 
 impl World {
     /// Starts billing the resources that exist at time zero.
-    pub(crate) fn bill_begins(&mut self) {
+    pub(crate) fn start_billing(&mut self) {
         let now = SimTime::ZERO;
         self.price_control_plane(now);
-        self.volumes_are_billed();
+        self.start_volume_billing();
         self.bill.gateways.add(now, self.vpc.nats_there());
         for node in (0..self.cluster.node_count()).map(NodeId) {
             match self.cluster.fargate.pod_of(node) {
-                Some(pod) => self.micro_vm_is_billed(now, self.cluster.pods[pod.index()].deployment, node),
-                None => self.instance_is_billed(now, node),
+                Some(pod) => self.start_micro_vm_billing(now, self.cluster.pods[pod.index()].deployment, node),
+                None => self.bill_instance(now, node),
             }
         }
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
@@ -31,16 +31,16 @@ impl World {
     }
 
     /// Freezes the baseline bill before the first fault, change or traffic surge.
-    pub(crate) fn bill_stands(&mut self, now: SimTime) {
-        if self.standing.is_none() {
-            self.standing = Some(Box::new(self.bill.standing(now)));
+    pub(crate) fn freeze_baseline_bill(&mut self, now: SimTime) {
+        if self.baseline_usage.is_none() {
+            self.baseline_usage = Some(Box::new(self.bill.standing(now)));
         }
     }
 
     /// Updates the control plane's price from its tier and its version's support level.
     pub(crate) fn price_control_plane(&mut self, now: SimTime) {
         let kind = self.api.fleet.kind();
-        let parameters = self.parameters_of(kind);
+        let parameters = self.instance_parameters(kind);
         let version = KubernetesVersion { minor: kind.minor, ..self.model.cluster.version };
         let is_extended = Support::of(version, parameters.cost.date).is_extended();
         let control_plane = &parameters.control_plane;
@@ -51,7 +51,7 @@ impl World {
     }
 
     /// Starts billing an instance. It is billed until termination, even without power.
-    pub(crate) fn instance_is_billed(&mut self, now: SimTime, node: NodeId) {
+    pub(crate) fn bill_instance(&mut self, now: SimTime, node: NodeId) {
         let state = &self.cluster.nodes[node.index()];
         let (group, offering, zone) = (state.group, state.offering, state.zone);
         let planned = &self.model.cluster.node_groups[group.index()];
@@ -59,7 +59,7 @@ impl World {
             planned.zones.iter().position(|group_zone| *group_zone == zone).and_then(|at| planned.subnets.get(at));
         let is_public = place.is_some_and(|subnet| self.model.cluster.network.subnets[*subnet].public);
         self.bill.rents(now, node, offering, zone, is_public);
-        self.bill_way_out(now, node);
+        self.bill_egress(now, node);
     }
 
     /// Bills an image pull through a NAT gateway, unless it comes from ECR through an S3 gateway endpoint.
@@ -74,13 +74,13 @@ impl World {
     }
 
     /// Updates whether an instance's NAT gateway is in another zone, which incurs cross-zone charges.
-    pub(crate) fn bill_way_out(&mut self, now: SimTime, node: NodeId) {
+    pub(crate) fn bill_egress(&mut self, now: SimTime, node: NodeId) {
         let (zone, nat) = (self.cluster.zone_of(node), self.vpc.ways(self.origin_of(node).site).nat);
         self.bill.gets_out(now, node, nat.map(|nat| self.vpc.zone_of_nat(nat) != zone));
     }
 
     /// Reserves a pod's requested resources on a node, for the scheduler and the bill.
-    pub(crate) fn take_room(&mut self, now: SimTime, pod: PodId, node: NodeId) {
+    pub(crate) fn reserve_pod_resources(&mut self, now: SimTime, pod: PodId, node: NodeId) {
         let pod = PodKey::of(&self.cluster.pods[pod.index()]);
         self.cluster.placement.bind(pod, node);
         if !self.is_micro_vm(node) {
@@ -90,7 +90,7 @@ impl World {
     }
 
     /// Releases a pod's requested resources on a node.
-    pub(crate) fn free_room(&mut self, now: SimTime, pod: PodId, node: NodeId) {
+    pub(crate) fn release_pod_resources(&mut self, now: SimTime, pod: PodId, node: NodeId) {
         let pod = PodKey::of(&self.cluster.pods[pod.index()]);
         self.cluster.placement.remove(pod, node);
         if !self.is_micro_vm(node) {

@@ -22,13 +22,13 @@ impl World {
             self.observe_pod(SimTime::ZERO, pod);
         }
         for workload in (0..self.cluster.deployments.len() as u32).map(WorkloadId) {
-            self.observe_wanted(SimTime::ZERO, workload, None);
+            self.observe_desired_replicas(SimTime::ZERO, workload, None);
         }
     }
 
-    pub(crate) fn observe_wanted(&mut self, now: SimTime, workload: WorkloadId, cause: Cause) {
+    pub(crate) fn observe_desired_replicas(&mut self, now: SimTime, workload: WorkloadId, cause: Cause) {
         let desired = self.cluster.deployments[workload.index()].wanted();
-        self.cluster.pod_waits.on_wanted(now, workload, desired, cause.map(TimelineEventId::index));
+        self.cluster.pod_waits.on_desired_replicas(now, workload, desired, cause.map(TimelineEventId::index));
     }
 
     /// Reports the pods of a node whose condition or taints have changed.
@@ -41,13 +41,13 @@ impl World {
     /// Reports a pod's phase after a change.
     pub(crate) fn observe_pod(&mut self, now: SimTime, pod: PodId) {
         let state = &self.cluster.pods[pod.index()];
-        if !self.cluster.pod_waits.follows(state.deployment) {
+        if !self.cluster.pod_waits.is_tracked(state.deployment) {
             return;
         }
         if !state.is_active() {
             let leaving = waiting_pod(&self.cluster, pod, self.phase_of_vacancy(state));
             self.cluster.pod_waits.on_leaving(now, &leaving);
-        } else if does_its_work(state) {
+        } else if is_available(state) {
             let (workload, held_up_by) = (state.deployment, state.way.kept_by.map(TimelineEventId::index));
             self.cluster.pod_waits.on_serving(now, pod, workload, held_up_by);
         } else {
@@ -59,7 +59,7 @@ impl World {
     /// Reports that the scheduler has found no node for a pod.
     pub(crate) fn observe_rejection(&mut self, now: SimTime, pod: PodId) {
         let state = &self.cluster.pods[pod.index()];
-        if !self.cluster.pod_waits.follows(state.deployment) {
+        if !self.cluster.pod_waits.is_tracked(state.deployment) {
             return;
         }
         let (key, waiting) = (PodKey::of(state), waiting_pod(&self.cluster, pod, WaitPhase::Unschedulable));
@@ -104,13 +104,13 @@ impl World {
     /// Returns the wait phase of an active pod, or `None` if it serves, or runs and has no Service.
     #[inline]
     pub(crate) fn wait_of(&self, id: PodId, pod: &Pod) -> Option<WaitPhase> {
-        (!does_its_work(pod)).then(|| self.phase_of(id))
+        (!is_available(pod)).then(|| self.phase_of(id))
     }
 
     /// Returns the scheduler's latest message for an unschedulable pod's workload and volume zone.
     pub(crate) fn latest_rejection(&self, now: SimTime, id: PodId) -> Option<&str> {
         let pod = waiting_pod(&self.cluster, id, WaitPhase::Unschedulable);
-        let collector = Some(&self.cluster.pod_waits).filter(|collector| collector.follows(pod.workload))?;
+        let collector = Some(&self.cluster.pod_waits).filter(|collector| collector.is_tracked(pod.workload))?;
         Some(&collector.recent_rejection(now, &pod, self.model.end().since_start())?.message)
     }
 
@@ -207,7 +207,7 @@ impl World {
 }
 
 /// Returns whether a pod serves. A pod without a Service only needs to have started.
-fn does_its_work(pod: &Pod) -> bool {
+fn is_available(pod: &Pod) -> bool {
     match pod.is_served() {
         true => pod.standing().serving,
         false => matches!(pod.containers(), Containers::Running | Containers::Stopping | Containers::Stopped),

@@ -10,7 +10,7 @@ use sim_traffic::{Endpoint, GroupId, Process};
 impl World {
     /// Records the state of every server. `controller_works` refers to the AWS Load Balancer Controller.
     pub(crate) fn observe_servers(&mut self, now: SimTime, controller_works: bool) {
-        let Some(serving) = self.serving.as_deref().filter(|_| !self.model.modes.probes_off) else { return };
+        let Some(serving) = self.traffic.as_deref().filter(|_| !self.model.modes.probes_off) else { return };
         let traffic = &self.model.traffic;
         let mut counts = vec![(0, 0); traffic.servers.len()];
         for (pod, entry) in serving.pods.iter().filter(|(_, entry)| entry.endpoint == Endpoint::Ready) {
@@ -28,7 +28,7 @@ impl World {
             }
         };
         let mut states: Vec<ServerState> = serving.backends.iter().map(state_of).collect();
-        let Some(serving) = self.serving.as_deref_mut() else { return };
+        let Some(serving) = self.traffic.as_deref_mut() else { return };
         for (group, balancer) in (0..).map(GroupId).zip(&traffic.load_balancers) {
             let state = &mut states[balancer.server];
             state.has_frozen_targets |= !controller_works && !balancer.kind.is_in_tree();
@@ -44,7 +44,7 @@ impl World {
 
     fn is_reachable(&self, pod: PodId, node: NodeId) -> bool {
         let host = &self.cluster.nodes[node.index()];
-        let is_partitioned = self.faults.touch_pods() && (self.is_isolated(node) || self.link_of(pod).loss >= 1.0);
+        let is_partitioned = self.faults.affects_pods() && (self.is_isolated(node) || self.link_of(pod).loss >= 1.0);
         host.has_network() && !self.zones.is_isolated(host.zone) && !is_partitioned
     }
 }

@@ -8,7 +8,7 @@
 use crate::engine::faults::handlers::impaired;
 use crate::engine::faults::state::ActiveFault;
 use crate::engine::metrics::coredns::Names;
-use crate::engine::network::coredns::{DnsSettings, Offered, Replica, Served, serve_repeated};
+use crate::engine::network::coredns::{DnsSettings, OfferedLoad, QueryOutcome, Replica, serve_repeated};
 use crate::engine::network::pod_link::PodLink;
 use crate::engine::world::World;
 use crate::fault::{Effect, Target};
@@ -19,16 +19,16 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::{SimDuration, SimTime};
 
 /// Converts a rate of name lookups to query rates.
-pub fn offered(names: f64, parameters: &CorednsParameters) -> Offered {
+pub fn offered(names: f64, parameters: &CorednsParameters) -> OfferedLoad {
     let external = names * parameters.external_share;
     let families = if parameters.both_families { 2.0 } else { 1.0 };
     let searched = external * parameters.search_queries as f64;
     let handed_on = external * parameters.upstream_queries as f64 * (1.0 - parameters.cache_hits);
-    Offered { queries: (names + searched) * families, upstream: handed_on * families }
+    OfferedLoad { queries: (names + searched) * families, upstream: handed_on * families }
 }
 
 /// Splits a rate of name lookups into those that CoreDNS answers and those that it forwards.
-fn names_by_answer(names: f64, parameters: &CorednsParameters) -> Names {
+fn split_lookups(names: f64, parameters: &CorednsParameters) -> Names {
     let handed_on = names * parameters.external_share * (1.0 - parameters.cache_hits);
     Names { answered_here: names - handed_on, handed_on }
 }
@@ -40,7 +40,7 @@ pub fn dns_settings(parameters: &CorednsParameters) -> DnsSettings {
 
 impl World {
     /// Registers the CoreDNS endpoints at the start of the run.
-    pub(crate) fn dns_begins(&mut self) {
+    pub(crate) fn start_coredns(&mut self) {
         let Some(deployment) = self.network.coredns.deployment() else { return };
         for (pod, state) in (0..).map(PodId).zip(self.cluster.pods.iter()) {
             if state.deployment == deployment && state.is_listed() {
@@ -51,7 +51,7 @@ impl World {
 
     /// Returns the CoreDNS parameters under the active faults. An upstream failure drops all forwarded packets, and the
     /// cached external names soon expire.
-    fn coredns_now(&self) -> CorednsParameters {
+    fn coredns_parameters(&self) -> CorednsParameters {
         let configured = self.model.parameters.coredns.clone();
         match self.faults.find(Target::UpstreamDns, Effect::Stop) {
             Some(_) => CorednsParameters { resolver_packets: 0, cache_hits: 0.0, ..configured },
@@ -60,8 +60,8 @@ impl World {
     }
 
     /// Returns the CoreDNS endpoints and the outcome of `names` lookups per second.
-    fn dns_serves(&self, names: f64) -> (Vec<Replica>, Served) {
-        let parameters = &self.coredns_now();
+    fn serve_dns(&self, names: f64) -> (Vec<Replica>, QueryOutcome) {
+        let parameters = &self.coredns_parameters();
         let replicas = self.network.coredns.listed().iter().filter_map(|pod| {
             let state = &self.cluster.pods[pod.index()];
             Some(Replica { node: state.node?, answers: state.standing().answers })
@@ -69,17 +69,17 @@ impl World {
         let replicas: Vec<Replica> = replicas.collect();
         let (mut first, attempts) = (offered(names, parameters), parameters.client_attempts as u32);
         first.queries += self
-            .serving
+            .traffic
             .as_ref()
-            .map_or(0.0, |serving| serving.look_ups.queries_per_second(&self.model.parameters.coredns));
+            .map_or(0.0, |serving| serving.lookups.queries_per_second(&self.model.parameters.coredns));
         let served = serve_repeated(first, &replicas, &dns_settings(parameters), attempts);
-        (replicas, served.losing(self.link_to_dns().loss))
+        (replicas, served.with_network_loss(self.link_to_dns().loss))
     }
 
     /// Returns the mean effect of faults on a query to a running replica. A response after the client's timeout counts
     /// as lost.
     pub(crate) fn link_to_dns(&self) -> PodLink {
-        if !self.faults.touch_pods() && self.faults.on(Target::ClusterDns).next().is_none() {
+        if !self.faults.affects_pods() && self.faults.on(Target::ClusterDns).next().is_none() {
             return PodLink::default();
         }
         let replicas =
@@ -96,12 +96,12 @@ impl World {
 
     fn with_dns_faults(&self, link: PodLink) -> PodLink {
         let link = self.faults.on(Target::ClusterDns).fold(link, impaired);
-        if link.delay > self.model.parameters.coredns.client_timeout { PodLink::default().losing(1.0) } else { link }
+        if link.delay > self.model.parameters.coredns.client_timeout { PodLink::default().with_loss(1.0) } else { link }
     }
 
     /// Returns the fraction of lookups that get an error response.
-    pub(crate) fn dns_errors(&self) -> f64 {
-        let expired = self.serving.as_ref().map_or(0.0, |serving| serving.look_ups.expired);
+    pub(crate) fn dns_error_rate(&self) -> f64 {
+        let expired = self.traffic.as_ref().map_or(0.0, |serving| serving.lookups.expired);
         1.0 - (1.0 - expired) * (1.0 - self.faults.errors(Target::ClusterDns))
     }
 
@@ -117,32 +117,32 @@ impl World {
     }
 
     /// Returns the current outcome of the cluster's DNS queries.
-    pub(crate) fn dns_now(&self) -> Served {
+    pub(crate) fn dns_outcome(&self) -> QueryOutcome {
         let Some(coredns) = self.network.coredns.deployment() else {
-            return Served::default().losing(self.link_to_dns().loss);
+            return QueryOutcome::default().with_network_loss(self.link_to_dns().loss);
         };
         let all: u32 = self.cluster.deployments.iter().map(|deployment| deployment.serving).sum();
         let clients = all - self.cluster.deployments[coredns.index()].serving;
         let names = f64::from(clients) * self.model.parameters.coredns.names_per_second;
-        self.dns_serves(names.max(1.0)).1
+        self.serve_dns(names.max(1.0)).1
     }
 
     /// Records the outcome of DNS queries. Runs once per metrics window.
-    pub(crate) fn look_at_dns(&mut self, now: SimTime) {
+    pub(crate) fn sample_dns(&mut self, now: SimTime) {
         let Some(coredns) = self.network.coredns.deployment() else { return };
         // align to the window: the time of its first event depends on the fast paths
         let window = self.model.window().as_nanos();
         let now = SimTime::from_nanos(now.as_nanos() / window * window);
-        let parameters = &self.coredns_now();
+        let parameters = &self.coredns_parameters();
         let all: u32 = self.cluster.deployments.iter().map(|deployment| deployment.serving).sum();
         let clients = all - self.cluster.deployments[coredns.index()].serving;
         if clients == 0 {
             return; // no serving pod sends queries
         }
         let names = f64::from(clients) * parameters.names_per_second;
-        let (replicas, served) = self.dns_serves(names);
-        let names = names_by_answer(names, parameters);
-        let (late, errors) = (self.link_to_dns().delay, self.dns_errors());
+        let (replicas, served) = self.serve_dns(names);
+        let names = split_lookups(names, parameters);
+        let (late, errors) = (self.link_to_dns().delay, self.dns_error_rate());
         let Some(loses) = self.metrics.coredns.look(now, names, served, late, errors) else { return };
         let running = replicas.iter().filter(|replica| replica.answers).count();
         let upstream = self.faults.find(Target::UpstreamDns, Effect::Stop).map(|fault| fault.cause);

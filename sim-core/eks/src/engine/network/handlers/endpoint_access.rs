@@ -25,48 +25,54 @@ const NAMED: Purpose = Purpose::new("endpoint/named");
 
 impl World {
     /// Starts an update of the endpoint's access mode.
-    pub(crate) fn access_changes(&mut self, now: SimTime, target: &EndpointAccess, calendar: &mut Calendar) {
+    pub(crate) fn update_endpoint_access(&mut self, now: SimTime, target: &EndpointAccess, calendar: &mut Calendar) {
         let before = self.vpc.network().access.clone();
-        if self.update_is_refused(
+        if self.reject_update_if_blocked(
             now,
             (!before.differs(target)).then_some("the endpoint already has this access configuration"),
         ) {
             return;
         }
         let text = format!("endpoint access update from {before} to {target} begins");
-        let cause = self.note_update(now, text);
+        let cause = self.record_update_start(now, text);
         let duration = self.api.fleet.update_duration(&self.model.parameters, self.key, Reason::Access);
         let fraction = self.key.draw(NAMED, u64::from(self.api.fleet.rolls()), 0).uniform();
         if self.model.parameters.endpoint.update_replaces_servers {
-            self.roll_begins(now, Reason::Access, self.api.fleet.kind(), cause, calendar);
+            self.start_server_roll(now, Reason::Access, self.api.fleet.kind(), cause, calendar);
         }
         // DNS and access change before the first API server is removed, so that its clients reconnect by the new path.
         let first = self.api.fleet.roll().map_or(duration, |roll| roll.next_removal().saturating_since(now));
         let update = self.vpc.begin_update(target.clone(), now, cause);
-        self.dials_hear(now, calendar);
-        calendar.schedule(now + first.scaled(fraction), Event::Access(update, AccessStep::Named));
+        self.retry_hanging_dials(now, calendar);
+        calendar.schedule(now + first.scaled(fraction), Event::EndpointAccessUpdate(update, AccessStep::Named));
         self.steady_state.expect_change(now + first);
-        calendar.schedule(now + first, Event::Access(update, AccessStep::Closed));
-        calendar.schedule(now + duration, Event::Access(update, AccessStep::Ended));
+        calendar.schedule(now + first, Event::EndpointAccessUpdate(update, AccessStep::Closed));
+        calendar.schedule(now + duration, Event::EndpointAccessUpdate(update, AccessStep::Ended));
     }
 
     /// Handles a step of an endpoint access update.
     #[cold]
-    pub(crate) fn access_goes_on(&mut self, now: SimTime, update: u32, step: AccessStep) {
+    pub(crate) fn handle_endpoint_access_event(&mut self, now: SimTime, update: u32, step: AccessStep) {
         let Some((began, cause)) = self.vpc.update() else { return };
         let access = self.vpc.network().access.clone();
         match step {
             AccessStep::Named => {
                 self.vpc.moves_name();
                 let text = "the cluster endpoint's DNS records change (the old ones are cached until the TTL expires)";
-                self.vpc_turns(now, cause, EventKind::EndpointNamed, u64::from(update), text.to_owned());
+                self.record_vpc_change(now, cause, EventKind::EndpointNamed, u64::from(update), text.to_owned());
             }
             AccessStep::Closed => {
                 if self.vpc.closes_old_ways() {
                     let text = "the previous endpoint addresses stop accepting new connections";
-                    self.vpc_turns(now, cause, EventKind::EndpointClosedOld, u64::from(update), text.to_owned());
+                    self.record_vpc_change(
+                        now,
+                        cause,
+                        EventKind::EndpointClosedOld,
+                        u64::from(update),
+                        text.to_owned(),
+                    );
                 }
-                self.note_locked_out(now);
+                self.record_locked_out_sites(now);
             }
             AccessStep::Ended => {
                 self.vpc.ends_update();
@@ -84,14 +90,14 @@ impl World {
     }
 
     /// Adds a timeline event for each site that cannot reach the endpoint.
-    pub(crate) fn note_locked_out(&mut self, now: SimTime) {
+    pub(crate) fn record_locked_out_sites(&mut self, now: SimTime) {
         let sites = self.vpc.sites().map(|(site, _)| site).skip(1);
         let paths: Vec<_> = sites.map(|site| (site, self.network_view().path_to_endpoint(site))).collect();
         for (site, path) in paths.into_iter().filter(|(_, path)| !path.open) {
             let recorded = self.metrics.timeline.record(
                 now,
                 Weight::Turn,
-                self.network.vpc_story,
+                self.network.vpc_change_cause,
                 EventKind::EndpointClosed,
                 u64::from(site.0),
                 || {
@@ -101,7 +107,7 @@ impl World {
                     )
                 },
             );
-            self.network.site_stories.push((site, recorded));
+            self.network.blocked_site_causes.push((site, recorded));
         }
     }
 }

@@ -10,7 +10,7 @@
 use crate::engine::clients::connections::ConnectionState;
 use crate::engine::event::steps::{ConnectionStep, NatStep};
 use crate::engine::event::{Calendar, Event};
-use crate::engine::network::dns::Addressed;
+use crate::engine::network::dns::AddressOwner;
 use crate::engine::world::World;
 use crate::ids::NodeId;
 use crate::plan::ZoneId;
@@ -22,7 +22,7 @@ const REROUTE: Purpose = Purpose::new("nat/reroute");
 
 impl World {
     /// Places a regional gateway in every zone that has nodes or EKS interfaces at the start of the run.
-    pub(crate) fn nat_gateways_begin(&mut self) {
+    pub(crate) fn start_nat_gateways(&mut self) {
         if !self.model.cluster.network.regional_nat {
             return;
         }
@@ -38,7 +38,7 @@ impl World {
     }
 
     /// Starts to expand a regional gateway to the zone of a new instance, unless it is already there.
-    pub(crate) fn nat_follows(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
+    pub(crate) fn expand_regional_nat(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
         let Some(nat) = self.vpc.nat_sets_out(zone) else { return };
         let time = self.model.parameters.nat.expansion_time.duration(&mut self.key.draw(EXPANSION, u64::from(nat), 0));
         self.steady_state.expect_change(now + time);
@@ -54,7 +54,7 @@ impl World {
     }
 
     /// Schedules a reroute for each zone of a regional gateway that should be served from a different zone.
-    pub(crate) fn nat_may_reroute(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(crate) fn schedule_nat_reroutes(&mut self, now: SimTime, calendar: &mut Calendar) {
         if !self.model.cluster.network.regional_nat {
             return;
         }
@@ -69,7 +69,7 @@ impl World {
     }
 
     /// Handles the completion of a regional gateway's expansion or reroute.
-    pub(crate) fn nat_gateway(&mut self, now: SimTime, nat: u8, step: NatStep, calendar: &mut Calendar) {
+    pub(crate) fn handle_nat_event(&mut self, now: SimTime, nat: u8, step: NatStep, calendar: &mut Calendar) {
         if step == NatStep::Arrives {
             self.vpc.nat_arrives(nat);
             self.bill.gateways.add(now, 1);
@@ -81,27 +81,27 @@ impl World {
         }
         let was_lost = !self.network_view().is_nat_up(before);
         self.vpc.reroute_nat(nat, after);
-        self.ways_out_change(now, zone);
+        self.update_egress_costs(now, zone);
         let serving_zone =
             if after == nat { "the same zone".to_owned() } else { self.model.zone_name(self.vpc.zone_of_nat(after)) };
         let text = format!(
             "the regional NAT gateway routes traffic from {} through {serving_zone}",
             self.model.zone_name(zone)
         );
-        let cause = self.vpc_turns(now, None, EventKind::NatReroutes, u64::from(nat), text);
+        let cause = self.record_vpc_change(now, None, EventKind::NatReroutes, u64::from(nat), text);
         if was_lost {
-            self.reset_behind_nat(now, zone, calendar);
+            self.reset_nat_connections(now, zone, calendar);
         }
-        self.silence_broken(now, cause, calendar);
-        self.dials_hear(now, calendar);
+        self.mark_broken_connections(now, cause, calendar);
+        self.retry_hanging_dials(now, calendar);
     }
 
     /// Resets a zone's public connections, because the new gateway has no NAT state for them.
-    fn reset_behind_nat(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
+    fn reset_nat_connections(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
         for slot in 0..self.connections.slots() {
             let connection = self.connections.at(slot);
             let ConnectionState::Open { through, .. } = connection.state else { continue };
-            let is_public = matches!(through.of(), Addressed::Balancer(_));
+            let is_public = matches!(through.of(), AddressOwner::Balancer(_));
             if is_public && self.vpc.zone_of(connection.origin.site) == Some(zone) {
                 calendar.schedule(now, Event::Connection(self.connections.life(slot), ConnectionStep::Reset));
             }
@@ -109,10 +109,10 @@ impl World {
     }
 
     /// Updates the cross-zone data transfer cost of a zone's instances after their egress has changed.
-    fn ways_out_change(&mut self, now: SimTime, zone: ZoneId) {
+    fn update_egress_costs(&mut self, now: SimTime, zone: ZoneId) {
         for node in (0..self.cluster.node_count()).map(NodeId) {
             if self.cluster.zone_of(node) == zone {
-                self.bill_way_out(now, node);
+                self.bill_egress(now, node);
             }
         }
     }

@@ -34,7 +34,7 @@ const ENDPOINT: Purpose = Purpose::new("interface/endpoint");
 
 impl World {
     /// Creates an interface for a new API server, if a control plane subnet has a free address.
-    pub(crate) fn interface_comes(&mut self, now: SimTime, server: ApiServerId, zone: ZoneId, cause: Cause) {
+    pub(crate) fn attach_interface(&mut self, now: SimTime, server: ApiServerId, zone: ZoneId, cause: Cause) {
         if self.network.interfaces.attach(self.vpc.network(), server, zone).is_none() {
             self.metrics.timeline.record(
                 now,
@@ -58,7 +58,7 @@ impl World {
     }
 
     /// Adds a VPC change to the timeline. Connections that are blocked afterwards give it as their cause.
-    pub(crate) fn vpc_turns(
+    pub(crate) fn record_vpc_change(
         &mut self,
         now: SimTime,
         cause: Cause,
@@ -67,12 +67,12 @@ impl World {
         text: String,
     ) -> Cause {
         let recorded = self.metrics.timeline.record(now, Weight::Turn, cause, kind, subject, || text).or(cause);
-        self.network.vpc_story = recorded;
+        self.network.vpc_change_cause = recorded;
         recorded
     }
 
     /// Starts or ends a fault on a zone's interfaces.
-    pub(crate) fn interfaces_of_zone_turn(
+    pub(super) fn count_interface_fault(
         &mut self,
         now: SimTime,
         zone: ZoneId,
@@ -81,18 +81,24 @@ impl World {
         calendar: &mut Calendar,
     ) {
         self.network.interfaces.strike(zone, fails, now, cause);
-        self.interfaces_turn(now, cause, calendar);
+        self.sync_interfaces(now, cause, calendar);
     }
 
     /// Deletes the interface of a terminated API server.
-    pub(crate) fn interface_goes(&mut self, now: SimTime, server: ApiServerId, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn detach_interface(
+        &mut self,
+        now: SimTime,
+        server: ApiServerId,
+        cause: Cause,
+        calendar: &mut Calendar,
+    ) {
         self.network.interfaces.detach(server);
-        self.interfaces_turn(now, cause, calendar);
-        self.silence_broken(now, cause, calendar);
+        self.sync_interfaces(now, cause, calendar);
+        self.mark_broken_connections(now, cause, calendar);
     }
 
     /// Schedules DNS and endpoint updates for the interfaces whose server or zone has changed state.
-    pub(crate) fn interfaces_turn(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn sync_interfaces(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
         for slot in 0..self.network.interfaces.count() {
             let works = self.network_view().is_interface_serving(slot);
             let interface = self.network.interfaces.at(slot);
@@ -100,19 +106,19 @@ impl World {
             if serves != interface.serves {
                 let interface = self.network.interfaces.at_mut(slot);
                 (interface.serves, interface.leases) = (serves, interface.leases + 1);
-                self.endpoint_follows(now, slot, serves, calendar);
+                self.schedule_endpoint_update(now, slot, serves, calendar);
             }
             if works != self.network.interfaces.at(slot).works {
                 let interface = self.network.interfaces.at_mut(slot);
                 (interface.works, interface.turns) = (works, interface.turns + 1);
                 interface.cause = if works { interface.cause } else { cause };
-                self.name_follows(now, slot, works, calendar);
+                self.schedule_dns_update(now, slot, works, calendar);
             }
         }
     }
 
     /// Schedules a DNS update. It is quick after a start or a graceful stop, and waits for detection after a failure.
-    fn name_follows(&mut self, now: SimTime, slot: usize, works: bool, calendar: &mut Calendar) {
+    fn schedule_dns_update(&mut self, now: SimTime, slot: usize, works: bool, calendar: &mut Calendar) {
         let interface = self.network.interfaces.at(slot);
         let is_graceful =
             self.network_view().is_interface_up(slot) && self.api.servers[interface.server.index()].listens();
@@ -129,7 +135,7 @@ impl World {
 
     /// Schedules an update of the `kubernetes` Service. A stopping server removes itself, while a failed server's lease
     /// must expire. A running server keeps its lease even if its interface has failed.
-    fn endpoint_follows(&mut self, now: SimTime, slot: usize, serves: bool, calendar: &mut Calendar) {
+    fn schedule_endpoint_update(&mut self, now: SimTime, slot: usize, serves: bool, calendar: &mut Calendar) {
         let interface = self.network.interfaces.at(slot);
         let (entity, leases) = (slot as u64, u64::from(interface.leases));
         let (parameters, endpoint) = (&self.model.parameters, &self.model.parameters.endpoint);
@@ -144,7 +150,7 @@ impl World {
 
     /// Handles a DNS or endpoint update, unless it belongs to an earlier generation.
     #[cold]
-    pub(crate) fn interface(&mut self, now: SimTime, slot: u8, generation: u32, step: InterfaceStep) {
+    pub(crate) fn handle_interface_event(&mut self, now: SimTime, slot: u8, generation: u32, step: InterfaceStep) {
         let slot = slot as usize;
         let interface = self.network.interfaces.at(slot);
         let is_name = matches!(step, InterfaceStep::Named | InterfaceStep::Unnamed);
@@ -161,11 +167,11 @@ impl World {
             InterfaceStep::Leaves => interface.is_endpoint &= !has_ready_server,
         }
         if is_name {
-            self.publish_private(now, slot);
+            self.publish_private_dns(now, slot);
         }
     }
 
-    fn publish_private(&mut self, now: SimTime, slot: usize) {
+    fn publish_private_dns(&mut self, now: SimTime, slot: usize) {
         let (gone, back) = self.network.dns.publish(DnsView::Private, self.network.interfaces.named());
         if !self.vpc.network().access.private || gone.is_empty() && back.is_empty() {
             return; // no client can see a change

@@ -3,33 +3,33 @@
 //!
 //! Reachability is sampled once per metrics window, so a shorter outage may be missed.
 
-use crate::engine::metrics::reachability::SiteWay;
+use crate::engine::metrics::reachability::SiteReachability;
 use crate::engine::network::vpc::SiteId;
 use crate::engine::world::World;
 use crate::plan::EndpointAccess;
-use crate::record::{ClosedWay, NetworkMoment, NetworkRecord, PlacedClient, WayRecord};
+use crate::record::{BlockedPath, EndpointPath, NetworkMoment, NetworkRecord, PlacedClient};
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 
 impl World {
     /// Takes the first reachability sample. `full` enables network snapshots.
-    pub(crate) fn ways_begin(&mut self, full: bool) {
+    pub(crate) fn start_reachability_sampling(&mut self, full: bool) {
         if self.metrics.ways.off {
             return;
         }
         self.metrics.ways.full = full;
         self.metrics.ways.first = self.network_view().client_path_records();
-        self.look_at_ways(SimTime::ZERO);
+        self.sample_reachability(SimTime::ZERO);
         if full {
             let snapshot = self.network_view().snapshot(SimTime::ZERO, "at the start of the run");
             self.metrics.ways.moments = vec![snapshot];
-            self.metrics.ways.worst = self.closed_sites();
+            self.metrics.ways.worst = self.blocked_site_count();
         }
     }
 
     /// Samples whether each site can reach the endpoint. Runs once per metrics window.
     #[cold]
-    pub(crate) fn look_at_ways(&mut self, now: SimTime) {
+    pub(crate) fn sample_reachability(&mut self, now: SimTime) {
         if self.metrics.ways.off {
             return;
         }
@@ -38,7 +38,7 @@ impl World {
         let now = SimTime::from_nanos(now.as_nanos() / window * window);
         let sites: Vec<SiteId> = self.vpc.sites().map(|(site, _)| site).skip(1).collect();
         let mut known = Vec::new();
-        self.metrics.ways.sites.resize_with(sites.len(), SiteWay::default);
+        self.metrics.ways.sites.resize_with(sites.len(), SiteReachability::default);
         for (at, site) in sites.into_iter().enumerate() {
             let signature = (self.network_view().sample_origin(site).place, self.vpc.ways(site), self.vpc.view(site));
             let found = known.iter().find(|(other, _)| *other == signature).map(|(_, open)| *open);
@@ -46,9 +46,9 @@ impl World {
             if found.is_none() {
                 known.push((signature, open));
             }
-            self.way_seen(now, at, site, open);
+            self.record_reachability(now, at, site, open);
         }
-        let closed = self.closed_sites();
+        let closed = self.blocked_site_count();
         if self.metrics.ways.full && closed > self.metrics.ways.worst {
             let snapshot = self.network_view().snapshot(now, "when the most network paths were blocked");
             self.metrics.ways.worst = closed;
@@ -57,11 +57,11 @@ impl World {
         }
     }
 
-    fn closed_sites(&self) -> usize {
+    fn blocked_site_count(&self) -> usize {
         self.metrics.ways.sites.iter().filter(|site| site.is_closed()).count()
     }
 
-    fn way_seen(&mut self, now: SimTime, at: usize, site: SiteId, open: bool) {
+    fn record_reachability(&mut self, now: SimTime, at: usize, site: SiteId, open: bool) {
         let was_closed = self.metrics.ways.sites[at].is_closed();
         if open != was_closed {
             return;
@@ -81,7 +81,7 @@ impl World {
         let history = &mut self.metrics.ways.sites[at];
         if open {
             history.closed.last_mut().expect("a blocked site has an open period").1 = Some(now);
-        } else if history.closed.len() < SiteWay::MOST {
+        } else if history.closed.len() < SiteReachability::MAX_OUTAGES {
             history.closed.push((now, None));
             history.why = why;
             history.nat_gateway = nat_gateway;
@@ -93,29 +93,30 @@ impl World {
         let last = self.network_view().client_path_records();
         let first = if self.metrics.ways.first.is_empty() { &last } else { &self.metrics.ways.first };
         let clients = self.model.clients.iter().zip(first).zip(&last).enumerate();
-        let to_record = |(kind, ((client, first), last)): (usize, ((&crate::plan::Client, &WayRecord), &WayRecord))| {
-            let count = self.metrics.clients.of(kind);
-            PlacedClient {
-                name: client.name.clone(),
-                place: self.model.cluster.network.describe_place(&client.place),
-                count: client.count,
-                way_at_start: first.clone(),
-                way_at_end: last.clone(),
-                succeeded: count.succeeded,
-                failed: count.failed,
-                latency_s: count.latency_s(0.5).zip(count.latency_s(0.99)).map(|(p50, p99)| [p50, p99]),
-                outage_s: count.outage.as_secs_f64(),
-            }
-        };
+        let to_record =
+            |(kind, ((client, first), last)): (usize, ((&crate::plan::Client, &EndpointPath), &EndpointPath))| {
+                let count = self.metrics.clients.of(kind);
+                PlacedClient {
+                    name: client.name.clone(),
+                    place: self.model.cluster.network.describe_place(&client.place),
+                    count: client.count,
+                    way_at_start: first.clone(),
+                    way_at_end: last.clone(),
+                    succeeded: count.succeeded,
+                    failed: count.failed,
+                    latency_s: count.latency_s(0.5).zip(count.latency_s(0.99)).map(|(p50, p99)| [p50, p99]),
+                    outage_s: count.outage.as_secs_f64(),
+                }
+            };
         clients.map(to_record).collect()
     }
 
     /// Returns the periods in which each site could not reach the endpoint.
-    pub(crate) fn closed_ways(&self) -> Vec<ClosedWay> {
+    pub(crate) fn blocked_paths(&self) -> Vec<BlockedPath> {
         let sites = self.vpc.sites().skip(1).zip(&self.metrics.ways.sites);
         let closed = sites.filter(|(_, history)| !history.closed.is_empty());
         let to_record =
-            |((site, named), history): ((SiteId, &crate::engine::network::vpc::Site), &SiteWay)| ClosedWay {
+            |((site, named), history): ((SiteId, &crate::engine::network::vpc::Site), &SiteReachability)| BlockedPath {
                 from: named.name.clone(),
                 nodes: self.network_view().nodes_at(site),
                 closed: history.closed.clone(),
@@ -124,7 +125,7 @@ impl World {
         closed.map(to_record).collect()
     }
 
-    /// Returns the zone of the failed NAT gateway for each entry of [`World::closed_ways`] that one caused, by index.
+    /// Returns the zone of the failed NAT gateway for each entry of [`World::blocked_paths`] that one caused, by index.
     pub(crate) fn closed_by_nat_gateway(&self) -> BTreeMap<usize, String> {
         let closed = self.metrics.ways.sites.iter().filter(|history| !history.closed.is_empty()).enumerate();
         closed.filter_map(|(index, history)| Some((index, self.model.zone_name(history.nat_gateway?)))).collect()
@@ -137,7 +138,7 @@ impl World {
         }
         let last = self.network_view().snapshot(now, "at the end of the run");
         let mut moments = std::mem::take(&mut self.metrics.ways.moments);
-        if moments.last().is_none_or(|known| !known.is_like(&last)) {
+        if moments.last().is_none_or(|known| !known.is_equivalent(&last)) {
             moments.push(last);
         }
         Some(NetworkRecord { moments })
@@ -146,7 +147,7 @@ impl World {
 
 impl NetworkMoment {
     /// Returns whether two snapshots have the same access, failures and paths.
-    fn is_like(&self, other: &NetworkMoment) -> bool {
+    fn is_equivalent(&self, other: &NetworkMoment) -> bool {
         let paths = |snapshot: &NetworkMoment| -> Vec<(bool, String)> {
             snapshot.paths.iter().map(|path| (path.open, path.decided_by.clone())).collect()
         };

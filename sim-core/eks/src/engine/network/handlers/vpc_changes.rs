@@ -20,39 +20,39 @@ const DELETION: u32 = u32::MAX;
 
 impl World {
     /// Starts a fault on NAT gateways, a zone's EKS interfaces or a VPC endpoint.
-    pub(crate) fn vpc_part_fails(&mut self, now: SimTime, target: &Target, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn start_vpc_fault(&mut self, now: SimTime, target: &Target, cause: Cause, calendar: &mut Calendar) {
         self.count_vpc_fault(now, target, true, cause, calendar);
-        self.ways_in_vpc_change(now, cause, calendar);
+        self.on_vpc_paths_changed(now, cause, calendar);
     }
 
     /// Ends a fault on NAT gateways, a zone's EKS interfaces or a VPC endpoint.
-    pub(crate) fn vpc_part_recovers(&mut self, now: SimTime, target: &Target, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn end_vpc_fault(&mut self, now: SimTime, target: &Target, cause: Cause, calendar: &mut Calendar) {
         self.count_vpc_fault(now, target, false, cause, calendar);
-        self.nat_may_reroute(now, calendar);
+        self.schedule_nat_reroutes(now, calendar);
         for slot in 0..self.connections.slots() {
-            self.path_returns(now, slot, calendar);
+            self.on_path_restored(now, slot, calendar);
         }
-        self.dials_hear(now, calendar);
+        self.retry_hanging_dials(now, calendar);
     }
 
     /// Updates the target's count of active faults. It works while the count is zero.
     fn count_vpc_fault(&mut self, now: SimTime, target: &Target, fails: bool, cause: Cause, calendar: &mut Calendar) {
         match *target {
-            Target::NatGateways(zone) => self.nat_gateways_turn(zone, fails),
-            Target::Interfaces(zone) => self.interfaces_of_zone_turn(now, zone, fails, cause, calendar),
+            Target::NatGateways(zone) => self.count_nat_fault(zone, fails),
+            Target::Interfaces(zone) => self.count_interface_fault(now, zone, fails, cause, calendar),
             Target::VpcEndpoint(service) => self.vpc.endpoint_fails(service, fails),
             _ => unreachable!("no other target is a part of the VPC"),
         }
     }
 
-    fn ways_in_vpc_change(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
-        self.nat_may_reroute(now, calendar);
-        self.silence_broken(now, cause, calendar);
-        self.dials_hear(now, calendar);
+    fn on_vpc_paths_changed(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
+        self.schedule_nat_reroutes(now, calendar);
+        self.mark_broken_connections(now, cause, calendar);
+        self.retry_hanging_dials(now, calendar);
     }
 
     /// Adds or revokes an inbound rule. Adding an existing rule or revoking a missing one changes nothing.
-    pub(crate) fn rule_changes(
+    pub(crate) fn change_security_group_rule(
         &mut self,
         now: SimTime,
         index: u32,
@@ -60,7 +60,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let text = self.faults.step(index).description.clone();
-        let cause = self.vpc_turns(now, None, EventKind::VpcChange, u64::from(index), text);
+        let cause = self.record_vpc_change(now, None, EventKind::VpcChange, u64::from(index), text);
         let changes = if allow { self.vpc.allow(group, rule.clone()) } else { self.vpc.revoke(group, rule) };
         if !changes {
             let what = if allow { "the rule already exists" } else { "the rule does not exist" };
@@ -68,19 +68,19 @@ impl World {
             self.metrics.timeline.record(
                 now,
                 Weight::Turn,
-                self.network.vpc_story,
+                self.network.vpc_change_cause,
                 EventKind::VpcNoChange,
                 u64::from(index),
                 || format!("security group {name} is unchanged: {what}"),
             );
         }
         if !allow {
-            self.note_locked_out(now);
+            self.record_locked_out_sites(now);
         }
-        self.ways_in_vpc_change(now, cause, calendar);
+        self.on_vpc_paths_changed(now, cause, calendar);
     }
 
-    fn nat_gateways_turn(&mut self, zone: Option<ZoneId>, fails: bool) {
+    fn count_nat_fault(&mut self, zone: Option<ZoneId>, fails: bool) {
         for nat in 0..self.vpc.network().nat_gateways.len() {
             let here = self.vpc.network().nat_gateways[nat].zone;
             if zone.is_none_or(|zone| zone == here) {
@@ -90,17 +90,24 @@ impl World {
     }
 
     /// Starts a cluster deletion by a tool that first needs the Kubernetes API to drain the nodes.
-    pub(crate) fn deletes_cluster(&mut self, now: SimTime, client: usize, calendar: &mut Calendar) {
+    pub(crate) fn start_cluster_deletion(&mut self, now: SimTime, client: usize, calendar: &mut Calendar) {
         let first: u32 = self.model.clients[..client].iter().map(|before| before.count).sum();
         let name = self.model.clients[client].name.clone();
         self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ClusterDelete, client as u64, || {
             format!("{name} starts deleting the cluster, and first lists nodes and workloads through the API server")
         });
-        self.call(now, Caller::External(first), ApiOp::List(DELETION), None, calendar);
+        self.send_api_request(now, Caller::External(first), ApiOp::List(DELETION), None, calendar);
     }
 
     /// Records whether the cluster can be deleted, after the tool's first API call has completed.
-    pub(crate) fn deletion_answered(&mut self, now: SimTime, client: u32, op: ApiOp, outcome: Outcome, cause: Cause) {
+    pub(crate) fn on_cluster_deletion_response(
+        &mut self,
+        now: SimTime,
+        client: u32,
+        op: ApiOp,
+        outcome: Outcome,
+        cause: Cause,
+    ) {
         if op != ApiOp::List(DELETION) {
             return;
         }
@@ -108,7 +115,7 @@ impl World {
         let (path, eks) =
             (self.network_view().path_to_endpoint(site), self.network_view().path_to_aws(site, AwsService::Eks));
         let because = match outcome {
-            Outcome::Succeeded => self.network.vpc_story,
+            Outcome::Succeeded => self.network.vpc_change_cause,
             _ => cause.or(self.network.blocked_cause(self.clients.externals[client as usize].origin.site)),
         };
         let (kind, text) = match outcome {

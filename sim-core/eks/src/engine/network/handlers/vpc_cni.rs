@@ -22,7 +22,7 @@ use crate::engine::metrics::timeline::Timeline;
 use crate::engine::network::state::Network;
 use crate::engine::network::vpc::SiteId;
 use crate::engine::network::vpc_cni::subnet_in;
-use crate::engine::network::vpc_cni::{AddressPool, PoolSettings, Want};
+use crate::engine::network::vpc_cni::{AddressPool, PoolChange, PoolSettings};
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
 use crate::model::Model;
@@ -47,7 +47,7 @@ pub(crate) struct Ipam<'a> {
 }
 
 impl World {
-    pub(crate) fn ipam(&mut self) -> Ipam<'_> {
+    fn ipam(&mut self) -> Ipam<'_> {
         Ipam {
             model: &self.model,
             key: self.key,
@@ -59,12 +59,12 @@ impl World {
     }
 
     /// Gives every initial node its steady-state pool and charges the addresses to the subnets.
-    pub(crate) fn address_pools_begin(&mut self, calendar: &mut Calendar) {
+    pub(crate) fn start_address_pools(&mut self, calendar: &mut Calendar) {
         for node in (0..self.cluster.node_count()).map(NodeId) {
             let subnet = self.ipam().subnet_of(node);
             self.network.interfaces.charge(subnet, 1);
             if self.cluster.nodes[node.index()].has_network() && self.has_pool(node) {
-                self.pool_is_settled(node, subnet);
+                self.fill_initial_pool(node, subnet);
                 self.ipam().schedule_reconcile(SimTime::ZERO, node, calendar);
             }
             self.ipam().record_subnet_usage(subnet);
@@ -72,7 +72,7 @@ impl World {
     }
 
     /// Builds a node's initial pool. Running pods always get addresses, so a short subnet reduces only the warm pool.
-    fn pool_is_settled(&mut self, node: NodeId, subnet: usize) {
+    fn fill_initial_pool(&mut self, node: NodeId, subnet: usize) {
         let settings = self.ipam().settings_of(node);
         let state = &self.cluster.nodes[node.index()];
         let with_address = state
@@ -95,7 +95,7 @@ impl World {
         for (pod, eni) in pods.iter().zip(given) {
             self.cluster.pods[pod.index()].eni = Some(eni);
         }
-        self.cluster.pools[node.index()] = pool;
+        self.cluster.address_pools[node.index()] = pool;
     }
 
     fn pods_need_addresses(&self) -> bool {
@@ -108,24 +108,24 @@ impl World {
     }
 
     /// Allocates the primary address of a new instance.
-    pub(crate) fn node_takes_address(&mut self, node: NodeId) {
+    pub(crate) fn allocate_node_address(&mut self, node: NodeId) {
         let subnet = self.ipam().subnet_of(node);
         self.network.interfaces.take(subnet, 1);
         self.ipam().record_subnet_usage(subnet);
     }
 
     /// Frees all addresses of a terminated instance.
-    pub(crate) fn node_returns_addresses(&mut self, node: NodeId) {
+    pub(crate) fn release_node_addresses(&mut self, node: NodeId) {
         let (subnet, settings) = (self.ipam().subnet_of(node), self.ipam().settings_of(node));
-        let pool = &mut self.cluster.pools[node.index()];
+        let pool = &mut self.cluster.address_pools[node.index()];
         self.network.interfaces.give_back(subnet, pool.addresses_of_subnet(&settings));
         *pool = AddressPool::new(SimTime::ZERO);
     }
 
     /// Frees the pod addresses of a failed instance. A pending allocation still completes.
-    pub(crate) fn pool_loses_all_pods(&mut self, now: SimTime, node: NodeId) {
+    pub(crate) fn release_all_pod_addresses(&mut self, now: SimTime, node: NodeId) {
         let settings = self.ipam().settings_of(node);
-        let pool = &mut self.cluster.pools[node.index()];
+        let pool = &mut self.cluster.address_pools[node.index()];
         if let Some(pending) = pool.coming.take() {
             pool.gains(now, pending, &settings);
         }
@@ -135,22 +135,22 @@ impl World {
     }
 
     /// Starts a node's VPC CNI, which allocates its first addresses before it reports the network as ready.
-    pub(crate) fn pool_begins(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn start_vpc_cni(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if !self.has_pool(node) {
             return;
         }
         let settings = self.ipam().settings_of(node);
-        if let Some(change) = self.cluster.pools[node.index()].wants(now, &settings) {
-            let granted = self.pool_asks(now, node, change);
+        if let Some(change) = self.cluster.address_pools[node.index()].wants(now, &settings) {
+            let granted = self.request_pool_change(now, node, change);
             if let Some(granted) = granted {
-                self.cluster.pools[node.index()].gains(now, granted, &settings);
+                self.cluster.address_pools[node.index()].gains(now, granted, &settings);
             }
         }
         self.ipam().schedule_reconcile(now, node, calendar);
     }
 
     /// Assigns an address to a starting pod. Returns whether the pod has one or needs none.
-    pub(crate) fn pod_takes_address(
+    pub(crate) fn assign_pod_address(
         &mut self,
         now: SimTime,
         pod: PodId,
@@ -162,12 +162,12 @@ impl World {
             return true;
         }
         let settings = self.ipam().settings_of(node);
-        let eni = self.cluster.pools[node.index()].assign(now, &settings);
+        let eni = self.cluster.address_pools[node.index()].assign(now, &settings);
         let state = &mut self.cluster.pods[pod.index()];
         state.eni = eni;
         match (eni.is_some(), state.lacks_address) {
             (true, true) => {
-                self.cluster.pools[node.index()].waits_no_more(pod);
+                self.cluster.address_pools[node.index()].waits_no_more(pod);
                 self.ipam().stop_waiting(pod);
             }
             (false, false) => self.ipam().start_sandbox_retries(now, pod, node),
@@ -178,24 +178,24 @@ impl World {
     }
 
     /// Releases the address of a stopped or deleted pod into cooldown.
-    pub(crate) fn pod_returns_address(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn release_pod_address(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &mut self.cluster.pods[pod.index()];
         let is_over = state.object() == Object::Gone;
         let is_stopped = matches!(state.containers(), Containers::Absent | Containers::Stopped);
         if let Some(node) = state.node.filter(|_| is_over && state.lacks_address) {
-            self.cluster.pools[node.index()].waits_no_more(pod);
+            self.cluster.address_pools[node.index()].waits_no_more(pod);
             self.ipam().stop_waiting(pod);
         }
         let state = &mut self.cluster.pods[pod.index()];
         let Some(node) = state.node.filter(|_| is_over || is_stopped) else { return };
         let Some(eni) = state.eni.take() else { return };
         let settings = self.ipam().settings_of(node);
-        self.cluster.pools[node.index()].unassign(now, eni, &settings);
+        self.cluster.address_pools[node.index()].unassign(now, eni, &settings);
         self.ipam().schedule_reconcile(now, node, calendar);
     }
 
     /// Handles a pool's reconcile, a completed allocation, or a kubelet's retry.
-    pub(crate) fn address_pool(
+    pub(crate) fn handle_address_pool_event(
         &mut self,
         now: SimTime,
         node: NodeId,
@@ -207,7 +207,7 @@ impl World {
             return;
         }
         let settings = self.ipam().settings_of(node);
-        let pool = &mut self.cluster.pools[node.index()];
+        let pool = &mut self.cluster.address_pools[node.index()];
         match step {
             PoolStep::Gains => {
                 if let Some(pending) = pool.coming.take() {
@@ -216,13 +216,13 @@ impl World {
             }
             PoolStep::Turn => {
                 let Some(pod) = pool.takes_turn(now) else { return };
-                self.kubelet_turns_to(now, pod, calendar);
+                self.sync_pod(now, pod, calendar);
             }
             PoolStep::Looks if pool.alarm != Some(now) => return,
             PoolStep::Looks => {
                 pool.alarm = None;
                 if let Some(change) = pool.wants(now, &settings) {
-                    let granted = self.pool_asks(now, node, change);
+                    let granted = self.request_pool_change(now, node, change);
                     self.ipam().await_allocation(now, node, granted, calendar);
                 }
             }
@@ -231,25 +231,25 @@ impl World {
     }
 
     /// Calls EC2 for a change of a node's pool and returns the granted allocation, if any.
-    fn pool_asks(&mut self, now: SimTime, node: NodeId, change: Want) -> Option<Want> {
+    fn request_pool_change(&mut self, now: SimTime, node: NodeId, change: PoolChange) -> Option<PoolChange> {
         let (subnet, settings) = (self.ipam().subnet_of(node), self.ipam().settings_of(node));
         let action = match change {
-            Want::Interface { .. } => Ec2Action::CreateInterface,
+            PoolChange::Interface { .. } => Ec2Action::CreateInterface,
             _ => Ec2Action::AssignAddresses,
         };
         let site = self.origin_of(node).site;
         if self.network_view().first_unreachable(site, &[AwsService::Ec2]).is_some() {
-            self.note_unreached(now, site, subnet);
+            self.record_ec2_unreachable(now, site, subnet);
             self.ipam().back_off(now, node);
             return None;
         }
-        if let Some(error) = self.aws_call_fails(now, AwsCall::Addresses, u64::from(node.0)) {
-            self.network.address_stories[subnet] = error;
+        if let Some(error) = self.draw_aws_error(now, AwsCall::Addresses, u64::from(node.0)) {
+            self.network.allocation_causes[subnet] = error;
             self.ipam().back_off(now, node);
             return None;
         }
-        if matches!(change, Want::Release { .. } | Want::Detach { .. }) {
-            let given = self.cluster.pools[node.index()].gives(now, change, &settings);
+        if matches!(change, PoolChange::Release { .. } | PoolChange::Detach { .. }) {
+            let given = self.cluster.address_pools[node.index()].gives(now, change, &settings);
             self.network.interfaces.give_back(subnet, given);
             return None;
         }
@@ -266,7 +266,7 @@ impl World {
         granted
     }
 
-    fn note_unreached(&mut self, now: SimTime, site: SiteId, subnet: usize) {
+    fn record_ec2_unreachable(&mut self, now: SimTime, site: SiteId, subnet: usize) {
         let (nodes, name) = (self.vpc.site(site).name.clone(), AwsService::Ec2.name());
         let why = self.network_view().unreachable_reason(site, AwsService::Ec2);
         let nat_gateway = self.network_view().failed_nat_to_service(site, AwsService::Ec2);
@@ -278,34 +278,34 @@ impl World {
         let recorded = self.metrics.timeline.record(
             now,
             Weight::Step,
-            self.network.vpc_story,
+            self.network.vpc_change_cause,
             EventKind::Ec2Unreached,
             u64::from(site.0),
             note,
         );
-        self.network.address_stories[subnet] = recorded.or(self.network.vpc_story);
+        self.network.allocation_causes[subnet] = recorded.or(self.network.vpc_change_cause);
     }
 }
 
 impl Ipam<'_> {
-    pub(crate) fn settings_of(&self, node: NodeId) -> PoolSettings {
+    fn settings_of(&self, node: NodeId) -> PoolSettings {
         self.network.pool_settings[self.cluster.nodes[node.index()].offering.index()]
     }
 
-    pub(crate) fn subnet_of(&self, node: NodeId) -> usize {
+    fn subnet_of(&self, node: NodeId) -> usize {
         let state = &self.cluster.nodes[node.index()];
         subnet_in(&self.model.cluster, state.group.index(), state.zone)
     }
 
-    pub(crate) fn record_subnet_usage(&mut self, subnet: usize) {
+    fn record_subnet_usage(&mut self, subnet: usize) {
         self.addresses.subnet_has(self.network.interfaces.free_in(subnet));
     }
 
     /// Marks a pod as waiting for an address. Its kubelet retries the sandbox periodically.
-    pub(crate) fn start_sandbox_retries(&mut self, now: SimTime, pod: PodId, node: NodeId) {
+    fn start_sandbox_retries(&mut self, now: SimTime, pod: PodId, node: NodeId) {
         let subnet = self.subnet_of(node);
         let name = &self.model.cluster.network.subnets[subnet].name;
-        let cause = self.network.address_stories[subnet];
+        let cause = self.network.allocation_causes[subnet];
         let kept_by = self.timeline.record(now, Weight::Step, cause, EventKind::PodNoAddress, subnet as u64, || {
             format!("pod is stuck in ContainerCreating: its node in subnet {name} has no free IP address yet")
         });
@@ -315,37 +315,37 @@ impl Ipam<'_> {
         state.way.kept_by = kept_by;
         let (entity, ordinal) = (state.entity(), state.next_draw());
         let delay = self.model.parameters.kubelet.sandbox_retry.duration(&mut self.key.draw(SANDBOX, entity, ordinal));
-        self.cluster.pools[node.index()].waits(now, pod, delay);
+        self.cluster.address_pools[node.index()].waits(now, pod, delay);
     }
 
-    pub(crate) fn stop_waiting(&mut self, pod: PodId) {
+    fn stop_waiting(&mut self, pod: PodId) {
         self.cluster.pods[pod.index()].lacks_address = false;
         self.addresses.pod_waits_no_more();
     }
 
     /// Schedules the pool's next reconcile that has work to do, and the next retry that will get an address.
-    pub(crate) fn schedule_reconcile(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    fn schedule_reconcile(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         self.schedule_sandbox_retry(now, node, calendar);
         let state = &self.cluster.nodes[node.index()];
         let (generation, has_network) = (state.life(), state.has_network());
         let settings = self.settings_of(node);
-        let pool = &mut self.cluster.pools[node.index()];
+        let pool = &mut self.cluster.address_pools[node.index()];
         self.addresses.node_holds(pool.addresses_of_subnet(&settings));
         let Some(due) = pool.due(now, &settings).filter(|_| has_network) else { return };
         if pool.alarm.is_some_and(|reconcile_at| reconcile_at > now && reconcile_at <= due) {
             return;
         }
         let reconcile_at = self.next_reconcile_after(due.max(now), node);
-        let pool = &mut self.cluster.pools[node.index()];
+        let pool = &mut self.cluster.address_pools[node.index()];
         if pool.alarm.is_none_or(|set| set <= now || set > reconcile_at) {
             pool.alarm = Some(reconcile_at);
             calendar.schedule(reconcile_at, Event::AddressPool(node, generation, PoolStep::Looks));
         }
     }
 
-    pub(crate) fn schedule_sandbox_retry(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    fn schedule_sandbox_retry(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (generation, settings) = (self.cluster.nodes[node.index()].life(), self.settings_of(node));
-        let pool = &mut self.cluster.pools[node.index()];
+        let pool = &mut self.cluster.address_pools[node.index()];
         let retry = pool.next_turn(now, &settings);
         if let Some((at, _)) = retry.filter(|_| retry != pool.turn) {
             calendar.schedule(at, Event::AddressPool(node, generation, PoolStep::Turn));
@@ -354,7 +354,7 @@ impl Ipam<'_> {
     }
 
     /// Returns the time of a node's first periodic reconcile after `time`.
-    pub(crate) fn next_reconcile_after(&self, time: SimTime, node: NodeId) -> SimTime {
+    fn next_reconcile_after(&self, time: SimTime, node: NodeId) -> SimTime {
         let period = self.model.parameters.vpc_cni.pool_check;
         let phase = period.scaled(self.key.draw(PHASE, u64::from(node.0), 0).uniform()).as_nanos();
         let since = time.saturating_since(SimTime::ZERO).as_nanos();
@@ -363,35 +363,32 @@ impl Ipam<'_> {
     }
 
     /// Takes a request's addresses from the subnet. A request for several addresses or prefixes falls back to one.
-    pub(crate) fn allocate(&mut self, now: SimTime, subnet: usize, change: Want, block: u32) -> Option<Want> {
+    fn allocate(&mut self, now: SimTime, subnet: usize, change: PoolChange, block: u32) -> Option<PoolChange> {
         match change {
-            Want::Interface { count } => self.network.interfaces.take_all(subnet, 1 + count * block).then_some(change),
-            Want::Blocks { eni, count } => {
+            PoolChange::Interface { count } => {
+                self.network.interfaces.take_all(subnet, 1 + count * block).then_some(change)
+            }
+            PoolChange::Blocks { eni, count } => {
                 if self.network.interfaces.take_all(subnet, count * block) {
                     return Some(change);
                 }
                 let again = count > 1 && self.network.ec2.call(now, Ec2Action::AssignAddresses);
-                (again && self.network.interfaces.take_all(subnet, block)).then_some(Want::Blocks { eni, count: 1 })
+                (again && self.network.interfaces.take_all(subnet, block))
+                    .then_some(PoolChange::Blocks { eni, count: 1 })
             }
-            Want::Release { .. } | Want::Detach { .. } => None,
+            PoolChange::Release { .. } | PoolChange::Detach { .. } => None,
         }
     }
 
-    pub(crate) fn await_allocation(
-        &mut self,
-        now: SimTime,
-        node: NodeId,
-        granted: Option<Want>,
-        calendar: &mut Calendar,
-    ) {
+    fn await_allocation(&mut self, now: SimTime, node: NodeId, granted: Option<PoolChange>, calendar: &mut Calendar) {
         let Some(granted) = granted else { return };
         let parameters = &self.model.parameters.vpc_cni;
         let distribution = match granted {
-            Want::Interface { .. } => &parameters.attach_time,
+            PoolChange::Interface { .. } => &parameters.attach_time,
             _ => &parameters.assign_time,
         };
         let generation = self.cluster.nodes[node.index()].life();
-        let pool = &mut self.cluster.pools[node.index()];
+        let pool = &mut self.cluster.address_pools[node.index()];
         pool.draws += 1;
         let took = distribution.duration(&mut self.key.draw(CALL, u64::from(node.0), u64::from(pool.draws)));
         pool.coming = Some(granted);
@@ -399,9 +396,9 @@ impl Ipam<'_> {
     }
 
     /// Delays the next EC2 call with exponential backoff.
-    pub(crate) fn back_off(&mut self, now: SimTime, node: NodeId) {
+    fn back_off(&mut self, now: SimTime, node: NodeId) {
         let parameters = &self.model.parameters.vpc_cni;
-        let pool = &mut self.cluster.pools[node.index()];
+        let pool = &mut self.cluster.address_pools[node.index()];
         pool.draws += 1;
         let doublings = f64::from(1u32 << (pool.fails() - 1).min(20));
         let mut draw = self.key.draw(RETRY, u64::from(node.0), u64::from(pool.draws));
@@ -410,9 +407,9 @@ impl Ipam<'_> {
     }
 
     /// Pauses a node's allocations because its subnet has too few free addresses.
-    pub(crate) fn on_subnet_exhausted(&mut self, now: SimTime, node: NodeId, subnet: usize) {
+    fn on_subnet_exhausted(&mut self, now: SimTime, node: NodeId, subnet: usize) {
         let delay = self.model.parameters.vpc_cni.subnet_pause;
-        self.cluster.pools[node.index()].waits_until(now + delay);
+        self.cluster.address_pools[node.index()].waits_until(now + delay);
         let (name, free) = (&self.model.cluster.network.subnets[subnet].name, self.network.interfaces.free_in(subnet));
         let what = if free == 0 { "no free IP addresses" } else { "too few free IP addresses for a network interface" };
         let cause = self.cluster.nodes[node.index()].story;
@@ -425,11 +422,11 @@ impl Ipam<'_> {
             subnet as u64 * 2 + u64::from(free == 0),
             note,
         );
-        self.network.address_stories[subnet] = recorded.or(self.network.address_stories[subnet]);
+        self.network.allocation_causes[subnet] = recorded.or(self.network.allocation_causes[subnet]);
     }
 
-    pub(crate) fn record_throttling(&mut self, now: SimTime, subnet: usize) {
-        let cause = self.network.address_stories[subnet];
+    fn record_throttling(&mut self, now: SimTime, subnet: usize) {
+        let cause = self.network.allocation_causes[subnet];
         let note = || "EC2 throttles the VPC CNI's requests for IP addresses, and the nodes retry".to_owned();
         self.timeline.record(now, Weight::Step, cause, EventKind::Ec2Throttled, (), note);
     }

@@ -25,28 +25,34 @@ use crate::plan::ZoneId;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimTime};
 
-const NOTICED: Purpose = Purpose::new("zonal-shift/noticed");
-const HEARD: Purpose = Purpose::new("zonal-shift/heard");
+const DETECTION: Purpose = Purpose::new("zonal-shift/noticed");
+const KARPENTER_POLL: Purpose = Purpose::new("zonal-shift/heard");
 
 impl World {
     /// Starts a manual shift away from a zone.
-    pub(crate) fn shift_cluster(&mut self, now: SimTime, step: u32, zone: ZoneId, calendar: &mut Calendar) {
+    pub(crate) fn start_zonal_shift(&mut self, now: SimTime, step: u32, zone: ZoneId, calendar: &mut Calendar) {
         let before = self.cluster.shift.away();
         if !self.cluster.shift.begins_by_hand(zone, step) {
-            return self.no_target(now, step, "zonal shift is rejected: another shift is already active");
+            return self.record_no_effect(now, step, "zonal shift is rejected: another shift is already active");
         }
-        self.shift_turns(now, before, None, calendar);
+        self.apply_zonal_shift(now, before, None, calendar);
     }
 
     /// Ends the manual shift that `step` started.
-    pub(crate) fn cluster_shift_expires(&mut self, now: SimTime, step: u32, calendar: &mut Calendar) {
+    pub(crate) fn end_zonal_shift(&mut self, now: SimTime, step: u32, calendar: &mut Calendar) {
         let before = self.cluster.shift.away();
         self.cluster.shift.ends_by_hand(step);
-        self.shift_turns(now, before, None, calendar);
+        self.apply_zonal_shift(now, before, None, calendar);
     }
 
     /// Schedules AWS's autoshift decision some minutes after a zone-wide fault starts or ends.
-    pub(crate) fn aws_may_notice(&mut self, now: SimTime, fault: &ActiveFault, begins: bool, calendar: &mut Calendar) {
+    pub(crate) fn schedule_autoshift(
+        &mut self,
+        now: SimTime,
+        fault: &ActiveFault,
+        begins: bool,
+        calendar: &mut Calendar,
+    ) {
         use Effect::{ImpairBorder, Partition, PartitionFromZones, Stop};
         let (&Target::Zone(zone), Stop | Partition | PartitionFromZones | ImpairBorder { .. }) =
             (&fault.target, &fault.effect)
@@ -59,7 +65,7 @@ impl World {
         let step = fault.step;
         let parameters = &self.model.parameters.zonal_shift;
         let distribution = if begins { &parameters.detection } else { &parameters.recovery };
-        let time = distribution.duration(&mut self.key.draw(NOTICED, u64::from(step), u64::from(begins)));
+        let time = distribution.duration(&mut self.key.draw(DETECTION, u64::from(step), u64::from(begins)));
         match begins {
             true => self.cluster.shift.is_impaired(zone, step),
             false => self.cluster.shift.recovers(step),
@@ -69,23 +75,23 @@ impl World {
 
     /// Starts or ends an autoshift according to a zone's health.
     #[cold]
-    pub(crate) fn autoshift(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
+    pub(crate) fn handle_autoshift_event(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
         let before = self.cluster.shift.away();
         self.cluster.shift.aws_looks(zone);
-        self.shift_turns(now, before, self.faults.stories[zone.index()], calendar);
+        self.apply_zonal_shift(now, before, self.faults.zone_causes[zone.index()], calendar);
     }
 
     /// Applies a change of the shifted zone to nodes, endpoints and Karpenter.
-    fn shift_turns(&mut self, now: SimTime, before: Option<ZoneId>, cause: Cause, calendar: &mut Calendar) {
+    fn apply_zonal_shift(&mut self, now: SimTime, before: Option<ZoneId>, cause: Cause, calendar: &mut Calendar) {
         let after = self.cluster.shift.away();
         if before == after {
             return;
         }
         let distribution = &self.model.parameters.karpenter.zonal_shift_look;
-        let poll_delay = distribution.duration(&mut self.key.draw(HEARD, now.as_nanos(), 0));
+        let poll_delay = distribution.duration(&mut self.key.draw(KARPENTER_POLL, now.as_nanos(), 0));
         calendar.schedule(now + poll_delay, Event::Karpenter(KarpenterStep::HearsOfShift));
         if let Some(zone) = before {
-            let recorded = self.note_shift(
+            let recorded = self.record_zonal_shift(
                 now,
                 zone,
                 cause.or(self.cluster.shift.story),
@@ -93,20 +99,20 @@ impl World {
                 "ends: traffic returns to",
             );
             for node in self.cluster.shift.lets_go() {
-                self.order(now, ApiOp::UncordonNode(node), recorded, calendar);
+                self.queue_request(now, ApiOp::UncordonNode(node), recorded, calendar);
             }
-            self.endpoints_of_zone_change(now, zone, calendar);
+            self.resync_zone_endpoints(now, zone, calendar);
         }
         if let Some(zone) = after {
-            self.note_shift(now, zone, cause, EventKind::GroupShift, "begins: traffic moves away from");
+            self.record_zonal_shift(now, zone, cause, EventKind::GroupShift, "begins: traffic moves away from");
             for node in (0..self.cluster.node_count()).map(NodeId) {
-                self.node_may_be_shifted(now, node, calendar);
+                self.cordon_if_shifted(now, node, calendar);
             }
-            self.endpoints_of_zone_change(now, zone, calendar);
+            self.resync_zone_endpoints(now, zone, calendar);
         }
     }
 
-    fn note_shift(&mut self, now: SimTime, zone: ZoneId, cause: Cause, kind: EventKind, action: &str) -> Cause {
+    fn record_zonal_shift(&mut self, now: SimTime, zone: ZoneId, cause: Cause, kind: EventKind, action: &str) -> Cause {
         let name = self.model.zone_name(zone);
         let note = || format!("the cluster's zonal shift {action} {name}");
         let recorded = self.metrics.timeline.record(now, Weight::Turn, cause, kind, zone, note).or(cause);
@@ -115,32 +121,32 @@ impl World {
     }
 
     /// Cordons a node in the shifted zone, unless it is already unschedulable.
-    pub(crate) fn node_may_be_shifted(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn cordon_if_shifted(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let state = &self.cluster.nodes[node.index()];
         let is_schedulable =
             state.ready().is_some() && state.instance() != Instance::Terminated && !state.takes_no_pods();
         if is_schedulable && self.cluster.shift.away() == Some(state.zone) && !self.is_micro_vm(node) {
             self.cluster.shift.cordons(node);
-            self.order(now, ApiOp::CordonNode(node), self.cluster.shift.story, calendar);
+            self.queue_request(now, ApiOp::CordonNode(node), self.cluster.shift.story, calendar);
         }
     }
 
     /// Resyncs the EndpointSlices of the Services that have pods in a zone.
-    fn endpoints_of_zone_change(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
+    fn resync_zone_endpoints(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
             let state = &self.cluster.pods[pod.index()];
             if state.is_ready()
                 && state.is_served()
                 && state.node.is_some_and(|node| self.cluster.zone_of(node) == zone)
             {
-                self.service_changes(now, pod, calendar);
+                self.on_endpoint_changed(now, pod, calendar);
             }
         }
     }
 
     /// Returns whether the EndpointSlice controller omits a ready pod because of a zonal shift. It does so only if the
     /// Service has ready pods in other zones.
-    pub(crate) fn is_left_out(&self, pod: PodId) -> bool {
+    pub(crate) fn is_excluded_by_zonal_shift(&self, pod: PodId) -> bool {
         let Some(away) = self.cluster.shift.away() else { return false };
         let is_away = |pod: &Pod| pod.node.is_some_and(|node| self.cluster.zone_of(node) == away);
         let target = &self.cluster.pods[pod.index()];

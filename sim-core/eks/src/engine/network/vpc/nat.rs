@@ -8,10 +8,10 @@
 
 /// The presence of a gateway in its zone. A zonal gateway is always present.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Reach {
+enum Presence {
     Absent,
-    Coming,
-    There,
+    Expanding,
+    Present,
 }
 
 /// A NAT gateway, or a regional one in one of its zones.
@@ -19,7 +19,7 @@ enum Reach {
 struct Gateway {
     /// The number of active faults.
     faults: u32,
-    reach: Reach,
+    presence: Presence,
     /// The gateway that serves the routes to this one.
     served_by: usize,
 }
@@ -31,14 +31,14 @@ pub struct NatGateways(Vec<Gateway>);
 impl NatGateways {
     /// Creates `count` gateways that each serve their own routes.
     pub fn new(count: usize) -> Self {
-        NatGateways((0..count).map(|at| Gateway { faults: 0, reach: Reach::There, served_by: at }).collect())
+        NatGateways((0..count).map(|at| Gateway { faults: 0, presence: Presence::Present, served_by: at }).collect())
     }
 
     /// Restricts a regional gateway to its initial zones. Does nothing if there are none.
     pub fn begins_in(&mut self, is_there: impl Fn(usize) -> bool) {
         let Some(first) = (0..self.0.len()).find(|nat| is_there(*nat)) else { return };
         for nat in (0..self.0.len()).filter(|nat| !is_there(*nat)) {
-            self.0[nat] = Gateway { reach: Reach::Absent, served_by: first, ..self.0[nat] };
+            self.0[nat] = Gateway { presence: Presence::Absent, served_by: first, ..self.0[nat] };
         }
     }
 
@@ -55,7 +55,7 @@ impl NatGateways {
 
     /// Returns whether a gateway is present in its zone, regardless of faults.
     pub fn is_there(&self, nat: usize) -> bool {
-        self.0[nat].reach == Reach::There
+        self.0[nat].presence == Presence::Present
     }
 
     /// Returns the gateway that serves the routes to `nat`.
@@ -65,16 +65,16 @@ impl NatGateways {
 
     /// Starts to expand a regional gateway to a zone. Returns false if it is already present or expanding.
     pub fn sets_out(&mut self, nat: usize) -> bool {
-        let is_absent = self.0[nat].reach == Reach::Absent;
+        let is_absent = self.0[nat].presence == Presence::Absent;
         if is_absent {
-            self.0[nat].reach = Reach::Coming;
+            self.0[nat].presence = Presence::Expanding;
         }
         is_absent
     }
 
     /// Completes the expansion to a zone.
     pub fn arrives(&mut self, nat: usize) {
-        self.0[nat].reach = Reach::There;
+        self.0[nat].presence = Presence::Present;
     }
 
     /// Returns the gateway that should serve the routes to `nat`: itself, else the current one, else any working one.

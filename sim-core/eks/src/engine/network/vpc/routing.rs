@@ -6,9 +6,9 @@
 
 use super::{Site, SiteAt, SiteId, Target, Vpc};
 use crate::engine::network::security_groups as packet_filter;
-use crate::engine::network::security_groups::{End, Passed};
+use crate::engine::network::security_groups::{FlowEnd, MatchedRule};
 use crate::plan::{AwsService, Family, Network, Peer, RouteTarget, ZoneId};
-use crate::record::trace::{Closure, Hop, NO_NAMES, Trace};
+use crate::record::trace::{BlockReason, Hop, NO_NAMES, Trace};
 use ipnet::IpNet;
 use std::net::IpAddr;
 
@@ -59,76 +59,78 @@ impl Vpc {
         trace
     }
 
-    fn to_public_endpoint(&self, from: SiteId, trace: &mut Trace) -> Result<(), Closure> {
-        let out = self.way_out(from, trace.family)?;
-        self.lets_out(from, trace.family, &[everywhere(trace.family)])?;
-        leave(&self.network, &out, trace);
+    fn to_public_endpoint(&self, from: SiteId, trace: &mut Trace) -> Result<(), BlockReason> {
+        let out = self.egress(from, trace.family)?;
+        self.check_outbound_rules(from, trace.family, &[all_addresses(trace.family)])?;
+        add_egress_hops(&self.network, &out, trace);
         trace.hops.push(hop("NLB, public address", "", None));
         let access = &self.network.access;
         if !access.public {
-            return Err(Closure::PublicEndpointOff);
+            return Err(BlockReason::PublicEndpointOff);
         }
-        let seen = out.seen_as.unwrap_or(everywhere(trace.family)); // a changing address could be any address
+        let seen = out.public_source.unwrap_or(all_addresses(trace.family)); // a changing address could be any address
         let Some(listed) = access.public_cidrs.iter().find(|cidr| cidr.contains(&seen)) else {
-            return Err(Closure::NotListed { address: out.seen_as.map(|seen| of_host(&seen)).unwrap_or_default() });
+            return Err(BlockReason::NotListed {
+                address: out.public_source.map(|seen| format_address(&seen)).unwrap_or_default(),
+            });
         };
         trace.decide(format!("publicAccessCidrs {listed}"));
         Ok(())
     }
 
     /// Returns whether a host's security groups allow outbound HTTPS to any IPv4 address.
-    pub(super) fn lets_to_internet(&self, from: SiteId) -> bool {
-        self.lets_out(from, Family::IPv4, &[everywhere(Family::IPv4)]).is_ok()
+    pub(super) fn allows_internet_egress(&self, from: SiteId) -> bool {
+        self.check_outbound_rules(from, Family::IPv4, &[all_addresses(Family::IPv4)]).is_ok()
     }
 
     /// Checks that a host's security groups allow outbound HTTPS to these ranges.
-    fn lets_out(&self, from: SiteId, family: Family, to: &[IpNet]) -> Result<(), Closure> {
+    fn check_outbound_rules(&self, from: SiteId, family: Family, to: &[IpNet]) -> Result<(), BlockReason> {
         let source = self.end_of(from, family);
         let passes = || {
-            let other = End { ranges: to, groups: &[] };
+            let other = FlowEnd { ranges: to, groups: &[] };
             packet_filter::outbound(&self.network, source, other, Network::API_PORT).is_some()
         };
         if source.groups.is_empty() || passes() {
             return Ok(());
         }
-        let groups = self.names(source.groups);
-        Err(Closure::NoRuleOutbound { groups, to: shown(to), port: Network::API_PORT })
+        let groups = self.group_names(source.groups);
+        Err(BlockReason::NoRuleOutbound { groups, to: format_ranges(to), port: Network::API_PORT })
     }
 
-    fn to_service(&self, from: SiteId, service: AwsService, trace: &mut Trace) -> Result<(), Closure> {
+    fn to_service(&self, from: SiteId, service: AwsService, trace: &mut Trace) -> Result<(), BlockReason> {
         let is_inside = matches!(self.sites[from.index()].at, SiteAt::Subnet { .. });
         if is_inside && !self.network.dns.support {
-            return Err(Closure::NoAddress { why: NO_NAMES.to_owned() });
+            return Err(BlockReason::NoAddress { why: NO_NAMES.to_owned() });
         }
         if is_inside && self.network.vpc_endpoints.contains(&service) {
-            self.lets_out(from, trace.family, &[IpNet::V4(self.network.cidr)])?;
+            self.check_outbound_rules(from, trace.family, &[IpNet::V4(self.network.cidr)])?;
             trace.hops.push(hop(&format!("VPC endpoint for {}", service.name()), "", None));
             if !self.has_endpoint(service) {
-                return Err(Closure::Dead { what: format!("the VPC endpoint for {}", service.name()) });
+                return Err(BlockReason::Dead { what: format!("the VPC endpoint for {}", service.name()) });
             }
             trace.decide(format!("VPC endpoint for {}", service.name()));
             return Ok(());
         }
-        let out = self.way_out(from, trace.family).map_err(|closure| match closure {
-            Closure::NoRoute { subnet, .. } => Closure::NoRoute { subnet, to: service.name().to_owned() },
+        let out = self.egress(from, trace.family).map_err(|closure| match closure {
+            BlockReason::NoRoute { subnet, .. } => BlockReason::NoRoute { subnet, to: service.name().to_owned() },
             other => other,
         })?;
-        self.lets_out(from, trace.family, &[everywhere(trace.family)])?;
-        leave(&self.network, &out, trace);
+        self.check_outbound_rules(from, trace.family, &[all_addresses(trace.family)])?;
+        add_egress_hops(&self.network, &out, trace);
         trace.hops.push(hop(&format!("AWS {}", service.name()), "", None));
         Ok(())
     }
 
     /// Traces a connection between two sites over private addresses.
-    fn to_host(&self, from: SiteId, to: SiteId, port: u16, trace: &mut Trace) -> Result<(), Closure> {
+    fn to_host(&self, from: SiteId, to: SiteId, port: u16, trace: &mut Trace) -> Result<(), BlockReason> {
         self.enter(from, to, trace)?;
         trace.hops.push(self.hop_of(to, trace.family));
         let (source, destination) = (self.end_of(from, trace.family), self.end_of(to, trace.family));
         if !source.groups.is_empty() {
             let passed = packet_filter::outbound(&self.network, source, destination, port);
             if passed.is_none() {
-                let (groups, to) = (self.names(source.groups), shown(destination.ranges));
-                return Err(Closure::NoRuleOutbound { groups, to, port });
+                let (groups, to) = (self.group_names(source.groups), format_ranges(destination.ranges));
+                return Err(BlockReason::NoRuleOutbound { groups, to, port });
             }
         }
         if destination.groups.is_empty() {
@@ -144,18 +146,18 @@ impl Vpc {
     }
 
     /// Describes a missing inbound rule. It names the control plane security group if the destination has it.
-    fn no_rule_inbound(&self, source: End<'_>, destination: End<'_>, port: u16) -> Closure {
+    fn no_rule_inbound(&self, source: FlowEnd<'_>, destination: FlowEnd<'_>, port: u16) -> BlockReason {
         let group = destination.groups.iter().max_by_key(|group| **group == Network::CONTROL_PLANE_GROUP);
         let groups = group.map(|group| self.network.security_groups[*group].name.clone()).unwrap_or_default();
-        Closure::NoRuleInbound { groups, source: shown(source.ranges), port }
+        BlockReason::NoRuleInbound { groups, source: format_ranges(source.ranges), port }
     }
 
     /// Traces a connection into its destination's subnet.
-    fn enter(&self, from: SiteId, to: SiteId, trace: &mut Trace) -> Result<(), Closure> {
+    fn enter(&self, from: SiteId, to: SiteId, trace: &mut Trace) -> Result<(), BlockReason> {
         match &self.sites[from.index()].at {
             SiteAt::Internet(_) => {
                 trace.hops.push(self.hop_of(to, trace.family));
-                Err(Closure::NotRoutable { from: "the internet".to_owned() })
+                Err(BlockReason::NotRoutable { from: "the internet".to_owned() })
             }
             SiteAt::Connected { network, .. } => self.enter_from(*network, to, trace),
             SiteAt::Subnet { .. } | SiteAt::Interfaces => {
@@ -166,7 +168,7 @@ impl Vpc {
     }
 
     /// Traces a connection from a connected network, which needs a return route.
-    fn enter_from(&self, network: usize, to: SiteId, trace: &mut Trace) -> Result<(), Closure> {
+    fn enter_from(&self, network: usize, to: SiteId, trace: &mut Trace) -> Result<(), BlockReason> {
         let connected = &self.network.connected[network];
         trace.hops.push(hop(&format!("connection {}", connected.name), &connected.cidr.to_string(), None));
         let subnets: Vec<usize> = match &self.sites[to.index()].at {
@@ -176,7 +178,7 @@ impl Vpc {
         for subnet in subnets {
             let subnet = &self.network.subnets[subnet];
             if !subnet.routes.iter().any(|route| route.target == RouteTarget::Connected(network)) {
-                return Err(Closure::NoRoute { subnet: subnet.name.clone(), to: connected.cidr.to_string() });
+                return Err(BlockReason::NoRoute { subnet: subnet.name.clone(), to: connected.cidr.to_string() });
             }
         }
         trace.decide(format!("route {}", connected.cidr));
@@ -184,28 +186,28 @@ impl Vpc {
     }
 
     /// Returns a site's route to public addresses.
-    pub(super) fn way_out(&self, from: SiteId, family: Family) -> Result<WayOut, Closure> {
+    pub(super) fn egress(&self, from: SiteId, family: Family) -> Result<Egress, BlockReason> {
         let subnet = match &self.site(from).at {
-            SiteAt::Internet(address) => return Ok(WayOut::own(*address)),
+            SiteAt::Internet(address) => return Ok(Egress::direct(*address)),
             // uses its own internet access
-            SiteAt::Connected { network, .. } => return Ok(WayOut::own(office_address(*network))),
-            SiteAt::Interfaces => return Ok(WayOut::default()),
+            SiteAt::Connected { network, .. } => return Ok(Egress::direct(office_address(*network))),
+            SiteAt::Interfaces => return Ok(Egress::default()),
             SiteAt::Subnet { subnet, .. } => *subnet,
         };
         let (name, routes) = (&self.network.subnets[subnet].name, &self.network.subnets[subnet].routes);
-        let everywhere = everywhere(family);
+        let everywhere = all_addresses(family);
         let target = routes.iter().find(|route| route.destination == everywhere).map(|route| route.target);
         let through = target.filter(|target| !matches!(target, RouteTarget::Connected(_))).map(|target| match target {
             RouteTarget::Nat(nat) => RouteTarget::Nat(self.nats.serving(nat)),
             other => other,
         });
-        let seen_as = match through {
-            None => return Err(Closure::NoRoute { subnet: name.clone(), to: everywhere.to_string() }),
+        let public_source = match through {
+            None => return Err(BlockReason::NoRoute { subnet: name.clone(), to: everywhere.to_string() }),
             Some(RouteTarget::Nat(nat)) => Some(IpNet::from(self.network.nat_gateways[nat].address)),
             Some(_) if family == Family::IPv6 => Some(self.network.subnet_range(subnet, family)),
             Some(_) => self.own_public_address(from).map(IpNet::from),
         };
-        Ok(WayOut { through, seen_as })
+        Ok(Egress { through, public_source })
     }
 
     /// Returns the public address of a single host in a public subnet, made from its last two octets in the
@@ -233,13 +235,13 @@ impl Vpc {
         }
     }
 
-    fn end_of(&self, site: SiteId, family: Family) -> End<'_> {
+    fn end_of(&self, site: SiteId, family: Family) -> FlowEnd<'_> {
         let groups: &[usize] = match &self.site(site).at {
             SiteAt::Internet(_) | SiteAt::Connected { .. } => &[],
             SiteAt::Interfaces => &self.network.control_plane_groups,
             SiteAt::Subnet { groups, .. } => groups,
         };
-        End { ranges: &self.ranges[site.index()][family as usize], groups }
+        FlowEnd { ranges: &self.ranges[site.index()][family as usize], groups }
     }
 
     /// Returns the address ranges of a site's hosts. The control plane's interfaces may be in any of its subnets.
@@ -253,12 +255,12 @@ impl Vpc {
         }
     }
 
-    fn names(&self, groups: &[usize]) -> String {
+    fn group_names(&self, groups: &[usize]) -> String {
         let names: Vec<&str> = groups.iter().map(|group| self.network.security_groups[*group].name.as_str()).collect();
         names.join(", ")
     }
 
-    fn describe(&self, passed: &Passed) -> String {
+    fn describe(&self, passed: &MatchedRule) -> String {
         let peer = match &passed.rule.peer {
             Peer::Cidr(cidr) => cidr.to_string(),
             Peer::Group(group) => self.network.security_groups[*group].name.clone(),
@@ -269,16 +271,16 @@ impl Vpc {
 
 /// A site's route to public addresses.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct WayOut {
+pub(super) struct Egress {
     /// The route target that leaves the VPC, or `None` for a site outside it.
-    pub(super) through: Option<RouteTarget>,
+    through: Option<RouteTarget>,
     /// The public source address or range, or `None` if it changes with every instance.
-    seen_as: Option<IpNet>,
+    public_source: Option<IpNet>,
 }
 
-impl WayOut {
-    fn own(address: IpAddr) -> Self {
-        WayOut { through: None, seen_as: Some(IpNet::from(address)) }
+impl Egress {
+    fn direct(address: IpAddr) -> Self {
+        Egress { through: None, public_source: Some(IpNet::from(address)) }
     }
 
     /// Returns the NAT gateway on the route, if any.
@@ -290,9 +292,9 @@ impl WayOut {
     }
 }
 
-fn leave(network: &Network, out: &WayOut, trace: &mut Trace) {
+fn add_egress_hops(network: &Network, out: &Egress, trace: &mut Trace) {
     let Some(through) = out.through else { return };
-    let everywhere = everywhere(trace.family);
+    let everywhere = all_addresses(trace.family);
     let name = match through {
         RouteTarget::Nat(nat) => {
             let gateway = &network.nat_gateways[nat];
@@ -309,7 +311,7 @@ fn leave(network: &Network, out: &WayOut, trace: &mut Trace) {
 }
 
 /// Formats a range, omitting the prefix length of a single address.
-fn of_host(range: &IpNet) -> String {
+fn format_address(range: &IpNet) -> String {
     if range.prefix_len() == range.max_prefix_len() { range.addr().to_string() } else { range.to_string() }
 }
 
@@ -327,14 +329,14 @@ fn hop(name: &str, address: &str, zone: Option<ZoneId>) -> Hop {
 }
 
 /// Returns the range of all addresses. A rule cannot know which of them the endpoint and AWS services use.
-fn everywhere(family: Family) -> IpNet {
+fn all_addresses(family: Family) -> IpNet {
     match family {
         Family::IPv4 => IpNet::V4(ipnet::Ipv4Net::default()),
         Family::IPv6 => IpNet::V6(ipnet::Ipv6Net::default()),
     }
 }
 
-fn shown(ranges: &[IpNet]) -> String {
+fn format_ranges(ranges: &[IpNet]) -> String {
     ranges.iter().map(IpNet::to_string).collect::<Vec<_>>().join(", ")
 }
 

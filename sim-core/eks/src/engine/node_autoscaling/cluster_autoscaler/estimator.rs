@@ -98,7 +98,7 @@ pub fn choose(expander: Expander, estimates: Vec<Estimate>, draw: &mut Draw) -> 
 
 /// Splits a scale-up among similar groups, each given with its size. Every node goes to the smallest group that can
 /// still grow, as in upstream's `BalanceScaleUpBetweenGroups`.
-pub(crate) fn balance(chosen: &Estimate, groups: &[(&Offer, u32)]) -> Vec<Estimate> {
+pub(super) fn balance(chosen: &Estimate, groups: &[(&Offer, u32)]) -> Vec<Estimate> {
     let mut added = vec![0; groups.len()];
     for _ in 0..chosen.nodes {
         let open = (0..groups.len()).filter(|&index| added[index] < groups[index].0.growth);

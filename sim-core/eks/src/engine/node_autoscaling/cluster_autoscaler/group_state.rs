@@ -149,7 +149,7 @@ impl GroupGrowth {
         is_healthy && !self.backs_off(now)
     }
 
-    pub(crate) fn backs_off(&self, now: SimTime) -> bool {
+    pub(super) fn backs_off(&self, now: SimTime) -> bool {
         self.backs_off_until.is_some_and(|until| now < until)
     }
 

@@ -1,4 +1,4 @@
 //! Event handlers that run the Cluster Autoscaler's scans and apply their decisions.
 
-pub(crate) mod scale_down;
-pub(crate) mod scale_up;
+mod scale_down;
+mod scale_up;

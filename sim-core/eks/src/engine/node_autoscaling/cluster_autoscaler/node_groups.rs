@@ -15,7 +15,7 @@ const SKIPS_REFUSED_SINCE: u32 = 36;
 
 impl ClusterAutoscaler {
     /// Reads the groups' scaling activities if a refresh is due. Returns the groups whose scale-up failed.
-    pub(crate) fn refresh_groups(&mut self, view: ClusterView<'_>, now: SimTime) -> Vec<GroupId> {
+    pub(super) fn refresh_groups(&mut self, view: ClusterView<'_>, now: SimTime) -> Vec<GroupId> {
         let parameters = &view.model.parameters.cluster_autoscaler;
         if !self.refreshes(now, parameters.refresh_interval) {
             return Vec::new();
@@ -30,7 +30,7 @@ impl ClusterAutoscaler {
     }
 
     /// Updates the pending scale-ups, and returns the groups whose scale-up timed out.
-    pub(crate) fn update_scale_up_requests(
+    pub(super) fn update_scale_up_requests(
         &mut self,
         view: ClusterView<'_>,
         now: SimTime,
@@ -47,7 +47,7 @@ impl ClusterAutoscaler {
 
     /// Decreases the desired size of each group with failed launches to its current size. AWS rejects a size below the
     /// group's minimum.
-    pub(crate) fn cancel_failed_launches(&mut self, model: &Model, cluster: &mut ClusterState, now: SimTime) {
+    pub(super) fn cancel_failed_launches(&mut self, model: &Model, cluster: &mut ClusterState, now: SimTime) {
         for group in autoscaled_groups(ClusterView::new(model, cluster)) {
             let state = &mut cluster.groups[group.index()];
             let has_failed_launches = self.groups[group.index()].refused() > 0;
@@ -60,7 +60,7 @@ impl ClusterAutoscaler {
     }
 
     /// Returns the upcoming nodes of a group.
-    pub(crate) fn upcoming_nodes(
+    pub(super) fn upcoming_nodes(
         &self,
         view: ClusterView<'_>,
         now: SimTime,
@@ -74,13 +74,13 @@ impl ClusterAutoscaler {
 }
 
 /// Returns whether the Cluster Autoscaler manages a group.
-pub(crate) fn is_autoscaled(view: ClusterView<'_>, group: usize) -> bool {
+pub(super) fn is_autoscaled(view: ClusterView<'_>, group: usize) -> bool {
     let is_node_group = view.model.cluster.node_groups.get(group).is_some_and(|config| config.pool.is_none());
     is_node_group && view.cluster.groups[group].max() > view.cluster.groups[group].min()
 }
 
 /// Returns the groups that the Cluster Autoscaler manages.
-pub(crate) fn autoscaled_groups(view: ClusterView<'_>) -> Vec<GroupId> {
+pub(super) fn autoscaled_groups(view: ClusterView<'_>) -> Vec<GroupId> {
     (0..view.cluster.groups.len())
         .filter(|group| is_autoscaled(view, *group))
         .map(|group| GroupId(group as u16))
@@ -88,7 +88,7 @@ pub(crate) fn autoscaled_groups(view: ClusterView<'_>) -> Vec<GroupId> {
 }
 
 /// Returns the node counts of each group, without the nodes that are being removed.
-pub(crate) fn count_nodes_by_readiness(view: ClusterView<'_>, now: SimTime) -> Vec<Readiness> {
+pub(super) fn count_nodes_by_readiness(view: ClusterView<'_>, now: SimTime) -> Vec<Readiness> {
     let mut readiness = vec![Readiness::default(); view.cluster.groups.len()];
     // Fargate nodes have no node group.
     let is_in_group = |node: &&Node| node.group.index() < view.cluster.groups.len();
@@ -116,7 +116,7 @@ fn is_past_provision_time(view: ClusterView<'_>, now: SimTime, node: &Node) -> b
 }
 
 /// Returns the instances of autoscaled groups that did not register in time.
-pub(crate) fn long_unregistered_nodes(view: ClusterView<'_>, now: SimTime) -> Vec<NodeId> {
+pub(super) fn long_unregistered_nodes(view: ClusterView<'_>, now: SimTime) -> Vec<NodeId> {
     let is_late = |node: &Node| {
         let is_managed = node.group.index() < view.cluster.groups.len() && is_autoscaled(view, node.group.index());
         let exists = node.instance() != Instance::Terminated && !node.is_cordoned();

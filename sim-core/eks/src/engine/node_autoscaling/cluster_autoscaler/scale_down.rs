@@ -16,10 +16,10 @@ pub fn utilisation(capacity: Amounts, free: Amounts) -> f64 {
 
 /// The scale-down state of one node.
 #[derive(Clone, Copy, Debug, Default)]
-struct Memory {
+struct NodeState {
     unneeded_since: Option<SimTime>,
     /// The time until which the node counts as unremovable and is not checked again.
-    held_until: Option<SimTime>,
+    unremovable_until: Option<SimTime>,
 }
 
 /// The phase of a node removal.
@@ -50,66 +50,67 @@ pub struct Removal {
 
 /// The scale-down state of the Cluster Autoscaler.
 #[derive(Clone, Debug, Default)]
-pub struct ScaleIn {
+pub struct ScaleDown {
     /// The last timeline event that caused a pod deletion.
     pub story: Cause,
     /// Indexed by node.
-    memory: Vec<Memory>,
+    nodes: Vec<NodeState>,
     removals: Vec<Removal>,
-    grown: Option<SimTime>,
-    removed: Option<SimTime>,
-    failed: Option<SimTime>,
+    last_scale_up: Option<SimTime>,
+    last_removal: Option<SimTime>,
+    last_failure: Option<SimTime>,
 }
 
-impl ScaleIn {
+impl ScaleDown {
     /// Resets the state for a new leader, and returns the removals that the previous leader had started.
     pub fn begins(&mut self) -> Vec<Removal> {
         let abandoned = std::mem::take(&mut self.removals);
-        *self = ScaleIn { story: self.story, ..ScaleIn::default() };
+        *self = ScaleDown { story: self.story, ..ScaleDown::default() };
         abandoned
     }
 
     /// Records a scale-up, which starts `--scale-down-delay-after-add`.
     pub fn grows(&mut self, now: SimTime) {
-        self.grown = Some(now);
+        self.last_scale_up = Some(now);
     }
 
     /// Replaces the set of unneeded nodes. Nodes that were already unneeded keep their timestamp.
     pub fn sees(&mut self, now: SimTime, unneeded: &[NodeId]) {
-        let before = std::mem::take(&mut self.memory);
+        let before = std::mem::take(&mut self.nodes);
         let nodes = unneeded.iter().map(|node| node.index() + 1).max().unwrap_or(0).max(before.len());
-        let held_until = |index: usize| before.get(index).and_then(|memory: &Memory| memory.held_until);
-        self.memory = (0..nodes).map(|index| Memory { unneeded_since: None, held_until: held_until(index) }).collect();
+        let held_until = |index: usize| before.get(index).and_then(|memory: &NodeState| memory.unremovable_until);
+        self.nodes =
+            (0..nodes).map(|index| NodeState { unneeded_since: None, unremovable_until: held_until(index) }).collect();
         for node in unneeded {
             let since = before.get(node.index()).and_then(|memory| memory.unneeded_since);
-            self.memory[node.index()].unneeded_since = Some(since.unwrap_or(now));
+            self.nodes[node.index()].unneeded_since = Some(since.unwrap_or(now));
         }
     }
 
     /// Returns the time since which a node has been unneeded.
     pub fn unneeded_since(&self, node: NodeId) -> Option<SimTime> {
-        self.memory.get(node.index()).and_then(|memory| memory.unneeded_since)
+        self.nodes.get(node.index()).and_then(|memory| memory.unneeded_since)
     }
 
     /// Returns whether a node may be checked, because it was not recently found unremovable.
     pub fn may_look(&self, now: SimTime, node: NodeId) -> bool {
-        self.memory.get(node.index()).and_then(|memory| memory.held_until).is_none_or(|until| until <= now)
+        self.nodes.get(node.index()).and_then(|memory| memory.unremovable_until).is_none_or(|until| until <= now)
     }
 
     /// Marks a node as unremovable until `until`.
     pub fn hold(&mut self, node: NodeId, until: SimTime) {
-        if self.memory.len() <= node.index() {
-            self.memory.resize(node.index() + 1, Memory::default());
+        if self.nodes.len() <= node.index() {
+            self.nodes.resize(node.index() + 1, NodeState::default());
         }
-        self.memory[node.index()].held_until = Some(until);
+        self.nodes[node.index()].unremovable_until = Some(until);
     }
 
     /// Returns whether the cooldowns after a scale-up, a removal and a failed removal have all passed.
     pub fn may_remove(&self, now: SimTime, parameters: &ClusterAutoscalerParameters) -> bool {
         let is_over = |at: Option<SimTime>, delay: SimDuration| at.is_none_or(|at| now >= at + delay);
-        is_over(self.grown, parameters.scale_down_delay_after_add)
-            && is_over(self.removed, parameters.scale_down_delay_after_delete)
-            && is_over(self.failed, parameters.scale_down_delay_after_failure)
+        is_over(self.last_scale_up, parameters.scale_down_delay_after_add)
+            && is_over(self.last_removal, parameters.scale_down_delay_after_delete)
+            && is_over(self.last_failure, parameters.scale_down_delay_after_failure)
     }
 
     /// Returns the removals in progress.
@@ -141,13 +142,13 @@ impl ScaleIn {
     /// Ends the removal of a node whose instance is terminated, by the autoscaler or otherwise.
     pub fn ends(&mut self, now: SimTime, node: NodeId) {
         self.removals.retain(|removal| removal.node != node);
-        self.removed = Some(now);
+        self.last_removal = Some(now);
     }
 
     /// Cancels a failed removal, and marks the node as unremovable until `recheck_at`.
     pub fn fails(&mut self, now: SimTime, node: NodeId, recheck_at: SimTime) {
         self.removals.retain(|removal| removal.node != node);
-        self.failed = Some(now);
+        self.last_failure = Some(now);
         self.hold(node, recheck_at);
     }
 }
@@ -169,7 +170,7 @@ mod tests {
 
     #[test]
     fn unneeded_timer_resets_when_the_node_is_needed() {
-        let (mut scale_in, node) = (ScaleIn::default(), NodeId(4));
+        let (mut scale_in, node) = (ScaleDown::default(), NodeId(4));
         scale_in.sees(at(10), &[node]);
         scale_in.sees(at(20), &[node, NodeId(7)]);
         assert_eq!([node, NodeId(7)].map(|node| scale_in.unneeded_since(node)), [Some(at(10)), Some(at(20))]);
@@ -181,7 +182,7 @@ mod tests {
     #[test]
     fn cooldown_is_ten_minutes_after_scale_up_three_after_failure_and_none_after_removal() {
         let parameters = Parameters::default().cluster_autoscaler;
-        let mut scale_in = ScaleIn::default();
+        let mut scale_in = ScaleDown::default();
         assert!(scale_in.may_remove(at(0), &parameters), "nothing has happened yet");
         scale_in.grows(at(0));
         assert!(!scale_in.may_remove(at(599), &parameters) && scale_in.may_remove(at(600), &parameters));
@@ -194,7 +195,7 @@ mod tests {
 
     #[test]
     fn new_leader_starts_with_empty_state() {
-        let mut scale_in = ScaleIn::default();
+        let mut scale_in = ScaleDown::default();
         scale_in.sees(at(10), &[NodeId(2)]);
         scale_in.starts(at(20), NodeId(2), GroupId(0), true);
         assert_eq!((scale_in.leaving(GroupId(0)), scale_in.leaving(GroupId(1))), (1, 0));

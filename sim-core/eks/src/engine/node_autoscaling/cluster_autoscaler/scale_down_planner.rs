@@ -15,22 +15,22 @@ use sim_kernel::SimTime;
 /// A node that the cluster does not need.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Unneeded {
-    pub(crate) node: NodeId,
-    pub(crate) is_empty: bool,
+    pub(super) node: NodeId,
+    pub(super) is_empty: bool,
 }
 
 /// The nodes that are due for removal.
 pub(crate) struct ScaleDownPlan {
     /// The nodes, in the order in which to try them.
-    pub(crate) nodes: Vec<Unneeded>,
+    pub(super) nodes: Vec<Unneeded>,
     /// The number of removals that may start.
-    pub(crate) limit: usize,
+    pub(super) limit: usize,
 }
 
 impl ClusterAutoscaler {
     /// Updates the unneeded nodes and returns those that are due for removal, or `None` during a cooldown. Nodes with
     /// pods are removed only if no empty node is due.
-    pub(crate) fn plan_scale_down(
+    pub(super) fn plan_scale_down(
         &mut self,
         snapshot: &mut ClusterSnapshot<'_>,
         controllers: &Controllers,
@@ -139,7 +139,7 @@ impl ClusterAutoscaler {
     }
 
     /// Returns whether a group stays at or above its minimum size if it loses one more node.
-    pub(crate) fn can_shrink(&self, view: ClusterView<'_>, group: GroupId) -> bool {
+    pub(super) fn can_shrink(&self, view: ClusterView<'_>, group: GroupId) -> bool {
         let state = &view.cluster.groups[group.index()];
         state.wanted() > state.min() + self.scale_in.leaving(group)
     }

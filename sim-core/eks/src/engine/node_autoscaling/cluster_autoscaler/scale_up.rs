@@ -27,10 +27,10 @@ const IGNORED_LABELS: [&str; 7] = [
 /// The result of planning a scale-up.
 pub(crate) struct ScaleUpPlan {
     /// The number of pods that fit on no existing or upcoming node.
-    pub(crate) remaining_pods: u32,
+    pub(super) remaining_pods: u32,
     /// Whether some pods were assigned to failed launches, which will never provide a node.
-    pub(crate) counts_failed_launches: bool,
-    pub(crate) decision: ScaleUp,
+    pub(super) counts_failed_launches: bool,
+    pub(super) decision: ScaleUp,
 }
 
 /// A scale-up decision.
@@ -48,7 +48,7 @@ pub(crate) enum ScaleUp {
 impl ClusterAutoscaler {
     /// Plans a scale-up, and reduces `demands` to the pods that need a new node. Returns `None` if the cluster has no
     /// Cluster Autoscaler.
-    pub(crate) fn plan_scale_up(
+    pub(super) fn plan_scale_up(
         &self,
         view: ClusterView<'_>,
         now: SimTime,
@@ -142,14 +142,14 @@ impl ClusterAutoscaler {
 }
 
 /// Returns the unschedulable pods that are old and important enough to trigger a scale-up.
-pub(crate) fn scale_up_demands(view: ClusterView<'_>, now: SimTime) -> Vec<Demand> {
+pub(super) fn scale_up_demands(view: ClusterView<'_>, now: SimTime) -> Vec<Demand> {
     let mut demands = view.pending_demands(now, view.model.parameters.cluster_autoscaler.new_pod_scale_up_delay);
     demands.retain(|demand| !is_expendable(view, demand.workload));
     demands
 }
 
 /// Returns whether a workload's priority is below `--expendable-pods-priority-cutoff`.
-pub(crate) fn is_expendable(view: ClusterView<'_>, workload: WorkloadId) -> bool {
+pub(super) fn is_expendable(view: ClusterView<'_>, workload: WorkloadId) -> bool {
     view.model.priority(workload.index())
         < view.model.objects.node_autoscaling.cluster_autoscaler.expendable_priority_cutoff
 }

@@ -14,7 +14,7 @@ pub struct ScanLoop {
     /// The time until which an AWS call blocks the loop.
     busy_until: SimTime,
     /// Whether another scan should follow the next one immediately.
-    is_called: bool,
+    is_triggered: bool,
 }
 
 impl ScanLoop {
@@ -31,12 +31,12 @@ impl ScanLoop {
     /// Records that a scan scaled something and blocks until `busy_until`. With frequent loops, the next scan follows
     /// immediately.
     pub fn acts(&mut self, busy_until: SimTime) {
-        (self.is_called, self.busy_until) = (true, self.busy_until.max(busy_until));
+        (self.is_triggered, self.busy_until) = (true, self.busy_until.max(busy_until));
     }
 
     /// Schedules the next scan, which takes `time`, and returns its end.
     pub fn rests(&mut self, now: SimTime, interval: SimDuration, time: SimDuration, is_frequent: bool) -> SimTime {
-        let is_triggered = std::mem::take(&mut self.is_called) && is_frequent;
+        let is_triggered = std::mem::take(&mut self.is_triggered) && is_frequent;
         let delay = if is_triggered { SimDuration::ZERO } else { interval };
         (self.next, self.time) = (self.busy_until.max(now) + delay + time, time);
         self.next
@@ -47,7 +47,7 @@ impl ScanLoop {
     pub fn hears(&mut self, now: SimTime) -> Option<SimTime> {
         let earliest = self.busy_until.max(now) + self.time;
         if earliest >= self.next {
-            self.is_called = true;
+            self.is_triggered = true;
             return None;
         }
         self.next = earliest;

@@ -3,7 +3,7 @@
 use crate::cause::Cause;
 use crate::engine::node_autoscaling::cluster_autoscaler::group_state;
 use crate::engine::node_autoscaling::cluster_autoscaler::group_state::{GroupGrowth, Readiness};
-use crate::engine::node_autoscaling::cluster_autoscaler::scale_down::{Phase, ScaleIn};
+use crate::engine::node_autoscaling::cluster_autoscaler::scale_down::{Phase, ScaleDown};
 use crate::engine::node_autoscaling::cluster_autoscaler::scan_loop::ScanLoop;
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::ids::{GroupId, NodeId};
@@ -22,7 +22,7 @@ pub struct ClusterAutoscaler {
     /// The timing of the main loop.
     pub scan_loop: ScanLoop,
     /// The scale-down state.
-    pub scale_in: ScaleIn,
+    pub scale_in: ScaleDown,
     scans: u64,
     refreshed: Option<SimTime>,
 }
@@ -33,7 +33,7 @@ impl ClusterAutoscaler {
         ClusterAutoscaler {
             groups: vec![GroupGrowth::default(); groups],
             scan_loop: ScanLoop::default(),
-            scale_in: ScaleIn::default(),
+            scale_in: ScaleDown::default(),
             scans: 0,
             refreshed: None,
         }
@@ -72,14 +72,14 @@ impl ClusterAutoscaler {
     }
 
     /// Ends a scan and returns when the next one ends.
-    pub(crate) fn plan_next_scan(&mut self, view: ClusterView<'_>, now: SimTime) -> SimTime {
+    pub(super) fn plan_next_scan(&mut self, view: ClusterView<'_>, now: SimTime) -> SimTime {
         let parameters = &view.model.parameters.cluster_autoscaler;
         let time = parameters.scan_time_per_node * view.cluster.node_objects().max(1);
         self.scan_loop.rests(now, parameters.scan_interval, time, has_frequent_loops(view.model))
     }
 
     /// Handles an unschedulable pod. Returns the new end of the next scan if that moves earlier.
-    pub(crate) fn trigger_scan(&mut self, model: &Model, now: SimTime) -> Option<SimTime> {
+    pub(in crate::engine::node_autoscaling) fn trigger_scan(&mut self, model: &Model, now: SimTime) -> Option<SimTime> {
         if has_frequent_loops(model) { self.scan_loop.hears(now) } else { None }
     }
 

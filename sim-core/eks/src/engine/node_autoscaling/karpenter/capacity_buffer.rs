@@ -13,7 +13,7 @@ use crate::plan::{CapacityBuffer, ZoneId};
 
 impl Karpenter {
     /// Resizes the capacity buffers to follow the desired replicas of their workloads.
-    pub(crate) fn resize_buffers(&mut self, view: ClusterView<'_>) {
+    pub(super) fn resize_buffers(&mut self, view: ClusterView<'_>) {
         let buffers = view.model.capacity_buffers.iter();
         let size = |buffer: &CapacityBuffer| match view.cluster.fargate.profile_of(WorkloadId(buffer.deployment as u32))
         {
@@ -27,7 +27,7 @@ impl Karpenter {
     }
 
     /// Returns the demands of all placeholder pods of the capacity buffers.
-    pub(crate) fn placeholder_demands(&self, view: ClusterView<'_>) -> Vec<Demand> {
+    pub(super) fn placeholder_demands(&self, view: ClusterView<'_>) -> Vec<Demand> {
         let buffers = view.model.capacity_buffers.iter().zip(&self.buffers).filter(|(_, pods)| **pods > 0);
         let demand = |(buffer, pods): (&CapacityBuffer, &u32)| {
             let workload = WorkloadId(buffer.deployment as u32);
@@ -37,7 +37,7 @@ impl Karpenter {
     }
 
     /// Returns the placeholder pods that would not fit if `nodes` were removed.
-    pub(crate) fn unplaced_placeholders(
+    pub(super) fn unplaced_placeholders(
         &self,
         view: ClusterView<'_>,
         nodes: &[NodeId],

@@ -24,18 +24,18 @@ pub fn eviction_cost(priority: i32) -> f64 {
 
 /// The price and the disruption cost of one or more nodes.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Stakes {
+pub struct NodeCosts {
     /// US dollars per hour, or 0 if the price is unknown.
     pub price: f64,
     /// 1 per node plus the eviction cost of each pod.
     pub disruption: f64,
 }
 
-impl Stakes {
+impl NodeCosts {
     /// Returns the costs of a node whose pods have these priorities.
     pub fn of(price: f64, priorities: impl Iterator<Item = i32>) -> Self {
         let price = if price.is_finite() { price } else { 0.0 };
-        Stakes { price, disruption: 1.0 + priorities.map(eviction_cost).sum::<f64>() }
+        NodeCosts { price, disruption: 1.0 + priorities.map(eviction_cost).sum::<f64>() }
     }
 
     /// Returns the price per unit of disruption cost.
@@ -44,17 +44,17 @@ impl Stakes {
     }
 
     /// Returns the sum of both costs.
-    pub fn and(self, other: Stakes) -> Self {
-        Stakes { price: self.price + other.price, disruption: self.disruption + other.disruption }
+    pub fn and(self, other: NodeCosts) -> Self {
+        NodeCosts { price: self.price + other.price, disruption: self.disruption + other.disruption }
     }
 }
 
 /// The costs of zero nodes.
-pub const NOTHING: Stakes = Stakes { price: 0.0, disruption: 0.0 };
+pub const NOTHING: NodeCosts = NodeCosts { price: 0.0, disruption: 0.0 };
 
 /// Returns the `Balanced` score: the saved fraction of a NodePool's price divided by the disrupted fraction of its
 /// disruption cost.
-pub fn score(savings: f64, disruption: f64, pool: Stakes) -> f64 {
+pub fn score(savings: f64, disruption: f64, pool: NodeCosts) -> f64 {
     if savings <= 0.0 || pool.price <= 0.0 || pool.disruption <= 0.0 || disruption <= 0.0 {
         return 0.0;
     }
@@ -69,7 +69,7 @@ pub struct Candidate {
     /// The node's NodePool.
     pub group: GroupId,
     /// The node's price and disruption cost.
-    pub stakes: Stakes,
+    pub stakes: NodeCosts,
 }
 
 /// Sorts candidates for multi-node consolidation, by descending price per disruption cost.
@@ -94,14 +94,14 @@ pub fn interleaved(sorted: &[Candidate]) -> Vec<Candidate> {
 
 /// The consolidations that the `Balanced` policy rejected.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Refused {
+pub struct RejectedConsolidations {
     nodes: Vec<NodeId>,
     /// The savings of the best rejected consolidation in US dollars per hour, and the time since which they apply.
     rate: (f64, SimTime),
     usd: f64,
 }
 
-impl Refused {
+impl RejectedConsolidations {
     /// Records a rejected consolidation of a node. Returns whether it is the first for that node.
     pub fn keeps(&mut self, node: NodeId) -> bool {
         let position = self.nodes.binary_search(&node);
@@ -127,7 +127,7 @@ impl Refused {
 
 /// A fingerprint of the cluster when consolidation last found nothing. The search is skipped while it is unchanged.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Settled {
+pub struct ConsolidationState {
     /// The scheduler cache's generation counters.
     pub turns: [u64; 3],
     /// The remaining disruption budget, indexed by node group.
@@ -140,8 +140,8 @@ pub struct Settled {
 ///
 /// The pods of the first observation are assumed to have been unchanged for a long time.
 #[derive(Clone, Debug, Default)]
-pub struct Quiet {
-    seen: Vec<Option<Seen>>,
+pub struct PodEventTracker {
+    observations: Vec<Option<Observation>>,
     has_looked: bool,
 }
 
@@ -149,22 +149,22 @@ pub struct Quiet {
 type Pods = (usize, Option<PodId>);
 
 #[derive(Clone, Copy, Debug)]
-struct Seen {
+struct Observation {
     pods: Pods,
     since: Option<SimTime>,
 }
 
-impl Quiet {
+impl PodEventTracker {
     /// Records a node's current pods, and returns whether they have been unchanged for `time`.
     pub fn is_quiet(&mut self, now: SimTime, node: NodeId, pods: Pods, time: SimDuration) -> bool {
-        if self.seen.len() <= node.index() {
-            self.seen.resize(node.index() + 1, None);
+        if self.observations.len() <= node.index() {
+            self.observations.resize(node.index() + 1, None);
         }
-        let since = match self.seen[node.index()] {
+        let since = match self.observations[node.index()] {
             Some(seen) if seen.pods == pods => seen.since,
             _ => Some(now).filter(|_| self.has_looked),
         };
-        self.seen[node.index()] = Some(Seen { pods, since });
+        self.observations[node.index()] = Some(Observation { pods, since });
         since.is_none_or(|since| now >= since + time)
     }
 
@@ -182,12 +182,12 @@ mod tests {
     /// pods. The cost of 1 per node is left out.
     #[test]
     fn balanced_score_matches_the_upstream_examples() {
-        let pool = Stakes { price: 8.0 * 4.84 + 2.0 * 9.68, disruption: 80.0 };
+        let pool = NodeCosts { price: 8.0 * 4.84 + 2.0 * 9.68, disruption: 80.0 };
         let rounded = |savings, pods| (score(savings, pods, pool) * 100.0).round() / 100.0;
         assert_eq!([rounded(7.26, 3.0), rounded(4.84, 4.0), rounded(2.42, 8.0)], [3.33, 1.67, 0.42]);
         let passes = |savings, pods| score(savings, pods, pool) >= BALANCED_THRESHOLD;
         assert_eq!([passes(7.26, 3.0), passes(4.84, 4.0), passes(2.42, 8.0)], [true, true, false]);
-        let uniform = Stakes { price: 48.4, disruption: 80.0 };
+        let uniform = NodeCosts { price: 48.4, disruption: 80.0 };
         assert!(score(2.42, 8.0, uniform) >= BALANCED_THRESHOLD, "half the price of a node is enough");
         assert_eq!([score(0.0, 8.0, pool), score(-1.0, 8.0, pool), score(1.0, 8.0, NOTHING)], [0.0; 3]);
     }
@@ -195,7 +195,7 @@ mod tests {
     #[test]
     fn eviction_cost_grows_with_priority() {
         assert_eq!([0, 1 << 25, 2_000_000_000, i32::MIN].map(eviction_cost), [1.0, 2.0, 10.0, 0.0]);
-        assert_eq!(Stakes::of(f64::INFINITY, [0, 0].into_iter()), Stakes { price: 0.0, disruption: 3.0 });
+        assert_eq!(NodeCosts::of(f64::INFINITY, [0, 0].into_iter()), NodeCosts { price: 0.0, disruption: 3.0 });
     }
 
     #[test]
@@ -203,7 +203,7 @@ mod tests {
         let candidate = |(node, group, price, disruption): (u32, u16, f64, f64)| Candidate {
             node: NodeId(node),
             group: GroupId(group),
-            stakes: Stakes { price, disruption },
+            stakes: NodeCosts { price, disruption },
         };
         let all = [(0, 0, 1.0, 10.0), (1, 0, 1.0, 2.0), (2, 0, 8.0, 10.0), (3, 1, 0.1, 10.0)].map(candidate);
         let nodes = |all: &[Candidate]| all.iter().map(|each| each.node.0).collect::<Vec<_>>();
@@ -215,7 +215,7 @@ mod tests {
     #[test]
     fn forgone_savings_accumulate_after_warm_up() {
         let hour = |hours: u64| SimTime::ZERO + SimDuration::from_mins(60 * hours);
-        let mut refused = Refused::default();
+        let mut refused = RejectedConsolidations::default();
         assert!(refused.keeps(NodeId(3)) && !refused.keeps(NodeId(3)) && refused.keeps(NodeId(1)));
         for (now, rate) in [(1, 2.0), (3, 0.5), (4, 0.0)] {
             refused.would_save(hour(now), rate, hour(2));
@@ -226,7 +226,7 @@ mod tests {
 
     #[test]
     fn node_is_consolidatable_after_its_pods_stop_changing() {
-        let mut quiet = Quiet::default();
+        let mut quiet = PodEventTracker::default();
         let mut is_quiet = |seconds, pods, last| {
             let now = SimTime::ZERO + SimDuration::from_secs(seconds);
             let is_quiet = quiet.is_quiet(now, NodeId(4), (pods, Some(PodId(last))), SimDuration::from_secs(30));

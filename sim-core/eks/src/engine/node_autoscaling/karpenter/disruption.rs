@@ -7,10 +7,10 @@ use crate::engine::cluster::pod::{Object, Pod};
 use crate::engine::controllers::state::Controllers;
 use crate::engine::node_autoscaling::autoscaler::count_pods;
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
+use crate::engine::node_autoscaling::karpenter::bin_packing::{NodeClaim, PricedOffering, most_together};
 use crate::engine::node_autoscaling::karpenter::consolidation::{
-    BALANCED_THRESHOLD, Candidate, NOTHING, Settled, Stakes, by_ratio, interleaved, score,
+    BALANCED_THRESHOLD, Candidate, ConsolidationState, NOTHING, NodeCosts, by_ratio, interleaved, score,
 };
-use crate::engine::node_autoscaling::karpenter::provisioner::{NodeClaim, Priced, most_together};
 use crate::engine::node_autoscaling::karpenter::provisioning::{assign_zones, pack_onto_new_nodes};
 use crate::engine::node_autoscaling::karpenter::state::{Disruption, Karpenter, Reason};
 use crate::engine::node_autoscaling::simulation::ClusterSnapshot;
@@ -24,33 +24,33 @@ pub(crate) struct Candidates {
     /// The nodes, by descending savings per disruption cost.
     sorted: Vec<Candidate>,
     /// The total costs of each NodePool, indexed by node group. All are zero unless a NodePool is `Balanced`.
-    pool_costs: Vec<Stakes>,
+    pool_costs: Vec<NodeCosts>,
 }
 
 /// The result of a search for underutilized nodes.
 pub(crate) struct ConsolidationPlan {
-    pub(crate) command: Option<Disruption>,
+    pub(super) command: Option<Disruption>,
     /// The single-node consolidations that the `Balanced` policy rejected during the search.
-    pub(crate) rejections: Vec<Rejection>,
+    pub(super) rejections: Vec<Rejection>,
 }
 
 /// A consolidation of one node that the `Balanced` policy rejected.
 pub(crate) struct Rejection {
-    pub(crate) node: NodeId,
+    pub(super) node: NodeId,
     /// US dollars per hour.
-    pub(crate) savings: f64,
-    pub(crate) score: f64,
+    pub(super) savings: f64,
+    pub(super) score: f64,
 }
 
 impl Karpenter {
     /// Returns whether there are more pending pods than the last provisioning run failed to place.
-    pub(crate) fn has_pods_to_provision(&self, view: ClusterView<'_>, now: SimTime) -> bool {
+    pub(super) fn has_pods_to_provision(&self, view: ClusterView<'_>, now: SimTime) -> bool {
         count_pods(&view.pending_demands(now, SimDuration::ZERO)) > self.homeless
     }
 
     /// Returns the cluster fingerprint that shows whether a consolidation search could find anything new.
-    pub(crate) fn consolidation_state(&self, view: ClusterView<'_>) -> Settled {
-        Settled {
+    pub(super) fn consolidation_state(&self, view: ClusterView<'_>) -> ConsolidationState {
+        ConsolidationState {
             turns: view.cluster.placement.turns(),
             budgets: self.remaining_budgets(view, DisruptionReason::Underutilized),
             restless: self.restless.len(),
@@ -59,7 +59,7 @@ impl Karpenter {
 
     /// Updates the nodes that must not be consolidated yet: those with a pod event within `consolidateAfter`, and those
     /// nominated for the pods of draining nodes.
-    pub(crate) fn update_unsettled_nodes(&mut self, snapshot: &mut ClusterSnapshot<'_>, now: SimTime) {
+    pub(super) fn update_unsettled_nodes(&mut self, snapshot: &mut ClusterSnapshot<'_>, now: SimTime) {
         let mut unsettled = self.nominated_nodes(snapshot);
         let view = snapshot.view();
         for (id, node) in view.node_pool_nodes() {
@@ -96,7 +96,7 @@ impl Karpenter {
     }
 
     /// Returns the command that removes the empty nodes, as far as the budgets allow.
-    pub(crate) fn plan_empty_node_removal(&self, view: ClusterView<'_>) -> Option<Disruption> {
+    pub(super) fn plan_empty_node_removal(&self, view: ClusterView<'_>) -> Option<Disruption> {
         let empty = view
             .node_pool_nodes()
             .filter(|(id, node)| self.is_disruptable(view, *id) && self.is_emptiness_candidate(view, *id, node));
@@ -105,7 +105,7 @@ impl Karpenter {
     }
 
     /// Returns those of `nodes` that may still be removed as empty, as far as the budgets allow.
-    pub(crate) fn validate_empty_nodes(&self, view: ClusterView<'_>, nodes: Vec<NodeId>) -> Vec<NodeId> {
+    pub(super) fn validate_empty_nodes(&self, view: ClusterView<'_>, nodes: Vec<NodeId>) -> Vec<NodeId> {
         let is_valid = |node: &NodeId| {
             self.is_disruptable(view, *node)
                 && self.is_emptiness_candidate(view, *node, &view.cluster.nodes[node.index()])
@@ -114,7 +114,7 @@ impl Karpenter {
     }
 
     /// Returns the drifted nodes, empty nodes first so that no evicted pod lands on them.
-    pub(crate) fn drift_candidates(&self, view: ClusterView<'_>) -> Vec<NodeId> {
+    pub(super) fn drift_candidates(&self, view: ClusterView<'_>) -> Vec<NodeId> {
         let mut drifted = self.drifted.clone();
         drifted.sort_by_key(|node| !has_no_reschedulable_pod(view, &view.cluster.nodes[node.index()]));
         drifted
@@ -122,7 +122,7 @@ impl Karpenter {
 
     /// Returns the NodeClaims that replace a drifted node, or `None` if it cannot be replaced now. With a
     /// `terminationGracePeriod`, blocked evictions do not protect a node.
-    pub(crate) fn plan_drift_replacement(
+    pub(super) fn plan_drift_replacement(
         &self,
         snapshot: &mut ClusterSnapshot<'_>,
         controllers: &Controllers,
@@ -143,7 +143,7 @@ impl Karpenter {
     }
 
     /// Returns the candidates for consolidation. `priority_of` gives the priority that a pod was admitted with.
-    pub(crate) fn consolidation_candidates(
+    pub(super) fn consolidation_candidates(
         &self,
         view: ClusterView<'_>,
         controllers: &Controllers,
@@ -152,7 +152,7 @@ impl Karpenter {
         let costs_of = |node: &Node| {
             let pods = node.pods().iter().map(|pod| &view.cluster.pods[pod.index()]);
             let evicted = pods.filter(|pod| pod.is_active() && !pod.is_daemon());
-            Stakes::of(self.price_of(node.offering), evicted.map(&priority_of))
+            NodeCosts::of(self.price_of(node.offering), evicted.map(&priority_of))
         };
         let nodes = view.node_pool_nodes().filter(|(id, _)| self.is_underutilization_candidate(view, controllers, *id));
         let candidates = nodes.map(|(id, node)| Candidate { node: id, group: node.group, stakes: costs_of(node) });
@@ -167,7 +167,7 @@ impl Karpenter {
     }
 
     /// Tries multi-node consolidation, then single-node consolidation.
-    pub(crate) fn plan_consolidation(
+    pub(super) fn plan_consolidation(
         &self,
         snapshot: &mut ClusterSnapshot<'_>,
         now: SimTime,
@@ -224,7 +224,7 @@ impl Karpenter {
     }
 
     /// Returns whether a consolidation command is still valid, with the same replacement.
-    pub(crate) fn is_still_valid(
+    pub(super) fn is_still_valid(
         &self,
         snapshot: &mut ClusterSnapshot<'_>,
         controllers: &Controllers,
@@ -323,9 +323,9 @@ impl Karpenter {
         let priced = |offering: OfferingId| {
             let price = self.price_of(offering);
             let offering = view.model.cluster.offering(offering);
-            Priced { instance_type: &offering.instance_type, spot: offering.spot, price }
+            PricedOffering { instance_type: &offering.instance_type, spot: offering.spot, price }
         };
-        let replaced: Vec<Priced> =
+        let replaced: Vec<PricedOffering> =
             nodes.iter().map(|node| priced(view.cluster.nodes[node.index()].offering)).collect();
         claim.cheaper_than(&replaced, priced, &view.model.parameters.karpenter)
     }
@@ -385,7 +385,7 @@ impl Karpenter {
     }
 
     /// Returns the allowed disruptions for a reason, indexed by node group.
-    pub(crate) fn remaining_budgets(&self, view: ClusterView<'_>, reason: DisruptionReason) -> Vec<usize> {
+    pub(super) fn remaining_budgets(&self, view: ClusterView<'_>, reason: DisruptionReason) -> Vec<usize> {
         (0..view.cluster.groups.len() as u16)
             .map(|group| self.allowed_disruptions(view, GroupId(group), reason))
             .collect()
@@ -443,7 +443,7 @@ fn balanced_rejection(
     view: ClusterView<'_>,
     moved: &[Candidate],
     command: &Disruption,
-    pools: &[Stakes],
+    pools: &[NodeCosts],
 ) -> Option<(f64, f64)> {
     if !view.model.weighs_consolidation() {
         return None;
@@ -455,7 +455,7 @@ fn balanced_rejection(
         let group = GroupId(group as u16);
         let is_balanced = view.node_pool(group).is_some_and(|pool| pool.consolidation == Consolidation::Balanced);
         let removed = moved.iter().filter(|candidate| is_balanced && candidate.group == group);
-        let removed = removed.map(|candidate| candidate.stakes).reduce(Stakes::and)?;
+        let removed = removed.map(|candidate| candidate.stakes).reduce(NodeCosts::and)?;
         let fraction = if all.price > 0.0 { removed.price / all.price } else { 1.0 };
         Some(score(savings * fraction, removed.disruption, *pool))
     });

@@ -1,10 +1,10 @@
 //! Karpenter's timers, and the dispatch of its events to provisioning, disruption and termination.
 
-pub(crate) mod disruption;
-pub(crate) mod drift;
-pub(crate) mod instance_status;
-pub(crate) mod provisioning;
-pub(crate) mod termination;
+mod disruption;
+mod drift;
+mod instance_status;
+mod provisioning;
+mod termination;
 
 use crate::engine::event::steps::KarpenterStep;
 use crate::engine::event::{Calendar, Event};
@@ -18,7 +18,7 @@ const PHASE: Purpose = Purpose::new("karpenter/phase");
 
 impl World {
     /// Starts each periodic controller at a random phase.
-    pub(crate) fn start_karpenter(&mut self, calendar: &mut Calendar) {
+    pub(in crate::engine::node_autoscaling) fn start_karpenter(&mut self, calendar: &mut Calendar) {
         let parameters = &self.model.parameters.karpenter;
         let timers = [
             (KarpenterStep::Looks, parameters.disruption_interval, true),
@@ -34,7 +34,7 @@ impl World {
 
     /// Handles an event of Karpenter.
     #[cold]
-    pub(crate) fn karpenter(&mut self, now: SimTime, step: KarpenterStep, calendar: &mut Calendar) {
+    pub(crate) fn handle_karpenter_event(&mut self, now: SimTime, step: KarpenterStep, calendar: &mut Calendar) {
         match step {
             KarpenterStep::Batched => match self.karpenter.batch_ends(&self.model.parameters.karpenter) {
                 Some(at) if at > now => calendar.schedule(at, Event::Karpenter(step)),
@@ -66,7 +66,7 @@ impl World {
                 }
             }
             KarpenterStep::Validates => self.validate_and_disrupt(now, calendar),
-            KarpenterStep::FindsAmi => self.ami_is_found(now, None, self.karpenter.newest_ami.1),
+            KarpenterStep::FindsAmi => self.on_new_ami(now, None, self.karpenter.newest_ami.1),
             KarpenterStep::ChecksInstances => self.poll_instance_status(now, calendar),
             KarpenterStep::HearsOfShift => self.karpenter.shifted = self.cluster.shift.away(),
             KarpenterStep::SizesBuffers => {

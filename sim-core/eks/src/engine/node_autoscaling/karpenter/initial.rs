@@ -52,7 +52,7 @@ impl Karpenter {
             let zone = claim.zone.unwrap_or(zones[cluster.groups[group].has() as usize % zones.len()]);
             let Some(candidate) = claim.candidates.first().filter(|_| joins(group, zone)) else { continue };
             cluster.groups[group].launched(zone);
-            cluster.runs_from_the_start(model, Launch { group: claim.group, offering: candidate.offering, zone });
+            cluster.add_ready_initial_node(model, Launch { group: claim.group, offering: candidate.offering, zone });
         }
     }
 
@@ -64,7 +64,7 @@ impl Karpenter {
                 let cheapest = self.static_claim(ClusterView::new(model, cluster), group).candidates.first().copied();
                 let Some(cheapest) = cheapest.filter(|_| joins(group.index(), zone)) else { break };
                 cluster.groups[group.index()].launched(zone);
-                cluster.runs_from_the_start(model, Launch { group, offering: cheapest.offering, zone });
+                cluster.add_ready_initial_node(model, Launch { group, offering: cheapest.offering, zone });
             }
         }
     }

@@ -14,7 +14,7 @@ const CHECK: Purpose = Purpose::new("karpenter/status-check");
 impl Karpenter {
     /// Sets the expiration times of the initial nodes, which were launched over `fleet_spread`, `fleet_age` ago. A
     /// fleet older than `expireAfter` has been replaced in the meantime.
-    pub(crate) fn set_initial_expirations(&mut self, view: ClusterView<'_>, key: RunKey) {
+    pub(super) fn set_initial_expirations(&mut self, view: ClusterView<'_>, key: RunKey) {
         let parameters = &view.model.parameters.karpenter;
         let (age, spread) = (parameters.fleet_age.as_nanos(), parameters.fleet_spread);
         let expiration_of = |id: NodeId, lifetime: SimDuration| {
@@ -36,7 +36,7 @@ impl Karpenter {
     }
 
     /// Stops tracking the launched nodes that have registered or are terminated, and returns those that timed out.
-    pub(crate) fn registration_timeouts(&mut self, view: ClusterView<'_>, now: SimTime) -> Vec<NodeId> {
+    pub(super) fn registration_timeouts(&mut self, view: ClusterView<'_>, now: SimTime) -> Vec<NodeId> {
         let timeout = view.model.parameters.karpenter.registration_timeout;
         self.launched.retain(|(_, node)| {
             let node = &view.cluster.nodes[node.index()];
@@ -46,7 +46,7 @@ impl Karpenter {
     }
 
     /// Sets the kubelet version of each NodePool without drifted nodes to that of the latest AMI.
-    pub(crate) fn update_kubelet_versions(&self, model: &Model, cluster: &mut ClusterState) {
+    pub(super) fn update_kubelet_versions(&self, model: &Model, cluster: &mut ClusterState) {
         let (minor, _) = self.newest_ami;
         for group in (0..cluster.groups.len() as u16).map(GroupId) {
             let mut drifted = self.drifted.iter();

@@ -8,7 +8,7 @@ use crate::engine::cluster::pod::Object;
 use crate::engine::controllers::state::Controllers;
 use crate::engine::node_autoscaling::autoscaler::{Bin, Demand, absorb, count_pods};
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
-use crate::engine::node_autoscaling::karpenter::provisioner::{Candidate, Limited, NodeClaim, Pool, pack_within};
+use crate::engine::node_autoscaling::karpenter::bin_packing::{Candidate, Limited, NodeClaim, Pool, pack_within};
 use crate::engine::node_autoscaling::karpenter::state::Karpenter;
 use crate::engine::scheduler::framework::Admits;
 use crate::ids::{GroupId, NodeId, OfferingId, PodId};
@@ -18,24 +18,24 @@ use sim_kernel::{SimDuration, SimTime};
 /// The result of a provisioning run.
 pub(crate) struct ProvisioningPlan {
     /// The nodes to launch.
-    pub(crate) claims: Vec<NodeClaim>,
+    pub(super) claims: Vec<NodeClaim>,
     /// The pending pods and the pods of draining nodes.
-    pub(crate) pending: Vec<Demand>,
+    pub(super) pending: Vec<Demand>,
     /// The number of those pods that the claims fit.
-    pub(crate) placed_pods: u32,
+    pub(super) placed_pods: u32,
     /// The number of those pods that fit nowhere.
-    pub(crate) unplaced_pods: u32,
+    pub(super) unplaced_pods: u32,
     /// The number of placeholder pods that the claims fit.
-    pub(crate) placed_placeholders: u32,
+    pub(super) placed_placeholders: u32,
     /// The existing and in-flight nodes that hold placeholder pods.
-    pub(crate) buffer_nodes: Vec<NodeId>,
+    pub(super) buffer_nodes: Vec<NodeId>,
     /// `pending` split by zone, each part with the number of its pods that the claims fit.
     placed_by_zone: Vec<(Demand, u32)>,
 }
 
 impl ProvisioningPlan {
     /// Returns how many pods of each `pending` demand the claims fit.
-    pub(crate) fn placed_by_demand(&self) -> Vec<u32> {
+    pub(super) fn placed_by_demand(&self) -> Vec<u32> {
         let placed = |demand: &Demand| {
             let parts = self.placed_by_zone.iter().filter(|(part, _)| {
                 part.workload == demand.workload && (demand.zone.is_none() || part.zone == demand.zone)
@@ -48,7 +48,7 @@ impl ProvisioningPlan {
 
 impl Karpenter {
     /// Plans the nodes for the pending pods, the pods of draining nodes and the capacity buffers.
-    pub(crate) fn plan_provisioning(
+    pub(super) fn plan_provisioning(
         &self,
         view: ClusterView<'_>,
         controllers: &Controllers,
@@ -98,25 +98,25 @@ impl Karpenter {
 
     /// Returns whether an offering may be launched in a zone: it is not marked as unavailable there, and no zonal shift
     /// avoids the zone.
-    pub(crate) fn is_available(&self, view: ClusterView<'_>, now: SimTime, offering: OfferingId, zone: ZoneId) -> bool {
+    pub(super) fn is_available(&self, view: ClusterView<'_>, now: SimTime, offering: OfferingId, zone: ZoneId) -> bool {
         self.avoided_zone(view) != Some(zone) && self.may_ask(now, offering, zone)
     }
 
     /// Returns whether an offering may be launched in any of its NodePool's zones.
-    pub(crate) fn is_available_in_any_zone(&self, view: ClusterView<'_>, now: SimTime, offering: OfferingId) -> bool {
+    pub(super) fn is_available_in_any_zone(&self, view: ClusterView<'_>, now: SimTime, offering: OfferingId) -> bool {
         let cluster = &view.model.cluster;
         let zones = &cluster.node_groups[cluster.group_of(offering)].zones;
         zones.iter().any(|zone| self.is_available(view, now, offering, *zone))
     }
 
     /// Returns the zone that Karpenter avoids because of a zonal shift.
-    pub(crate) fn avoided_zone(&self, view: ClusterView<'_>) -> Option<ZoneId> {
+    pub(super) fn avoided_zone(&self, view: ClusterView<'_>) -> Option<ZoneId> {
         let is_enabled = view.model.parameters.karpenter.zonal_shift || view.model.has_auto_mode();
         self.shifted.filter(|_| is_enabled)
     }
 
     /// Returns the dynamic NodePools by descending weight, with the offerings that `is_available` accepts.
-    pub(crate) fn dynamic_pools(&self, view: ClusterView<'_>, is_available: impl Fn(OfferingId) -> bool) -> Vec<Pool> {
+    pub(super) fn dynamic_pools(&self, view: ClusterView<'_>, is_available: impl Fn(OfferingId) -> bool) -> Vec<Pool> {
         let groups = view.model.cluster.node_groups.iter().enumerate();
         let mut pools: Vec<(u32, Pool)> = groups
             .filter_map(|(index, group)| {
@@ -132,7 +132,7 @@ impl Karpenter {
     }
 
     /// Returns a NodeClaim for a static NodePool, which allows any of its offerings and zones.
-    pub(crate) fn static_claim(&self, view: ClusterView<'_>, group: GroupId) -> NodeClaim {
+    pub(super) fn static_claim(&self, view: ClusterView<'_>, group: GroupId) -> NodeClaim {
         let candidates =
             self.offering_candidates(view, group.index(), &view.model.cluster.node_groups[group.index()], &|_| true);
         NodeClaim { group, zone: None, candidates, used: [0; 4], pods: Vec::new() }
@@ -163,7 +163,7 @@ impl Karpenter {
 
 /// Splits the demands by the zones that their volumes, node selectors, topology spread or affinities require. Drops
 /// the pods that fit no zone at present.
-pub(crate) fn assign_zones(
+pub(super) fn assign_zones(
     view: ClusterView<'_>,
     demands: Vec<Demand>,
     is_available: impl Fn(OfferingId, ZoneId) -> bool,
@@ -206,7 +206,7 @@ pub(crate) fn assign_zones(
 ///
 /// The demands from index `first_buffer` on belong to capacity buffers. Returns the nodes that hold their
 /// placeholder pods.
-pub(crate) fn fit_on_existing_nodes(
+pub(super) fn fit_on_existing_nodes(
     view: ClusterView<'_>,
     demands: &mut [Demand],
     first_buffer: usize,
@@ -239,7 +239,7 @@ pub(crate) fn fit_on_existing_nodes(
 }
 
 /// Packs the demands onto new NodeClaims. `is_available` says whether an offering may be launched in a zone.
-pub(crate) fn pack_onto_new_nodes(
+pub(super) fn pack_onto_new_nodes(
     view: ClusterView<'_>,
     demands: &[Demand],
     pools: &mut [Pool],

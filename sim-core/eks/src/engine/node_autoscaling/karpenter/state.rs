@@ -1,8 +1,10 @@
 //! Karpenter's state between events: the batch, unavailable offerings, and the nodes that it is launching or removing.
 
 use crate::cause::Cause;
-use crate::engine::node_autoscaling::karpenter::consolidation::{Quiet, Refused, Settled};
-use crate::engine::node_autoscaling::karpenter::provisioner::NodeClaim;
+use crate::engine::node_autoscaling::karpenter::bin_packing::NodeClaim;
+use crate::engine::node_autoscaling::karpenter::consolidation::{
+    ConsolidationState, PodEventTracker, RejectedConsolidations,
+};
 use crate::ids::{NodeId, OfferingId};
 use crate::model::Model;
 use crate::parameters::KarpenterParameters;
@@ -60,13 +62,13 @@ pub struct Karpenter {
     /// The replacements whose new nodes are not ready yet.
     pub replacements: Vec<Replacement>,
     /// The cluster's fingerprint and the time when consolidation last found nothing.
-    pub settled: Option<(Settled, SimTime)>,
+    pub settled: Option<(ConsolidationState, SimTime)>,
     /// The last pod event of each node, for `consolidateAfter`.
-    pub quiet: Quiet,
+    pub quiet: PodEventTracker,
     /// The nodes that are nominated for pods or still within `consolidateAfter`.
     pub restless: Vec<NodeId>,
     /// The consolidations that the `Balanced` policy rejected.
-    pub refused: Refused,
+    pub refused: RejectedConsolidations,
     /// The price in US dollars per hour, indexed by offering.
     pub prices: Vec<f64>,
     /// The number of placeholder pods of each capacity buffer.
@@ -83,7 +85,7 @@ pub struct Karpenter {
     expirations: Vec<(NodeId, SimTime)>,
     provisioning_runs: u64,
     /// Whether Karpenter has resolved the cluster endpoint and its AMIs.
-    pub(crate) has_started: bool,
+    pub(in crate::engine::node_autoscaling) has_started: bool,
     /// The NotReady nodes, with the time when each was first observed.
     not_ready_since: Vec<(NodeId, SimTime)>,
     /// The stopped instances, each with its node's generation and the time when its EC2 status checks fail.
@@ -100,7 +102,7 @@ impl Karpenter {
     }
 
     /// Returns the price of an offering in US dollars per hour.
-    pub(crate) fn price_of(&self, offering: OfferingId) -> f64 {
+    pub(super) fn price_of(&self, offering: OfferingId) -> f64 {
         self.prices[offering.index()]
     }
 
@@ -136,7 +138,7 @@ impl Karpenter {
 
     /// Returns whether consolidation found nothing in the same `state` less than `valid` ago. The limit covers changes
     /// that the fingerprint misses.
-    pub fn is_settled(&self, now: SimTime, state: &Settled, valid: SimDuration) -> bool {
+    pub fn is_settled(&self, now: SimTime, state: &ConsolidationState, valid: SimDuration) -> bool {
         self.settled.as_ref().is_some_and(|(settled, at)| settled == state && now < *at + valid)
     }
 

@@ -160,7 +160,8 @@ fn spread_headroom(spread: &SpreadState<'_>, node: &Candidate<'_>) -> Option<u32
         // While this domain fills up, only the others hold the minimum down.
         DomainCounts::Labels { domain_of_class, pods } => {
             let own_domain = domain_of_class[node.class] as usize;
-            let others = pods.iter().enumerate().filter(|(domain, _)| *domain != own_domain).filter_map(|(_, pods)| *pods);
+            let others =
+                pods.iter().enumerate().filter(|(domain, _)| *domain != own_domain).filter_map(|(_, pods)| *pods);
             global_minimum(others.chain([i32::MAX]), constraint)
         }
     };

@@ -10,18 +10,18 @@ pub(super) const BLOCK: usize = 32;
 pub(super) struct Blocks(Vec<Option<Amounts>>);
 
 impl Blocks {
-    pub fn new(nodes: usize) -> Self {
+    pub(super) fn new(nodes: usize) -> Self {
         Blocks(vec![None; nodes.div_ceil(BLOCK)])
     }
 
     /// Invalidates the bound of the block that contains a position.
-    pub fn invalidate(&mut self, position: usize) {
+    pub(super) fn invalidate(&mut self, position: usize) {
         self.0[position / BLOCK] = None;
     }
 
     /// Returns whether any node in the block of `position` may fit the requests. `free` lists the block's free
     /// resources.
-    pub fn may_fit(&mut self, position: usize, requests: Amounts, free: impl Iterator<Item = Amounts>) -> bool {
+    pub(super) fn may_fit(&mut self, position: usize, requests: Amounts, free: impl Iterator<Item = Amounts>) -> bool {
         let max_free = self.0[position / BLOCK].get_or_insert_with(|| {
             free.fold([i64::MIN; 4], |max_free, free| std::array::from_fn(|kind| max_free[kind].max(free[kind])))
         });

@@ -33,13 +33,13 @@ pub(super) enum Extra {
 /// The constraints of a pod that depend only on a node's labels and taints.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct NodeConstraints<'a> {
-    pub selector: &'a BTreeMap<String, String>,
+    pub(super) selector: &'a BTreeMap<String, String>,
     /// Requirements that must all hold.
-    pub required: &'a [NodeRequirement],
+    pub(super) required: &'a [NodeRequirement],
     /// Terms of which one must hold, if there are any.
-    pub terms: &'a [Vec<NodeRequirement>],
-    pub preferred: Vec<(u32, &'a [NodeRequirement])>,
-    pub tolerations: Vec<Toleration>,
+    pub(super) terms: &'a [Vec<NodeRequirement>],
+    pub(super) preferred: Vec<(u32, &'a [NodeRequirement])>,
+    pub(super) tolerations: Vec<Toleration>,
 }
 
 impl NodeConstraints<'_> {
@@ -75,49 +75,49 @@ impl NodeConstraints<'_> {
 /// The result of evaluating a pod's [`NodeConstraints`] on a class of nodes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ClassFit {
-    pub matches_affinity: bool,
-    pub tolerates_taints: bool,
+    pub(super) matches_affinity: bool,
+    pub(super) tolerates_taints: bool,
     /// `PreferNoSchedule` taints that the pod does not tolerate.
-    pub soft_taints: u8,
+    pub(super) soft_taints: u8,
     /// The summed weights of the preferred terms that match.
-    pub preference: u16,
+    pub(super) preference: u16,
 }
 
 /// [`NodeConstraints`], evaluated for every class. Workloads with equal constraints share one.
 #[derive(Clone, Debug)]
 pub(super) struct Profile {
-    pub fits: Vec<ClassFit>,
-    pub tolerations: Vec<Toleration>,
+    pub(super) fits: Vec<ClassFit>,
+    pub(super) tolerations: Vec<Toleration>,
     /// Whether any class has a preference or a soft taint.
-    pub affects_score: bool,
+    pub(super) affects_score: bool,
 }
 
 /// The domains of a topology key other than the hostname.
 #[derive(Clone, Debug)]
 pub(super) struct Domains {
     /// By class: its domain, or [`NO_DOMAIN`].
-    pub of_class: Vec<u32>,
-    pub count: usize,
+    pub(super) of_class: Vec<u32>,
+    pub(super) count: usize,
     /// By zone: its domain, if the key is one that names zones.
-    pub of_zone: Option<Vec<u32>>,
+    pub(super) of_zone: Option<Vec<u32>>,
 }
 
 /// A class that has had a node. Counts by class are kept for these only, since a NodePool has thousands of others.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Slot {
-    pub class: usize,
-    pub nodes: u32,
+    pub(super) class: usize,
+    pub(super) nodes: u32,
 }
 
 /// All classes of nodes.
 #[derive(Clone, Debug)]
 pub(super) struct Classes {
-    pub zones: usize,
-    pub profiles: Vec<Profile>,
+    pub(super) zones: usize,
+    pub(super) profiles: Vec<Profile>,
     /// Indexed by topology key.
-    pub topologies: Vec<Domains>,
-    pub extras: Vec<Extra>,
-    pub slots: Vec<Slot>,
+    pub(super) topologies: Vec<Domains>,
+    pub(super) extras: Vec<Extra>,
+    pub(super) slots: Vec<Slot>,
     /// Indexed by class, then by extra resource.
     extra_capacity: Vec<i64>,
     /// The class of each observed node.
@@ -143,7 +143,12 @@ impl Description<'_> {
 }
 
 impl Classes {
-    pub fn new(model: &Model, constraints: &[NodeConstraints<'_>], topology_keys: &[&str], extras: Vec<Extra>) -> Self {
+    pub(super) fn new(
+        model: &Model,
+        constraints: &[NodeConstraints<'_>],
+        topology_keys: &[&str],
+        extras: Vec<Extra>,
+    ) -> Self {
         let keys = constraints.iter().flat_map(NodeConstraints::keys).chain(topology_keys.iter().copied());
         let describer = Describer { model, keys: keys.chain([OS]).collect(), extras: &extras };
         let zones = model.cluster.zones.len();
@@ -153,7 +158,7 @@ impl Classes {
             new_nodes.map(|(offering, zone)| describer.describe(offering, zone, None)).collect();
         let mut known = BTreeMap::new();
         let mut class_of = |node| {
-            let (_, offering, zone) = model.launch_of(node)?;
+            let (_, offering, zone) = model.locate_observed_node(node)?;
             let class = describer.describe(offering, zone, Some(node));
             let taints: Vec<String> = class.taints.iter().map(Taint::to_string).collect();
             let identity = (zone, class.labels.clone(), taints, class.extra_capacity.clone());
@@ -175,25 +180,25 @@ impl Classes {
         }
     }
 
-    pub fn of_new_node(&self, offering: OfferingId, zone: ZoneId) -> u32 {
+    pub(super) fn of_new_node(&self, offering: OfferingId, zone: ZoneId) -> u32 {
         offering.0 * self.zones as u32 + u32::from(zone.0)
     }
 
-    pub fn of_observed_node(&self, observed: usize) -> Option<u32> {
+    pub(super) fn of_observed_node(&self, observed: usize) -> Option<u32> {
         self.observed[observed]
     }
 
-    pub fn extra_capacity(&self, class: u32) -> &[i64] {
+    pub(super) fn extra_capacity(&self, class: u32) -> &[i64] {
         &self.extra_capacity[class as usize * self.extras.len()..][..self.extras.len()]
     }
 
     #[inline]
-    pub fn slot_of(&self, class: u32) -> Option<usize> {
+    pub(super) fn slot_of(&self, class: u32) -> Option<usize> {
         self.slot_of[class as usize].map(|slot| slot as usize)
     }
 
     /// Counts a Node that was created or deleted, and returns the slot of its class.
-    pub fn count_node(&mut self, class: u32, exists: bool) -> usize {
+    pub(super) fn count_node(&mut self, class: u32, exists: bool) -> usize {
         let slot = *self.slot_of[class as usize].get_or_insert_with(|| {
             self.slots.push(Slot { class: class as usize, nodes: 0 });
             self.slots.len() as u32 - 1
@@ -204,7 +209,7 @@ impl Classes {
     }
 
     /// The number of Node objects.
-    pub fn node_count(&self) -> usize {
+    pub(super) fn node_count(&self) -> usize {
         self.slots.iter().map(|slot| slot.nodes as usize).sum()
     }
 }

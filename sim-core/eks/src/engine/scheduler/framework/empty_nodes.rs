@@ -29,10 +29,10 @@ pub enum Obstacle {
 #[derive(Clone, Debug)]
 pub(crate) struct EmptyNode {
     /// The number of cluster nodes that it represents in a message.
-    pub(crate) count: usize,
+    pub(in crate::engine::scheduler) count: usize,
     class: u32,
-    pub(crate) zone: ZoneId,
-    pub(crate) free: Amounts,
+    pub(in crate::engine::scheduler) zone: ZoneId,
+    pub(in crate::engine::scheduler) free: Amounts,
     free_extras: Vec<i64>,
 }
 
@@ -51,7 +51,7 @@ impl Placement {
     }
 
     /// Returns an empty node with the labels, taints and capacity of a known one.
-    pub(crate) fn emptied(&self, node: NodeId) -> EmptyNode {
+    pub(in crate::engine::scheduler) fn emptied(&self, node: NodeId) -> EmptyNode {
         let info = &self.nodes[node.index()];
         self.empty_node(info.class, info.zone, self.capacity[node.index()])
     }
@@ -84,13 +84,13 @@ impl Placement {
     }
 
     /// Whether required anti-affinity keeps the pods of a workload on separate nodes.
-    pub(crate) fn avoids_own_pods(&self, workload: WorkloadId) -> bool {
+    pub(in crate::engine::scheduler) fn avoids_own_pods(&self, workload: WorkloadId) -> bool {
         let terms = &self.templates[workload.index()].anti_affinity;
         terms.iter().any(|term| term.matches_self && term.topology == Topology::Host)
     }
 
     /// The scheduler's message for a pod that fits none of the nodes, and its main obstacle.
-    pub(crate) fn explain_on_empty<'n>(
+    pub(in crate::engine::scheduler) fn explain_on_empty<'n>(
         &self,
         workload: WorkloadId,
         nodes: impl Iterator<Item = &'n EmptyNode> + Clone,

@@ -57,12 +57,12 @@ impl Rejection {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Candidate<'a> {
     /// `None` for a node that is not launched yet.
-    pub index: Option<usize>,
-    pub class: usize,
-    pub zone: ZoneId,
-    pub taints: SystemTaints,
-    pub free: &'a Amounts,
-    pub free_extras: &'a [i64],
+    pub(super) index: Option<usize>,
+    pub(super) class: usize,
+    pub(super) zone: ZoneId,
+    pub(super) taints: SystemTaints,
+    pub(super) free: &'a Amounts,
+    pub(super) free_extras: &'a [i64],
 }
 
 /// The matching pods in each domain of a topology key.
@@ -78,7 +78,7 @@ pub(super) enum DomainCounts<'a> {
 impl DomainCounts<'_> {
     /// The pods in a node's domain; `None` if the node lacks the label.
     #[inline]
-    pub fn at(&self, node: Option<usize>, class: usize) -> Option<i32> {
+    pub(super) fn at(&self, node: Option<usize>, class: usize) -> Option<i32> {
         match self {
             DomainCounts::Hosts(group) => Some(node.map_or(0, |node| group.on_node(node))),
             DomainCounts::Labels { domain_of_class, pods } => {
@@ -90,28 +90,28 @@ impl DomainCounts<'_> {
 
 /// A `DoNotSchedule` constraint with its current counts.
 pub(super) struct SpreadState<'a> {
-    pub constraint: &'a Spread,
-    pub counts: DomainCounts<'a>,
+    pub(super) constraint: &'a Spread,
+    pub(super) counts: DomainCounts<'a>,
     /// The global minimum, which is 0 with fewer domains than `minDomains`.
-    pub min: i32,
+    pub(super) min: i32,
 }
 
 /// The filters for one pod, with the counts that the `PreFilter` phase computes once for all nodes.
 pub(super) struct Filters<'a> {
     placement: &'a Placement,
-    pub template: &'a Template,
+    pub(super) template: &'a Template,
     fits: &'a [ClassFit],
     volume_zone: Option<ZoneId>,
     /// Whether only [`Filters::check_basics`] can reject a node.
-    pub is_simple: bool,
-    pub spreads: Vec<SpreadState<'a>>,
-    pub affinity: Vec<DomainCounts<'a>>,
+    pub(super) is_simple: bool,
+    pub(super) spreads: Vec<SpreadState<'a>>,
+    pub(super) affinity: Vec<DomainCounts<'a>>,
     /// The counts of [`Template::anti_affinity`], followed by those of [`Template::repelled_by`].
-    pub anti_affinity: Vec<DomainCounts<'a>>,
+    pub(super) anti_affinity: Vec<DomainCounts<'a>>,
 }
 
 impl<'a> Filters<'a> {
-    pub fn new(placement: &'a Placement, template: &'a Template, volume_zone: Option<ZoneId>) -> Self {
+    pub(super) fn new(placement: &'a Placement, template: &'a Template, volume_zone: Option<ZoneId>) -> Self {
         let counts = |term: &Term| placement.term_counts(term);
         Filters {
             placement,
@@ -127,14 +127,14 @@ impl<'a> Filters<'a> {
 
     /// Runs the filters of taints, node affinity and the basic resources on a node that the scheduler knows.
     #[inline]
-    pub fn check_basics(&self, index: usize) -> Result<(), Rejection> {
+    pub(super) fn check_basics(&self, index: usize) -> Result<(), Rejection> {
         let node = &self.placement.nodes[index];
         self.check_taints_and_labels(Some(index), node.class as usize, node.taints)?;
         if covers(node.free, self.template.requests) { Ok(()) } else { Err(Rejection::Resources) }
     }
 
     /// Runs all filters.
-    pub fn check(&self, node: &Candidate<'_>) -> Result<(), Rejection> {
+    pub(super) fn check(&self, node: &Candidate<'_>) -> Result<(), Rejection> {
         self.check_taints_and_labels(node.index, node.class, node.taints)?;
         self.check_resources(node)?;
         if self.volume_zone.is_some_and(|zone| zone != node.zone) {
@@ -146,7 +146,7 @@ impl<'a> Filters<'a> {
 
     /// `NodeUnschedulable`, `TaintToleration` and `NodeAffinity`.
     #[inline]
-    pub fn check_taints_and_labels(
+    fn check_taints_and_labels(
         &self,
         index: Option<usize>,
         class: usize,
@@ -162,7 +162,7 @@ impl<'a> Filters<'a> {
     }
 
     /// `NodePorts`, `NodeResourcesFit` and `NodeVolumeLimits`.
-    pub fn check_resources(&self, node: &Candidate<'_>) -> Result<(), Rejection> {
+    pub(super) fn check_resources(&self, node: &Candidate<'_>) -> Result<(), Rejection> {
         // A template lists host ports first and volumes last.
         match (self.lacking_extras(node).next(), covers(*node.free, self.template.requests)) {
             (Some(Extra::HostPort(_)), _) => Err(Rejection::HostPort),
@@ -189,7 +189,7 @@ impl<'a> Filters<'a> {
     }
 
     /// `InterPodAffinity`.
-    pub fn check_pod_affinity(&self, node: &Candidate<'_>) -> Result<(), Rejection> {
+    pub(super) fn check_pod_affinity(&self, node: &Candidate<'_>) -> Result<(), Rejection> {
         for (term, counts) in self.template.affinity.iter().zip(&self.affinity) {
             let pods = counts.at(node.index, node.class).ok_or(Rejection::PodAffinity)?;
             if pods <= 0 && !self.is_first_of_group(term) {
@@ -206,7 +206,7 @@ impl<'a> Filters<'a> {
 
     /// Returns whether the pod is the first of a group with affinity to itself, which may go anywhere
     /// (`satisfyPodAffinity`).
-    pub fn is_first_of_group(&self, term: &Term) -> bool {
+    pub(super) fn is_first_of_group(&self, term: &Term) -> bool {
         term.matches_self && self.placement.groups[term.group].is_empty()
     }
 
@@ -225,7 +225,7 @@ impl<'a> Filters<'a> {
     }
 
     /// Counts the reasons over some nodes as kube-scheduler's `FitError` does.
-    pub fn explain<'n>(&self, nodes: impl Iterator<Item = Candidate<'n>>) -> String {
+    pub(super) fn explain<'n>(&self, nodes: impl Iterator<Item = Candidate<'n>>) -> String {
         let (mut counts, mut total) = (BTreeMap::<String, u32>::new(), 0);
         for node in nodes {
             let messages = self.check(&node).err().map(|rejection| self.messages(&node, rejection));
@@ -294,7 +294,7 @@ impl Placement {
     }
 
     /// Returns the `FailedScheduling` message for a DaemonSet pod, which may run on one node only.
-    pub(crate) fn explain_on(&self, pod: PodKey, node: NodeId) -> String {
+    pub(in crate::engine::scheduler) fn explain_on(&self, pod: PodKey, node: NodeId) -> String {
         let candidate = Candidate { taints: SystemTaints::default(), ..self.candidate(node.index()) };
         Filters::new(self, self.template(pod), None).explain(std::iter::once(candidate))
     }

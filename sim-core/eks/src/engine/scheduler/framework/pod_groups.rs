@@ -4,9 +4,9 @@
 #[derive(Clone, Debug, Default)]
 pub(super) struct PodGroup {
     /// Pod affinity counts terminating pods. Topology spread does not (`countPodsMatchSelector`).
-    pub includes_terminating: bool,
+    pub(super) includes_terminating: bool,
     /// Whether each revision of the workload has a group of its own.
-    pub per_revision: bool,
+    pub(super) per_revision: bool,
     /// Nodes beyond the end have no pods, so an empty group takes no memory.
     by_node: Vec<i16>,
     /// By the slot of a class: pods on nodes that exist.
@@ -14,12 +14,12 @@ pub(super) struct PodGroup {
 }
 
 impl PodGroup {
-    pub fn new(includes_terminating: bool, per_revision: bool) -> Self {
+    pub(super) fn new(includes_terminating: bool, per_revision: bool) -> Self {
         PodGroup { includes_terminating, per_revision, ..PodGroup::default() }
     }
 
     /// Adds pods on one of `nodes` nodes. `slot` is that of the node's class if the node exists.
-    pub fn add(&mut self, node: usize, nodes: usize, slot: Option<usize>, pods: i32) {
+    pub(super) fn add(&mut self, node: usize, nodes: usize, slot: Option<usize>, pods: i32) {
         if node >= self.by_node.len() {
             self.by_node.resize(nodes, 0);
         }
@@ -30,7 +30,7 @@ impl PodGroup {
     }
 
     /// Counts the pods of a node that now exists, or stops counting them.
-    pub fn include_node(&mut self, node: usize, slot: usize, exists: bool) {
+    pub(super) fn include_node(&mut self, node: usize, slot: usize, exists: bool) {
         let pods = self.on_node(node);
         if pods != 0 {
             self.add_to_slot(slot, if exists { pods } else { -pods });
@@ -45,15 +45,15 @@ impl PodGroup {
     }
 
     #[inline]
-    pub fn on_node(&self, node: usize) -> i32 {
+    pub(super) fn on_node(&self, node: usize) -> i32 {
         self.by_node.get(node).map_or(0, |pods| i32::from(*pods))
     }
 
-    pub fn in_slot(&self, slot: usize) -> i32 {
+    pub(super) fn in_slot(&self, slot: usize) -> i32 {
         self.by_slot.get(slot).copied().unwrap_or(0)
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.by_slot.iter().all(|pods| *pods <= 0)
     }
 }

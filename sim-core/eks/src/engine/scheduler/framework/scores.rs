@@ -24,17 +24,17 @@ const FIXED_ONE: i64 = 1 << FIXED_BITS;
 /// A node that passed the filters.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Scored {
-    pub node: u32,
+    pub(super) node: u32,
     /// The slot of its class.
     slot: u32,
-    pub total: i32,
+    pub(super) total: i32,
     /// The current plugin's score before it is normalized.
     raw: i32,
 }
 
 impl Scored {
     #[inline]
-    pub fn new(index: usize, slot: usize, resource_score: i32) -> Scored {
+    pub(super) fn new(index: usize, slot: usize, resource_score: i32) -> Scored {
         Scored { node: index as u32, slot: slot as u32, total: resource_score, raw: 0 }
     }
 }

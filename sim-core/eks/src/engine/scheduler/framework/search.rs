@@ -3,7 +3,7 @@
 use super::blocks::{BLOCK, Blocks};
 use super::filters::{Filters, Rejection};
 use super::scores::{Scored, resource_score};
-use super::{Found, NodeInfo, Placement, PodKey, SystemTaints};
+use super::{NodeInfo, Placement, PodKey, SearchResult, SystemTaints};
 use crate::engine::scheduler::preemption::Amounts;
 use crate::ids::{NodeId, WorkloadId};
 use crate::plan::ZoneId;
@@ -46,16 +46,16 @@ struct Verdict {
 }
 
 impl Search {
-    pub fn new(percent: usize) -> Self {
+    pub(super) fn new(percent: usize) -> Self {
         Search { percent, epoch: 1, ..Search::default() }
     }
 
-    pub fn forget_order(&mut self) {
+    pub(super) fn invalidate_order(&mut self) {
         self.order.clear();
         self.positions.clear();
     }
 
-    pub fn node_changed(&mut self, node: usize) {
+    pub(super) fn node_changed(&mut self, node: usize) {
         if let Some(Some(position)) = self.positions.get(node) {
             self.blocks.invalidate(*position as usize);
             self.verdicts[*position as usize].epoch = 0;
@@ -90,7 +90,7 @@ impl Search {
                 // Stop at the end of the block, and early enough not to find more nodes than are needed.
                 let to = end.min((at / BLOCK + 1) * BLOCK).min(at + enough - self.feasible.len());
                 if !self.is_block_full(at, placement, template.requests) {
-                    self.filter_stretch(at..to, placement, filters);
+                    self.filter_range(at..to, placement, filters);
                 }
                 evaluated += to - at;
                 at = to;
@@ -108,7 +108,7 @@ impl Search {
         matches!(before, Some(Err(Rejection::Resources))) && !self.blocks.may_fit(at, requests, free)
     }
 
-    fn filter_stretch(&mut self, range: Range<usize>, placement: &Placement, filters: &Filters<'_>) {
+    fn filter_range(&mut self, range: Range<usize>, placement: &Placement, filters: &Filters<'_>) {
         for (verdict, node) in self.verdicts[range.clone()].iter_mut().zip(&self.order[range]) {
             let index = *node as usize;
             let passes = || filters.is_simple || filters.check(&placement.candidate(index)).is_ok();
@@ -137,23 +137,28 @@ impl Search {
 
 impl Placement {
     /// Returns the best node for a pod of a workload, or the first of several equally good ones. Binds nothing.
-    pub fn search(&mut self, deployment: WorkloadId) -> Found {
+    pub fn search(&mut self, deployment: WorkloadId) -> SearchResult {
         self.search_in(deployment, None)
     }
 
     /// Like [`Placement::search`], for a pod whose volume may pin it to a zone.
-    pub fn search_in(&mut self, deployment: WorkloadId, pinned: Option<ZoneId>) -> Found {
+    pub fn search_in(&mut self, deployment: WorkloadId, pinned: Option<ZoneId>) -> SearchResult {
         self.schedule(self.newest_pod(deployment), pinned, 0)
     }
 
     /// Filters the one node that a DaemonSet's pod may run on.
-    pub fn search_on(&self, workload: WorkloadId, node: NodeId) -> Found {
+    pub fn search_on(&self, workload: WorkloadId, node: NodeId) -> SearchResult {
         let passes = self.passes(self.newest_pod(workload), None, node);
-        Found { node: passes.then_some(node), filtered: 1, scored: 0 }
+        SearchResult { node: passes.then_some(node), filtered: 1, scored: 0 }
     }
 
     /// Returns the best node for a pod. The random number `tie` picks among equally good ones, as `selectHost` does.
-    pub(crate) fn schedule(&mut self, pod: PodKey, volume_zone: Option<ZoneId>, tie: u64) -> Found {
+    pub(in crate::engine::scheduler) fn schedule(
+        &mut self,
+        pod: PodKey,
+        volume_zone: Option<ZoneId>,
+        tie: u64,
+    ) -> SearchResult {
         let enough = feasible_nodes_to_find(self.classes.node_count(), self.search.percent);
         self.best_among(enough, pod, volume_zone, tie)
     }
@@ -165,7 +170,7 @@ impl Placement {
     }
 
     /// Returns the best of the next `enough` feasible nodes.
-    fn best_among(&mut self, enough: usize, pod: PodKey, volume_zone: Option<ZoneId>, tie: u64) -> Found {
+    fn best_among(&mut self, enough: usize, pod: PodKey, volume_zone: Option<ZoneId>, tie: u64) -> SearchResult {
         let template = self.template_index(pod);
         let mut search = std::mem::take(&mut self.search);
         if search.order.is_empty() {
@@ -178,7 +183,7 @@ impl Placement {
         let best = feasible.iter().map(|node| node.total).max();
         let mut ties = feasible.iter().filter(|node| Some(node.total) == best);
         let chosen = ties.nth((tie % ties.clone().count().max(1) as u64) as usize).map(|node| NodeId(node.node));
-        let found = Found { node: chosen, filtered: filtered as u32, scored: feasible.len() as u32 };
+        let found = SearchResult { node: chosen, filtered: filtered as u32, scored: feasible.len() as u32 };
         self.search = search;
         found
     }

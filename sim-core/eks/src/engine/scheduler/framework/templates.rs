@@ -31,62 +31,62 @@ pub(super) enum Topology {
 /// The pods of a group, counted by the domains of a topology key.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Term {
-    pub group: usize,
-    pub topology: Topology,
+    pub(super) group: usize,
+    pub(super) topology: Topology,
     /// Whether the template's own pods are in the group.
-    pub matches_self: bool,
+    pub(super) matches_self: bool,
 }
 
 /// A topology spread constraint.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Spread {
-    pub term: Term,
-    pub max_skew: i32,
-    pub min_domains: usize,
-    pub honors_affinity: bool,
-    pub honors_taints: bool,
+    pub(super) term: Term,
+    pub(super) max_skew: i32,
+    pub(super) min_domains: usize,
+    pub(super) honors_affinity: bool,
+    pub(super) honors_taints: bool,
 }
 
 /// One revision of a workload's pod template.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Template {
-    pub requests: Amounts,
+    pub(super) requests: Amounts,
     /// CPU and memory with [`DEFAULT_REQUESTS`] for containers that request none.
-    pub requests_for_score: [i64; 2],
+    pub(super) requests_for_score: [i64; 2],
     /// Amounts of [`Classes::extras`].
-    pub extras: Vec<(usize, i64)>,
+    pub(super) extras: Vec<(usize, i64)>,
     /// An index into [`Classes::profiles`].
-    pub profile: usize,
-    pub tolerated: SystemTaints,
+    pub(super) profile: usize,
+    pub(super) tolerated: SystemTaints,
     /// The number of leading tolerations of the profile that have no time limit.
-    pub permanent_tolerations: usize,
+    pub(super) permanent_tolerations: usize,
     /// The groups that count its pods.
-    pub member_of: Vec<usize>,
-    pub hard_spread: Vec<Spread>,
-    pub soft_spread: Vec<Spread>,
-    pub has_default_spread: bool,
-    pub affinity: Vec<Term>,
-    pub anti_affinity: Vec<Term>,
+    pub(super) member_of: Vec<usize>,
+    pub(super) hard_spread: Vec<Spread>,
+    pub(super) soft_spread: Vec<Spread>,
+    pub(super) has_default_spread: bool,
+    pub(super) affinity: Vec<Term>,
+    pub(super) anti_affinity: Vec<Term>,
     /// The pods whose required anti-affinity selects this template.
-    pub repelled_by: Vec<Term>,
+    pub(super) repelled_by: Vec<Term>,
     /// The pod's preferred terms and the terms of other pods that select it, each with a signed weight.
-    pub preferences: Vec<(Term, i32)>,
+    pub(super) preferences: Vec<(Term, i32)>,
 }
 
 impl Template {
     /// Whether other pods can make a node fail its filters other than by using resources.
-    pub fn depends_on_pods(&self) -> bool {
+    pub(super) fn depends_on_pods(&self) -> bool {
         let has_terms = [&self.affinity, &self.anti_affinity, &self.repelled_by].iter().any(|terms| !terms.is_empty());
         has_terms || !self.hard_spread.is_empty()
     }
 
     /// Whether it requests neither CPU nor memory.
-    pub fn is_best_effort(&self) -> bool {
+    pub(super) fn is_best_effort(&self) -> bool {
         self.requests[0] == 0 && self.requests[1] == 0
     }
 
     /// A copy for a new revision, with new groups for the selectors that include the revision.
-    pub fn next_revision(&self, groups: &mut Vec<PodGroup>) -> Template {
+    pub(super) fn next_revision(&self, groups: &mut Vec<PodGroup>) -> Template {
         let mut next = self.clone();
         let spreads = next.hard_spread.iter_mut().chain(&mut next.soft_spread).map(|spread| &mut spread.term);
         let terms = spreads
@@ -107,9 +107,9 @@ impl Template {
 
 /// The first revision of every workload, and what the templates refer to.
 pub(super) struct Compiled {
-    pub templates: Vec<Template>,
-    pub groups: Vec<PodGroup>,
-    pub classes: Classes,
+    pub(super) templates: Vec<Template>,
+    pub(super) groups: Vec<PodGroup>,
+    pub(super) classes: Classes,
 }
 
 pub(super) fn compile(model: &Model) -> Compiled {

@@ -21,26 +21,26 @@ use sim_kernel::SimTime;
 
 impl World {
     /// Sets the priority of the pods that a workload creates from now on.
-    pub(crate) fn priority_changes(&mut self, now: SimTime, workload: WorkloadId, priority: i32) {
+    pub(crate) fn set_workload_priority(&mut self, now: SimTime, workload: WorkloadId, priority: i32) {
         self.faults.priorities.push((now, workload, priority));
         self.cluster.lowest_priority = self.cluster.lowest_priority.min(priority);
     }
 
     /// Nominates a pod for the candidate's node, and deletes the victims.
-    pub(crate) fn preempt(&mut self, now: SimTime, pod: PodId, candidate: &Candidate, calendar: &mut Calendar) {
+    pub(super) fn preempt(&mut self, now: SimTime, pod: PodId, candidate: &Candidate, calendar: &mut Calendar) {
         self.scheduler_context().nominate(pod, candidate.node);
-        let cause = self.note_preemption(now, pod, candidate);
-        self.order(now, ApiOp::NominatePod(pod), cause, calendar);
+        let cause = self.record_preemption(now, pod, candidate);
+        self.queue_request(now, ApiOp::NominatePod(pod), cause, calendar);
         for &victim in &candidate.victims {
             let state = &self.cluster.pods[victim.index()];
             if state.is_active() && !state.is_being_deleted {
-                self.cluster.probe.pod_is_preempted();
-                self.order_deletion(now, victim, Controller::Scheduler, cause, calendar);
+                self.cluster.metrics.on_pod_preempted();
+                self.request_pod_deletion(now, victim, Controller::Scheduler, cause, calendar);
             }
         }
     }
 
-    fn note_preemption(&mut self, now: SimTime, pod: PodId, candidate: &Candidate) -> Cause {
+    fn record_preemption(&mut self, now: SimTime, pod: PodId, candidate: &Candidate) -> Cause {
         let state = &self.cluster.pods[pod.index()];
         let (deployment, cause) = (state.deployment, state.story);
         let victim = candidate.victims.first().map(|victim| self.cluster.pods[victim.index()].deployment);

@@ -10,7 +10,7 @@
 
 use crate::api_op::ApiOp;
 use crate::engine::cluster::pod::{Object, Owner, PodChange};
-use crate::engine::cluster::{Clock, Watcher};
+use crate::engine::cluster::{LeaderTimer, Watcher};
 use crate::engine::event::steps::{PodStep, SchedulerClock};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::{Involved, Message};
@@ -26,40 +26,46 @@ const SCHEDULER: Component = Component::Scheduler;
 
 impl World {
     /// Starts a new leader, which lists all unscheduled pods and drops the previous leader's assumed pods.
-    pub(crate) fn scheduler_begins(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(crate) fn start_scheduler(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((server, generation)) = self.leader(SCHEDULER) else { return };
         let flush_period = self.model.parameters.scheduler.backoff_flush;
-        let phase = Clock::SchedulerQueue.first_tick(&self.model, self.key, now, flush_period, generation);
+        let phase = LeaderTimer::SchedulerQueue.first_tick(&self.model, self.key, now, flush_period, generation);
         let pops_backoff = self.model.parameters.scheduler.pops_backoff.holds(self.api.fleet.at(server).kind.minor, 33);
         self.cluster.scheduler.begins(phase, pops_backoff);
         for index in 0..self.cluster.pods.len() {
             let pod = PodId(index as u32);
             if self.cluster.pods[index].object() == Object::Pending && !self.cluster.pods[pod.index()].is_for_fargate()
             {
-                self.give_up_node(now, pod);
+                self.forget_assumed_pod(now, pod);
                 self.enqueue(now, pod);
             }
         }
-        self.serve_next(now, calendar);
+        self.schedule_next_pod(now, calendar);
     }
 
     /// Sends the scheduler, or Fargate's scheduler, a watch event for an unscheduled pod.
-    pub(crate) fn scheduler_hears(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn notify_scheduler(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         self.observe_pod(now, pod);
         if self.cluster.pods[pod.index()].is_for_fargate() {
-            return self.fargate_hears(now, pod, calendar);
+            return self.on_fargate_pod_created(now, pod, calendar);
         }
         if let Some((_, generation)) = self.leader(SCHEDULER) {
             let observed_at = now + self.watch_delay(Watcher::Pod(pod));
-            calendar.schedule(observed_at, Event::SchedulerHears(pod, generation));
+            calendar.schedule(observed_at, Event::UnscheduledPodObserved(pod, generation));
         }
     }
 
     /// Queues a pod when its watch event arrives. A newer leader has already listed the pod.
-    pub(crate) fn scheduler_learns(&mut self, now: SimTime, pod: PodId, generation: u32, calendar: &mut Calendar) {
-        if self.acts(SCHEDULER, generation) && self.cluster.pods[pod.index()].object() == Object::Pending {
+    pub(crate) fn handle_scheduler_watch_event(
+        &mut self,
+        now: SimTime,
+        pod: PodId,
+        generation: u32,
+        calendar: &mut Calendar,
+    ) {
+        if self.is_current_leader(SCHEDULER, generation) && self.cluster.pods[pod.index()].object() == Object::Pending {
             self.enqueue(now, pod);
-            self.serve_next(now, calendar);
+            self.schedule_next_pod(now, calendar);
         }
     }
 
@@ -76,7 +82,7 @@ impl World {
     }
 
     /// Gives a new pod its Fargate profile, its shared volume and its scheduling gate, where these apply.
-    pub(crate) fn gate_may_be_set(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn admit_new_pod(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         self.cluster.fargate.assign_profile(&mut self.cluster.pods[pod.index()]);
         let state = &mut self.cluster.pods[pod.index()];
         self.cluster.volumes.claim_shared(state.deployment, pod);
@@ -87,35 +93,35 @@ impl World {
     }
 
     /// Gates the initial Pending pods of workloads with a scheduling gate, and schedules the removal of the gates.
-    pub(crate) fn gates_at_start(&mut self, calendar: &mut Calendar) {
+    pub(crate) fn start_scheduling_gates(&mut self, calendar: &mut Calendar) {
         let is_gated = |planned: &crate::plan::Deployment| planned.control.placing.gated_for.is_some();
         if self.model.deployments.iter().any(is_gated) {
             for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
                 if self.cluster.pods[pod.index()].object() == Object::Pending {
-                    self.gate_may_be_set(SimTime::ZERO, pod, calendar);
+                    self.admit_new_pod(SimTime::ZERO, pod, calendar);
                 }
             }
         }
     }
 
     /// Removes a pod's scheduling gate, and notifies the scheduler.
-    pub(crate) fn gate_is_lifted(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn on_scheduling_gate_removed(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         if self.cluster.pods[pod.index()].object() == Object::Pending {
-            self.gated_pod_goes(pod);
+            self.forget_gated_pod(pod);
             self.cluster.pods[pod.index()].is_gated = false;
-            self.scheduler_hears(now, pod, calendar);
+            self.notify_scheduler(now, pod, calendar);
         }
     }
 
     /// Removes a pod from the queue's gated pods.
-    fn gated_pod_goes(&mut self, pod: PodId) {
+    fn forget_gated_pod(&mut self, pod: PodId) {
         if self.cluster.pods[pod.index()].is_gated {
             self.cluster.scheduler.gate(pod, false);
         }
     }
 
     /// Requeues all unschedulable pods, after a node has become schedulable.
-    pub(crate) fn node_opens(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(crate) fn on_node_schedulable(&mut self, now: SimTime, calendar: &mut Calendar) {
         self.requeue_unschedulable_pods(now, Reasons::ROOM.and(Reasons::NODE).and(Reasons::PODS), calendar);
     }
 
@@ -123,33 +129,39 @@ impl World {
     pub(crate) fn requeue_unschedulable_pods(&mut self, now: SimTime, change: Reasons, calendar: &mut Calendar) {
         if self.leader(SCHEDULER).is_some() {
             let flush_at = self.cluster.scheduler.may_help(now, change);
-            self.await_queues(flush_at, calendar);
-            self.serve_next(now, calendar);
+            self.schedule_queue_flush(flush_at, calendar);
+            self.schedule_next_pod(now, calendar);
         }
     }
 
-    fn await_queues(&self, flush_at: Option<SimTime>, calendar: &mut Calendar) {
+    fn schedule_queue_flush(&self, flush_at: Option<SimTime>, calendar: &mut Calendar) {
         if let (Some(at), Some((_, generation))) = (flush_at, self.leader(SCHEDULER)) {
             calendar.schedule(at, Event::Scheduler(generation, SchedulerClock::Look));
         }
     }
 
     /// Handles the flush timer of the queues, or the end of a cycle.
-    pub(crate) fn scheduler(&mut self, now: SimTime, generation: u32, clock: SchedulerClock, calendar: &mut Calendar) {
-        if !self.acts(SCHEDULER, generation) {
+    pub(crate) fn handle_scheduler_event(
+        &mut self,
+        now: SimTime,
+        generation: u32,
+        clock: SchedulerClock,
+        calendar: &mut Calendar,
+    ) {
+        if !self.is_current_leader(SCHEDULER, generation) {
             return;
         }
         // Flush first, so that the order of two events at the same instant does not matter.
         let flush_at = self.cluster.scheduler.rings(now);
-        self.await_queues(flush_at, calendar);
+        self.schedule_queue_flush(flush_at, calendar);
         if clock == SchedulerClock::Next {
-            self.cycle_ends(now, calendar);
+            self.finish_scheduling_cycle(now, calendar);
         }
-        self.serve_next(now, calendar);
+        self.schedule_next_pod(now, calendar);
     }
 
     /// Starts the next pod's cycle, unless one is in progress.
-    fn serve_next(&mut self, now: SimTime, calendar: &mut Calendar) {
+    fn schedule_next_pod(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(SCHEDULER) else { return };
         while let Some(queued) = self.cluster.scheduler.serve(now) {
             let state = &self.cluster.pods[queued.pod.index()];
@@ -163,7 +175,7 @@ impl World {
         }
     }
 
-    fn cycle_ends(&mut self, now: SimTime, calendar: &mut Calendar) {
+    fn finish_scheduling_cycle(&mut self, now: SimTime, calendar: &mut Calendar) {
         let queued = self.cluster.scheduler.served().expect("a cycle is in progress");
         let pod = queued.pod;
         let state = &self.cluster.pods[pod.index()];
@@ -171,30 +183,30 @@ impl World {
         if state.object() != Object::Pending || state.node.is_some() {
             return; // The pod was deleted during its cycle.
         }
-        let Some(node) = self.cluster.found.node else {
+        let Some(node) = self.cluster.cycle_result.node else {
             let reasons = self.cluster.placement.keeps_away(deployment);
             let flush_at = self.cluster.scheduler.park(now, queued, reasons);
-            self.await_queues(flush_at, calendar);
-            self.note_no_room(now, pod, deployment, calendar);
+            self.schedule_queue_flush(flush_at, calendar);
+            self.on_scheduling_failed(now, pod, deployment, calendar);
             self.observe_rejection(now, pod);
-            if let Some(candidate) = self.cluster.candidate.take() {
+            if let Some(candidate) = self.cluster.preemption_candidate.take() {
                 self.preempt(now, pod, &candidate, calendar);
             }
             return;
         };
         self.scheduler_context().clear_nomination(pod);
-        self.take_room(now, pod, node);
+        self.reserve_pod_resources(now, pod, node);
         let state = &mut self.cluster.pods[pod.index()];
         state.node = Some(node);
         let cause = state.story;
-        if !self.creates_volume(now, pod, node, calendar) {
-            self.order(now, ApiOp::BindPod(pod, node), cause, calendar);
+        if !self.wait_for_volume_provisioning(now, pod, node, calendar) {
+            self.queue_request(now, ApiOp::BindPod(pod, node), cause, calendar);
         }
         let flush_at = self.cluster.scheduler.may_help(now, Reasons::PODS);
-        self.await_queues(flush_at, calendar);
+        self.schedule_queue_flush(flush_at, calendar);
     }
 
-    fn note_no_room(&mut self, now: SimTime, pod: PodId, deployment: WorkloadId, calendar: &mut Calendar) {
+    fn on_scheduling_failed(&mut self, now: SimTime, pod: PodId, deployment: WorkloadId, calendar: &mut Calendar) {
         let state = &mut self.cluster.pods[pod.index()];
         if std::mem::replace(&mut state.is_unschedulable, true) {
             return;
@@ -217,50 +229,50 @@ impl World {
         };
         let involved = Involved::from(deployment).in_zone(volume_zone);
         self.metrics.timeline.record(now, Weight::Step, cause, kind, involved, message);
-        self.node_autoscaler_hears(now, pod, calendar);
+        self.on_pod_unschedulable(now, pod, calendar);
     }
 
     /// Applies a committed binding.
-    pub(crate) fn pod_is_bound(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn on_pod_bound(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         if state.object() != Object::Pending {
             return; // An earlier leader has bound the pod, or it was deleted in the meantime.
         }
         if state.node != Some(node) {
-            self.give_up_node(now, pod);
-            self.take_room(now, pod, node);
+            self.forget_assumed_pod(now, pod);
+            self.reserve_pod_resources(now, pod, node);
         }
-        self.pod_changes(now, pod, PodChange::Bound(node), None, calendar);
+        self.on_pod_changed(now, pod, PodChange::Bound(node), None, calendar);
     }
 
     /// Forgets the assumed node of a pod whose binding failed, and retries the pod after a backoff.
-    pub(crate) fn binding_failed(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn on_binding_failed(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         if state.object() == Object::Pending && state.node == Some(node) && self.leader(SCHEDULER).is_some() {
-            self.give_up_node(now, pod);
+            self.forget_assumed_pod(now, pod);
             let flush_at = self.cluster.scheduler.back_off(
                 now,
                 pod,
                 self.faults.priority_of(&self.model, &self.cluster.pods[pod.index()]),
             );
-            self.await_queues(flush_at, calendar);
+            self.schedule_queue_flush(flush_at, calendar);
         }
     }
 
     /// Releases the resources of an assumed pod that is not bound (`ForgetPod`).
-    pub(crate) fn give_up_node(&mut self, now: SimTime, pod: PodId) {
+    pub(crate) fn forget_assumed_pod(&mut self, now: SimTime, pod: PodId) {
         let state = &mut self.cluster.pods[pod.index()];
         if let Some(node) = state.node.take() {
             self.cluster.placement.terminate(PodKey::of(state), node);
-            self.free_room(now, pod, node);
+            self.release_pod_resources(now, pod, node);
         }
     }
 
     /// Releases everything that the scheduler holds for an unbound pod that was removed.
     pub(crate) fn on_pending_pod_removed(&mut self, now: SimTime, pod: PodId) {
-        self.give_up_node(now, pod);
+        self.forget_assumed_pod(now, pod);
         self.scheduler_context().clear_nomination(pod);
-        self.gated_pod_goes(pod);
+        self.forget_gated_pod(pod);
     }
 
     #[inline]

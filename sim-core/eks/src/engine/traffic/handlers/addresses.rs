@@ -8,7 +8,7 @@ use sim_kernel::SimTime;
 impl World {
     /// Checks that each zone has a subnet with enough free IP addresses for a load balancer. Public subnets are used if
     /// any exist.
-    pub(super) fn balancers_look_for_addresses(&mut self, now: SimTime) {
+    pub(super) fn check_load_balancer_addresses(&mut self, now: SimTime) {
         if !self.model.traffic.load_balancers.iter().any(|each| each.capacity.is_some() && each.kind.grows_by_nodes()) {
             return;
         }

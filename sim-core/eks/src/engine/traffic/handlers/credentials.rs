@@ -19,8 +19,8 @@ const STS: Purpose = Purpose::new("traffic/credentials");
 
 impl World {
     /// Requests AWS credentials for a pod that would otherwise be ready. Returns whether the pod must wait for them.
-    pub(crate) fn waits_for_credentials(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
-        let Some(serving) = &mut self.serving else { return false };
+    pub(crate) fn wait_for_credentials(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
+        let Some(serving) = &mut self.traffic else { return false };
         let state = &self.cluster.pods[pod.index()];
         let (Some(server), Some(node)) = (serving.server_of(state.deployment), state.node) else { return false };
         let (life, planned) = (state.life(), &self.model.traffic.servers[server]);
@@ -34,9 +34,10 @@ impl World {
         let (timeout, retry_delay) = (parameters.server.credentials_timeout, parameters.server.credentials_retry);
         let verdict = self.api.sts.ask(parameters.authentication.sts_latency.duration(draw), timeout);
         let (delay, failure) = match self.network_view().first_unreachable(self.origin_of(node).site, &[service]) {
-            Some(_) => {
-                (timeout + retry_delay, Some((self.network.vpc_story, format!("it cannot reach {}", service.name()))))
-            }
+            Some(_) => (
+                timeout + retry_delay,
+                Some((self.network.vpc_change_cause, format!("it cannot reach {}", service.name()))),
+            ),
             None if verdict.known => (verdict.after, None),
             None => (verdict.after + retry_delay, Some((self.api.sts.cause(), "STS requests fail".to_owned()))),
         };

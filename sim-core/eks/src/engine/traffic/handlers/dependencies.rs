@@ -18,7 +18,7 @@ impl World {
         // Stand-in IDs count down from the maximum, because the cluster numbers its pods from zero.
         let mut pod = PodId(u32::MAX);
         for index in 0..self.dependencies.len() {
-            let Some(serving) = &mut self.serving else { return };
+            let Some(serving) = &mut self.traffic else { return };
             let service = ServiceId((self.model.traffic.servers.len() + index) as u16);
             let tracked = &mut self.dependencies[index];
             for (instance, place) in tracked.state.instances.iter().map(|instance| &instance.zone).enumerate() {
@@ -34,13 +34,13 @@ impl World {
                     tracked.stand_ins.push(StandIn { id: pod, instance, zone, response, is_listed: false });
                 }
             }
-            self.traffic_follows_dependency(now, index);
+            self.sync_dependency_traffic(now, index);
         }
     }
 
     /// Sends the changes of a dependency's state to the stream.
-    pub(crate) fn traffic_follows_dependency(&mut self, now: SimTime, index: usize) {
-        let Some(serving) = &mut self.serving else { return };
+    pub(crate) fn sync_dependency_traffic(&mut self, now: SimTime, index: usize) {
+        let Some(serving) = &mut self.traffic else { return };
         let tracked = &mut self.dependencies[index];
         for stand_in in &mut tracked.stand_ins {
             let place = tracked.state.instances[stand_in.instance].zone.as_ref();

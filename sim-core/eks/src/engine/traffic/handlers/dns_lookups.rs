@@ -15,38 +15,38 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
-    pub(super) fn coredns_follows_traffic(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn sync_coredns_load(&mut self, now: SimTime, calendar: &mut Calendar) {
         let plan = self.model.clone();
         let (coredns, period) = (&plan.parameters.coredns, plan.parameters.server.sync_period);
         let total = self.serving().stream.at(now).look_ups();
-        let lookups = &mut self.serving().look_ups;
+        let lookups = &mut self.serving().lookups;
         lookups.per_second = (total - std::mem::replace(&mut lookups.total, total)) as f64 / period.as_secs_f64();
         let before = std::mem::take(&mut lookups.replicas);
-        let excess = (self.dns_now().utilization - 1.0) * dns_settings(coredns).capacity;
+        let excess = (self.dns_outcome().utilization - 1.0) * dns_settings(coredns).capacity;
         for pod in self.network.coredns.listed().to_vec() {
             let state = &self.cluster.pods[pod.index()];
             let Some(node) = state.node.filter(|_| state.containers() == Containers::Running) else { continue };
             let mut replica = before.get(&pod).copied().unwrap_or_default();
-            replica.takes(if state.is_unresponsive { 0.0 } else { excess }, period, coredns.client_timeout);
-            replica.cut_off = (!self.kubelet_hears(node)).then(|| replica.cut_off.unwrap_or(now));
-            self.keep_or_kill_replica(now, pod, replica, calendar);
+            replica.update_backlog(if state.is_unresponsive { 0.0 } else { excess }, period, coredns.client_timeout);
+            replica.cut_off = (!self.is_kubelet_watching(node)).then(|| replica.cut_off.unwrap_or(now));
+            self.enforce_coredns_memory_limit(now, pod, replica, calendar);
         }
-        self.records_expire(now);
+        self.expire_dns_records(now);
     }
 
-    fn keep_or_kill_replica(&mut self, now: SimTime, pod: PodId, replica: DnsReplica, calendar: &mut Calendar) {
+    fn enforce_coredns_memory_limit(&mut self, now: SimTime, pod: PodId, replica: DnsReplica, calendar: &mut Calendar) {
         let coredns = &self.model.parameters.coredns;
         if coredns.base_memory_mib + replica.backlog * coredns.query_memory_kib / 1024.0 <= coredns.memory_limit_mib {
-            self.serving().look_ups.replicas.insert(pod, replica);
+            self.serving().lookups.replicas.insert(pod, replica);
             return;
         }
         let why = (EventKind::DnsOutOfMemory, "its backlog of queries exceeded its memory limit");
-        self.container_is_oom_killed(now, pod, self.faults.latest, why, calendar);
+        self.oom_kill_container(now, pod, self.faults.latest, why, calendar);
     }
 
-    fn records_expire(&mut self, now: SimTime) {
+    fn expire_dns_records(&mut self, now: SimTime) {
         let lifetime = self.model.parameters.coredns.record_lifetime;
-        let lookups = &mut self.serving().look_ups;
+        let lookups = &mut self.serving().lookups;
         let sum: f64 = lookups.replicas.values().map(|replica| replica.expired(now, lifetime)).sum();
         let before = std::mem::replace(&mut lookups.expired, sum / lookups.replicas.len().max(1) as f64);
         if before == 0.0 && sum > 0.0 {

@@ -17,21 +17,21 @@ use sim_traffic::{BalancerId, Change, ServiceId};
 const EXCLUSION_LABEL: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
 
 impl World {
-    pub(super) fn traffic_follows_nodes(&mut self, now: SimTime) {
+    pub(super) fn sync_nodes_to_traffic(&mut self, now: SimTime) {
         self.serving().keeps_unknown_nodes = node_targets_fail_open(&self.model, &self.cluster);
-        (0..self.cluster.node_count()).for_each(|node| self.traffic_follows_node(now, NodeId(node)));
+        (0..self.cluster.node_count()).for_each(|node| self.sync_node_to_traffic(now, NodeId(node)));
     }
 
     /// Sends a node's reachability, kube-proxy watch state and target eligibility to the stream.
-    pub(crate) fn traffic_follows_node(&mut self, now: SimTime, node: NodeId) {
-        let Some(serving) = &self.serving else { return };
+    pub(crate) fn sync_node_to_traffic(&mut self, now: SimTime, node: NodeId) {
+        let Some(serving) = &self.traffic else { return };
         let host = &self.cluster.nodes[node.index()];
         let is_healthy =
             host.ready() == Some(Ready::True) || serving.keeps_unknown_nodes && host.ready() == Some(Ready::Unknown);
         let state = sim_traffic::Node {
             zone: sim_traffic::ZoneId(host.zone.0),
             reachable: host.has_network() && !self.is_isolated(node),
-            watching: host.lives() && self.kube_proxy_hears(node),
+            watching: host.lives() && self.is_kube_proxy_connected(node),
             eligible: is_healthy
                 && !host.is_being_removed()
                 && !self.is_micro_vm(node)
@@ -40,7 +40,7 @@ impl World {
         let before = self.serving().set_node(now, node, state);
         if state.reachable && before.is_some_and(|before| !before.reachable) {
             for pod in self.cluster.nodes[node.index()].pods().to_vec() {
-                self.traffic_follows_pod(now, pod);
+                self.sync_pod_to_traffic(now, pod);
             }
         }
     }
@@ -53,8 +53,8 @@ impl World {
     }
 
     /// Sends the state of zones, links, DNS and controllers to the stream.
-    pub(crate) fn traffic_follows_surroundings(&mut self, now: SimTime) {
-        if self.serving.is_none() {
+    pub(crate) fn sync_traffic_environment(&mut self, now: SimTime) {
+        if self.traffic.is_none() {
             return;
         }
         let mut states = Vec::new();
@@ -67,11 +67,11 @@ impl World {
         let away = self.cluster.shift.away().filter(|_| self.model.parameters.elb.zonal_shift);
         states.push(Change::ZonalShift(away.map(|zone| sim_traffic::ZoneId(zone.0))));
         let time = self.zones.mean(ZoneId(0), ZoneId(1)) * 2 + self.link_to_dns().delay;
-        states.push(Change::Dns { loss: self.dns_now().lost_by_replicas, time });
-        states.push(Change::DnsErrors(self.dns_errors()));
+        states.push(Change::Dns { loss: self.dns_outcome().lost_by_replicas, time });
+        states.push(Change::DnsErrors(self.dns_error_rate()));
         let (in_tree, out_of_tree) = (
             self.leader(Component::CloudControllerManager).is_some() && !self.faults.are_targets_frozen(),
-            self.lb_controller_works(),
+            self.is_lb_controller_working(),
         );
         let lacks_addresses = self.serving().lacks_addresses;
         for (balancer, planned) in (0..).map(BalancerId).zip(self.model.traffic.distinct_load_balancers()) {
@@ -85,16 +85,16 @@ impl World {
         for (service, planned) in (0..).map(ServiceId).zip(&self.model.traffic.servers) {
             states.push(Change::ServiceImpaired(service, self.faults.impairment_of(planned.deployment)));
         }
-        self.serving().set_surroundings(now, states);
+        self.serving().set_environment(now, states);
     }
 
     /// Returns whether the AWS Load Balancer Controller has a pod and reaches the API server and the ELB API. In EKS
     /// Auto Mode, AWS runs it.
-    pub(super) fn lb_controller_works(&self) -> bool {
+    pub(super) fn is_lb_controller_working(&self) -> bool {
         if self.faults.are_targets_frozen() {
             return false;
         }
-        let controller = self.serving.as_ref().and_then(|serving| serving.controller);
+        let controller = self.traffic.as_ref().and_then(|serving| serving.controller);
         let has_pod = controller.is_none_or(|controller| self.cluster.deployments[controller.index()].serving > 0);
         let is_connected = |node: NodeId| {
             let reaches_elb = || {
@@ -102,7 +102,7 @@ impl World {
                     .first_unreachable(self.origin_of(node).site, &[AwsService::Elasticloadbalancing])
                     .is_none()
             };
-            self.cluster.nodes[node.index()].lives() && self.kubelet_hears(node) && reaches_elb()
+            self.cluster.nodes[node.index()].lives() && self.is_kubelet_watching(node) && reaches_elb()
         };
         self.model.has_auto_mode() || has_pod && (0..self.cluster.node_count()).map(NodeId).any(is_connected)
     }

@@ -13,12 +13,12 @@ use std::collections::BTreeMap;
 
 impl World {
     /// Updates a server after a fault on its pod, node or volume has begun or ended.
-    pub(crate) fn server_follows_fault(&mut self, now: SimTime, pod: PodId, cause: Cause) {
-        let Some(server) = self.serving.as_ref().and_then(|serving| Some(serving.pods.get(&pod)?.server)) else {
+    pub(crate) fn on_server_fault_changed(&mut self, now: SimTime, pod: PodId, cause: Cause) {
+        let Some(server) = self.traffic.as_ref().and_then(|serving| Some(serving.pods.get(&pod)?.server)) else {
             return;
         };
         let in_force = self.faults_on(pod).last().and_then(|fault| fault.cause);
-        let exit_cause = &mut self.serving().stories[server];
+        let exit_cause = &mut self.serving().exit_causes[server];
         *exit_cause = in_force.or(exit_cause.filter(|exit_cause| Some(*exit_cause) != cause));
         self.impair_server(now, pod);
     }
@@ -42,22 +42,22 @@ impl World {
 
     /// Returns the probe delay of each server pod that a fault affects.
     pub(super) fn probe_delays(&self, now: SimTime) -> BTreeMap<PodId, Option<SimDuration>> {
-        let affected = self.serving.iter().filter(|_| self.faults.touch_pods());
+        let affected = self.traffic.iter().filter(|_| self.faults.affects_pods());
         let pods = affected.flat_map(|serving| serving.pods.keys().copied());
         pods.filter(|pod| self.faults_on(*pod).next().is_some()).map(|pod| (pod, self.probe_delay(now, pod))).collect()
     }
 
     /// OOM-kills the containers that have more requests in flight than a fault allows.
-    pub(super) fn overloaded_containers_are_killed(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn kill_overloaded_containers(&mut self, now: SimTime, calendar: &mut Calendar) {
         let limit = |fault: &ActiveFault| match (&fault.target, &fault.effect) {
             (&Target::Workload(workload), &Effect::Limit(in_flight)) => Some((workload, in_flight, fault.cause)),
             _ => None,
         };
         for (workload, in_flight, cause) in self.faults.active().filter_map(limit).collect::<Vec<_>>() {
-            let Some(serving) = &mut self.serving else { return };
+            let Some(serving) = &mut self.traffic else { return };
             for pod in serving.overloaded_pods(now, &self.cluster, workload, in_flight) {
                 let why = "too many requests are in flight";
-                self.container_is_oom_killed(now, pod, cause, (EventKind::MemoryLimit, why), calendar);
+                self.oom_kill_container(now, pod, cause, (EventKind::MemoryLimit, why), calendar);
             }
         }
     }

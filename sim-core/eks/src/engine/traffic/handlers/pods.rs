@@ -25,22 +25,22 @@ use sim_traffic::{Change, Endpoint, Process, ServiceId};
 impl World {
     /// Updates a pod's server in the stream after the pod has changed.
     #[inline]
-    pub(crate) fn traffic_follows_pod(&mut self, now: SimTime, pod: PodId) {
-        let Some(serving) = &self.serving else { return };
+    pub(crate) fn sync_pod_to_traffic(&mut self, now: SimTime, pod: PodId) {
+        let Some(serving) = &self.traffic else { return };
         let state = &self.cluster.pods[pod.index()];
         if let (Some(server), Some(node)) = (serving.server_of(state.deployment), state.node) {
-            self.server_follows_pod(now, pod, server, node);
+            self.sync_server_process(now, pod, server, node);
         }
     }
 
-    fn server_follows_pod(&mut self, now: SimTime, pod: PodId, server: usize, node: NodeId) {
+    fn sync_server_process(&mut self, now: SimTime, pod: PodId, server: usize, node: NodeId) {
         let state = &self.cluster.pods[pod.index()];
         let (object, containers) = (state.object(), state.containers());
         let entry = self.serving().pods.get(&pod).map(|entry| (entry.process, entry.endpoint));
         let (before, endpoint) = entry.unwrap_or((Process::Gone, Endpoint::Absent));
         let process = match (object, containers) {
             (Object::Gone, _) | (_, Containers::Stopped) => Process::Gone,
-            (_, Containers::Running) if self.hangs(pod) => Process::Frozen,
+            (_, Containers::Running) if self.is_pod_hung(pod) => Process::Frozen,
             (_, Containers::Running) => Process::Serving,
             (_, Containers::Stopping) => before,
             // A dead node resets no connection.
@@ -56,14 +56,14 @@ impl World {
         let [was_up, is_up] = [before, process].map(|process| matches!(process, Process::Serving | Process::Frozen));
         if is_up && !was_up {
             let startup = PodStartup { model: &self.model, key: self.key, pod: &self.cluster.pods[pod.index()] };
-            let serving = self.serving.as_mut().expect("the plan has traffic");
+            let serving = self.traffic.as_mut().expect("the plan has traffic");
             serving.start_probes(now, pod, startup);
             serving.start_sidecar(now, pod);
         }
         let runs = (object, containers) == (Object::Bound, Containers::Running);
         if was_up && !runs {
-            let (exit, cause) = (pod_exit(&self.cluster, pod, node), self.why_pod_leaves(pod, node));
-            self.serving().stories[server] = cause;
+            let (exit, cause) = (pod_exit(&self.cluster, pod, node), self.pod_exit_cause(pod, node));
+            self.serving().exit_causes[server] = cause;
             self.metrics.servers.add_exit(now, server, exit, cause);
         }
         // In these two cases the pod leaves the EndpointSlice without a change of its Ready condition.
@@ -73,7 +73,7 @@ impl World {
         self.serving().set_process(now, pod, process);
     }
 
-    fn why_pod_leaves(&self, pod: PodId, node: NodeId) -> Cause {
+    fn pod_exit_cause(&self, pod: PodId, node: NodeId) -> Cause {
         let (state, host) = (&self.cluster.pods[pod.index()], &self.cluster.nodes[node.index()]);
         match state.containers() {
             _ if !host.lives() || !host.is_schedulable() => host.story,
@@ -83,8 +83,8 @@ impl World {
     }
 
     fn add_server(&mut self, now: SimTime, pod: PodId, server: usize, node: NodeId) {
-        self.traffic_follows_node(now, node);
-        let Some(serving) = &self.serving else { return };
+        self.sync_node_to_traffic(now, node);
+        let Some(serving) = &self.traffic else { return };
         let mut gated = self.model.traffic.load_balancers.iter().filter(|each| each.readiness_gate);
         let has_gate = gated.any(|each| serving.frontends[server].contains(&each.server));
         let gate = if has_gate && !self.cluster.pods[pod.index()].is_ready() { Gate::Closed } else { Gate::Open };
@@ -99,8 +99,8 @@ impl World {
     }
 
     /// Sends a pod's endpoint state to the stream after its EndpointSlice has been written.
-    pub(crate) fn traffic_follows_endpoint(&mut self, now: SimTime, pod: PodId) {
-        let Some(entry) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else { return };
+    pub(crate) fn sync_endpoint_to_traffic(&mut self, now: SimTime, pod: PodId) {
+        let Some(entry) = self.traffic.as_ref().and_then(|serving| serving.pods.get(&pod)) else { return };
         let (state, server, node, before) = (&self.cluster.pods[pod.index()], entry.server, entry.node, entry.endpoint);
         let still_serves = before != Endpoint::Absent && entry.process != Process::Gone;
         let endpoint = match state.object() {
@@ -110,23 +110,29 @@ impl World {
         };
         self.serving().set_endpoint(now, pod, endpoint);
         if before == Endpoint::Ready && endpoint != Endpoint::Ready {
-            let cause = self.trouble_of_server(server, Some(node));
-            self.note_server(now, server, cause, EventKind::TrafficEndpointRemoved, "is no longer a ready endpoint");
-            self.note_stuck_connections(now, server, node, cause);
-            if let Some(serving) = &mut self.serving
+            let cause = self.server_failure_cause(server, Some(node));
+            self.record_server_event(
+                now,
+                server,
+                cause,
+                EventKind::TrafficEndpointRemoved,
+                "is no longer a ready endpoint",
+            );
+            self.record_stuck_connections(now, server, node, cause);
+            if let Some(serving) = &mut self.traffic
                 && !serving.pods.values().any(|other| (other.server, other.endpoint) == (server, Endpoint::Ready))
             {
                 serving.update_fail_open(now, &self.cluster);
             }
         } else if before != Endpoint::Ready && endpoint == Endpoint::Ready && now > SimTime::ZERO {
             let cause = self.cluster.pods[pod.index()].story;
-            self.note_server(now, server, cause, EventKind::TrafficEndpointAdded, "becomes a ready endpoint");
+            self.record_server_event(now, server, cause, EventKind::TrafficEndpointAdded, "becomes a ready endpoint");
         }
     }
 
     /// Records that gRPC clients stay connected to a failed node. Removing an endpoint affects only new connections.
-    fn note_stuck_connections(&mut self, now: SimTime, server: usize, node: NodeId, cause: Cause) {
-        let Some(serving) = &self.serving else { return };
+    fn record_stuck_connections(&mut self, now: SimTime, server: usize, node: NodeId, cause: Cause) {
+        let Some(serving) = &self.traffic else { return };
         // A sidecar drops the connection together with the endpoint.
         let is_multiplexed = |frontend: &usize| {
             self.model.traffic.calls().any(|call| {
@@ -137,14 +143,14 @@ impl World {
         if !self.cluster.nodes[node.index()].lives() && serving.frontends[server].iter().any(is_multiplexed) {
             let limit = show_duration(self.model.parameters.app_client.dead_after);
             let what = format!("is down, but gRPC clients keep their connections to it open for {limit}");
-            self.note_server(now, server, cause, EventKind::TrafficConnectionKept, &what);
+            self.record_server_event(now, server, cause, EventKind::TrafficConnectionKept, &what);
         }
     }
 
     /// Starts a pod's preStop hook at `from`, and schedules SIGTERM after it.
-    pub(crate) fn pre_stop_begins(&mut self, from: SimTime, pod: PodId, calendar: &mut Calendar) {
+    pub(crate) fn run_pre_stop_hook(&mut self, from: SimTime, pod: PodId, calendar: &mut Calendar) {
         let delay = self.stop_proxy(from, pod, calendar);
-        let Some(entry) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else { return };
+        let Some(entry) = self.traffic.as_ref().and_then(|serving| serving.pods.get(&pod)) else { return };
         let state = &self.cluster.pods[pod.index()];
         let sigterm = from + self.model.pod_start(state.deployment).stop.pre_stop;
         calendar.schedule(sigterm + delay, Event::Traffic(TrafficStep::Sigterm(pod, state.life())));
@@ -155,7 +161,7 @@ impl World {
         }
     }
 
-    pub(super) fn server_gets_sigterm(&mut self, now: SimTime, pod: PodId, life: u32) {
+    pub(super) fn on_server_sigterm(&mut self, now: SimTime, pod: PodId, life: u32) {
         let is_current = self.cluster.pods[pod.index()].life() == life;
         let entry = self.serving().pods.get(&pod).filter(|entry| is_current && entry.process == Process::Serving);
         let Some(server) = entry.map(|entry| entry.server) else { return };
@@ -165,12 +171,12 @@ impl World {
             OnSigterm::Ignore => return,
         };
         self.serving().set_process(now, pod, process);
-        let cause = self.serving().stories[server];
-        self.note_server(now, server, cause, EventKind::TrafficSigterm, "receives SIGTERM and closes its port");
+        let cause = self.serving().exit_causes[server];
+        self.record_server_event(now, server, cause, EventKind::TrafficSigterm, "receives SIGTERM and closes its port");
     }
 
     /// Records a timeline event about a server's pod.
-    pub(super) fn note_server(
+    pub(super) fn record_server_event(
         &mut self,
         now: SimTime,
         server: usize,

@@ -17,7 +17,7 @@ use sim_traffic::Endpoint;
 impl World {
     /// Returns whether a running pod is held unready by a closed readiness gate or a failing readiness probe.
     pub(crate) fn is_kept_unready(&self, pod: PodId) -> bool {
-        let Some(entry) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else {
+        let Some(entry) = self.traffic.as_ref().and_then(|serving| serving.pods.get(&pod)) else {
             return self.cpu.as_ref().is_some_and(|cpu| {
                 self.cluster.pods[pod.index()].node.is_some_and(|node| cpu.is_starved_unready(pod, node))
             });
@@ -26,23 +26,24 @@ impl World {
     }
 
     /// Registers a pod whose containers are ready as a target, although its readiness gate is still closed.
-    pub(crate) fn containers_are_ready(&mut self, now: SimTime, pod: PodId) {
+    pub(crate) fn on_containers_ready(&mut self, now: SimTime, pod: PodId) {
         let poll_at = now + self.model.parameters.lb_controller.gate_period;
-        let entry = self.serving.as_mut().and_then(|serving| serving.pods.get_mut(&pod));
+        let entry = self.traffic.as_mut().and_then(|serving| serving.pods.get_mut(&pod));
         if let Some(entry) = entry.filter(|entry| entry.gate != Gate::Open && entry.endpoint == Endpoint::Absent) {
-            entry.gate = Gate::Asked(poll_at);
+            entry.gate = Gate::Polled(poll_at);
             self.serving().set_endpoint(now, pod, Endpoint::Gated);
         }
     }
 
-    pub(super) fn controller_checks_gates(&mut self, now: SimTime, calendar: &mut Calendar) {
-        if !self.model.traffic.load_balancers.iter().any(|each| each.readiness_gate) || !self.lb_controller_works() {
+    pub(super) fn poll_readiness_gates(&mut self, now: SimTime, calendar: &mut Calendar) {
+        if !self.model.traffic.load_balancers.iter().any(|each| each.readiness_gate) || !self.is_lb_controller_working()
+        {
             return;
         }
-        let again = Gate::Asked(now + self.model.parameters.lb_controller.gate_period);
+        let again = Gate::Polled(now + self.model.parameters.lb_controller.gate_period);
         let (serving, mut opened) = (self.serving(), Vec::new());
         for (pod, entry) in &mut serving.pods {
-            if matches!(entry.gate, Gate::Asked(due) if due <= now) {
+            if matches!(entry.gate, Gate::Polled(due) if due <= now) {
                 let is_open = serving.stream.at(now).gate_is_open(sim_traffic::PodId(pod.0));
                 entry.gate = if is_open { Gate::Open } else { again };
                 opened.extend(is_open.then_some((*pod, entry.server)));
@@ -50,14 +51,14 @@ impl World {
         }
         for (pod, server) in opened {
             let cause = self.cluster.pods[pod.index()].story;
-            self.note_server(now, server, cause, EventKind::TrafficGateOpen, "passes its readiness gate");
-            self.kubelet_turns_to(now, pod, calendar);
+            self.record_server_event(now, server, cause, EventKind::TrafficGateOpen, "passes its readiness gate");
+            self.sync_pod(now, pod, calendar);
         }
     }
 
-    pub(super) fn kubelets_probe(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn probe_server_pods(&mut self, now: SimTime, calendar: &mut Calendar) {
         let delays = self.probe_delays(now);
-        let Some(serving) = self.serving.as_deref_mut() else { return };
+        let Some(serving) = self.traffic.as_deref_mut() else { return };
         let (mut to_restart, mut unready, mut to_report) = (Vec::new(), Vec::new(), Vec::new());
         for (&pod, entry) in &mut serving.pods {
             let (planned, state) = (&self.model.traffic.servers[entry.server], &self.cluster.pods[pod.index()]);
@@ -74,15 +75,17 @@ impl World {
         }
         for server in unready {
             let (cause, what) = (self.faults.latest, "fails its readiness probe (timeout) and becomes unready");
-            self.serving().stories[server] = self.note_server(now, server, cause, EventKind::TrafficUnready, what);
+            self.serving().exit_causes[server] =
+                self.record_server_event(now, server, cause, EventKind::TrafficUnready, what);
         }
-        to_report.into_iter().for_each(|pod| self.kubelet_turns_to(now, pod, calendar));
-        to_restart.retain(|(pod, _)| self.cluster.pods[pod.index()].node.is_some_and(|node| self.kubelet_runs(node)));
+        to_report.into_iter().for_each(|pod| self.sync_pod(now, pod, calendar));
+        to_restart
+            .retain(|(pod, _)| self.cluster.pods[pod.index()].node.is_some_and(|node| self.is_kubelet_running(node)));
         for (pod, server) in to_restart {
             let (cause, what) = (self.faults.latest, "fails its liveness probe (timeout) and is restarted");
             self.cluster.pods[pod.index()].story =
-                self.note_server(now, server, cause, EventKind::TrafficRestarted, what);
-            self.container_restarts(now, pod, calendar);
+                self.record_server_event(now, server, cause, EventKind::TrafficRestarted, what);
+            self.restart_container(now, pod, calendar);
         }
     }
 }

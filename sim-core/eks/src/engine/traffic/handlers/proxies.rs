@@ -23,7 +23,7 @@ impl World {
     /// The kubelet stops ordinary containers in parallel, each after its own preStop hook, and native sidecars after
     /// them (`killContainersWithSyncResult` in kuberuntime_container.go).
     pub(super) fn stop_proxy(&mut self, from: SimTime, pod: PodId, calendar: &mut Calendar) -> SimDuration {
-        match self.serving.as_ref().and_then(|serving| serving.proxy_in(pod)).map(|proxy| proxy.role) {
+        match self.traffic.as_ref().and_then(|serving| serving.proxy_in(pod)).map(|proxy| proxy.role) {
             Some(Role::Gateway { shutdown_delay }) => return shutdown_delay,
             Some(Role::ClassicSidecar { exits_after }) => {
                 calendar.schedule(from + exits_after, Event::SidecarExits(pod, self.cluster.pods[pod.index()].life()));
@@ -42,23 +42,25 @@ impl World {
         serving.stream.set_sidecar(now, sim_traffic::PodId(pod.0), false);
         serving.last_change = now;
         if process == Process::Serving {
-            let (cause, what) = (serving.stories[server], "loses its sidecar while the application is still serving");
-            self.note_server(now, server, cause, EventKind::TrafficSidecarExited, what);
+            let (cause, what) =
+                (serving.exit_causes[server], "loses its sidecar while the application is still serving");
+            self.record_server_event(now, server, cause, EventKind::TrafficSidecarExited, what);
         }
     }
 
     /// Freezes the endpoint lists of the proxies that get no updates, and thaws those that get them again.
     pub(super) fn update_proxy_watches(&mut self, now: SimTime) {
-        let Some(serving) = self.serving.as_ref().filter(|it| it.proxies.iter().any(Option::is_some)) else { return };
+        let Some(serving) = self.traffic.as_ref().filter(|it| it.proxies.iter().any(Option::is_some)) else { return };
         let mut informed_nodes: BTreeMap<WorkloadId, Vec<NodeId>> = BTreeMap::new();
         let mut changed = Vec::new();
         for (&pod, entry) in serving.pods.iter().filter(|(_, entry)| entry.process != Process::Gone) {
             let Some(proxy) = serving.proxies[entry.server] else { continue };
             let gets_updates = match proxy.control_plane {
-                None => self.watches_api(entry.node),
+                None => self.is_watching_api(entry.node),
                 Some(workload) => {
-                    let nodes = informed_nodes.entry(workload).or_insert_with(|| self.informed_nodes_of(workload));
-                    nodes.iter().any(|other| self.nodes_connect(entry.node, *other))
+                    let nodes =
+                        informed_nodes.entry(workload).or_insert_with(|| self.mesh_control_plane_nodes(workload));
+                    nodes.iter().any(|other| self.can_nodes_connect(entry.node, *other))
                 }
             };
             if gets_updates == entry.endpoints_frozen {
@@ -70,31 +72,35 @@ impl World {
             serving.pods.entry(pod).and_modify(|entry| entry.endpoints_frozen = frozen);
             serving.stream.freeze_endpoints(now, sim_traffic::PodId(pod.0), frozen);
             if frozen && self.cluster.nodes[node.index()].lives() {
-                self.note_frozen_endpoints(now, control_plane);
+                self.record_frozen_endpoints(now, control_plane);
             }
         }
     }
 
-    fn watches_api(&self, node: NodeId) -> bool {
-        self.cluster.nodes[node.index()].lives() && self.kubelet_hears(node)
+    fn is_watching_api(&self, node: NodeId) -> bool {
+        self.cluster.nodes[node.index()].lives() && self.is_kubelet_watching(node)
     }
 
     /// The nodes on which a pod of a mesh's control plane runs and gets updates from the API server.
-    fn informed_nodes_of(&self, workload: WorkloadId) -> Vec<NodeId> {
+    fn mesh_control_plane_nodes(&self, workload: WorkloadId) -> Vec<NodeId> {
         let sets = self.cluster.deployments[workload.index()].sets().iter();
         let pods = sets.flat_map(|set| self.cluster.replica_sets[set.index()].pods());
-        let running =
-            pods.filter(|pod| self.cluster.pods[pod.index()].containers() == Containers::Running && !self.hangs(**pod));
-        running.filter_map(|pod| self.cluster.pods[pod.index()].node).filter(|node| self.watches_api(*node)).collect()
+        let running = pods.filter(|pod| {
+            self.cluster.pods[pod.index()].containers() == Containers::Running && !self.is_pod_hung(**pod)
+        });
+        running
+            .filter_map(|pod| self.cluster.pods[pod.index()].node)
+            .filter(|node| self.is_watching_api(*node))
+            .collect()
     }
 
-    fn nodes_connect(&self, from: NodeId, to: NodeId) -> bool {
+    fn can_nodes_connect(&self, from: NodeId, to: NodeId) -> bool {
         let [from_zone, to_zone] = [from, to].map(|node| self.cluster.nodes[node.index()].zone);
         let is_cut_off = self.is_isolated(from) || self.is_isolated(to);
         from == to || !is_cut_off && self.zones.passes((Place::Zone(from_zone), to_zone))
     }
 
-    fn note_frozen_endpoints(&mut self, now: SimTime, control_plane: Option<WorkloadId>) {
+    fn record_frozen_endpoints(&mut self, now: SimTime, control_plane: Option<WorkloadId>) {
         let plan = &self.model;
         let text = || match control_plane {
             Some(workload) => {

@@ -10,25 +10,25 @@ use sim_traffic::{BalancerId, Cause as Failed, GroupHealth, GroupId, Moment, Tar
 
 impl World {
     /// Records the load balancer changes since the last sync.
-    pub(super) fn note_load_balancers(&mut self, now: SimTime) {
+    pub(super) fn record_load_balancer_events(&mut self, now: SimTime) {
         for (at, moment) in self.serving().stream.take_moments(now) {
             // The timeline must stay in order, so an event may be late by less than a sync period.
             let at = at.max(self.metrics.timeline.newest());
             self.serving().last_change = now;
             match moment {
-                Moment::Target(group, target, event) => self.note_target_event(at, group, target, event),
-                Moment::Group(group, health) => self.note_group_health(at, group, health),
+                Moment::Target(group, target, event) => self.record_target_event(at, group, target, event),
+                Moment::Group(group, health) => self.record_target_group_health(at, group, health),
                 Moment::LeftDns(balancer, zone) => {
-                    self.note_address(at, balancer, zone, EventKind::TrafficLeftDns, "is removed from")
+                    self.record_dns_address_change(at, balancer, zone, EventKind::TrafficLeftDns, "is removed from")
                 }
                 Moment::JoinedDns(balancer, zone) => {
-                    self.note_address(at, balancer, zone, EventKind::TrafficJoinedDns, "is added back to")
+                    self.record_dns_address_change(at, balancer, zone, EventKind::TrafficJoinedDns, "is added back to")
                 }
             }
         }
     }
 
-    fn note_target_event(&mut self, at: SimTime, group: GroupId, target: Target, event: TargetEvent) {
+    fn record_target_event(&mut self, at: SimTime, group: GroupId, target: Target, event: TargetEvent) {
         let (what, node, created_by) = match target {
             Target::Node(node) => ("node", Some(NodeId(node.0)), self.cluster.nodes[node.index()].story),
             Target::Pod(pod) => {
@@ -37,7 +37,7 @@ impl World {
             }
         };
         let planned = &self.model.traffic.load_balancers[group.index()];
-        let failure = self.trouble_of_server(planned.server, node);
+        let failure = self.server_failure_cause(planned.server, node);
         let (kind, weight, cause, action) = match event {
             TargetEvent::Registered => (EventKind::TrafficRegistered, Weight::Detail, created_by, "is registered"),
             TargetEvent::Healthy => (EventKind::TrafficHealthy, Weight::Step, created_by, "passes its health checks"),
@@ -51,20 +51,28 @@ impl World {
         self.metrics.timeline.record(at, weight, cause, kind, u64::from(group.0), text);
     }
 
-    fn note_group_health(&mut self, at: SimTime, group: GroupId, health: GroupHealth) {
+    fn record_target_group_health(&mut self, at: SimTime, group: GroupId, health: GroupHealth) {
         let planned = &self.model.traffic.load_balancers[group.index()];
         let (kind, has) = match health {
             GroupHealth::Serving => (EventKind::TrafficHasTargets, "a healthy target again"),
             GroupHealth::NoneHealthy => (EventKind::TrafficNoneHealthy, "no healthy targets"),
             GroupHealth::Empty => (EventKind::TrafficNoTarget, "no registered targets"),
         };
-        let (cause, text) = (self.trouble_of_server(planned.server, None), || format!("{} has {has}", planned.title()));
+        let (cause, text) =
+            (self.server_failure_cause(planned.server, None), || format!("{} has {has}", planned.title()));
         self.metrics.timeline.record(at, Weight::Turn, cause, kind, u64::from(group.0), text);
     }
 
-    fn note_address(&mut self, at: SimTime, balancer: BalancerId, zone: ZoneId, kind: EventKind, action: &str) {
+    fn record_dns_address_change(
+        &mut self,
+        at: SimTime,
+        balancer: BalancerId,
+        zone: ZoneId,
+        kind: EventKind,
+        action: &str,
+    ) {
         let planned = self.model.traffic.distinct_load_balancers().nth(balancer.index()).expect("it is the plan's");
-        let cause = self.faults.stories[zone.index()].or(self.trouble_of_server(planned.server, None));
+        let cause = self.faults.zone_causes[zone.index()].or(self.server_failure_cause(planned.server, None));
         let text = || {
             format!("{}: its address in {} {action} DNS", planned.title(), self.model.cluster.zones[zone.index()].name)
         };
@@ -79,33 +87,33 @@ impl World {
     }
 
     /// Records when clients first see a kind of failure, and when they have recovered.
-    pub(super) fn note_failed_requests(&mut self, now: SimTime) {
+    pub(super) fn record_failed_requests(&mut self, now: SimTime) {
         let (plan, latest_fault) = (self.model.clone(), self.faults.latest);
         let quiet = plan.parameters.app_client.quiet_time;
         for (index, source) in plan.traffic.sources.iter().enumerate() {
-            let Some(serving) = &mut self.serving else { return };
+            let Some(serving) = &mut self.traffic else { return };
             let burst = &mut self.metrics.bursts[index];
-            let mut weight = if burst.lasts() { Weight::Step } else { Weight::Turn };
+            let mut weight = if burst.is_active() { Weight::Step } else { Weight::Turn };
             for (failed, service) in burst.new_failures(now, serving.stream.at(now).failures(index)) {
                 let is_zonal =
                     matches!(failed, Failed::ZoneDark | Failed::Network | Failed::BalancerUnreachable | Failed::Dns);
                 let (cause, why) = match plan.dependency_of_server(service.index()) {
                     Some(dependency) => {
-                        let cause = self.latest_of_dependency(service.index());
+                        let cause = self.dependency_cause(service.index());
                         (cause.or(latest_fault), dependency_failure_in_words(failed, &dependency.name))
                     }
                     None => {
-                        let cause = self.trouble_of_server(service.index(), None).filter(|_| !is_zonal);
+                        let cause = self.server_failure_cause(service.index(), None).filter(|_| !is_zonal);
                         (cause.or(latest_fault), failure_in_words(failed, &plan.traffic.servers[service.index()].name))
                     }
                 };
                 let text = || format!("requests to {} fail: {why}", source.name);
                 let subject = (index as u64) << 32 | u64::from(service.0) << 8 | failed as u64;
                 let event = self.metrics.timeline.record(now, weight, cause, EventKind::TrafficFailing, subject, text);
-                self.metrics.bursts[index].is_noted((failed, service), event);
+                self.metrics.bursts[index].set_event((failed, service), event);
                 weight = Weight::Step;
             }
-            if let Some(cause) = self.metrics.bursts[index].ends(now, quiet) {
+            if let Some(cause) = self.metrics.bursts[index].end_if_quiet(now, quiet) {
                 let text =
                     || format!("requests to {} have recovered: no failures for {}", source.name, show_duration(quiet));
                 self.metrics.timeline.record(
@@ -121,30 +129,30 @@ impl World {
     }
 
     /// Records the spikes and ramps that have begun. Like a change, each ends the baseline period of the bill.
-    pub(super) fn note_surges(&mut self, now: SimTime) {
+    pub(super) fn record_traffic_surges(&mut self, now: SimTime) {
         for (index, source) in self.model.clone().traffic.sources.iter().enumerate() {
             let Some((from, _)) = source.surge.filter(|(from, _)| *from <= now) else { continue };
-            if !std::mem::replace(&mut self.metrics.bursts[index].surge_is_noted, true) {
+            if !std::mem::replace(&mut self.metrics.bursts[index].is_surge_recorded, true) {
                 let text = || format!("traffic to {} starts to change: {}", source.name, source.demand.describe());
                 let at = from.max(self.metrics.timeline.newest());
                 let event =
                     self.metrics.timeline.record(at, Weight::Turn, None, EventKind::TrafficSurge, index as u64, text);
-                for backend in self.serving.iter().flat_map(|serving| &serving.backends[source.server]) {
+                for backend in self.traffic.iter().flat_map(|serving| &serving.backends[source.server]) {
                     self.cluster.loads[self.model.traffic.servers[*backend].deployment].story = event;
                 }
                 self.faults.latest = event;
-                self.bill_stands(now);
+                self.freeze_baseline_bill(now);
             }
         }
     }
 
     /// Returns the cause of a server's problem: its failed or cordoned node, or else its last pod exit, or else the
     /// latest fault.
-    pub(super) fn trouble_of_server(&self, server: usize, node: Option<NodeId>) -> Cause {
+    pub(super) fn server_failure_cause(&self, server: usize, node: Option<NodeId>) -> Cause {
         let host = node.map(|node| &self.cluster.nodes[node.index()]);
         let node_cause = host.filter(|host| !host.lives() || !host.is_schedulable()).and_then(|host| host.story);
-        let serving = self.serving.as_ref()?;
-        let pod_cause = serving.backends[server].iter().filter_map(|backend| serving.stories[*backend]).max();
+        let serving = self.traffic.as_ref()?;
+        let pod_cause = serving.backends[server].iter().filter_map(|backend| serving.exit_causes[*backend]).max();
         node_cause.or(pod_cause).or(self.faults.latest)
     }
 }

@@ -7,10 +7,10 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
-    pub(super) fn kubelets_probe_loaded_pods(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn probe_loaded_pods(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
         let (mut unready, mut to_report, mut to_restart) = (Vec::new(), Vec::new(), Vec::new());
-        let awake = cpu.nodes.values_mut().filter(|node| !node.is_resting);
+        let awake = cpu.nodes.values_mut().filter(|node| !node.is_dormant);
         for tenant in awake.flat_map(|node| &mut node.tenants).filter(|each| each.probers.is_some()) {
             let (profile, wait) = (&cpu.profiles[tenant.workload.index()], Some(tenant.probe_wait()));
             let Some([readiness, liveness]) = &mut tenant.probers else { continue };
@@ -27,24 +27,31 @@ impl World {
             );
         }
         for workload in unready {
-            self.note_starved(
+            self.record_starved_probe(
                 now,
                 workload,
                 EventKind::CpuUnready,
                 "readiness probe because it is starved of CPU, and becomes unready",
             );
         }
-        to_report.into_iter().for_each(|pod| self.kubelet_turns_to(now, pod, calendar));
+        to_report.into_iter().for_each(|pod| self.sync_pod(now, pod, calendar));
         for (pod, workload) in to_restart {
-            if self.cluster.pods[pod.index()].node.is_some_and(|node| self.kubelet_runs(node)) {
+            if self.cluster.pods[pod.index()].node.is_some_and(|node| self.is_kubelet_running(node)) {
                 let what = "liveness probe because it is starved of CPU, and is restarted";
-                self.cluster.pods[pod.index()].story = self.note_starved(now, workload, EventKind::CpuRestarted, what);
-                self.container_restarts(now, pod, calendar);
+                self.cluster.pods[pod.index()].story =
+                    self.record_starved_probe(now, workload, EventKind::CpuRestarted, what);
+                self.restart_container(now, pod, calendar);
             }
         }
     }
 
-    fn note_starved(&mut self, now: SimTime, workload: WorkloadId, kind: EventKind, what: &str) -> crate::cause::Cause {
+    fn record_starved_probe(
+        &mut self,
+        now: SimTime,
+        workload: WorkloadId,
+        kind: EventKind,
+        what: &str,
+    ) -> crate::cause::Cause {
         let cause = self.cluster.loads[workload.index()].story.max(self.faults.latest);
         let text = || format!("{} pod fails its {what}", self.model.workload_name(workload.index()));
         self.metrics.timeline.record(now, Weight::Step, cause, kind, workload, text)

@@ -26,7 +26,7 @@ const TERMINATE: Purpose = Purpose::new("cluster-autoscaler/terminate");
 
 impl World {
     /// Runs the scale-down half of a scan.
-    pub(crate) fn scale_down(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn scale_down(&mut self, now: SimTime, calendar: &mut Calendar) {
         if !self.model.objects.node_autoscaling.cluster_autoscaler.scale_down {
             return;
         }
@@ -70,7 +70,7 @@ impl World {
     }
 
     /// Handles the next step of a node removal. The step is postponed while the autoscaler cannot act.
-    pub(crate) fn handle_node_removal_step(
+    pub(super) fn handle_node_removal_step(
         &mut self,
         now: SimTime,
         step: ScalerStep,
@@ -102,14 +102,14 @@ impl World {
             (removal.phase, removal.drains_since) = (Phase::Drains, now);
         }
         for pod in self.cluster.nodes[node.index()].pods().to_vec() {
-            self.evict(now, pod, calendar);
+            self.request_eviction(now, pod, calendar);
         }
         let ends = now + self.model.parameters.cluster_autoscaler.max_pod_eviction_time;
         calendar.schedule(ends, Event::ClusterAutoscaler(ScalerStep::DrainEnds(node)));
     }
 
     /// Terminates a node that the Cluster Autoscaler is draining, if its last pod is gone.
-    pub(crate) fn unneeded_node_loses_pod(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn terminate_unneeded_node_if_drained(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.cluster_autoscaler.is_draining(node) && self.cluster_view().is_empty(&self.cluster.nodes[node.index()])
         {
             self.request_node_termination(now, node, calendar);
@@ -154,7 +154,7 @@ impl World {
         let name = self.model.zone_name(zone);
         let note = || format!("Cluster Autoscaler cancels the removal of a node in {name}: {reason}");
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::AutoscalerKeeps, zone, note);
-        self.order(now, ApiOp::UncordonNode(node), cause, calendar);
+        self.queue_request(now, ApiOp::UncordonNode(node), cause, calendar);
     }
 
     /// Completes a removal, unless the group has reached its minimum size in the meantime.
@@ -169,18 +169,18 @@ impl World {
         let note = || format!("Cluster Autoscaler terminates an unneeded instance in {name}");
         let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::InstanceUnneeded, zone, note);
         self.cluster.nodes[node.index()].story = event.or(cause);
-        self.cluster.scaling.node_is_removed();
+        self.cluster.scaling.on_node_removed();
         self.cluster_autoscaler.scale_in.ends(now, node);
         self.terminate_and_decrement_desired_size(now, node, calendar);
     }
 
     /// Terminates an instance and decrements its group's desired size, so that it is not replaced.
-    pub(crate) fn terminate_and_decrement_desired_size(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(super) fn terminate_and_decrement_desired_size(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (group, zone) = (self.cluster.nodes[node.index()].group, self.cluster.zone_of(node));
         let state = &mut self.cluster.groups[group.index()];
         state.want(state.wanted() - 1);
         state.leaves(zone);
         self.cluster.nodes[node.index()].cordon();
-        self.terminate(now, node, calendar);
+        self.terminate_instance(now, node, calendar);
     }
 }

@@ -33,7 +33,7 @@ const CALL: Purpose = Purpose::new("cluster-autoscaler/call");
 impl World {
     /// Handles an event of the Cluster Autoscaler.
     #[cold]
-    pub(crate) fn cluster_autoscaler(&mut self, now: SimTime, step: ScalerStep, calendar: &mut Calendar) {
+    pub(crate) fn handle_cluster_autoscaler_event(&mut self, now: SimTime, step: ScalerStep, calendar: &mut Calendar) {
         match step {
             ScalerStep::Scans if self.cluster_autoscaler.scan_loop.is_due(now) => {
                 // A single replica needs no lease, and takes over as soon as it works.
@@ -50,7 +50,7 @@ impl World {
             }
             ScalerStep::SizeSet(group, size) => {
                 let cause = self.cluster.groups[group.index()].story;
-                self.scale_node_group_by(now, group, size, cause, calendar);
+                self.set_desired_size(now, group, size, cause, calendar);
             }
         }
     }
@@ -77,7 +77,7 @@ impl World {
         self.cluster_autoscaler.cancel_failed_launches(&self.model, &mut self.cluster, now);
         let demands = scale_up_demands(self.cluster_view(), now);
         if demands.is_empty() {
-            self.cluster.scaling.limits(now, Limit::Size, false);
+            self.cluster.scaling.set_limited(now, Limit::Size, false);
         }
         let is_scaling_up = !demands.is_empty() && self.scale_up(now, scan, &readiness, demands, calendar);
         if !is_scaling_up {
@@ -160,13 +160,13 @@ impl World {
         }
         match plan.decision {
             ScaleUp::NotNeeded => {
-                self.cluster.scaling.limits(now, Limit::Size, false);
+                self.cluster.scaling.set_limited(now, Limit::Size, false);
                 false
             }
             ScaleUp::WaitForMorePods => true,
             ScaleUp::Expand { estimates, helped } => {
                 let cause = record_scan(timeline, now, cause, pods, plan.remaining_pods);
-                self.cluster.scaling.limits(now, Limit::Size, false);
+                self.cluster.scaling.set_limited(now, Limit::Size, false);
                 mark_pods_as_provisioned(&mut self.cluster, now, &demands, &helped);
                 for estimate in &estimates {
                     self.increase_group_size(now, scan, estimate, cause, calendar);
@@ -175,7 +175,7 @@ impl World {
             }
             ScaleUp::NoOptions { is_at_maximum_size } => {
                 let cause = record_scan(timeline, now, cause, pods, plan.remaining_pods);
-                self.cluster.scaling.limits(now, Limit::Size, is_at_maximum_size);
+                self.cluster.scaling.set_limited(now, Limit::Size, is_at_maximum_size);
                 let note = "no node group can scale up for the unschedulable pods: each is at its \
                             maximum size, in backoff or does not fit them";
                 timeline.record(now, Weight::Step, cause, EventKind::AutoscalerCannot, (), || note.to_owned());

@@ -16,10 +16,10 @@ use crate::engine::cluster::pod::Pod;
 use crate::engine::event::steps::KarpenterStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::node_autoscaling::autoscaler::Scaler;
+use crate::engine::node_autoscaling::karpenter::bin_packing::NodeClaim;
 use crate::engine::node_autoscaling::karpenter::consolidation::BALANCED_THRESHOLD;
 use crate::engine::node_autoscaling::karpenter::disruption::Rejection;
 use crate::engine::node_autoscaling::karpenter::handlers::provisioning::FleetResult;
-use crate::engine::node_autoscaling::karpenter::provisioner::NodeClaim;
 use crate::engine::node_autoscaling::karpenter::state::{Disruption, Karpenter, Reason, Replacement};
 use crate::engine::node_autoscaling::simulation::ClusterSnapshot;
 use crate::engine::world::World;
@@ -35,7 +35,7 @@ impl World {
     /// Consolidation waits while pending pods can still get a node, because upstream nominates nodes for them. Pods
     /// that fit no NodePool do not block it. It is also skipped if the cluster is unchanged since the last search found
     /// nothing.
-    pub(crate) fn reconcile_disruption(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn reconcile_disruption(&mut self, now: SimTime, calendar: &mut Calendar) {
         if self.karpenter.disruption.is_some() {
             return;
         }
@@ -91,7 +91,7 @@ impl World {
 
     /// Validates the pending command and executes it: for the nodes that are still empty, or for all underutilized
     /// nodes or none. The next search follows immediately, while the nodes drain.
-    pub(crate) fn validate_and_disrupt(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn validate_and_disrupt(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some(command) = self.karpenter.disruption.take() else { return };
         if !self.check_autoscaler_can_act(now, Scaler::Karpenter) {
             return;
@@ -131,7 +131,7 @@ impl World {
 
     /// Launches the replacements and taints the old nodes, which are drained once the replacements are ready. If a
     /// launch fails, the old nodes stay.
-    pub(crate) fn start_node_replacement(
+    pub(super) fn start_node_replacement(
         &mut self,
         now: SimTime,
         old: Vec<NodeId>,
@@ -157,14 +157,19 @@ impl World {
     }
 
     /// Drains the nodes whose replacements are schedulable. If a replacement was terminated, uncordons them instead.
-    pub(crate) fn reconcile_replacements(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn reconcile_replacements(&mut self, now: SimTime, calendar: &mut Calendar) {
         for replacement in std::mem::take(&mut self.karpenter.replacements) {
             let Replacement { new, old, why: (kind, cause) } = &replacement;
             let is_gone = |node: &NodeId| self.cluster.nodes[node.index()].instance() == Instance::Terminated;
             let remaining: Vec<NodeId> = old.iter().copied().filter(|node| !is_gone(node)).collect();
             if new.iter().any(is_gone) {
                 for node in remaining {
-                    self.order(now, ApiOp::UncordonNode(node), self.cluster.nodes[node.index()].story, calendar);
+                    self.queue_request(
+                        now,
+                        ApiOp::UncordonNode(node),
+                        self.cluster.nodes[node.index()].story,
+                        calendar,
+                    );
                 }
             } else if new.iter().all(|node| self.cluster.nodes[node.index()].is_schedulable()) {
                 let kind = EventKind::from_name(kind).expect("a replacement stores the name of a kind");

@@ -23,7 +23,7 @@ const AMI: Purpose = Purpose::new("karpenter/ami");
 
 impl World {
     /// Schedules Karpenter's discovery of the AMI for a new control plane version.
-    pub(crate) fn pools_follow_upgrade(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
+    pub(crate) fn schedule_ami_discovery(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
         if self.model.cluster.node_groups.iter().any(|group| group.pool.is_some()) {
             self.karpenter.newest_ami.1 = cause;
             let mut draw = self.key.draw(AMI, u64::from(self.api.fleet.rolls()), 0);
@@ -34,7 +34,7 @@ impl World {
 
     /// Marks the nodes of one NodePool as drifted because of a new AMI. Without `pool`, marks those of all NodePools
     /// whose AMI follows the cluster version.
-    pub(crate) fn ami_is_found(&mut self, now: SimTime, pool: Option<GroupId>, cause: Cause) {
+    pub(crate) fn on_new_ami(&mut self, now: SimTime, pool: Option<GroupId>, cause: Cause) {
         let follows_version = |group| !self.model.pool_settings(group).is_some_and(|settings| settings.has_custom_ami);
         let is_affected = |group: GroupId| pool.map_or_else(|| follows_version(group), |pool| pool == group);
         let drifted = &self.karpenter.drifted;
@@ -51,7 +51,7 @@ impl World {
     }
 
     /// Replaces drifted nodes, as far as the budgets allow.
-    pub(crate) fn replace_drifted_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn replace_drifted_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
         if self.karpenter.drifted.is_empty() || self.karpenter.disruption.is_some() {
             return;
         }

@@ -24,7 +24,7 @@ const TERMINATE: Purpose = Purpose::new("karpenter/terminate");
 
 impl World {
     /// Polls EC2 for instances with failed status checks, and forcefully terminates their nodes.
-    pub(crate) fn poll_instance_status(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn poll_instance_status(&mut self, now: SimTime, calendar: &mut Calendar) {
         let parameters = &self.model.parameters.karpenter;
         let threshold = parameters.status_check_threshold;
         calendar.schedule(now + parameters.status_check_interval, Event::Karpenter(KarpenterStep::ChecksInstances));
@@ -50,7 +50,7 @@ impl World {
             "its instance fails EC2 status checks",
         );
         let cause = self.cluster.nodes[node.index()].story;
-        self.order(now, ApiOp::CordonNode(node), cause, calendar);
+        self.queue_request(now, ApiOp::CordonNode(node), cause, calendar);
         if !self.karpenter.is_leaving(node) {
             self.karpenter.leaving.push((node, now));
         }
@@ -58,7 +58,7 @@ impl World {
         for pod in self.cluster.nodes[node.index()].pods().to_vec() {
             let state = &self.cluster.pods[pod.index()];
             if state.is_active() && !state.is_being_deleted && !state.is_daemon() {
-                self.order_deletion(now, pod, Controller::Drain, cause, calendar);
+                self.request_pod_deletion(now, pod, Controller::Drain, cause, calendar);
             }
         }
         let parameters = &self.model.parameters;

@@ -14,7 +14,7 @@ use crate::engine::faults::handlers::AwsCall;
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::node_autoscaling::autoscaler::Scaler;
 use crate::engine::node_autoscaling::handlers::mark_pods_as_provisioned;
-use crate::engine::node_autoscaling::karpenter::provisioner::NodeClaim;
+use crate::engine::node_autoscaling::karpenter::bin_packing::NodeClaim;
 use crate::engine::node_autoscaling::karpenter::provisioning::ProvisioningPlan;
 use crate::engine::world::World;
 use crate::ids::{GroupId, NodeId};
@@ -106,7 +106,7 @@ impl World {
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::KarpenterThrottled, (), note);
             return FleetResult::Throttled;
         }
-        if self.aws_call_fails(now, AwsCall::Launch, entity).is_some() {
+        if self.draw_aws_error(now, AwsCall::Launch, entity).is_some() {
             return FleetResult::Throttled;
         }
         let mut zones = claim
@@ -160,13 +160,13 @@ impl World {
         let note = || format!("{name} instance launched in {zone}");
         let subject = Involved::from(launch.zone).with_key(u64::from(launch.offering.0));
         let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::KarpenterLaunched, subject, note);
-        let node = self.order_instance(launch, event.or(cause), false);
+        let node = self.request_instance(launch, event.or(cause), false);
         self.karpenter.launched.push((now, node));
         if let Some(lifetime) = self.cluster_view().node_pool(launch.group).map(|pool| pool.expire_after) {
             self.karpenter.expires(node, now + lifetime);
         }
         let distribution = self.model.parameters.karpenter.launch_time.clone();
-        self.after(now, node, &distribution, LAUNCH, InstanceStep::Launched, calendar);
+        self.schedule_instance_step(now, node, &distribution, LAUNCH, InstanceStep::Launched, calendar);
         node
     }
 

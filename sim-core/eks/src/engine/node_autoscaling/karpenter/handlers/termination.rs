@@ -49,25 +49,25 @@ impl World {
         for pod in self.cluster.nodes[node.index()].pods().to_vec() {
             // Such a pod stays until it ends by itself or the pool's `terminationGracePeriod` is over: `IsEvictable`.
             if !self.cluster_view().disruption_rules_of(pod).do_not_disrupt {
-                self.evict(now, pod, calendar);
+                self.request_eviction(now, pod, calendar);
             }
         }
-        self.karpenter_node_may_be_empty(now, node, calendar);
+        self.terminate_karpenter_node_if_drained(now, node, calendar);
     }
 
     /// Terminates a node that Karpenter is draining, if its last pod is gone.
-    pub(crate) fn karpenter_node_may_be_empty(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn terminate_karpenter_node_if_drained(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let is_empty = || self.cluster_view().is_empty(&self.cluster.nodes[node.index()]);
         let can_terminate = self.karpenter.avoided_zone(self.cluster_view()) != Some(self.cluster.zone_of(node));
         if self.karpenter.is_leaving(node) && can_terminate && is_empty() {
-            self.cluster.scaling.node_is_removed();
+            self.cluster.scaling.on_node_removed();
             self.terminate_karpenter_node(now, node, calendar);
         }
     }
 
     /// Enforces `terminationGracePeriod`: deletes the remaining pods early enough for their own grace period, then
     /// terminates the node. Also completes forceful terminations, and retries those of empty nodes.
-    pub(crate) fn enforce_termination_grace_periods(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn enforce_termination_grace_periods(&mut self, now: SimTime, calendar: &mut Calendar) {
         let grace = self.model.parameters.pod.termination_grace;
         for (node, since) in self.karpenter.leaving.clone() {
             if let Some(ends) = self.karpenter.forced_end(node) {
@@ -76,7 +76,7 @@ impl World {
                 }
                 continue;
             }
-            self.karpenter_node_may_be_empty(now, node, calendar);
+            self.terminate_karpenter_node_if_drained(now, node, calendar);
             if !self.karpenter.is_leaving(node) {
                 continue;
             }
@@ -93,7 +93,7 @@ impl World {
                 for pod in state.pods().to_vec() {
                     let state = &self.cluster.pods[pod.index()];
                     if state.is_active() && !state.is_being_deleted && !state.is_daemon() {
-                        self.order_deletion(now, pod, Controller::Drain, cause, calendar);
+                        self.request_pod_deletion(now, pod, Controller::Drain, cause, calendar);
                     }
                 }
             }
@@ -101,7 +101,7 @@ impl World {
     }
 
     /// Terminates the instances that did not register in time. Their pods are retried.
-    pub(crate) fn terminate_unregistered_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn terminate_unregistered_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
         for node in self.karpenter.registration_timeouts(ClusterView::new(&self.model, &self.cluster), now) {
             self.record_karpenter_removal(
                 now,
@@ -109,13 +109,13 @@ impl World {
                 (EventKind::KarpenterNeverJoined, None),
                 "it did not register in time",
             );
-            self.terminate(now, node, calendar);
+            self.terminate_instance(now, node, calendar);
         }
     }
 
     /// Terminates nodes that have been NotReady for too long, if node repair is enabled and most of their NodePool is
     /// healthy.
-    pub(crate) fn repair_karpenter_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(super) fn repair_karpenter_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
         let parameters = &self.model.parameters.karpenter;
         if !parameters.node_repair && !self.model.has_auto_mode() {
             return;
@@ -148,13 +148,13 @@ impl World {
 
     /// Terminates the instance and deletes its Node. Does nothing in a zone with a zonal shift, where Karpenter retries
     /// until the shift ends.
-    pub(crate) fn terminate_karpenter_node(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    fn terminate_karpenter_node(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.karpenter.avoided_zone(self.cluster_view()) == Some(self.cluster.zone_of(node)) {
             return;
         }
-        self.terminate(now, node, calendar);
+        self.terminate_instance(now, node, calendar);
         if self.cluster.node_object_exists(node) {
-            self.order(now, ApiOp::DeleteNode(node), self.cluster.nodes[node.index()].story, calendar);
+            self.queue_request(now, ApiOp::DeleteNode(node), self.cluster.nodes[node.index()].story, calendar);
         }
     }
 
@@ -180,7 +180,7 @@ impl World {
     }
 
     /// Records on the timeline why Karpenter removes a node.
-    pub(crate) fn record_karpenter_removal(
+    pub(super) fn record_karpenter_removal(
         &mut self,
         now: SimTime,
         node: NodeId,

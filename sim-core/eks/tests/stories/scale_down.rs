@@ -1,6 +1,6 @@
 //! Scenario tests for the Cluster Autoscaler's scale-down, and for the invariants of random autoscaling scenarios.
 
-use crate::story::{Story, fact, measure, story};
+use crate::story::{TestScenario, base_scenario, find_timeline_event, metric_value};
 use sim_eks::plan::{Amount, AutoscalerKind, Change, DisruptionBudget, Expander, NodeGroup, ZoneId};
 use sim_eks::record::Record;
 use sim_eks::{Run, plan::Plan};
@@ -9,29 +9,33 @@ use sim_study::{Outcome, Subject};
 use std::sync::Arc;
 
 /// Returns six nodes with ten pods each. At minute 7 the workload scales down to twenty pods, which fit on two nodes.
-fn shrinking() -> Story {
-    let mut story = story(6).with_autoscaler().minutes(60);
+fn shrinking() -> TestScenario {
+    let mut story = base_scenario(6).with_autoscaler().minutes(60);
     story.plan.deployments[1].replicas = 1;
     story.at(7, Change::ScaleDeployment { deployment: 0, replicas: 20 })
 }
 
-fn removed(story: &Story) -> f64 {
-    measure(&story.record(), "nodes.removed")
+fn removed(story: &TestScenario) -> f64 {
+    metric_value(&story.record(), "nodes.removed")
 }
 
 #[test]
 fn underutilized_nodes_are_removed_one_at_a_time_and_their_pods_rescheduled() {
     let record = shrinking().record();
-    assert_eq!((measure(&record, "nodes.removed"), measure(&record, "pods.pending.end")), (4.0, 0.0));
-    let started = fact(&record, "autoscaler/removes").expect("it removes one");
+    assert_eq!((metric_value(&record, "nodes.removed"), metric_value(&record, "pods.pending.end")), (4.0, 0.0));
+    let started = find_timeline_event(&record, "autoscaler/removes").expect("it removes one");
     assert!((1020.0..1080.0).contains(&started.first.as_secs_f64()), "ten minutes after 7:00: {started:?}");
-    assert_eq!(started.cause, fact(&record, "deployment/scaled web 60 20").map(|fact| fact.id), "{started:?}");
-    let gone = fact(&record, "instance/unneeded").expect("instances go");
+    assert_eq!(
+        started.cause,
+        find_timeline_event(&record, "deployment/scaled web 60 20").map(|fact| fact.id),
+        "{started:?}"
+    );
+    let gone = find_timeline_event(&record, "instance/unneeded").expect("instances go");
     assert!(
         gone.first.saturating_since(started.first) >= SimDuration::from_secs(5 + 30),
         "the wait and the pods' grace"
     );
-    assert!(fact(&record, "node/deleted").is_some());
+    assert!(find_timeline_event(&record, "node/deleted").is_some());
 }
 
 #[test]
@@ -68,7 +72,7 @@ fn topology_spread_keeps_a_node_in_each_zone() {
 
 #[test]
 fn empty_nodes_are_removed_ten_at_a_time() {
-    let mut empty = story(14).with_autoscaler();
+    let mut empty = base_scenario(14).with_autoscaler();
     empty.plan.deployments[0].replicas = 0;
     empty.plan.duration = SimDuration::from_secs(10 * 60 + 19);
     assert_eq!(removed(&empty), 10.0);
@@ -80,11 +84,11 @@ fn drain_blocked_by_a_pdb_is_canceled_after_two_minutes() {
     let mut slow = shrinking().set("pod.readiness_delay", "constant(20m)").minutes(22);
     slow.plan.deployments[0].control.budget = Some(DisruptionBudget::MaxUnavailable(Amount::Pods(1)));
     let record = slow.record();
-    let started = fact(&record, "autoscaler/removes").expect("it begins");
-    let canceled = fact(&record, "autoscaler/keeps").expect("it gives up");
+    let started = find_timeline_event(&record, "autoscaler/removes").expect("it begins");
+    let canceled = find_timeline_event(&record, "autoscaler/keeps").expect("it gives up");
     let waited = canceled.first.saturating_since(started.first).as_secs_f64();
     assert!((125.0..126.0).contains(&waited), "{waited}");
-    assert_eq!(measure(&record, "nodes.removed"), 0.0);
+    assert_eq!(metric_value(&record, "nodes.removed"), 0.0);
 }
 
 #[test]
@@ -100,7 +104,7 @@ const PLAN: Purpose = Purpose::new("test/scale-in");
 
 /// Returns a plan with two autoscaled groups, random budgets, and up to six faults or scaling steps.
 fn random_plan(draw: &mut Draw) -> Plan {
-    let mut story = story(2 + draw.below(8) as u32).with_autoscaler().minutes(45);
+    let mut story = base_scenario(2 + draw.below(8) as u32).with_autoscaler().minutes(45);
     let plan = &mut story.plan;
     let first = plan.cluster.node_groups[0].clone();
     let (min, desired) = (draw.below(3) as u32, 3 + draw.below(4) as u32);
@@ -155,8 +159,8 @@ fn random_scenarios_respect_group_sizes_and_node_capacity_and_conserve_pods() {
         run.run_until(plan.end()).expect("it ends");
         let record = run.finish();
         assert_eq!(record.contradiction(), None, "plan {number}");
-        launched += measure(&record, "nodes.launched");
-        removed += measure(&record, "nodes.removed");
+        launched += metric_value(&record, "nodes.launched");
+        removed += metric_value(&record, "nodes.removed");
     }
     assert!(launched > 20.0 && removed > 20.0, "the plans are lively: {launched} launched, {removed} removed");
 }
@@ -164,7 +168,7 @@ fn random_scenarios_respect_group_sizes_and_node_capacity_and_conserve_pods() {
 /// A node that a user has drained is unneeded too.
 #[test]
 fn manually_drained_node_is_removed() {
-    let mut drained = story(6).with_autoscaler().minutes(40);
+    let mut drained = base_scenario(6).with_autoscaler().minutes(40);
     drained.plan.deployments[0].replicas = 85;
     assert_eq!(removed(&drained), 0.0, "each is needed");
     assert_eq!(removed(&drained.at(7, Change::DrainNodes { node_group: 0, nodes: 1 })), 1.0);

@@ -11,7 +11,7 @@ use crate::engine::api_server::cores::Job;
 use crate::engine::api_server::flow_control::{Admission, Seat, priority_level};
 use crate::engine::api_server::memory::watch_cache_memory;
 use crate::engine::api_server::request_costs::RequestCosts;
-use crate::engine::api_server::requests::{Request, Standing};
+use crate::engine::api_server::requests::{Request, ServerPhase};
 use crate::engine::api_server::watchers::kubelet_watch_server;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
@@ -35,7 +35,7 @@ impl World {
     }
 
     /// Passes an authenticated request to API Priority and Fairness.
-    pub(crate) fn request_arrives(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(super) fn enter_flow_control(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         if !self.requests.at(slot).is_awaited() {
             return self.requests.drop_from_server(slot); // the client has already timed out
         }
@@ -43,23 +43,23 @@ impl World {
         let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
         let level = priority_level(&self.model.parameters, caller, op);
         let (flow, width) = (self.request_costs().flow_hash(slot), self.request_costs().width(slot, level));
-        let timeouts = self.clients.lanes.patience(caller, op);
-        if !timeouts.is_clients {
+        let timeouts = self.clients.lanes.timeouts(caller, op);
+        if !timeouts.is_set_by_client {
             calendar.schedule_in_lane(timeouts.lane, Event::ServerDeadline(reference));
         }
         match self.api.servers[server.index()].flow_control.arrive(now, level, flow, reference, width) {
-            Admission::Seated(seat) => self.seated(now, slot, seat, calendar),
+            Admission::Seated(seat) => self.execute_request(now, slot, seat, calendar),
             Admission::Queued(queue) => {
-                self.requests.at_mut(slot).standing = Standing::Queued(level, queue);
+                self.requests.at_mut(slot).standing = ServerPhase::Queued(level, queue);
                 calendar.schedule_in_lane(timeouts.in_queue, Event::QueueDeadline(reference));
             }
-            Admission::Rejected => self.reject(now, slot, level, calendar),
+            Admission::Rejected => self.throttle_request(now, slot, level, calendar),
         }
-        self.seats_change(now, server, calendar);
+        self.dispatch_queued_requests(now, server, calendar);
     }
 
     /// Rejects a request with 429 and `Retry-After`.
-    fn reject(&mut self, now: SimTime, slot: u32, level: Level, calendar: &mut Calendar) {
+    fn throttle_request(&mut self, now: SimTime, slot: u32, level: Level, calendar: &mut Calendar) {
         let server = self.requests.at(slot).server;
         let seconds = self.api.servers[server.index()].flow_control.retry_after(now, level);
         self.requests.at_mut(slot).retry_after = SimDuration::from_secs_f64(seconds as f64);
@@ -68,29 +68,29 @@ impl World {
     }
 
     /// Rejects a request that has waited in its queue for too long.
-    pub(crate) fn queue_deadline(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
+    pub(crate) fn on_queue_timeout(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
         if !self.requests.lives(request) {
             return;
         }
-        let Request { standing: Standing::Queued(level, _), server, .. } = *self.requests.at(request.slot) else {
+        let Request { standing: ServerPhase::Queued(level, _), server, .. } = *self.requests.at(request.slot) else {
             return;
         };
-        self.cancel(now, request.slot, calendar);
-        self.reject(now, request.slot, level, calendar);
-        self.seats_change(now, server, calendar);
+        self.cancel_request(now, request.slot, calendar);
+        self.throttle_request(now, request.slot, level, calendar);
+        self.dispatch_queued_requests(now, server, calendar);
     }
 
     /// Fails a request whose server-side timeout, which includes queuing, has expired.
-    pub(crate) fn server_deadline(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
-        if self.requests.lives(request) && self.requests.at(request.slot).standing != Standing::Outside {
-            self.cancel(now, request.slot, calendar);
+    pub(crate) fn on_server_timeout(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
+        if self.requests.lives(request) && self.requests.at(request.slot).standing != ServerPhase::Outside {
+            self.cancel_request(now, request.slot, calendar);
             self.respond(now, request.slot, Outcome::ServerError, calendar);
         }
     }
 
     /// Cancels a request on its API server. CPU work that was already submitted runs to completion, and keeps its
     /// seats.
-    pub(crate) fn cancel(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(super) fn cancel_request(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.life(slot);
         let Request { standing, server, server_life, .. } = *self.requests.at(slot);
         let process = &mut self.api.servers[server.index()];
@@ -98,37 +98,37 @@ impl World {
             return self.requests.drop_from_server(slot);
         }
         match standing {
-            Standing::Outside | Standing::Arriving | Standing::Cancelled(_) => return,
-            Standing::Queued(level, queue) => {
+            ServerPhase::Outside | ServerPhase::Arriving | ServerPhase::Cancelled(_) => return,
+            ServerPhase::Queued(level, queue) => {
                 process.flow_control.give_up(now, level, queue, request);
-                self.requests.at_mut(slot).standing = Standing::Outside;
+                self.requests.at_mut(slot).standing = ServerPhase::Outside;
             }
-            Standing::OnCores(seat) => self.requests.at_mut(slot).standing = Standing::Cancelled(seat),
-            Standing::InEtcd(seat) => {
-                self.requests.at_mut(slot).standing = Standing::Outside;
-                self.leave_seats(now, slot, seat, calendar);
+            ServerPhase::OnCores(seat) => self.requests.at_mut(slot).standing = ServerPhase::Cancelled(seat),
+            ServerPhase::InEtcd(seat) => {
+                self.requests.at_mut(slot).standing = ServerPhase::Outside;
+                self.release_seats(now, slot, seat, calendar);
             }
         }
         self.requests.at_mut(slot).next_try();
-        self.seats_change(now, server, calendar);
+        self.dispatch_queued_requests(now, server, calendar);
     }
 
     /// Starts to execute a request that has got its seats.
-    fn seated(&mut self, now: SimTime, slot: u32, seat: Seat, calendar: &mut Calendar) {
+    fn execute_request(&mut self, now: SimTime, slot: u32, seat: Seat, calendar: &mut Calendar) {
         self.metrics.flow.seated(seat.since, seat.level, seat.waited);
-        self.requests.at_mut(slot).standing = Standing::OnCores(seat);
+        self.requests.at_mut(slot).standing = ServerPhase::OnCores(seat);
         if self.awaits_watch_cache(slot) {
-            return self.refuse_seated(now, slot, calendar);
+            return self.throttle_seated_request(now, slot, calendar);
         }
-        self.takes_memory(now, slot, calendar);
+        self.allocate_list_memory(now, slot, calendar);
         let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
         let cpu = self.request_costs().cpu_time(slot);
         if !self.etcd.is_runaway(caller) {
-            self.metrics.api_causes.add_cpu(now, self.kind_of(caller), op.class(), cpu);
+            self.metrics.api_causes.add_cpu(now, self.client_index_of(caller), op.class(), cpu);
         }
         let job = Job::Request(self.requests.life(slot));
         self.api.servers[server.index()].cores.wakes(self.model.parameters.api_server.wake_up_cpu);
-        self.run_job(now, server, job, cpu, calendar);
+        self.submit_cpu_job(now, server, job, cpu, calendar);
     }
 
     /// Whether a LIST or a watch needs a watch cache that is not initialized yet. The paginated LISTs of `kubectl get`
@@ -142,7 +142,7 @@ impl World {
     }
 
     /// Allocates memory for the response to a LIST, and schedules an OOM kill if it does not fit.
-    fn takes_memory(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    fn allocate_list_memory(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
         if op.verb_kind() != Verb::List || self.request_costs().is_streamed(op, server) {
             return;
@@ -159,19 +159,19 @@ impl World {
     }
 
     /// Rejects a seated request with 429. The caller dispatches the requests that get its seats.
-    fn refuse_seated(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    fn throttle_seated_request(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let wait = self.model.parameters.watch_cache.retry_after;
         let request = self.requests.at_mut(slot);
         request.retry_after = wait;
-        if let Standing::OnCores(seat) = std::mem::replace(&mut request.standing, Standing::Outside) {
-            self.leave_seats(now, slot, seat, calendar);
+        if let ServerPhase::OnCores(seat) = std::mem::replace(&mut request.standing, ServerPhase::Outside) {
+            self.release_seats(now, slot, seat, calendar);
         }
         self.respond(now, slot, Outcome::TooManyRequests, calendar);
     }
 
     /// OOM-kills an API server's process.
     #[cold]
-    pub(crate) fn out_of_memory(
+    pub(crate) fn on_server_out_of_memory(
         &mut self,
         now: SimTime,
         server: ApiServerId,
@@ -191,12 +191,12 @@ impl World {
             u64::from(server.0),
             || format!("API server in {name} is OOM-killed: LIST requests used up its memory"),
         );
-        self.server_crashes(now, server, cause, calendar);
+        self.crash_api_server(now, server, cause, calendar);
     }
 
     /// Delivers a committed write to every API server, which decodes it for its watch cache and encodes it for its
     /// watchers.
-    pub(crate) fn fan_out(&mut self, now: SimTime, op: ApiOp, calendar: &mut Calendar) {
+    pub(crate) fn fan_out_to_watchers(&mut self, now: SimTime, op: ApiOp, calendar: &mut Calendar) {
         let parameters = &self.model.parameters;
         let decoding = op.caching_cpu(op.object_bytes(parameters), parameters);
         let parameters = &parameters.api_server;
@@ -216,42 +216,42 @@ impl World {
             process.cores.collects(cpu);
             if process.fan_out >= batch {
                 let cpu = std::mem::take(&mut process.fan_out);
-                self.run_job(now, server, Job::FanOut, cpu, calendar);
+                self.submit_cpu_job(now, server, Job::FanOut, cpu, calendar);
             }
         }
     }
 
     /// Starts the queued requests that have got seats, and sets the borrowing timer if requests are still queued.
-    fn seats_change(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+    fn dispatch_queued_requests(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         while let Some((request, seat)) = self.api.servers[server.index()].flow_control.next_seated() {
-            self.seated(now, request.slot, seat, calendar);
+            self.execute_request(now, request.slot, seat, calendar);
         }
         if let Some(at) = self.api.servers[server.index()].flow_control.alarm() {
-            calendar.schedule(at.max(now), Event::SeatsShared(server));
+            calendar.schedule(at.max(now), Event::RebalanceSeats(server));
         }
     }
 
     /// Redistributes an API server's seats at the end of a borrowing period in which requests are queued.
-    pub(crate) fn seats_shared(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+    pub(crate) fn on_borrowing_period_end(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         self.api.servers[server.index()].flow_control.period_ends(now);
-        self.seats_change(now, server, calendar);
+        self.dispatch_queued_requests(now, server, calendar);
     }
 
     /// Releases the memory and seats of a finished request, and schedules the release of its final seats.
-    fn leave_seats(&mut self, now: SimTime, slot: u32, seat: Seat, calendar: &mut Calendar) {
+    fn release_seats(&mut self, now: SimTime, slot: u32, seat: Seat, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
         let (server, memory) = (request.server, std::mem::take(&mut request.memory));
         let process = &mut self.api.servers[server.index()];
         process.memory.frees(memory);
         if let Some(after) = process.flow_control.leave(now, seat) {
-            let event = Event::LastSeats(server, seat.level, seat.width.last, process.life());
+            let event = Event::ReleaseFinalSeats(server, seat.level, seat.width.last, process.life());
             calendar.schedule(now + after, event);
         }
     }
 
     /// Releases the final seats of a write, once its watchers have been notified.
     #[cold]
-    pub(crate) fn last_seats(
+    pub(crate) fn release_final_seats(
         &mut self,
         now: SimTime,
         server: ApiServerId,
@@ -262,12 +262,12 @@ impl World {
     ) {
         if self.api.servers[server.index()].life() == generation {
             self.api.servers[server.index()].flow_control.last_seats_free(now, level, seats.into());
-            self.seats_change(now, server, calendar);
+            self.dispatch_queued_requests(now, server, calendar);
         }
     }
 
-    /// Submits a job to an API server's cores. [`World::core`] continues it when it has finished.
-    pub(crate) fn run_job(
+    /// Submits a job to an API server's cores. [`World::on_core_timer`] continues it when it has finished.
+    pub(crate) fn submit_cpu_job(
         &mut self,
         now: SimTime,
         server: ApiServerId,
@@ -276,11 +276,11 @@ impl World {
         calendar: &mut Calendar,
     ) {
         self.api.servers[server.index()].cores.arrive(now, job, cpu);
-        self.await_cores(server, calendar);
+        self.schedule_core_timers(server, calendar);
     }
 
     /// Handles the timer of a core: the end of a job or of a time slice.
-    pub(crate) fn core(
+    pub(crate) fn on_core_timer(
         &mut self,
         now: SimTime,
         server: ApiServerId,
@@ -289,61 +289,61 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let done = self.api.servers[server.index()].cores.ask(now, core, generation);
-        self.await_cores(server, calendar);
+        self.schedule_core_timers(server, calendar);
         match done {
-            Some(Job::Request(request)) => self.request_processed(now, request, calendar),
-            Some(Job::Start) => self.first_lists_made(now, server, calendar),
-            Some(Job::Handshake(connection)) => self.established(now, connection, calendar),
+            Some(Job::Request(request)) => self.on_request_cpu_done(now, request, calendar),
+            Some(Job::Start) => self.on_initial_lists_done(now, server, calendar),
+            Some(Job::Handshake(connection)) => self.on_connection_established(now, connection, calendar),
             Some(Job::FanOut) | None => {}
         }
     }
 
-    fn await_cores(&mut self, server: ApiServerId, calendar: &mut Calendar) {
+    fn schedule_core_timers(&mut self, server: ApiServerId, calendar: &mut Calendar) {
         while let Some(timer) = self.api.servers[server.index()].cores.next_ring() {
             calendar.schedule(timer.at, Event::Core(server, timer.core, timer.generation));
         }
     }
 
-    fn request_processed(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
+    fn on_request_cpu_done(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
         if !self.requests.lives(request) {
             return;
         }
         let Request { standing, server, aim: op, cause, .. } = *self.requests.at(request.slot);
         match standing {
-            Standing::OnCores(_) if self.budget_view().refuses(op) || self.quota_refuses(now, op, cause) => {
-                self.leave_server(now, request.slot, Outcome::Withheld, calendar);
+            ServerPhase::OnCores(_) if self.budget_view().refuses(op) || self.is_refused_by_quota(now, op, cause) => {
+                self.finish_on_server(now, request.slot, Outcome::Withheld, calendar);
             }
-            Standing::OnCores(seat) => {
-                self.requests.at_mut(request.slot).standing = Standing::InEtcd(seat);
+            ServerPhase::OnCores(seat) => {
+                self.requests.at_mut(request.slot).standing = ServerPhase::InEtcd(seat);
                 if op.work() == Work::Stream {
                     return self.dial_kubelet(now, request.slot, calendar);
                 }
                 if op.work() == Work::Cached {
-                    return self.leave_server(now, request.slot, Outcome::Succeeded, calendar);
+                    return self.finish_on_server(now, request.slot, Outcome::Succeeded, calendar);
                 }
-                self.goes_to_etcd(now, request.slot, calendar);
+                self.send_to_etcd(now, request.slot, calendar);
             }
-            Standing::Cancelled(seat) => {
-                self.requests.at_mut(request.slot).standing = Standing::Outside;
-                self.leave_seats(now, request.slot, seat, calendar);
+            ServerPhase::Cancelled(seat) => {
+                self.requests.at_mut(request.slot).standing = ServerPhase::Outside;
+                self.release_seats(now, request.slot, seat, calendar);
                 self.requests.free_if_over(request.slot);
-                self.seats_change(now, server, calendar);
+                self.dispatch_queued_requests(now, server, calendar);
             }
             _ => unreachable!("what runs on a core has seats"),
         }
     }
 
     /// Finishes a seated request: passes its seats on and sends the response.
-    pub(crate) fn leave_server(&mut self, now: SimTime, slot: u32, outcome: Outcome, calendar: &mut Calendar) {
+    pub(crate) fn finish_on_server(&mut self, now: SimTime, slot: u32, outcome: Outcome, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
         let server = request.server;
-        let standing = std::mem::replace(&mut request.standing, Standing::Outside);
-        if let Standing::OnCores(seat) | Standing::InEtcd(seat) = standing {
+        let standing = std::mem::replace(&mut request.standing, ServerPhase::Outside);
+        if let ServerPhase::OnCores(seat) | ServerPhase::InEtcd(seat) = standing {
             if outcome == Outcome::Succeeded && self.steady_state.is_sampled(self.requests.life(slot)) {
                 self.take_sample(now, slot, seat);
             }
-            self.leave_seats(now, slot, seat, calendar);
-            self.seats_change(now, server, calendar);
+            self.release_seats(now, slot, seat, calendar);
+            self.dispatch_queued_requests(now, server, calendar);
         }
         self.respond(now, slot, outcome, calendar);
     }

@@ -1,8 +1,8 @@
 //! Scheduling constraints: node affinity, pod affinity, topology spread, GPUs and scheduling gates.
 
-use crate::story::{Story, deployment, measure, story};
+use crate::story::{TestScenario, base_scenario, deployment, metric_value};
 use sim_eks::Record;
-use sim_eks::plan::{Change, NodeRequirement, Operator, Placing, PodTerm, Topology, ZoneId};
+use sim_eks::plan::{Change, NodeRequirement, Operator, PodTerm, SchedulingConstraints, Topology, ZoneId};
 use sim_kernel::SimDuration;
 
 fn require(key: &str, operator: Operator, value: &str) -> NodeRequirement {
@@ -10,8 +10,8 @@ fn require(key: &str, operator: Operator, value: &str) -> NodeRequirement {
 }
 
 /// Returns a cluster of nine nodes in which `pods` pods with these constraints are created at minute 10.
-fn coming(pods: u32, placing: Placing) -> Story {
-    let mut coming = story(9).minutes(20);
+fn with_constrained_pods(pods: u32, placing: SchedulingConstraints) -> TestScenario {
+    let mut coming = base_scenario(9).minutes(20);
     coming.plan.deployments = vec![deployment("web", 9), deployment("picky", 0)];
     coming.plan.deployments[1].control.placing = placing;
     coming.at(10, Change::ScaleDeployment { deployment: 1, replicas: pods })
@@ -19,11 +19,11 @@ fn coming(pods: u32, placing: Placing) -> Story {
 
 fn pending(record: &Record) -> f64 {
     assert!(record.balances.iter().all(sim_eks::record::Balance::holds), "{:#?}", record.balances);
-    measure(record, "pods.pending.end")
+    metric_value(record, "pods.pending.end")
 }
 
 /// Returns the fraction of endpoints in zone a, measured by failing that zone a minute before the end.
-fn share_in_zone_a(coming: &Story) -> f64 {
+fn share_in_zone_a(coming: &TestScenario) -> f64 {
     let lost = coming.clone().at(19, Change::ZonePowerLoss { zone: ZoneId(0), lasts: None });
     let failing = lost.record().series.into_iter().find(|series| series.name == "workload.connections.failed");
     failing.and_then(|series| series.values.last().copied().flatten()).expect("a share")
@@ -33,25 +33,38 @@ fn share_in_zone_a(coming: &Story) -> f64 {
 fn node_affinity_requires_or_prefers_a_zone() {
     let zone = "topology.kubernetes.io/zone";
     let node_affinity = vec![require(zone, Operator::In, "eu-west-1a")];
-    let only = coming(27, Placing { node_affinity, ..Placing::default() });
+    let only = with_constrained_pods(27, SchedulingConstraints { node_affinity, ..SchedulingConstraints::default() });
     assert_eq!(pending(&only.record()), 0.0);
     assert!((share_in_zone_a(&only) - 30.0 / 36.0).abs() < 0.01, "27 of 27, and 3 of 9: {}", share_in_zone_a(&only));
     let node_affinity = vec![require(zone, Operator::NotIn, "eu-west-1a")];
-    let never = coming(27, Placing { node_affinity, ..Placing::default() });
+    let never = with_constrained_pods(27, SchedulingConstraints { node_affinity, ..SchedulingConstraints::default() });
     assert!((share_in_zone_a(&never) - 3.0 / 36.0).abs() < 0.01, "{}", share_in_zone_a(&never));
     let preferred_nodes = vec![(100, require(zone, Operator::In, "eu-west-1a"))];
-    let preferred = coming(27, Placing { preferred_nodes, ..Placing::default() });
+    let preferred =
+        with_constrained_pods(27, SchedulingConstraints { preferred_nodes, ..SchedulingConstraints::default() });
     let fraction = share_in_zone_a(&preferred);
     assert!((0.4..0.8).contains(&fraction), "more than a third, but they spread as well: {fraction}");
     let nowhere = vec![require("cores", Operator::Gt, "4")];
-    assert_eq!(pending(&coming(27, Placing { node_affinity: nowhere, ..Placing::default() }).record()), 27.0);
+    assert_eq!(
+        pending(
+            &with_constrained_pods(
+                27,
+                SchedulingConstraints { node_affinity: nowhere, ..SchedulingConstraints::default() }
+            )
+            .record()
+        ),
+        27.0
+    );
 }
 
 #[test]
 fn anti_affinity_allows_one_pod_per_host_or_zone() {
     let apart = |topology, weight| {
         let pod_terms = vec![PodTerm { to: 1, topology, anti: true, weight }];
-        pending(&coming(12, Placing { pod_terms, ..Placing::default() }).record())
+        pending(
+            &with_constrained_pods(12, SchedulingConstraints { pod_terms, ..SchedulingConstraints::default() })
+                .record(),
+        )
     };
     assert_eq!(apart(Topology::Host, None), 3.0, "nine hosts");
     assert_eq!(apart(Topology::Zone, None), 9.0, "three zones");
@@ -61,14 +74,26 @@ fn anti_affinity_allows_one_pod_per_host_or_zone() {
 #[test]
 fn required_affinity_needs_a_matching_pod_and_anti_affinity_is_symmetric() {
     let colocated_with = |to| vec![PodTerm { to, topology: Topology::Host, anti: false, weight: None }];
-    let with_web = coming(12, Placing { pod_terms: colocated_with(0), ..Placing::default() });
+    let with_web = with_constrained_pods(
+        12,
+        SchedulingConstraints { pod_terms: colocated_with(0), ..SchedulingConstraints::default() },
+    );
     assert_eq!(pending(&with_web.record()), 0.0, "web is on every node");
     let mut alone = with_web.clone();
     alone.plan.deployments[0].replicas = 0;
     assert_eq!(pending(&alone.record()), 12.0);
-    assert_eq!(pending(&coming(12, Placing { pod_terms: colocated_with(1), ..Placing::default() }).record()), 0.0);
+    assert_eq!(
+        pending(
+            &with_constrained_pods(
+                12,
+                SchedulingConstraints { pod_terms: colocated_with(1), ..SchedulingConstraints::default() }
+            )
+            .record()
+        ),
+        0.0
+    );
     // The anti-affinity of web also keeps the constrained pods off its nodes.
-    let mut repelled = coming(12, Placing::default());
+    let mut repelled = with_constrained_pods(12, SchedulingConstraints::default());
     repelled.plan.deployments[0].control.placing.pod_terms =
         vec![PodTerm { to: 1, topology: Topology::Host, anti: true, weight: None }];
     assert_eq!(pending(&repelled.record()), 12.0);
@@ -78,8 +103,8 @@ fn required_affinity_needs_a_matching_pod_and_anti_affinity_is_symmetric() {
 fn topology_spread_honors_max_skew() {
     // The dead nodes of a zone are not replaced, so they still count as topology domains.
     let spread = |zone_skew, host_skew| {
-        let placing = Placing { zone_skew, host_skew, ..Placing::default() };
-        let dead = coming(30, placing).set("node_group.replace_instances", "false");
+        let placing = SchedulingConstraints { zone_skew, host_skew, ..SchedulingConstraints::default() };
+        let dead = with_constrained_pods(30, placing).set("node_group.replace_instances", "false");
         let mut dead = dead.at(5, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: None });
         dead.plan.steps.reverse();
         pending(&dead.record())
@@ -93,7 +118,8 @@ fn topology_spread_honors_max_skew() {
 #[test]
 fn gpus_are_scheduled_like_other_resources() {
     let with = |gpus_of_node: u32| {
-        let mut gpu_pods = coming(12, Placing { gpus: 2, ..Placing::default() });
+        let mut gpu_pods =
+            with_constrained_pods(12, SchedulingConstraints { gpus: 2, ..SchedulingConstraints::default() });
         gpu_pods.plan.cluster.node_groups[0].offerings[0].gpus = gpus_of_node;
         pending(&gpu_pods.record())
     };
@@ -104,12 +130,12 @@ fn gpus_are_scheduled_like_other_resources() {
 fn gated_pods_are_not_scheduled_until_the_gate_is_removed() {
     let gated = |minutes| {
         let gated_for = Some(SimDuration::from_mins(minutes));
-        coming(12, Placing { gated_for, ..Placing::default() })
+        with_constrained_pods(12, SchedulingConstraints { gated_for, ..SchedulingConstraints::default() })
     };
     assert_eq!(pending(&gated(60).record()), 12.0);
     assert_eq!(pending(&gated(5).record()), 0.0);
     let record = gated(5).record();
-    let latency = measure(&record, "scheduler.latency.p99");
+    let latency = metric_value(&record, "scheduler.latency.p99");
     assert!((300.0..301.0).contains(&latency), "from the creation to the binding: {latency}");
     let mut initially_gated = gated(6);
     initially_gated.plan.deployments[1].replicas = 12;

@@ -1,6 +1,9 @@
 //! The lifecycle of an API server: how crashes, shutdowns and replacements affect its clients and the load balancer.
 
-use crate::story::{self, Story, at_minute, fact, failed, measure, story, value, verb};
+use crate::story::{
+    self, TestScenario, at_minute, base_scenario, failed, find_timeline_event, metric_value, optional_metric_value,
+    verb,
+};
 use sim_eks::plan::{Change, Step, StorageChange, ZoneId};
 use sim_eks::quantity::Tier;
 use sim_kernel::{SimDuration, SimTime};
@@ -9,30 +12,40 @@ use sim_kernel::{SimDuration, SimTime};
 /// server within a second, long before they would detect a dead machine.
 #[test]
 fn a_crashed_process_resets_its_connections_and_refuses_new_ones_until_it_runs_again() {
-    let base = story(60).placed("a,b", "c", "b").with_externals().minutes(20).set("admin.interval", "200ms");
+    let base = base_scenario(60)
+        .pin_control_plane("a,b", "c", "b")
+        .with_external_clients()
+        .minutes(20)
+        .set("admin.interval", "200ms");
     let record = base.clone().at(10, Change::ApiServerCrash { zone: Some(ZoneId(0)) }).record();
-    let reset = fact(&record, "connection/reset kubelet").expect("open connections are reset");
+    let reset = find_timeline_event(&record, "connection/reset kubelet").expect("open connections are reset");
     assert!(reset.first.saturating_since(at_minute(10)).as_secs_f64() < 0.1);
-    assert!(measure(&record, "api.outage.kubelet") < 1.0, "{}", measure(&record, "api.outage.kubelet"));
-    let refused = fact(&record, "dial/refused eu-west-1a").expect("until it runs again");
-    let restarted = fact(&record, "API server in eu-west-1a is responding again").expect("it starts by itself").first;
+    assert!(metric_value(&record, "api.outage.kubelet") < 1.0, "{}", metric_value(&record, "api.outage.kubelet"));
+    let refused = find_timeline_event(&record, "dial/refused eu-west-1a").expect("until it runs again");
+    let restarted = find_timeline_event(&record, "API server in eu-west-1a is responding again")
+        .expect("it starts by itself")
+        .first;
     assert!((10.0..=30.0).contains(&restarted.saturating_since(at_minute(10)).as_secs_f64()));
     assert!(refused.last <= restarted);
     let gets = verb(&record, "admin", "get");
     assert_eq!(failed(gets, "dial timed out"), 0, "no dial waits for a dead address");
-    assert_eq!(value(&record, "controllers.failover"), None, "the leaders in b keep renewing");
+    assert_eq!(optional_metric_value(&record, "controllers.failover"), None, "the leaders in b keep renewing");
     assert!(record.balances.iter().all(|balance| balance.holds()), "{:?}", record.balances);
 }
 
 /// aws/containers-roadmap issue 470: the load balancer keeps sending new flows to an unhealthy target for 30 to 40 s.
 #[test]
 fn a_terminated_instance_resets_its_connections_and_gets_new_flows_until_the_balancer_follows() {
-    let mut base = story(60).placed("a,b", "c", "b").with_externals().minutes(20).set("admin.interval", "100ms");
+    let mut base = base_scenario(60)
+        .pin_control_plane("a,b", "c", "b")
+        .with_external_clients()
+        .minutes(20)
+        .set("admin.interval", "100ms");
     base.plan.clients[0].count = 10;
     let slow = base.set("nlb.cross_zone", "true").set("control_plane.detection", "3m"); // delays the replacement
     let gone = slow.at(10, Change::ApiServerTermination { zone: Some(ZoneId(0)) });
     let record = gone.clone().record();
-    let reset = fact(&record, "connection/reset kubelet").expect("its kernel resets the connections");
+    let reset = find_timeline_event(&record, "connection/reset kubelet").expect("its kernel resets the connections");
     assert!(reset.first.saturating_since(at_minute(10)).as_secs_f64() < 0.1 && reset.count > 15, "{reset:?}");
     assert!(failed(verb(&record, "admin", "get"), "connection lost") > 0, "requests in flight fail");
     let silent = |record: &sim_eks::Record| {
@@ -42,33 +55,34 @@ fn a_terminated_instance_resets_its_connections_and_gets_new_flows_until_the_bal
     let at_once = silent(&gone.set("nlb.routing_lag", "0s").record());
     let later = silent(&record).saturating_since(at_once).as_secs_f64();
     assert!((25.0..=45.0).contains(&later), "{later}");
-    assert!(fact(&record, "server/replaced eu-west-1a").is_some());
+    assert!(find_timeline_event(&record, "server/replaced eu-west-1a").is_some());
 }
 
 /// The components on the machine keep running without their loopback connection. A leader steps down only if the
 /// process is not back within its renew deadline of 10 s.
 #[test]
 fn components_keep_running_without_loopback_when_their_api_server_crashes() {
-    let base = story(6).placed("a,b", "c", "a").minutes(20);
+    let base = base_scenario(6).pin_control_plane("a,b", "c", "a").minutes(20);
     let crash = base.at(10, Change::ApiServerCrash { zone: None });
     let quick = crash.clone().set("api_server.restart_time", "5s").record();
-    assert_eq!(value(&quick, "controllers.failover"), None, "renewed within the deadline");
+    assert_eq!(optional_metric_value(&quick, "controllers.failover"), None, "renewed within the deadline");
     let slow = crash.set("api_server.restart_time", "60s").record();
-    let stepped_down = fact(&slow, "leadership/gives-up").expect("the holder cannot renew");
+    let stepped_down = find_timeline_event(&slow, "leadership/gives-up").expect("the holder cannot renew");
     let after = stepped_down.first.saturating_since(at_minute(10)).as_secs_f64();
     assert!((7.5..=10.1).contains(&after), "10 s after its last renewal: {after}");
-    assert!(fact(&slow, "leadership/acts kube-controller-manager eu-west-1b").is_some());
+    assert!(find_timeline_event(&slow, "leadership/acts kube-controller-manager eu-west-1b").is_some());
 }
 
 /// A leader that has never renewed retries every 2 s, so one attempt falls on its deadline of 10 s. It steps down
 /// instead.
 #[test]
 fn leader_does_not_retry_exactly_at_its_renew_deadline() {
-    let mut crash = story(3).placed("a,b", "c", "a").minutes(2).set("api_server.restart_time", "60s");
+    let mut crash =
+        base_scenario(3).pin_control_plane("a,b", "c", "a").minutes(2).set("api_server.restart_time", "60s");
     crash.plan.warm_up = SimDuration::ZERO;
     crash.plan.steps.push(Step { at: SimTime::ZERO, change: Change::ApiServerCrash { zone: Some(ZoneId(0)) } });
     for record in crash.mode(|modes| modes.shuffle_ties = true).records(0..6) {
-        assert!(fact(&record, "leadership/gives-up").is_some());
+        assert!(find_timeline_event(&record, "leadership/gives-up").is_some());
         assert_eq!(verb(&record, "controllers", "renew leadership").abandoned, 0);
     }
 }
@@ -77,36 +91,38 @@ fn leader_does_not_retry_exactly_at_its_renew_deadline() {
 /// open. A TCP health check detects nothing.
 #[test]
 fn quorum_loss_makes_targets_unhealthy_only_with_a_readyz_check() {
-    let mut lost = story(30).placed("a,b", "a", "a").with_externals().minutes(20);
+    let mut lost = base_scenario(30).pin_control_plane("a,b", "a", "a").with_external_clients().minutes(20);
     for zone in [1, 2] {
         lost = lost.at(10, Change::EtcdMemberLoss { zone: Some(ZoneId(zone)), lasts: None });
     }
     let readyz_check = lost.record();
     for zone in ["a", "b"] {
-        assert!(fact(&readyz_check, &format!("marks the API server in eu-west-1{zone} unhealthy")).is_some());
+        assert!(
+            find_timeline_event(&readyz_check, &format!("marks the API server in eu-west-1{zone} unhealthy")).is_some()
+        );
     }
-    assert!(fact(&readyz_check, "connection/reset kubelet").is_some());
+    assert!(find_timeline_event(&readyz_check, "connection/reset kubelet").is_some());
     assert!(failed(verb(&readyz_check, "admin", "get"), "5xx") > 0, "it fails open: requests still reach the servers");
     let tcp_check = lost.set("nlb.check_readyz", "false").record();
-    assert!(fact(&tcp_check, "nlb/unhealthy").is_none());
-    assert!(fact(&tcp_check, "connection/reset kubelet").is_none());
+    assert!(find_timeline_event(&tcp_check, "nlb/unhealthy").is_none());
+    assert!(find_timeline_event(&tcp_check, "connection/reset kubelet").is_none());
 }
 
 /// If the interval counts from the end of a check, each check of an unresponsive target takes its timeout plus an
 /// interval.
 #[test]
 fn interval_from_the_end_of_a_check_detects_a_dead_target_later() {
-    let lost = story(3)
-        .placed("a,b", "c", "b")
+    let lost = base_scenario(3)
+        .pin_control_plane("a,b", "c", "b")
         .minutes(20)
         .set("nlb.unhealthy_threshold", "5")
         .set("control_plane.repair", "false");
     let lost = lost
         .set("nlb.health_check_interval", "10s")
         .at(10, Change::ApiServerLoss { zone: Some(ZoneId(0)), lasts: None });
-    let found = |story: &story::Story| {
+    let found = |story: &story::TestScenario| {
         let record = story.record();
-        let marked_unhealthy = fact(&record, "nlb/unhealthy eu-west-1a").expect("found").first;
+        let marked_unhealthy = find_timeline_event(&record, "nlb/unhealthy eu-west-1a").expect("found").first;
         marked_unhealthy.saturating_since(at_minute(10)).as_secs_f64()
     };
     for seed in 1..6 {
@@ -119,12 +135,12 @@ fn interval_from_the_end_of_a_check_detects_a_dead_target_later() {
 /// The servers in a zone share its address. A crash of one resets only its own flows.
 #[test]
 fn several_api_servers_in_a_zone_share_its_flows() {
-    let base = story(120).placed("a,b", "c", "b").set("api_server.count", "6").minutes(20);
+    let base = base_scenario(120).pin_control_plane("a,b", "c", "b").set("api_server.count", "6").minutes(20);
     let record = base.clone().at(10, Change::ApiServerCrash { zone: Some(ZoneId(0)) }).record();
-    let reset = fact(&record, "connection/reset kubelet").expect("some are").count;
+    let reset = find_timeline_event(&record, "connection/reset kubelet").expect("some are").count;
     assert!((8..=35).contains(&reset), "a sixth of 120 kubelets: {reset}");
     assert_eq!(record.placement.api_servers.len(), 6);
-    let many_servers = story(30).set("api_server.count", "12").record();
+    let many_servers = base_scenario(30).set("api_server.count", "12").record();
     assert!(many_servers.balances.iter().all(|balance| balance.holds()), "{:?}", many_servers.balances);
 }
 
@@ -138,27 +154,30 @@ fn refused(record: &sim_eks::Record) -> u64 {
 /// target and gets flows, and the old one does not return with its zone.
 #[test]
 fn a_server_that_is_lost_with_its_zone_is_replaced_in_another_one() {
-    let lost = story(60).placed("a,b", "c", "b").zone_a_goes_dark().set("control_plane.detection", "60s");
+    let lost =
+        base_scenario(60).pin_control_plane("a,b", "c", "b").with_zone_a_outage().set("control_plane.detection", "60s");
     let record = lost.clone().set("control_plane.launch_time", "300s").record();
-    let replaced = fact(&record, "server/replaced eu-west-1a eu-west-1c");
+    let replaced = find_timeline_event(&record, "server/replaced eu-west-1a eu-west-1c");
     assert_eq!(replaced.expect("zone c holds none").first.saturating_since(at_minute(10)).as_secs_f64(), 60.0);
-    let new = fact(&record, "API server in eu-west-1c is launched and running").expect("it starts").first;
+    let new =
+        find_timeline_event(&record, "API server in eu-west-1c is launched and running").expect("it starts").first;
     assert_eq!(new.saturating_since(at_minute(10)).as_secs_f64(), 360.0);
-    assert!(fact(&record, "dns/listed eu-west-1c").is_some_and(|listed| listed.first > new));
-    assert!(fact(&record, "API server in eu-west-1a is responding again").is_none(), "it was replaced");
+    assert!(find_timeline_event(&record, "dns/listed eu-west-1c").is_some_and(|listed| listed.first > new));
+    assert!(find_timeline_event(&record, "API server in eu-west-1a is responding again").is_none(), "it was replaced");
     assert!(record.balances.iter().all(|balance| balance.holds()), "{:?}", record.balances);
     let unrepaired = lost.set("control_plane.repair", "false").record();
-    assert!(fact(&unrepaired, "server/replaced").is_none());
-    assert!(fact(&unrepaired, "API server in eu-west-1a is responding again").is_some());
+    assert!(find_timeline_event(&unrepaired, "server/replaced").is_none());
+    assert!(find_timeline_event(&unrepaired, "API server in eu-west-1a is responding again").is_some());
 }
 
 /// A failed instance in a healthy zone is replaced in the same zone.
 #[test]
 fn failed_server_in_a_healthy_zone_is_replaced_in_that_zone() {
-    let lost = story(30).placed("a,b", "c", "a").at(10, Change::ApiServerLoss { zone: None, lasts: None });
+    let lost =
+        base_scenario(30).pin_control_plane("a,b", "c", "a").at(10, Change::ApiServerLoss { zone: None, lasts: None });
     let record = lost.record();
-    assert!(fact(&record, "server/replaced eu-west-1a eu-west-1a").is_some());
-    let launched = fact(&record, "API server in eu-west-1a is launched and running").expect("replaced");
+    assert!(find_timeline_event(&record, "server/replaced eu-west-1a eu-west-1a").is_some());
+    let launched = find_timeline_event(&record, "API server in eu-west-1a is launched and running").expect("replaced");
     let after = launched.first.saturating_since(at_minute(10)).as_secs_f64();
     assert!((120.0..1500.0).contains(&after), "medians of 60 s and 300 s: {after}");
 }
@@ -167,13 +186,17 @@ fn failed_server_in_a_healthy_zone_is_replaced_in_that_zone() {
 /// (threshold + 1) x interval, and each server is healthy again before the next one stops.
 #[test]
 fn a_graceful_restart_of_all_servers_is_not_seen_by_clients() {
-    let base = story(60).placed("a,b", "c", "b").with_externals().minutes(40).set("nlb.health_check_interval", "10s");
+    let base = base_scenario(60)
+        .pin_control_plane("a,b", "c", "b")
+        .with_external_clients()
+        .minutes(40)
+        .set("nlb.health_check_interval", "10s");
     let restart = base.set("admin.interval", "500ms").set("dns.ttl", "5s").at(10, Change::RestartApiServers);
     let record = restart.set("control_plane.restart_gap", "180s").record();
     let exits = record.timeline.iter().filter(|fact| fact.text.contains("exits")).count();
     assert_eq!(exits, 2, "both restart");
     assert_eq!(refused(&record), 0);
-    assert_eq!(measure(&record, "api.availability.kubelet"), 1.0);
+    assert_eq!(metric_value(&record, "api.availability.kubelet"), 1.0);
     assert!(record.balances.iter().all(|balance| balance.holds()), "{:?}", record.balances);
 }
 
@@ -181,17 +204,20 @@ fn a_graceful_restart_of_all_servers_is_not_seen_by_clients() {
 /// Clients see almost no errors, and versions are mixed for a while.
 #[test]
 fn upgrade_replaces_all_servers_with_almost_no_client_errors() {
-    let upgrade = story(60).placed("a,b", "c", "b").with_externals().at(10, Change::UpgradeControlPlane);
+    let upgrade = base_scenario(60)
+        .pin_control_plane("a,b", "c", "b")
+        .with_external_clients()
+        .at(10, Change::UpgradeControlPlane);
     let record = upgrade.clone().record();
-    let begins = fact(&record, "control-plane/update 1.35").expect("asked for").first;
-    let ends = fact(&record, "control-plane/updated 1.35").expect("it ends").first;
+    let begins = find_timeline_event(&record, "control-plane/update 1.35").expect("asked for").first;
+    let ends = find_timeline_event(&record, "control-plane/updated 1.35").expect("it ends").first;
     let took = ends.saturating_since(begins).as_secs_f64() / 60.0;
     assert!((8.0..=27.0).contains(&took), "{took}");
     let new = record.timeline.iter().filter(|fact| fact.text.contains("is launched and running")).count();
     let gone = record.timeline.iter().filter(|fact| fact.text.contains("its instance is terminated")).count();
     assert_eq!((new, gone), (2, 2));
-    assert_eq!(measure(&record, "api.availability.kubelet"), 1.0);
-    assert!(measure(&record, "api.availability.admin") > 0.999);
+    assert_eq!(metric_value(&record, "api.availability.kubelet"), 1.0);
+    assert!(metric_value(&record, "api.availability.admin") > 0.999);
     let shuffled = upgrade.mode(|modes| modes.shuffle_ties = true).record();
     assert_eq!(shuffled.timeline, record.timeline, "the order of ties does not matter");
     assert!(record.balances.iter().all(|balance| balance.holds()), "{:?}", record.balances);
@@ -200,78 +226,93 @@ fn upgrade_replaces_all_servers_with_almost_no_client_errors() {
 /// A tier change replaces the servers and changes the price. Only one update can run at a time.
 #[test]
 fn tier_change_replaces_servers_changes_the_price_and_blocks_other_updates() {
-    let base = story(6).placed("a,b", "c", "b").at(10, Change::ChangeTier { tier: "4xl".parse().expect("a tier") });
+    let base = base_scenario(6)
+        .pin_control_plane("a,b", "c", "b")
+        .at(10, Change::ChangeTier { tier: "4xl".parse().expect("a tier") });
     let base = base.set("cost.date", "2026-12-01"); // the last day of 1.34 in standard support
     let record = base.at(12, Change::UpgradeControlPlane).record();
-    assert!(fact(&record, "control plane update is rejected: another update is still replacing").is_some());
-    let ends = fact(&record, "control-plane/updated 4xl").expect("it ends").first;
+    assert!(
+        find_timeline_event(&record, "control plane update is rejected: another update is still replacing").is_some()
+    );
+    let ends = find_timeline_event(&record, "control-plane/updated 4xl").expect("it ends").first;
     let new = record.timeline.iter().filter(|fact| fact.text.contains("is launched and running")).count();
     assert_eq!(new, 3, "a server a zone");
     let after = at_minute(60).saturating_since(ends).as_secs_f64() / 3600.0;
     let counted = 55.0 / 60.0;
     let expected = 0.10 * (counted - after) + 7.0 * after;
-    assert!((measure(&record, "cost.control_plane") - expected).abs() < 1e-6);
+    assert!((metric_value(&record, "cost.control_plane") - expected).abs() < 1e-6);
 }
 
 /// EKS rolls an upgrade back if the new servers do not become healthy.
 #[test]
 fn upgrade_is_rolled_back_if_new_servers_stay_unhealthy() {
-    let upgrade =
-        story(6).placed("a,b", "c", "b").set("nlb.registration", "1h").set("control_plane.roll_patience", "1m");
+    let upgrade = base_scenario(6)
+        .pin_control_plane("a,b", "c", "b")
+        .set("nlb.registration", "1h")
+        .set("control_plane.roll_patience", "1m");
     let record = upgrade.minutes(90).at(10, Change::UpgradeControlPlane).record();
-    assert!(fact(&record, "control-plane/returns").is_some());
-    assert!(fact(&record, "control-plane/updated 1.35").is_none());
-    assert_eq!(measure(&record, "api.availability.kubelet"), 1.0, "the old servers keep serving");
+    assert!(find_timeline_event(&record, "control-plane/returns").is_some());
+    assert!(find_timeline_event(&record, "control-plane/updated 1.35").is_none());
+    assert_eq!(metric_value(&record, "api.availability.kubelet"), 1.0, "the old servers keep serving");
 }
 
 /// Ten minutes after the end of support, EKS upgrades the control plane. The nodes keep their version.
 #[test]
 fn a_version_out_of_support_is_upgraded_by_force() {
-    let mut cluster = story(6).placed("a,b", "c", "b").set("control_plane.forced_upgrade_delay", "10m");
+    let mut cluster =
+        base_scenario(6).pin_control_plane("a,b", "c", "b").set("control_plane.forced_upgrade_delay", "10m");
     cluster.plan.cluster.version.minor = 32;
     let on = |day: &str, policy: &str| {
         cluster.clone().set("cost.date", day).set("control_plane.extended_support", policy).record()
     };
     let forced = "control-plane/update 1.32 1.33";
     let record = on("2027-03-23", "true");
-    assert_eq!(fact(&record, forced).expect("the day has come").first, at_minute(10));
-    assert!(fact(&record, "control-plane/updated 1.33").is_some());
-    assert!(fact(&record, "nodes/older 1.32").is_some());
-    assert_eq!(measure(&record, "nodes.versions_behind"), 1.0);
-    assert_eq!(measure(&record, "api.availability.kubelet"), 1.0);
+    assert_eq!(find_timeline_event(&record, forced).expect("the day has come").first, at_minute(10));
+    assert!(find_timeline_event(&record, "control-plane/updated 1.33").is_some());
+    assert!(find_timeline_event(&record, "nodes/older 1.32").is_some());
+    assert_eq!(metric_value(&record, "nodes.versions_behind"), 1.0);
+    assert_eq!(metric_value(&record, "api.availability.kubelet"), 1.0);
     let days = [("2027-03-22", "true"), ("2027-03-24", "true"), ("2026-03-23", "true"), ("2026-03-23", "false")];
-    let was_forced = days.map(|(day, policy)| fact(&on(day, policy), forced).is_some());
+    let was_forced = days.map(|(day, policy)| find_timeline_event(&on(day, policy), forced).is_some());
     assert_eq!(
         was_forced,
         [false, false, false, true],
         "on its own day alone, which is earlier without extended support"
     );
     let in_time = cluster.set("cost.date", "2027-03-23").set("control_plane.forced_upgrade_delay", "40m");
-    assert!(fact(&in_time.at(6, Change::UpgradeControlPlane).record(), forced).is_none(), "the user upgraded first");
+    assert!(
+        find_timeline_event(&in_time.at(6, Change::UpgradeControlPlane).record(), forced).is_none(),
+        "the user upgraded first"
+    );
 }
 
 #[test]
 fn kubelets_may_be_three_versions_older_and_no_more() {
-    let mut cluster = story(3).placed("a,b", "c", "b").set("control_plane.upgrade_time", "10m").minutes(150);
+    let mut cluster =
+        base_scenario(3).pin_control_plane("a,b", "c", "b").set("control_plane.upgrade_time", "10m").minutes(150);
     cluster.plan.cluster.version.minor = 30;
     let thrice = [5, 30, 55].into_iter().fold(cluster, |story, minute| story.at(minute, Change::UpgradeControlPlane));
     let record = thrice.clone().at(130, Change::UpgradeControlPlane).record();
     assert!(
-        fact(&record, "upgrade to 1.34 is rejected: node group general runs 1.30 and must be updated first").is_some()
+        find_timeline_event(
+            &record,
+            "upgrade to 1.34 is rejected: node group general runs 1.30 and must be updated first"
+        )
+        .is_some()
     );
-    assert_eq!(measure(&record, "nodes.versions_behind"), 3.0);
+    assert_eq!(metric_value(&record, "nodes.versions_behind"), 3.0);
     let update = Change::UpdateNodeGroup { node_group: 0, max_unavailable: 3, force: false };
     let record = thrice.at(80, update).at(130, Change::UpgradeControlPlane).record();
-    assert!(fact(&record, "control-plane/updated 1.34").is_some());
-    assert_eq!(measure(&record, "nodes.versions_behind"), 1.0);
+    assert!(find_timeline_event(&record, "control-plane/updated 1.34").is_some());
+    assert_eq!(metric_value(&record, "nodes.versions_behind"), 1.0);
 }
 
 /// A zone lost in the middle of an upgrade delays it, but does not stop it.
 #[test]
 fn a_zone_lost_in_the_middle_of_an_upgrade_delays_it() {
-    let upgrade = story(30).placed("a,b", "c", "b").at(6, Change::UpgradeControlPlane).minutes(120);
-    let record = upgrade.zone_a_goes_dark().record();
-    let ends = fact(&record, "control-plane/updated 1.35").expect("it ends in spite of it").first;
+    let upgrade = base_scenario(30).pin_control_plane("a,b", "c", "b").at(6, Change::UpgradeControlPlane).minutes(120);
+    let record = upgrade.with_zone_a_outage().record();
+    let ends = find_timeline_event(&record, "control-plane/updated 1.35").expect("it ends in spite of it").first;
     assert!(ends > at_minute(14));
     assert!(record.balances.iter().all(|balance| balance.holds()), "{:?}", record.balances);
 }
@@ -281,20 +322,21 @@ fn a_zone_lost_in_the_middle_of_an_upgrade_delays_it() {
 fn a_zonal_shift_moves_new_flows_and_leaves_open_ones() {
     let lasts = Some(SimDuration::from_mins(10));
     let shift = Change::ZonalShift { zone: ZoneId(0), lasts };
-    let record = story(60).placed("a,b", "c", "b").with_externals().minutes(30).at(10, shift).record();
-    let gone = fact(&record, "dns/withdrawn eu-west-1a").expect("withdrawn").first;
+    let record =
+        base_scenario(60).pin_control_plane("a,b", "c", "b").with_external_clients().minutes(30).at(10, shift).record();
+    let gone = find_timeline_event(&record, "dns/withdrawn eu-west-1a").expect("withdrawn").first;
     assert!(gone.saturating_since(at_minute(10)).as_secs_f64() <= 30.0);
-    assert!(fact(&record, "dns/listed eu-west-1a").expect("listed again").first >= at_minute(20));
-    assert!(fact(&record, "API connection from a kubelet").is_none(), "open flows stay");
-    assert_eq!(measure(&record, "api.availability"), 1.0);
+    assert!(find_timeline_event(&record, "dns/listed eu-west-1a").expect("listed again").first >= at_minute(20));
+    assert!(find_timeline_event(&record, "API connection from a kubelet").is_none(), "open flows stay");
+    assert_eq!(metric_value(&record, "api.availability"), 1.0);
 }
 
 /// Handshakes cost CPU time, so a reconnect storm queues on the cores until clients hit their TLS timeout. The watches
 /// that follow are reduced here: at twelve per node, they alone would need a second of CPU.
 #[test]
 fn reconnect_storm_queues_on_the_cores_of_the_remaining_server() {
-    let base = story(300)
-        .placed("a,b", "c", "b")
+    let base = base_scenario(300)
+        .pin_control_plane("a,b", "c", "b")
         .minutes(15)
         .set("api_server.cores", "1")
         .set("kubelet.lease_renew_interval", "1s")
@@ -308,15 +350,15 @@ fn reconnect_storm_queues_on_the_cores_of_the_remaining_server() {
     // The handshakes add 4.35 s of work. The LISTs of reconnected kubelets queue in both runs.
     assert!((2.5..6.5).contains(&(heavy - light)), "150 handshakes of 30 ms on one core: {light} and {heavy}");
     let storm = crash.set("connection.tls_cpu", "200ms").record();
-    assert!(fact(&storm, "dial/handshake eu-west-1b").is_some());
+    assert!(find_timeline_event(&storm, "dial/handshake eu-west-1b").is_some());
 }
 
 /// An occasional GOAWAY moves a kubelet to a new connection, and no request fails.
 #[test]
 fn goaway_moves_clients_to_other_connections_without_an_error() {
-    let base = story(60).placed("a,b", "c", "b").minutes(30).set("connection.goaway_chance", "0.02");
+    let base = base_scenario(60).pin_control_plane("a,b", "c", "b").minutes(30).set("connection.goaway_chance", "0.02");
     let record = base.record();
-    assert_eq!(measure(&record, "api.availability"), 1.0);
+    assert_eq!(metric_value(&record, "api.availability"), 1.0);
     assert!(record.balances.iter().all(|balance| balance.holds()), "{:?}", record.balances);
 }
 
@@ -324,10 +366,13 @@ fn goaway_moves_clients_to_other_connections_without_an_error() {
 /// to clients that ping every 30 s.
 #[test]
 fn load_balancer_drops_a_flow_after_its_idle_timeout() {
-    let quiet =
-        story(12).set("kubelet.lease_renew_interval", "7m").set("node_lifecycle.grace_period", "20m").minutes(40);
+    let quiet = base_scenario(12)
+        .set("kubelet.lease_renew_interval", "7m")
+        .set("node_lifecycle.grace_period", "20m")
+        .minutes(40);
     let quiet = quiet.set("kubelet.status_report_interval", "1d");
-    let resets = |story: &story::Story| fact(&story.record(), "nlb/idle").map_or(0, |fact| fact.count);
+    let resets =
+        |story: &story::TestScenario| find_timeline_event(&story.record(), "nlb/idle").map_or(0, |fact| fact.count);
     assert_eq!(resets(&quiet), 0, "pings keep it alive");
     let without_pings = quiet.set("connection.read_idle", "1h");
     assert!(resets(&without_pings) >= 12, "{}", resets(&without_pings));
@@ -338,28 +383,31 @@ fn load_balancer_drops_a_flow_after_its_idle_timeout() {
 /// cluster has large servers from the start.
 #[test]
 fn a_standard_control_plane_grows_with_its_load() {
-    let busy =
-        story(120).placed("a,b", "c", "b").with_externals().set("admin.interval", "10ms").set("admin.list_share", "0");
+    let busy = base_scenario(120)
+        .pin_control_plane("a,b", "c", "b")
+        .with_external_clients()
+        .set("admin.interval", "10ms")
+        .set("admin.list_share", "0");
     let busy = busy.set("api_server.get_cpu", "60ms").set("scaling.delay", "6m").set("control_plane.launch_time", "1m");
     let record = busy.clone().minutes(30).record();
-    assert!(fact(&record, "control-plane/scales standard").is_some());
-    assert!(fact(&record, "control plane scaling completes after").is_some());
+    assert!(find_timeline_event(&record, "control-plane/scales standard").is_some());
+    assert!(find_timeline_event(&record, "control plane scaling completes after").is_some());
     let fixed = busy.set("scaling.enabled", "false").minutes(30).record();
-    assert!(fact(&fixed, "control-plane/scales").is_none());
+    assert!(find_timeline_event(&fixed, "control-plane/scales").is_none());
 }
 
 /// awsdocs/amazon-eks-user-guide: a control plane whose database has more than 8 GB cannot return to the standard tier.
 #[test]
 fn large_database_blocks_a_change_to_the_standard_tier() {
     let downgrade = |bytes| {
-        let mut story = story(6).minutes(40).set("control_plane.tier", "xl").set("etcd.quota_gb", "16");
+        let mut story = base_scenario(6).minutes(40).set("control_plane.tier", "xl").set("etcd.quota_gb", "16");
         story = story.set("object_bytes.other", bytes);
         story.at(10, Change::ChangeTier { tier: Tier::Standard }).record()
     };
     let refused = downgrade("8100000000");
-    assert!(fact(&refused, "control-plane/too-large standard 8.10 8").is_some());
-    assert!(fact(&refused, "control plane tier change").is_none());
-    assert!(fact(&downgrade("7900000000"), "control-plane/update xl standard").is_some());
+    assert!(find_timeline_event(&refused, "control-plane/too-large standard 8.10 8").is_some());
+    assert!(find_timeline_event(&refused, "control plane tier change").is_none());
+    assert!(find_timeline_event(&downgrade("7900000000"), "control-plane/update xl standard").is_some());
 }
 
 /// On a graceful shutdown the scheduler releases its lease. The controller managers do not (KEP-5366, off by default),
@@ -374,7 +422,7 @@ fn scheduler_releases_its_lease_on_shutdown_and_controller_manager_does_not() {
         let took = words[words.iter().position(|word| *word == "after").expect("it says so") + 1];
         sim_eks::quantity::parse_duration(took).expect("a duration").as_secs_f64()
     };
-    let upgrade = story(6).placed("a,b", "c", "b").at(10, Change::UpgradeControlPlane);
+    let upgrade = base_scenario(6).pin_control_plane("a,b", "c", "b").at(10, Change::UpgradeControlPlane);
     let record = upgrade.record();
     let [scheduler, controllers] = ["kube-scheduler", "kube-controller-manager"].map(|name| takes_over(&record, name));
     assert!(scheduler < 9.0, "a standby's next poll, and its lists: {scheduler}");
@@ -388,13 +436,13 @@ fn scheduler_releases_its_lease_on_shutdown_and_controller_manager_does_not() {
 /// A tier sets the rate limits of the control plane components, and etcd's quota.
 #[test]
 fn tier_change_applies_its_rate_limits_and_etcd_quota() {
-    let moved = |story: Story, tier: Option<Tier>| match tier {
+    let moved = |story: TestScenario, tier: Option<Tier>| match tier {
         Some(tier) => story.at(6, Change::ChangeTier { tier }),
         None => story,
     };
     // Counts the windows from minute 40 on in which some of the 2,400 new pods are not serving yet.
     let growing = |tier| {
-        let story = moved(story(300).placed("a,b", "c", "b").minutes(60), tier);
+        let story = moved(base_scenario(300).pin_control_plane("a,b", "c", "b").minutes(60), tier);
         let record = story.at(40, Change::ScaleDeployment { deployment: 0, replicas: 5400 }).record();
         let serving = record.series.iter().find(|series| series.name == "pods.serving").expect("a series");
         let from = (40.0 * 60.0 / serving.window_s) as usize;
@@ -403,28 +451,35 @@ fn tier_change_applies_its_rate_limits_and_etcd_quota() {
     let (standard, larger) = (growing(None), growing(Some(Tier::Xl)));
     assert!(standard > 2 * larger, "20 creations a second, or 180: {standard} and {larger} windows");
     let filled = |tier| {
-        let story = moved(story(6).minutes(60).set("object_bytes.other", "7900000000"), tier);
+        let story = moved(base_scenario(6).minutes(60).set("object_bytes.other", "7900000000"), tier);
         let what = StorageChange::Fill { per_second: 10, object_bytes: 100_000 };
         story.at(40, Change::EtcdStorage { what, lasts: Some(SimDuration::from_mins(10)) }).record()
     };
-    assert!(fact(&filled(None), "etcd/alarm 8.00").is_some());
-    assert!(fact(&filled(Some(Tier::Xl)), "etcd/alarm").is_none(), "16 GB");
+    assert!(find_timeline_event(&filled(None), "etcd/alarm 8.00").is_some());
+    assert!(find_timeline_event(&filled(Some(Tier::Xl)), "etcd/alarm").is_none(), "16 GB");
 }
 
 /// Elastic Load Balancing user guide, zonal shift: traffic cannot be shifted away from several zones at once.
 #[test]
 fn traffic_is_shifted_away_from_one_zone_at_a_time() {
     let lasts = Some(SimDuration::from_mins(10));
-    let both = story(6).placed("a,b", "c", "b").minutes(30).at(10, Change::ZonalShift { zone: ZoneId(0), lasts });
+    let both = base_scenario(6)
+        .pin_control_plane("a,b", "c", "b")
+        .minutes(30)
+        .at(10, Change::ZonalShift { zone: ZoneId(0), lasts });
     let record = both.at(12, Change::ZonalShift { zone: ZoneId(1), lasts }).record();
-    assert!(fact(&record, "nlb/shift-refused eu-west-1b").is_some());
+    assert!(find_timeline_event(&record, "nlb/shift-refused eu-west-1b").is_some());
     assert!(
-        fact(&record, "nlb/shift-ends eu-west-1a").is_some() && fact(&record, "etcd/goes-home eu-west-1b").is_none()
+        find_timeline_event(&record, "nlb/shift-ends eu-west-1a").is_some()
+            && find_timeline_event(&record, "etcd/goes-home eu-west-1b").is_none()
     );
 }
 
 #[test]
 fn change_to_the_current_tier_is_rejected() {
-    let record = story(6).at(10, Change::ChangeTier { tier: "standard".parse().expect("a tier") }).record();
-    assert!(fact(&record, "already on this tier").is_some() && fact(&record, "begins").is_none());
+    let record = base_scenario(6).at(10, Change::ChangeTier { tier: "standard".parse().expect("a tier") }).record();
+    assert!(
+        find_timeline_event(&record, "already on this tier").is_some()
+            && find_timeline_event(&record, "begins").is_none()
+    );
 }

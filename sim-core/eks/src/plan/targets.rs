@@ -63,7 +63,7 @@ impl NodeChoice {
     pub(crate) fn describe(self, noun: &str, plan: &Plan) -> String {
         let group = self.node_group.and_then(|group| plan.cluster.node_groups.get(group));
         let group = group.map_or_else(String::new, |group| format!(" in node group {}", group.name));
-        format!("{}{group}{}", some(noun, self.share, self.count), place(self.zone, plan))
+        format!("{}{group}{}", describe_amount(noun, self.share, self.count), zone_suffix(self.zone, plan))
     }
 }
 
@@ -71,11 +71,11 @@ impl PodChoice {
     /// Describes the selection. For the noun `container`: `all web containers`.
     pub(super) fn describe(self, noun: &str, plan: &Plan) -> String {
         let noun = format!("{} {noun}", plan.workload_name(self.deployment));
-        format!("{}{}", some(&noun, self.share, self.count), place(self.zone, plan))
+        format!("{}{}", describe_amount(&noun, self.share, self.count), zone_suffix(self.zone, plan))
     }
 }
 
-fn some(noun: &str, share: f64, count: Option<u32>) -> String {
+fn describe_amount(noun: &str, share: f64, count: Option<u32>) -> String {
     match count {
         Some(count) => crate::quantity::counted(count as usize, noun),
         None if share < 1.0 => format!("{} of the {noun}s", percent(share)),
@@ -84,7 +84,7 @@ fn some(noun: &str, share: f64, count: Option<u32>) -> String {
 }
 
 /// Returns a suffix such as ` in eu-west-1a`, or an empty string.
-pub(super) fn place(zone: Option<ZoneId>, plan: &Plan) -> String {
+pub(super) fn zone_suffix(zone: Option<ZoneId>, plan: &Plan) -> String {
     let zone = zone.and_then(|zone| plan.cluster.zones.get(zone.index()));
     zone.map_or_else(String::new, |zone| format!(" in {}", zone.name))
 }

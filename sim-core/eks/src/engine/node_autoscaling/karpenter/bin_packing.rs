@@ -54,7 +54,7 @@ pub struct NodeClaim {
 impl NodeClaim {
     /// Adds as many pods of a demand as any offering fits, up to `limit`, and keeps only the offerings that fit them.
     /// Returns the number added.
-    fn take(&mut self, index: usize, demand: &Demand, limit: u32, admits: impl Fn(&Candidate) -> u32) -> u32 {
+    fn add_pods(&mut self, index: usize, demand: &Demand, limit: u32, admits: impl Fn(&Candidate) -> u32) -> u32 {
         let pods_that_fit = |candidate: &Candidate| {
             let mut free = candidate.room;
             free.iter_mut().zip(self.used).for_each(|(free, used)| *free -= used);
@@ -84,8 +84,8 @@ impl NodeClaim {
     /// stay.
     pub fn cheaper_than<'a>(
         mut self,
-        replaced: &[Priced<'_>],
-        describe: impl Fn(OfferingId) -> Priced<'a>,
+        replaced: &[PricedOffering<'_>],
+        describe: impl Fn(OfferingId) -> PricedOffering<'a>,
         parameters: &KarpenterParameters,
     ) -> Option<Self> {
         let are_spot = replaced.iter().all(|node| node.spot);
@@ -115,7 +115,7 @@ impl NodeClaim {
 
 /// An offering's type and price, for comparing replacements.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Priced<'a> {
+pub struct PricedOffering<'a> {
     /// The instance type.
     pub instance_type: &'a str,
     /// Whether the capacity type is Spot.
@@ -135,7 +135,7 @@ pub fn pack(demands: &[Demand], pools: &mut [Pool], admits: impl Fn(&Demand, &Ca
 pub(crate) type Limited = [u64; 3];
 
 /// Packs like [`pack`], but also within each NodePool's `headroom`. `size_of` gives an offering's usage of it.
-pub(crate) fn pack_within(
+pub(super) fn pack_within(
     demands: &[Demand],
     pools: &mut [Pool],
     headroom: &mut [Limited],
@@ -152,7 +152,7 @@ pub(crate) fn pack_within(
         let is_zone_compatible =
             |claim: &&mut NodeClaim| demand.zone.is_none() || claim.zone.is_none_or(|_| claim.zone == demand.zone);
         for claim in claims.iter_mut().filter(is_zone_compatible) {
-            let taken = claim.take(index, demand, left, admitted);
+            let taken = claim.add_pods(index, demand, left, admitted);
             left -= taken;
             claim.zone = claim.zone.or(demand.zone.filter(|_| taken > 0));
         }
@@ -166,7 +166,7 @@ pub(crate) fn pack_within(
                 let (group, zone, pods) = (pool.group, demand.zone, vec![0; demands.len()]);
                 let mut claim =
                     NodeClaim { group, zone, candidates: candidates.copied().collect(), used: [0; 4], pods };
-                let taken = claim.take(index, demand, left, admitted);
+                let taken = claim.add_pods(index, demand, left, admitted);
                 if taken == 0 {
                     break;
                 }
@@ -250,14 +250,14 @@ mod tests {
     }
 
     /// Returns how many of 38 types, priced 2 to 39, remain as a replacement for nodes with the `replaced` prices.
-    fn left_of(replaced: &[usize], spot: bool, parameters: &KarpenterParameters) -> Option<usize> {
+    fn replacement_options(replaced: &[usize], spot: bool, parameters: &KarpenterParameters) -> Option<usize> {
         let names: Vec<String> = (0..40).map(|size| format!("size-{size}")).collect();
-        let priced = |index: usize| Priced { instance_type: &names[index], spot, price: index as f64 };
+        let priced = |index: usize| PricedOffering { instance_type: &names[index], spot, price: index as f64 };
         let candidate =
             |index: u32| Candidate { offering: OfferingId(index), room: [0; 4], vcpu: 1, price: f64::from(index) };
         let candidates = (2..40).map(candidate).collect();
         let claim = NodeClaim { group: GroupId(0), zone: None, candidates, used: [0; 4], pods: Vec::new() };
-        let replaced: Vec<Priced> = replaced.iter().map(|index| priced(*index)).collect();
+        let replaced: Vec<PricedOffering> = replaced.iter().map(|index| priced(*index)).collect();
         let left = claim.cheaper_than(&replaced, |offering| priced(offering.index()), parameters)?;
         Some(left.candidates.len())
     }
@@ -265,20 +265,30 @@ mod tests {
     #[test]
     fn replacement_is_cheaper_than_the_total_and_than_any_node_of_an_allowed_type() {
         let parameters = Parameters::default().karpenter;
-        assert_eq!(left_of(&[10], false, &parameters), Some(8), "prices 2 to 9");
-        assert_eq!(left_of(&[2], false, &parameters), None);
-        assert_eq!(left_of(&[10, 10, 5], false, &parameters), Some(3), "5 could stay: 2 to 4");
-        assert_eq!(left_of(&[10, 10, 2], false, &parameters), None, "deleting the other two is as good");
-        assert_eq!(left_of(&[1, 1, 1], false, &parameters), Some(1), "none of the three could take all pods");
+        assert_eq!(replacement_options(&[10], false, &parameters), Some(8), "prices 2 to 9");
+        assert_eq!(replacement_options(&[2], false, &parameters), None);
+        assert_eq!(replacement_options(&[10, 10, 5], false, &parameters), Some(3), "5 could stay: 2 to 4");
+        assert_eq!(replacement_options(&[10, 10, 2], false, &parameters), None, "deleting the other two is as good");
+        assert_eq!(
+            replacement_options(&[1, 1, 1], false, &parameters),
+            Some(1),
+            "none of the three could take all pods"
+        );
     }
 
     #[test]
     fn spot_to_spot_needs_the_feature_gate_and_many_types_for_a_single_node() {
         let mut parameters = Parameters::default().karpenter;
-        assert_eq!([left_of(&[30], true, &parameters), left_of(&[30, 20], true, &parameters)], [None, None]);
+        assert_eq!(
+            [replacement_options(&[30], true, &parameters), replacement_options(&[30, 20], true, &parameters)],
+            [None, None]
+        );
         parameters.spot_to_spot = true;
-        assert_eq!([left_of(&[30], true, &parameters), left_of(&[16], true, &parameters)], [Some(15), None]);
-        assert_eq!(left_of(&[10, 9], true, &parameters), Some(7), "several need no choice");
+        assert_eq!(
+            [replacement_options(&[30], true, &parameters), replacement_options(&[16], true, &parameters)],
+            [Some(15), None]
+        );
+        assert_eq!(replacement_options(&[10, 9], true, &parameters), Some(7), "several need no choice");
     }
 
     #[test]

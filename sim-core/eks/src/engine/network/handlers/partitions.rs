@@ -11,18 +11,18 @@
 //! [`Zones`]: crate::engine::network::zones::Zones
 
 use crate::cause::Cause;
-use crate::engine::api_server::requests::Passage;
+use crate::engine::api_server::requests::ClientPhase;
 use crate::engine::clients::connections::{ConnectionState, Owner};
 use crate::engine::event::steps::ConnectionStep;
 use crate::engine::event::{Calendar, Event};
-use crate::engine::network::zones::Way;
+use crate::engine::network::zones::NetworkLink;
 use crate::engine::world::World;
 use crate::plan::ZoneId;
 use sim_kernel::{SimDuration, SimTime};
 
 impl World {
     /// Partitions a zone from the other zones, and also from the internet if `internet` is set.
-    pub(crate) fn zone_cut_off(
+    pub(crate) fn partition_zone(
         &mut self,
         now: SimTime,
         zone: ZoneId,
@@ -30,28 +30,28 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        for link in self.ways_to_cut(zone, internet) {
+        for link in self.partitioned_links(zone, internet) {
             self.zones.cut(link);
         }
-        self.zones_part_or_meet(now);
+        self.on_zone_connectivity_changed(now);
         if internet && self.api.nlb.has_node(zone) {
-            self.address_dies(now, zone, calendar);
+            self.on_nlb_node_down(now, zone, calendar);
         }
-        self.silence_broken(now, cause, calendar);
+        self.mark_broken_connections(now, cause, calendar);
         self.etcd_links().on_partition(now, calendar);
-        self.etcd_ways_change(now, cause, calendar);
+        self.update_etcd_connectivity(now, cause, calendar);
     }
 
-    fn ways_to_cut(&self, zone: ZoneId, internet: bool) -> Vec<Way> {
+    fn partitioned_links(&self, zone: ZoneId, internet: bool) -> Vec<NetworkLink> {
         let mut links = self.zones.ways_out(zone);
         if internet {
-            links.push(Way::Internet(zone));
+            links.push(NetworkLink::Internet(zone));
         }
         links
     }
 
     /// Heals the partition of a zone.
-    pub(crate) fn zone_reached_again(
+    pub(crate) fn heal_zone_partition(
         &mut self,
         now: SimTime,
         zone: ZoneId,
@@ -59,23 +59,23 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        for link in self.ways_to_cut(zone, internet) {
+        for link in self.partitioned_links(zone, internet) {
             self.zones.heal(link);
         }
-        self.zones_part_or_meet(now);
+        self.on_zone_connectivity_changed(now);
         if internet && self.api.nlb.has_node(zone) {
-            self.address_lives(now, zone, calendar);
+            self.on_nlb_node_up(now, zone, calendar);
         }
         for slot in 0..self.connections.slots() {
-            self.path_returns(now, slot, calendar);
+            self.on_path_restored(now, slot, calendar);
         }
-        self.dials_hear(now, calendar);
-        self.links_return(now, calendar);
-        self.etcd_ways_change(now, cause, calendar);
+        self.retry_hanging_dials(now, calendar);
+        self.restore_etcd_links(now, calendar);
+        self.update_etcd_connectivity(now, cause, calendar);
     }
 
     /// Resumes a hung connection if its path works again: at TCP's next retransmission, or at once if nothing was sent.
-    pub(crate) fn path_returns(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+    pub(crate) fn on_path_restored(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let connection = self.connections.at(slot);
         let ConnectionState::Open { through, server, silent: Some((since, _)) } = connection.state else { return };
         if matches!(connection.owner, Owner::Component(..))
@@ -87,7 +87,7 @@ impl World {
         let given_up = connection.given_up_at(since, timers.read_idle, timers.ping_timeout);
         let ping = Some(given_up - timers.ping_timeout).filter(|ping| *ping <= now);
         let sent = connection.unanswered.into_iter().chain(ping).min();
-        let resumes = sent.map_or(now, |sent| self.zones.next_repeat(sent, self.mean_way(slot), now));
+        let resumes = sent.map_or(now, |sent| self.zones.next_repeat(sent, self.mean_connection_delay(slot), now));
         let is_known = self.connections.is_known(slot, self.network_view().remote_generations(through, server));
         if resumes >= given_up {
             return;
@@ -96,14 +96,14 @@ impl World {
             (false, _) => {
                 calendar.schedule(resumes, Event::Connection(self.connections.life(slot), ConnectionStep::Reset))
             }
-            (true, None) => self.resumed(now, slot, false, calendar),
+            (true, None) => self.resume_connection(now, slot, false, calendar),
             (true, Some(_)) => {
                 calendar.schedule(resumes, Event::Connection(self.connections.life(slot), ConnectionStep::Resumed));
             }
         }
     }
 
-    fn mean_way(&self, slot: u32) -> SimDuration {
+    fn mean_connection_delay(&self, slot: u32) -> SimDuration {
         let connection = self.connections.at(slot);
         let ConnectionState::Open { through, server, .. } = connection.state else { return SimDuration::ZERO };
         self.network_view().legs(connection.origin, through, server).iter().map(|leg| self.zones.mean_of(*leg)).sum()
@@ -111,14 +111,15 @@ impl World {
 
     /// Resumes a connection whose retransmission got through. `is_answered` says whether the client receives data with
     /// it.
-    pub(crate) fn resumed(&mut self, now: SimTime, slot: u32, is_answered: bool, calendar: &mut Calendar) {
+    pub(crate) fn resume_connection(&mut self, now: SimTime, slot: u32, is_answered: bool, calendar: &mut Calendar) {
         let connection = self.connections.at(slot);
         let ConnectionState::Open { through, server, silent: Some(_) } = connection.state else { return };
         if !self.network_view().is_path_up(connection.origin, through, server) {
             return; // partitioned again
         }
         let (owner, origin) = (connection.owner, connection.origin);
-        let answers = connection.unheard.map(|since| self.zones.next_repeat(since, self.mean_way(slot), now));
+        let answers =
+            connection.unheard.map(|since| self.zones.next_repeat(since, self.mean_connection_delay(slot), now));
         let handle = self.connections.turn(slot, ConnectionState::Open { through, server, silent: None });
         let connection = self.connections.at_mut(slot);
         (connection.cause, connection.unanswered, connection.unheard) = (None, None, None);
@@ -126,16 +127,18 @@ impl World {
             connection.last_read = now;
         }
         let last_read = connection.last_read;
-        self.watch_for_silence(last_read, handle, calendar);
+        self.start_read_idle_timer(last_read, handle, calendar);
         for request in self.requests.on_connection(&self.connections, slot) {
             match self.requests.at(request).passage {
-                Passage::Waits => self.send(now, request, calendar),
-                Passage::AnswerHeld => self.answer_again(answers.unwrap_or(now), request, origin, through, calendar),
-                Passage::Sent | Passage::AnswerSent | Passage::Over => {}
+                ClientPhase::Waits => self.send_on_connection(now, request, calendar),
+                ClientPhase::AnswerHeld => {
+                    self.retransmit_response(answers.unwrap_or(now), request, origin, through, calendar)
+                }
+                ClientPhase::Sent | ClientPhase::AnswerSent | ClientPhase::Over => {}
             }
         }
         if let Owner::Kubelet(node) = owner {
-            self.kubelet_listed(now, node, calendar);
+            self.on_kubelet_relisted(now, node, calendar);
         }
     }
 }

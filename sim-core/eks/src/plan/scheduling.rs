@@ -5,7 +5,7 @@ use sim_kernel::SimDuration;
 
 /// A workload's scheduling constraints, in addition to its node selector, tolerations and resource requests.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Placing {
+pub struct SchedulingConstraints {
     /// The required node affinity. A node must meet all requirements.
     pub node_affinity: Vec<NodeRequirement>,
     /// The preferred node affinity, with weights from 1 to 100.

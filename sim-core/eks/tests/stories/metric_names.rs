@@ -1,13 +1,13 @@
 //! A record's metrics match the list of metrics that objectives may use.
 
-use crate::story::story;
+use crate::story::base_scenario;
 use sim_eks::record::{MEASURES, client_measures, service_measures_of, unit_of, workload_measures};
 use sim_study::Unit;
 
 #[test]
 fn record_has_exactly_the_listed_metrics_in_order() {
     for (label, nodes) in [("an empty cluster", 0), ("a cluster", 6)] {
-        let mut story = story(nodes).zone_a_goes_dark();
+        let mut story = base_scenario(nodes).with_zone_a_outage();
         // A StatefulSet also has quorum metrics.
         story.plan.deployments[0].control.kind = sim_eks::plan::WorkloadKind::StatefulSet;
         let client_names = client_measures(&story.plan.clients, &story.plan.workloads);

@@ -15,9 +15,9 @@ pub struct PlacedClient {
     /// The number of identical clients.
     pub count: u32,
     /// The path to the API endpoint at the start of the run.
-    pub way_at_start: WayRecord,
+    pub way_at_start: EndpointPath,
     /// The path to the API endpoint at the end of the run.
-    pub way_at_end: WayRecord,
+    pub way_at_end: EndpointPath,
     /// The number of successful attempts.
     pub succeeded: u64,
     /// The number of failed attempts.
@@ -30,7 +30,7 @@ pub struct PlacedClient {
 
 /// A snapshot of a network path to the API endpoint.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct WayRecord {
+pub struct EndpointPath {
     /// Whether the endpoint is reachable.
     pub open: bool,
     /// A description of the hops, or of what blocks the path.
@@ -43,7 +43,7 @@ pub struct WayRecord {
 
 /// A source that could not reach the API endpoint for some time. Reachability is sampled once per series window.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct ClosedWay {
+pub struct BlockedPath {
     /// A description of the source.
     pub from: String,
     /// The affected nodes, if the source is a node group.

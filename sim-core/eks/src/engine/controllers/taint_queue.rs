@@ -32,7 +32,7 @@ impl Limiter {
         }
     }
 
-    fn passes(&mut self, now: SimTime) -> bool {
+    fn try_accept(&mut self, now: SimTime) -> bool {
         match self {
             Limiter::Never => false,
             Limiter::Rate(_, bucket) => bucket.take(now).is_ok(),
@@ -112,7 +112,7 @@ impl ZoneTaints {
 
     /// Dequeues the next node if the limiter has a token.
     pub fn next(&mut self, now: SimTime) -> Option<NodeId> {
-        if self.queue.is_empty() || !self.limiter.passes(now) {
+        if self.queue.is_empty() || !self.limiter.try_accept(now) {
             return None;
         }
         self.passed += 1;
@@ -136,8 +136,8 @@ impl ZoneTaints {
             return;
         }
         let mut new = Limiter::new(rate);
-        if matches!(new, Limiter::Rate(..)) && !self.limiter.passes(now) {
-            new.passes(now);
+        if matches!(new, Limiter::Rate(..)) && !self.limiter.try_accept(now) {
+            new.try_accept(now);
         }
         self.limiter = new;
     }

@@ -17,7 +17,7 @@ impl ClusterState {
     }
 
     /// Adds the micro-VM for a pod.
-    pub(crate) fn add_micro_vm(&mut self, node: Node, pod: PodId, workload: WorkloadId) -> NodeId {
+    pub(super) fn add_micro_vm(&mut self, node: Node, pod: PodId, workload: WorkloadId) -> NodeId {
         let profile = node.group.index() - self.groups.len();
         let id = NodeId(self.node_count());
         let size = self.fargate.size_of(workload).expect("Fargate has a size for what it launches");
@@ -26,12 +26,12 @@ impl ClusterState {
         self.daemon_sets.iter_mut().for_each(DaemonSet::add_node);
         self.lifecycle.add(node.zone);
         self.nodes.push(node);
-        self.pools.push(AddressPool::new(SimTime::ZERO));
+        self.address_pools.push(AddressPool::new(SimTime::ZERO));
         id
     }
 
     /// Adds a running micro-VM for a pod before the run. Returns `None` if it could not have been launched.
-    pub(crate) fn micro_vm_at_start(
+    pub(crate) fn add_initial_micro_vm(
         &mut self,
         plan: &Plan,
         pod: PodId,
