@@ -11,7 +11,7 @@ use super::metrics::{scaled_to, value};
 use super::{Cause, Part, Stage, Subject, faults};
 use crate::diagnosis::events::{self, by_id, causes, clause};
 use sim_eks::Model;
-use sim_eks::aim::{ClientClass, Outcome};
+use sim_eks::api_op::{ClientClass, Outcome};
 use sim_eks::record::{ApiFailures, DetailedRecord, EventKind, Fact};
 use sim_eks::spec::Spec;
 use sim_kernel::SimTime;

@@ -5,7 +5,7 @@ use super::findings::Findings;
 use super::group::Group;
 use super::instances::InstanceSelection;
 use crate::yaml::Node;
-use sim_eks::stations::compute::vpc_cni::pods_recommended;
+use sim_eks::internal::pods_recommended;
 
 /// The largest accepted `maxPods`.
 const PODS_MAX: i64 = 1000;

@@ -6,11 +6,11 @@ use super::warning;
 use crate::scenario::Places;
 use crate::scenario::network::routing::{can_reach, default_route};
 use sim_eks::Model;
+use sim_eks::internal::{AddressPool, PoolSettings};
 use sim_eks::parameters::VpcCniParameters;
 use sim_eks::plan::{
     AutoscalerKind, AwsService, Family, FargateProfile, Network, NodeGroup, Note, Offering, RouteTarget, Subnet,
 };
-use sim_eks::stations::compute::vpc_cni::{AddressPool, PoolSettings};
 use sim_kernel::internal::SortedSet;
 
 /// The cluster settings that the network rules read.

@@ -192,7 +192,7 @@ fn steady_state_takes_a_third_of_the_events_and_has_the_same_counts_costs_and_la
 
 fn lost_commands(record: &DetailedRecord) -> u64 {
     let admin = record.clients.iter().filter(|client| client.class == "admin").flat_map(|client| &client.verbs);
-    let lost = sim_eks::aim::Outcome::ConnectionLost.name();
+    let lost = sim_eks::api_op::Outcome::ConnectionLost.name();
     admin.flat_map(|verb| &verb.failed).filter(|(error, _)| error == lost).map(|(_, count)| count).sum()
 }
 

@@ -4,9 +4,9 @@
 
 use super::changes::group_set;
 use sim_eks::Model;
+use sim_eks::internal::fargate_size;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::spec::Spec;
-use sim_eks::stations::services::fargate_size::fargate_size;
 
 const ARM: &str = "arm64";
 /// Sidecars that redirect a pod's traffic with iptables, for which Fargate grants no capability.

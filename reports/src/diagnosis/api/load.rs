@@ -4,7 +4,7 @@ use crate::diagnosis::metrics::value;
 use crate::diagnosis::{Cause, Part, Stage, Subject};
 use crate::numbers::show;
 use crate::summary::counted;
-use sim_eks::aim::Level;
+use sim_eks::api_op::Level;
 use sim_eks::plan::{WorkloadCall, WorkloadClient};
 use sim_eks::record::{ApiUser, DetailedRecord, EventKind};
 use sim_eks::{Model, Resource};

@@ -3,10 +3,10 @@
 use crate::diagnosis::{Cause, Part, Stage, Subject, faults};
 use crate::warnings::is_nat_assumed;
 use sim_eks::Model;
-use sim_eks::aim::ClientClass;
+use sim_eks::api_op::ClientClass;
+use sim_eks::internal::BlockReason;
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{ApiFailures, Blockage, DetailedRecord};
-use sim_eks::stations::network::BlockReason;
 use sim_kernel::SimTime;
 
 /// Returns the cause of a blocked path, as a part with amount 1.

@@ -3,7 +3,7 @@
 use super::phases::cluster_part;
 use super::run::{Run, Window, overlap, recurs_for, seconds};
 use crate::diagnosis::{Cause, Part, Stage, Subject, api, baseline, events, faults};
-use sim_eks::aim::ClientClass;
+use sim_eks::api_op::ClientClass;
 use sim_eks::record::{BlockedPath, EventKind, Fact, PodWait, SUBNET_IS_FULL, WaitPhase};
 use sim_kernel::SimDuration;
 use sim_kernel::internal::CompactSort;

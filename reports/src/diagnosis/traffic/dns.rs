@@ -4,7 +4,7 @@ use super::context::{Context, Span};
 use crate::diagnosis::metrics::{scaled_to, value, workload_part};
 use crate::diagnosis::{Cause, Part, Stage, Subject, api, faults, pods};
 use sim_eks::Model;
-use sim_eks::aim::ClientClass;
+use sim_eks::api_op::ClientClass;
 use sim_eks::record::EventKind;
 use sim_eks::spec::Spec;
 

@@ -5,7 +5,7 @@ use super::overload;
 use crate::diagnosis::events::by_id;
 use crate::diagnosis::metrics::value;
 use crate::diagnosis::{Cause, Part, Stage, api, fallback, faults, pods};
-use sim_eks::aim::ClientClass;
+use sim_eks::api_op::ClientClass;
 use sim_eks::plan::traffic::{Reuse, TargetType};
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{EventKind, FailureCause, PodExit, ServerState, failure_in_words};

@@ -2,11 +2,11 @@
 
 use super::target::Workload;
 use super::{Cause, Edit, Effort, Kind, Target};
+use sim_eks::internal::disruptions_allowed;
 use sim_eks::objects::LOST_NODE_TAINTS;
 use sim_eks::objects::{PodDisruptionBudget, PodSelector, UpdateStrategy};
 use sim_eks::plan::{AutoscalerKind, DisruptionBudget, NoteKind, WorkloadKind};
 use sim_eks::spec::Spec;
-use sim_eks::stations::services::disruption_budget::disruptions_allowed;
 
 /// The shorter toleration, in seconds.
 const TOLERATION_S: f64 = 30.0;

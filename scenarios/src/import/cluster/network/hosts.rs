@@ -6,7 +6,7 @@ use super::resources::{Resources, Subnet, owned};
 use crate::catalogue::{self, InstanceType};
 use crate::scenario::tree::Line;
 use sim_eks::Parameters;
-use sim_eks::stations::compute::vpc_cni::{AddressPool, PoolSettings};
+use sim_eks::internal::{AddressPool, PoolSettings};
 use sim_kernel::internal::{SortedMap, SortedSet};
 use std::net::Ipv4Addr;
 
