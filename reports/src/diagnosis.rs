@@ -3,6 +3,11 @@
 //!
 //! Each run is diagnosed from its typed events as soon as it ends ([`Diagnoses::add`]), because a study keeps only a
 //! few records. `why`, `advise` and the sensitivity analysis all read the result.
+//!
+//! The engine records what each missing replica waited for, each service's outages, and the circumstances of failed
+//! requests. The diagnosis turns that into parts, each with a typed stage, cause and subject. `pods` covers missing
+//! replicas, `traffic` application requests, `api` the Kubernetes API, and `metrics` all other metrics. `ranking`
+//! orders the causes, and `sentence` renders them.
 
 mod api;
 pub(crate) mod baseline;

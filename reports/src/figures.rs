@@ -1,5 +1,7 @@
 //! Selects and groups the charts of a report: availability and latency per client class, then nodes, pods and all other
 //! time series. Series are grouped by name prefix, and an unknown series gets its own chart.
+//!
+//! `outages` builds the outage bars and `stages` the recovery waterfall. `chart/gantt.rs` draws both.
 
 mod outages;
 mod stages;

@@ -1,4 +1,7 @@
 //! The report: a [`Document`] together with the Kubernetes objects and event details that it has no fields for.
+//!
+//! The additions, such as the objects, diagnoses, blast radius, sensitivity and replays, are further keys of
+//! `record.json`. A record that lacks one is read with its default, so adding a key needs no new schema version.
 
 mod patch;
 

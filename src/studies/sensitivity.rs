@@ -2,6 +2,10 @@
 //!
 //! The short check spends at most half of the work of the original runs. Work is counted in events and requests instead
 //! of wall-clock time, so the result is the same on every machine.
+//!
+//! The ranges are in `scenarios::assumptions`. [`relevance`] selects the assumptions to test, [`reruns`] spends the
+//! budget, and `reports::sensitivity` writes the `check` lines. The budget also counts the work that fast paths save,
+//! so it buys about the same reruns with and without them.
 
 mod relevance;
 mod reruns;

@@ -5,6 +5,10 @@
 //!   a plan, or two sets of files --inputs--> pieces --sides--> two imports --edits--> differences of their tables
 //!                                                              --groups, sentences--> changes; unsimulated; transitions
 //! ```
+//!
+//! A change is a group of edits to the scenario tables, so any subset of the changes can be loaded as a model. `groups`
+//! decides which edits belong together, `sentences` names a change, and `unsimulated` finds the changes that the model
+//! does not reflect.
 
 mod edits;
 mod eksctl;

@@ -9,6 +9,9 @@
 //! For a comparison, [`prior`] provides a plan's prior state, and [`changes`] pairs the resources of the two sides.
 //!
 //! These files hold secrets. Only the attributes in [`allowed`] are kept, and no error quotes a value.
+//!
+//! Other attributes are reduced to a [`digest`], which only shows whether they change. Each resource gets a line number
+//! of its own, which messages show as its address.
 
 mod allowed;
 mod changes;

@@ -7,6 +7,8 @@
 //! 5. [`tables`], [`measured`] and [`findings`] write the results.
 //!
 //! Measured values replace what manifests imply, and keys of scenario files replace measured values.
+//!
+//! The fit runs once, as part of the import. So `--set` overrides its results, and `ekssim import` saves them.
 
 mod api;
 mod clusters;

@@ -1,5 +1,8 @@
 //! Imports Services and webhooks with their workloads, the load balancers and proxies in front of them, and the calls
 //! between them.
+//!
+//! [`entry`] finds the controller that serves a Service, Ingress or route, and reads its annotations. [`calls`] guesses
+//! calls from the addresses in a workload's configuration.
 
 mod calls;
 mod config_maps;
