@@ -44,7 +44,7 @@ pub enum WriteError {
         /// The file.
         path: PathBuf,
     },
-    /// [`Writing::stop`] was set.
+    /// [`WriteOptions::stop`] was set.
     #[error("interrupted before anything was written")]
     Stopped,
     /// A chart could not be rendered.
