@@ -619,7 +619,7 @@ fn capacity_buffer_starts_pods_immediately_and_is_refilled_and_billed() {
     let serve = |record: &Record| metric_value(record, "workload.growth");
     assert!(serve(&with) < 20.0 && serve(&without) > 40.0, "{} {}", serve(&with), serve(&without));
     assert!(removals(&with, "it is empty").is_empty(), "the room is not taken for empty: {:#?}", with.timeline);
-    let refill = find_timeline_event(&with, "in capacity buffers").expect("the room is launched anew");
+    let refill = find_timeline_event(&with, "in capacity buffers").expect("the buffer is refilled");
     assert!(refill.first < at_minute(8), "{refill:?}");
     let paid = |record: &Record| metric_value(record, "cost.instances.on_demand");
     assert!(paid(&with) > paid(&without), "{} {}", paid(&with), paid(&without));

@@ -201,7 +201,7 @@ mod tests {
         now += 3 * 3600 + 1;
         group.grows(at(now), 5);
         assert!(group.is_refreshed(at(now), 5, Some(at(now)), &parameters));
-        assert!(group.may_grow(at(now + 300), &readiness, 3, &parameters), "after three hours it begins anew");
+        assert!(group.may_grow(at(now + 300), &readiness, 3, &parameters), "the backoff resets after three hours");
     }
 
     #[test]
