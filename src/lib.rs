@@ -15,7 +15,7 @@
 //! [`studies`] compares many configurations, as `ekssim size`, `sweep` and `advise` do. [`Shard`] and [`Store`] split
 //! the runs across machines. The same input, seed and version always give the same result, on any number of threads.
 //!
-#![doc = include_str!("../docs/library.md")]
+#![doc = include_str!("../docs/guides/library.md")]
 
 mod compat;
 mod replays;

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Redraws the charts of ../gallery.md: runs every built-in scenario and cuts one chart out of its plots. Takes some two minutes.
+# Redraws the charts of ../guides/gallery.md: runs every built-in scenario and cuts one chart out of its plots. Takes some two minutes.
 # Needs `ekssim` in the PATH; `draw.sh DIR` reuses the runs in DIR, one folder a scenario.
 set -eu
 cd "$(dirname "$0")"

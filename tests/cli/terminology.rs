@@ -87,8 +87,9 @@ fn reports_use_standard_terms() {
 #[test]
 fn manual_uses_standard_terms() {
     let project = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let folders = ["", "docs", "docs/tutorials"].map(|folder| fs::read_dir(project.join(folder)).expect("a directory"));
-    let paths = folders.into_iter().flatten().map(|file| file.expect("an entry").path());
+    let folders = ["", "docs", "docs/tutorials", "docs/guides", "docs/model", "docs/reference"];
+    let entries = folders.map(|folder| fs::read_dir(project.join(folder)).expect("a directory"));
+    let paths = entries.into_iter().flatten().map(|file| file.expect("an entry").path());
     let pages = paths.filter(|path| path.extension().is_some_and(|extension| extension == "md"));
     // Skip code spans, because they may name public Rust items that keep a nonstandard name for compatibility.
     let prose = |path: &Path| fs::read_to_string(path).expect("a text file").split('`').step_by(2).collect::<String>();

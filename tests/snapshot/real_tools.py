@@ -141,7 +141,7 @@ def fill_kubernetes(sandbox: Sandbox) -> None:
         sandbox.create({**header, "metadata": {"name": f"{plural}.{group}"}, "spec": spec})
     sandbox.run("kubectl", "wait", "--for=condition=Established", "customresourcedefinitions", "--all")
     sandbox.create(*json.loads((ROOT / "tests/data/snapshot/objects.json").read_text())["items"])
-    role = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/snapshot.md").read_text(), re.DOTALL)[0]
+    role = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/guides/snapshot.md").read_text(), re.DOTALL)[0]
     sandbox.run("kubectl", "create", "--validate=false", "-f", "-", stdin=re.sub(r".*runtimeclasses.*\n", "", role))
     sandbox.run("kubectl", "create", "clusterrolebinding", "reader", "--clusterrole=ekssim-snapshot", "--user=reader")
 

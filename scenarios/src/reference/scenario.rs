@@ -11,7 +11,7 @@ use std::collections::VecDeque;
 const INTRODUCTION: &str = "# Scenario files
 
 This page lists every key of a scenario file. `ekssim reference scenario` prints it, and `ekssim schema` prints the same keys
-as a JSON schema for editors. To learn how to write a scenario, see [Scenarios](../scenarios.md).
+as a JSON schema for editors. To learn how to write a scenario, see [Scenarios](../guides/scenarios.md).
 
 A table that is allowed in several places is described once and linked from the others.
 

@@ -1,4 +1,4 @@
-//! The CSV reader for rates files, pod traces and price files. `docs/csv.md` describes the accepted formats.
+//! The CSV reader for rates files, pod traces and price files. `docs/reference/csv.md` describes the accepted formats.
 //!
 //! [`Table`] finds the header and splits the rows. A single cell is often ambiguous (`1.200`, `01/02/2026`), so callers
 //! make two passes. The first pass gives all cells to [`NumberFormat`] and [`TimeFormatDetector`], which detect the

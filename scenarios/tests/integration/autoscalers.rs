@@ -1,7 +1,7 @@
 //! Reference cases for the node autoscalers. Each case recreates an upstream test of Karpenter or the Cluster
 //! Autoscaler as a scenario. The simulation must give the outcome that the upstream test expects.
 //!
-//! `EKSSIM_CASE=TEXT` runs only the cases whose names contain `TEXT`. See docs/differential-tests.md.
+//! `EKSSIM_CASE=TEXT` runs only the cases whose names contain `TEXT`. See docs/model/differential-tests.md.
 
 mod case;
 mod properties;

@@ -1,6 +1,6 @@
 //! Differential tests: each case in `tests/kubernetes/cases` must have the same outcome as on a real control plane.
 //!
-//! `EKSSIM_CASE=TEXT` runs only the cases whose names contain `TEXT`. See docs/differential-tests.md.
+//! `EKSSIM_CASE=TEXT` runs only the cases whose names contain `TEXT`. See docs/model/differential-tests.md.
 
 mod case;
 mod simulation;

@@ -21,11 +21,11 @@ fn reference_pages_match_the_program_output() {
 
 #[test]
 fn gallery_shows_each_built_in_scenario() {
-    let gallery = read_docs_file("gallery.md");
+    let gallery = read_docs_file("guides/gallery.md");
     for scenario in library() {
         let name = scenario.name;
         assert!(gallery.contains(&format!("`ekssim run {name}`")), "{name} has no command");
-        assert!(gallery.contains(&format!("(gallery/{name}.svg)")), "{name} has no chart");
+        assert!(gallery.contains(&format!("(../gallery/{name}.svg)")), "{name} has no chart");
         assert!(!read_docs_file(&format!("gallery/{name}.svg")).is_empty(), "{name}");
     }
 }

@@ -98,7 +98,7 @@ fn load_balancers_keep_serving_during_a_control_plane_outage() {
 
 #[test]
 fn example_in_the_manual_meets_its_objectives() {
-    let manual = include_str!("../../../docs/traffic.md");
+    let manual = include_str!("../../../docs/model/traffic.md");
     let example = manual.split("```").find_map(|block| block.strip_prefix("toml")).expect("an example");
     let plan = super::load_inline_scenario(example, "").expect("a plan");
     let result = run(&plan);

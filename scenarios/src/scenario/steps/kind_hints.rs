@@ -54,6 +54,6 @@ pub(crate) fn hint_for_invalid_kind(kind: &str) -> Option<&'static str> {
         Some((_, advice)) => Some(advice),
         None if is_in(FAULT_KINDS) => Some("it belongs under [[faults]]"),
         None if is_in(CHANGE_KINDS) => Some("it belongs under [[changes]]"),
-        None => kind.starts_with("aws:").then_some("docs/faults.md lists the kind for each AWS FIS action"),
+        None => kind.starts_with("aws:").then_some("docs/reference/faults.md lists the kind for each AWS FIS action"),
     }
 }

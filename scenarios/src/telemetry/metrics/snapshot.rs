@@ -1,4 +1,5 @@
-//! Parses `prometheus.json`, which `ekssim snapshot --prometheus` writes. `docs/prometheus.md` describes its fields.
+//! Parses `prometheus.json`, which `ekssim snapshot --prometheus` writes. `docs/guides/prometheus.md` describes its
+//! fields.
 //!
 //! A validation error is recorded on the YAML node of the invalid value. The import later reports the error with its
 //! line and field path.

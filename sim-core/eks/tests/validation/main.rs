@@ -1,6 +1,6 @@
 //! Comparisons of the model with formulas, documented rules and measurements. Each comparison is a row of the
-//! validation table in `docs/validation-results.md`. That page explains the group IDs (such as C1), and says how to
-//! regenerate the table.
+//! validation table in `docs/model/validation-results.md`. That page explains the group IDs (such as C1), and says
+//! how to regenerate the table.
 
 #[path = "../harness/mod.rs"]
 mod harness;

@@ -1,10 +1,11 @@
-//! Checks that the summary statistics in `docs/validation.md` match the table in `docs/validation-results.md`.
+//! Checks that the summary statistics in `docs/model/validation.md` match the table in `validation-results.md`.
 //! `.ci/run` checks that the table matches the output of the other validation tests.
 
 use std::path::Path;
 
 fn read_docs_page(name: &str) -> String {
-    std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs").join(name)).expect("the page")
+    std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/model").join(name))
+        .expect("the page")
 }
 
 /// The cells of a validation table row that the summary uses.
@@ -30,8 +31,8 @@ fn parse_rows(results: &str) -> Vec<ParsedRow<'_>> {
     rows.collect()
 }
 
-/// Formats the median and the worst error as `docs/validation.md` shows them. Uses all rows that have the evidence
-/// `kind` and belong to one of `groups`, including rows that are known mismatches.
+/// Formats the median and the worst error as `docs/model/validation.md` shows them. Uses all rows that have the
+/// evidence `kind` and belong to one of `groups`, including rows that are known mismatches.
 fn format_error_statistics(rows: &[ParsedRow], kind: &str, groups: &[&str]) -> String {
     let selected = rows.iter().filter(|row| row.evidence_kind == kind && groups.contains(&row.group));
     let mut errors: Vec<f64> = selected.filter_map(|row| row.error_percent).collect();
@@ -79,5 +80,5 @@ fn summary_statistics_match_the_validation_table() {
     }
     expected.extend(rows.iter().filter(|row| row.is_known_mismatch).map(|row| format!("\n| {}: ", row.group)));
     expected.retain(|text| !summary.contains(text.as_str()));
-    assert!(expected.is_empty(), "docs/validation.md should contain {expected:#?}");
+    assert!(expected.is_empty(), "docs/model/validation.md should contain {expected:#?}");
 }

@@ -1,5 +1,5 @@
-//! The rows of the validation table in `docs/validation-results.md`. Each compares a reference value with the model's
-//! value, within a tolerance.
+//! The rows of the validation table in `docs/model/validation-results.md`. Each compares a reference value with the
+//! model's value, within a tolerance.
 
 use crate::sources::Source;
 use std::io::Write;
@@ -8,7 +8,7 @@ use std::io::Write;
 /// rule, a calibration or a prediction.
 #[derive(Clone, Copy)]
 pub struct Evidence {
-    /// The validation group's ID in `docs/validation-results.md`, such as `C3 (a)`.
+    /// The validation group's ID in `docs/model/validation-results.md`, such as `C3 (a)`.
     validation_group: &'static str,
     kind: &'static str,
     source: Source,
@@ -64,8 +64,8 @@ pub enum Tolerance {
     UpToMultiple(f64),
     /// Within this range.
     Between(f64, f64),
-    /// A known mismatch, which `docs/validation.md` explains. The model's value must stay within this range, which
-    /// excludes the reference value.
+    /// A known mismatch, which `docs/model/validation.md` explains. The model's value must stay within this range,
+    /// which excludes the reference value.
     KnownMismatch(f64, f64),
 }
 

@@ -106,6 +106,6 @@ fn all_metrics_but_one_are_within_25_percent_of_real_nginx() {
         let missed = metrics.into_iter().filter(|(_, model, real)| (model - real).abs() > 0.25 * real);
         misses.extend(missed.map(|(metric, ..)| format!("{}: {metric}", case.name)));
     }
-    // docs/validation.md explains why this one metric deviates.
+    // docs/model/validation.md explains why this one metric deviates.
     assert_eq!(misses, ["all replaced, no retries: p95"]);
 }
