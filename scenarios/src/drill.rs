@@ -1,5 +1,5 @@
 //! Reads the files that a team collects after a drill, which is a failure test on a real cluster. Each file is
-//! recognized by its content. `docs/guides/calibrate.md` lists the commands that write the files.
+//! recognized by its content. `docs/guides/drills.md` lists the commands that write the files.
 //!
 //! This module serves `ekssim calibrate`, and is not part of the API.
 
