@@ -1,9 +1,11 @@
-//! Tests that the output shown in the README and the tutorials matches the program's output.
+//! Tests that the output shown in the README and the tutorials matches the program's output, and that the links of
+//! the manual resolve.
 //!
 //! After the program's output changes, `EKSSIM_UPDATE_MANUAL=1 cargo test --test cli manual::` rewrites the `text` code
 //! blocks in those pages.
 
 use crate::support::TestDir;
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -97,4 +99,70 @@ fn benchmark_tutorial_ends_with_a_markdown_scorecard() {
     let (_, outputs) = run_tutorial("benchmark");
     let markdown = outputs.last().expect("a last command");
     assert!(markdown.contains("| karpenter |") && markdown.contains("the nodes are upgraded"), "{markdown}");
+}
+
+/// Returns the canonical paths of the Markdown files in `folder` and its subfolders.
+fn pages_in(folder: &Path) -> Vec<PathBuf> {
+    let mut pages = Vec::new();
+    for path in fs::read_dir(folder).expect("a directory").map(|entry| entry.expect("an entry").path()) {
+        if path.is_dir() {
+            pages.extend(pages_in(&path));
+        } else if is_page(&path) {
+            pages.push(path.canonicalize().expect("an existing file"));
+        }
+    }
+    pages
+}
+
+fn is_page(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension == "md")
+}
+
+/// Returns the text of `page` without its fenced code blocks.
+fn prose_of(page: &Path) -> String {
+    fs::read_to_string(page).expect("a text file").split("```").step_by(2).collect()
+}
+
+/// Returns the targets of the links and images in `page`, except for URLs.
+fn relative_links(page: &Path) -> Vec<String> {
+    let prose = prose_of(page);
+    let targets = prose.split("](").skip(1).filter_map(|rest| Some(rest.split_once(')')?.0));
+    targets.filter(|target| !target.contains("://")).map(str::to_owned).collect()
+}
+
+/// Returns the anchors that GitHub derives from the headings of `page`.
+fn anchors_of(page: &Path) -> BTreeSet<String> {
+    let prose = prose_of(page);
+    let titles = prose.lines().filter_map(|line| line.strip_prefix('#')?.trim_start_matches('#').strip_prefix(' '));
+    let is_dropped = |character: char| !character.is_alphanumeric() && !"_-".contains(character);
+    titles.map(|title| title.to_lowercase().replace(' ', "-").replace(is_dropped, "")).collect()
+}
+
+/// Returns the canonical path of the file that `link` in `page` leads to, if the file and the anchor exist.
+fn resolve_link(page: &Path, link: &str) -> Option<PathBuf> {
+    let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
+    let target = if file.is_empty() { page.to_owned() } else { page.parent()?.join(file).canonicalize().ok()? };
+    (anchor.is_empty() || !is_page(&target) || anchors_of(&target).contains(anchor)).then_some(target)
+}
+
+#[test]
+fn relative_links_lead_to_existing_files_and_headings() {
+    let root = project_root();
+    let mut pages = pages_in(&root.join("docs"));
+    pages.extend(["README.md", "ARCHITECTURE.md", "CHANGELOG.md", "examples/shop/README.md"].map(|it| root.join(it)));
+    let mut broken = Vec::new();
+    for page in &pages {
+        let unresolved = relative_links(page).into_iter().filter(|link| resolve_link(page, link).is_none());
+        broken.extend(unresolved.map(|link| format!("{}: {link}", page.display())));
+    }
+    assert!(broken.is_empty(), "broken links:\n{}", broken.join("\n"));
+}
+
+#[test]
+fn index_lists_every_page() {
+    let index = project_root().join("docs/README.md").canonicalize().expect("the index exists");
+    let listed: BTreeSet<_> = relative_links(&index).iter().filter_map(|link| resolve_link(&index, link)).collect();
+    let mut missing = pages_in(&project_root().join("docs"));
+    missing.retain(|page| *page != index && !listed.contains(page));
+    assert!(missing.is_empty(), "docs/README.md does not list {missing:#?}");
 }
