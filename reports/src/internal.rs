@@ -1,6 +1,7 @@
 //! Items that this crate exposes only for the `ekssim` crate. This module is not part of the public API, and may change
 //! in any release.
 
+pub use crate::audit::{AuditData, AuditFinding, AuditedIncident, AuditedService, Harm, Pause, Weakness};
 pub use crate::drill_timeline::{Agreement, ComparedMilestone, Spread};
 pub use crate::study_result::label::Label;
 pub use crate::verdict::limits::{decide, is_judged_by_placement, judged_metric};

@@ -7,6 +7,7 @@
 //! or prints.
 
 mod alternatives;
+mod audit;
 pub mod blast_radius;
 pub mod chart;
 mod client_locations;

@@ -1,0 +1,136 @@
+//! The data of `ekssim audit`, which `result.json` stores under the key `audit`. The page and SARIF are rendered from it.
+
+use crate::StudyResult;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+/// The services, the incidents, and what the incidents do to the services.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AuditData {
+    /// Every service and dependency that has a limit.
+    pub services: Vec<AuditedService>,
+    /// Every incident that was considered alone.
+    pub incidents: Vec<AuditedIncident>,
+    /// The root causes of the findings, the most harmful first.
+    pub weaknesses: Vec<Weakness>,
+    /// One entry for each service and smallest set of incidents that harms it.
+    pub findings: Vec<AuditFinding>,
+    /// The outages in single incidents that stay within their limit.
+    pub within_limit: Vec<Pause>,
+    /// What the audit did not test, as sentences without a final period.
+    pub not_covered: Vec<String>,
+}
+
+/// A service or dependency.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AuditedService {
+    /// A service as `namespace/name`, or the name of a dependency.
+    pub name: String,
+    /// Whether the service takes traffic from outside the cluster.
+    pub is_public: bool,
+    /// The downtime limit in seconds.
+    pub limit_s: f64,
+}
+
+/// A failure or a routine operation.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AuditedIncident {
+    /// The name, such as `zone-outage` or `node-group-upgrade:general`.
+    pub name: String,
+    /// A noun phrase, such as `a zone outage`.
+    pub title: String,
+    /// The number of runs with this incident alone.
+    pub runs: u32,
+}
+
+/// A root cause.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Weakness {
+    /// The name by which a team accepts the weakness, such as `single-replica:shop/payments`.
+    pub name: String,
+    /// The kind of cause, such as `single-replica`.
+    pub cause: String,
+    /// A clause that states the weakness.
+    pub title: String,
+    /// A sentence on the incidents and their harm, without a final period.
+    pub effect: String,
+    /// The file and line to change, such as `web.yaml:12`; `None` if unknown.
+    pub source: Option<String>,
+    /// The `ekssim run` command that reproduces the worst finding.
+    pub command: String,
+    /// The changes that remove the weakness, or the reason why there are none, without a final period.
+    pub fix: String,
+    /// Whether an audit of the cluster with all changes no longer finds the weakness.
+    pub is_fixed: bool,
+    /// Whether the weakness makes the verdict MISSED. It does not if it is accepted, or needs two failures.
+    pub decides: bool,
+    /// The team's reason for accepting the weakness.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub accepted: Option<String>,
+    /// The replay of the worst finding. Only the first few weaknesses have one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replay: Option<Value>,
+}
+
+/// The harm that a smallest set of incidents does to one service.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AuditFinding {
+    /// The service. For an operation that never finishes, it is the service that blocks the operation.
+    pub service: String,
+    /// The names of one or two incidents. The second of a pair, such as `no-new-nodes`, may not be listed alone.
+    pub incidents: Vec<String>,
+    /// The kind of harm.
+    pub harm: Harm,
+    /// The longest downtime in any run, in seconds.
+    pub downtime_s: f64,
+    /// Whether the service was still down at the end of that run.
+    pub is_unfinished: bool,
+    /// The estimated fraction of placements in which the incidents do this harm.
+    pub chance: f64,
+    /// The sentences that follow the cause to its root, without a final period.
+    pub explanation: String,
+    /// The `ekssim run` command that reproduces the finding.
+    pub command: String,
+    /// The [`Weakness::name`] of the root cause.
+    pub weakness: String,
+}
+
+/// A kind of harm.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Harm {
+    /// The service is down for longer than its limit.
+    #[default]
+    Outage,
+    /// A rollout or upgrade never finishes.
+    BlockedOperation,
+    /// A routine operation fails requests.
+    LostRequests,
+}
+
+/// An outage within the service's limit.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Pause {
+    /// The service.
+    pub service: String,
+    /// The name of the incident.
+    pub incident: String,
+    /// The longest downtime in any run, in seconds.
+    pub downtime_s: f64,
+}
+
+impl AuditData {
+    /// The key in `result.json`, and the value of [`StudyResult::study`].
+    pub const KEY: &str = "audit";
+
+    /// Returns the data of a result, or `None` if the result is not an audit's.
+    pub fn of(result: &StudyResult) -> Option<AuditData> {
+        AuditData::deserialize(result.named.get(Self::KEY)?).ok()
+    }
+}
