@@ -130,7 +130,7 @@ impl TestCluster {
 }
 
 /// The leader and the followers run their fsyncs in parallel. One slow or distant follower does not delay a commit, but
-/// a slow or distant leader does. This is validation case C2 in docs/validation.md.
+/// a slow or distant leader does. This is validation case C2 in docs/model/validation.md.
 #[test]
 fn write_commits_once_the_leader_and_the_faster_follower_persist_it() {
     let commit = |environment: FixedLatencyEnvironment| {
