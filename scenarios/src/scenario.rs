@@ -459,6 +459,7 @@ fn resolve(
     model.objects.assumed_clients = assumed_clients;
     model.objects.every_zone = marked_steps.every_zone;
     model.objects.node_shutdowns = marked_steps.node_shutdowns;
+    model.objects.workload_node_stops = marked_steps.workload_node_stops;
     model.objects.instances = instances::resolve(file);
     model.objects.scoring_strategy = scoring_strategy::resolve(file, scoring);
     model.objects.exact = file.flag("exact").is_some_and(|exact| *exact);

@@ -250,6 +250,7 @@ fn show_objects(page: &mut TextOutput, model: &Model) {
             "service_limits",
             "service_map",
             "traffic",
+            "workload_node_stops",
         ]
         .contains(&kind)
     };

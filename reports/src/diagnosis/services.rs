@@ -2,14 +2,14 @@
 //! reason of its own, and then names the setting behind that failure.
 
 use super::rendering::describe_cause_with_location;
-use super::{Cause, Diagnosis, Part, Subject, dependencies, main_outage_causes, pods};
+use super::{Cause, Diagnosis, Part, Subject, averaging, dependencies, main_outage_causes, pods};
 use crate::view::sentence_format::format_sentence;
 use sim_eks::Model;
 use sim_eks::record::{
     DOWNTIME, DetailedRecord, DownReason, LimitStatus, NeedKind, PUBLIC_DOWNTIME, SERVICE_DOWNTIME,
     SERVICES_OVER_LIMIT, ServiceDowntime, service_in_downtime_metric,
 };
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of services in one run whose own failure is diagnosed.
 const DIAGNOSED_SERVICES_MAX: usize = 200;
@@ -41,6 +41,42 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
         parts.extend(causes.into_iter().map(|part| Part { impact: part.amount * weight, ..part }));
     }
     parts
+}
+
+/// Why one service was down in one run.
+#[derive(Clone, Debug)]
+pub struct OutageDiagnosis<'r> {
+    /// The downtime of the service.
+    pub downtime: &'r ServiceDowntime,
+    /// The downtime of the service that failed for a reason of its own. It can be the same as `downtime`.
+    pub root: &'r ServiceDowntime,
+    /// The condition that made the root's outage possible, followed by the cause that prolonged it. Either can be absent.
+    pub causes: Vec<Part>,
+    /// The sentences that follow the cause to its root, without a final period.
+    pub explanation: String,
+}
+
+/// Diagnoses the outages of one run that `is_included` accepts.
+pub fn diagnose_outages<'r>(
+    model: &Model,
+    record: &'r DetailedRecord,
+    is_included: &dyn Fn(&ServiceDowntime) -> bool,
+) -> Vec<OutageDiagnosis<'r>> {
+    let mut by_root: BTreeMap<&str, Diagnosis> = BTreeMap::new();
+    let diagnose = |downtime: &'r ServiceDowntime| {
+        let root = match reason_of(model, downtime) {
+            DownReason::Needs { root, .. } => record.details.downtime_of(root).unwrap_or(downtime),
+            _ => downtime,
+        };
+        let diagnosis = by_root.entry(&root.service).or_insert_with(|| {
+            let parts = averaging::merge_parts(own_failure_causes(model, record, root));
+            let whole = Diagnosis { metric: SERVICE_DOWNTIME.to_owned(), runs: 1, parts, ..Diagnosis::default() };
+            whole.restricted_to(|_| true)
+        });
+        let causes = main_outage_causes(diagnosis).iter().map(|ranked| ranked.parts[0].clone()).collect();
+        OutageDiagnosis { downtime, root, causes, explanation: explain_with(model, downtime, root, diagnosis) }
+    };
+    record.details.service_downtimes.iter().filter(|downtime| is_included(downtime)).map(diagnose).collect()
 }
 
 fn own_failure_causes(model: &Model, record: &DetailedRecord, downtime: &ServiceDowntime) -> Vec<Part> {
@@ -87,6 +123,11 @@ pub(crate) fn explain_service_downtime(
     root: &ServiceDowntime,
     diagnoses: &[Diagnosis],
 ) -> String {
+    explain_with(model, downtime, root, &diagnosis_of_service(model, root, diagnoses))
+}
+
+/// Like [`explain_service_downtime`], with the diagnosis of `root` alone.
+fn explain_with(model: &Model, downtime: &ServiceDowntime, root: &ServiceDowntime, diagnosis: &Diagnosis) -> String {
     let (name, root_name) = (&downtime.service, &root.service);
     let subject = match reason_of(model, downtime) {
         DownReason::Needs { service, .. } if service != root_name => {
@@ -103,8 +144,7 @@ pub(crate) fn explain_service_downtime(
         _ if root.never_ran => "does not run even before the fault".to_owned(),
         _ => "goes down".to_owned(),
     };
-    let diagnosis = diagnosis_of_service(model, root, diagnoses);
-    let causes = main_outage_causes(&diagnosis);
+    let causes = main_outage_causes(diagnosis);
     let Some(first) = causes.first() else { return format!("{subject} {failure}") };
     // The sentence on a single replica names the service, and needs no introduction.
     let is_self_contained = matches!(first.cause, Cause::SingleReplica)

@@ -38,9 +38,9 @@ pub(super) static SUITE_2: LazyLock<Vec<BuiltIn>> = scenarios!("suite-2" in "sui
     "peak-sold-out" "peak-nat-lost" "peak-allow-list"
 );
 
-/// The failure scenarios that `ekssim availability` simulates.
+/// The failure scenarios that `ekssim availability` simulates, and the scenario to which `ekssim audit` adds its incidents.
 pub(super) static INCIDENT_SCENARIOS: LazyLock<Vec<BuiltIn>> = scenarios!("incidents" in "incidents" on "suite/1/cluster.toml":
-    "none" "zone-lost" "zone-lost-no-capacity" "two-zones-lost" "zone-cut-off" "no-new-nodes" "node-lost"
+    "none" "zone-lost" "zone-lost-no-capacity" "two-zones-lost" "zone-cut-off" "no-new-nodes" "node-lost" "audit"
 );
 
 fn parse_built_in(name: &'static str, text: &'static str) -> BuiltIn {

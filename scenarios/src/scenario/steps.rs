@@ -68,6 +68,8 @@ struct LocatedStep {
     targets_every_zone: bool,
     /// Whether the step is a `node.shutdown` fault.
     is_node_shutdown: bool,
+    /// The workload whose node a `node.stop` fault targets.
+    workload_on_node: Option<usize>,
 }
 
 /// The indices of the steps with settings that a [`Step`] cannot hold.
@@ -76,6 +78,8 @@ pub(crate) struct MarkedSteps {
     pub every_zone: Vec<usize>,
     /// The `node.shutdown` faults.
     pub node_shutdowns: Vec<usize>,
+    /// The `node.stop` faults that name a workload, each with that workload.
+    pub workload_node_stops: Vec<(usize, usize)>,
 }
 
 /// Reads the faults and changes, sorted by start time.
@@ -92,6 +96,7 @@ pub(crate) fn resolve(
         let at = at.and_then(|at| checked_start_time(fields, at, context, notes, errors));
         let change = read_change(fields, context, notes, errors);
         notes.extend(subnet_disruption::zonal_partition_warning(fields, errors));
+        let workload_on_node = read_workload_on_node(fields, context, errors);
         let start_times = repetition::start_times(fields, at, context.duration, steps.len(), errors);
         for (at, change) in start_times.into_iter().filter_map(|at| Some((at, change.clone()?))) {
             let keeps_cidrs = !fields.has("public_access_cidrs");
@@ -104,6 +109,7 @@ pub(crate) fn resolve(
                 keeps_public_access_cidrs: keeps_cidrs,
                 targets_every_zone: is_in_every_zone,
                 is_node_shutdown: fields.kind == "node.shutdown",
+                workload_on_node,
             });
         }
     }
@@ -114,7 +120,24 @@ pub(crate) fn resolve(
     inherit_public_cidrs(&mut steps, context.cluster, notes, errors);
     let every_zone = (0..steps.len()).filter(|index| steps[*index].targets_every_zone).collect();
     let node_shutdowns = (0..steps.len()).filter(|index| steps[*index].is_node_shutdown).collect();
-    (steps.into_iter().map(|located| located.step).collect(), MarkedSteps { every_zone, node_shutdowns })
+    let workload_node_stops = (0..steps.len()).filter_map(|index| Some((index, steps[index].workload_on_node?)));
+    let marked = MarkedSteps { every_zone, node_shutdowns, workload_node_stops: workload_node_stops.collect() };
+    (steps.into_iter().map(|located| located.step).collect(), marked)
+}
+
+/// Reads the `deployment` of a `node.stop` fault, which selects one node.
+fn read_workload_on_node(fields: &Fields, context: &StepContext<'_>, errors: &mut Errors) -> Option<usize> {
+    if fields.kind != "node.stop" || !fields.has("deployment") {
+        return None;
+    }
+    for key in ["share", "count"].into_iter().filter(|key| fields.has(key)) {
+        errors.add(
+            fields.line_of(key),
+            fields.key_path(key),
+            "cannot be set together with deployment, which selects one node",
+        );
+    }
+    resolve_target_deployment(fields, context.deployments, errors)
 }
 
 /// Returns the tables of all faults and changes.

@@ -9,6 +9,7 @@ pub use crate::engine::etcd::cpu::{EtcdMachines, FifoCores, ObjectTimes, Request
 pub use crate::engine::etcd::database::defragmentation_time;
 pub use crate::engine::fargate::launcher::{Fargate, NextLaunch, fargate_unsupported_reason};
 pub use crate::engine::fargate::size::{fargate_size, fargate_usd_per_hour};
+pub use crate::engine::faults::selector::node_with_most_pods;
 pub use crate::engine::kubelet::image_store::{ImageStore, PullSettings};
 pub use crate::engine::kubelet::initial_images::workloads_needing_internet;
 pub use crate::engine::metrics::costs::{cross_zone_gb, cross_zone_share};
@@ -23,3 +24,4 @@ pub use crate::engine::scheduler::unschedulable::rejected_by_tag_templates;
 pub use crate::list_format::{ListStyle, short_list};
 pub use crate::record::trace::{BlockReason, Hop};
 pub use crate::recorder::history::{History, Occurrence, Transition, record_history};
+pub use crate::run::placement::{ServingPod, serving_pods};

@@ -125,6 +125,9 @@ pub struct Objects {
     /// [`crate::plan::ChaosFault::Stop`].
     #[serde(skip_serializing_if = "is_default")]
     pub node_shutdowns: Vec<usize>,
+    /// The `node.stop` faults that name a workload, each as its index in [`crate::Plan::steps`] and the workload's index.
+    #[serde(skip_serializing_if = "is_default")]
+    pub workload_node_stops: Vec<(usize, usize)>,
     /// The settings for the replacement and the boot of EC2 instances.
     #[serde(skip_serializing_if = "is_default")]
     pub instances: InstanceSettings,

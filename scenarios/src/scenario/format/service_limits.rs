@@ -20,6 +20,12 @@ static SERVICE_LIMITS: TableSchema = TableSchema {
         key("namespaces", TextMap, Derived("none"), "The limit of the services in each namespace."),
         key("services", TextMap, Derived("none"), "The limits of single services, by NAME or NAMESPACE/NAME."),
         key(
+            "accepted",
+            TextMap,
+            Derived("none"),
+            "The weaknesses that do not fail `ekssim audit`, each by its name and with a reason.",
+        ),
+        key(
             "public_services",
             Texts,
             Derived("none"),

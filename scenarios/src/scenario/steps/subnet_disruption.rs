@@ -28,7 +28,8 @@ pub(super) fn read(file: &Fields, fields: &Fields, model: &mut Model, errors: &m
         "all" => DisruptionScope::All,
         _ => DisruptionScope::AvailabilityZone,
     };
-    let disruption = SubnetDisruption::new(zone, subnets, scope, *fields.duration("bootstrap_timeout")?);
+    let mut disruption = SubnetDisruption::new(zone, subnets, scope, *fields.duration("bootstrap_timeout")?);
+    disruption.spares_dependencies = !*fields.flag("dependencies")?;
     let texts = assumption_warnings(file, cluster, &disruption);
     model.plan.notes.extend(texts.into_iter().map(|text| warning(fields, text, errors)));
     Some(disruption)

@@ -41,6 +41,11 @@ fn read(table: &Fields, names: &Names, errors: &mut Errors) -> ServiceLimits {
             report(entry.line, format!("{}.{}", table.key_path(key), truncated_input(&entry.path)), result);
         }
     }
+    for entry in table.leaves("accepted").into_iter().flatten() {
+        let result = if entry.text.trim().is_empty() { Err("expected a reason".to_owned()) } else { Ok(()) };
+        report(entry.line, format!("{}.{}", table.key_path("accepted"), truncated_input(&entry.path)), result);
+        limits.accepted.insert(entry.path.clone(), entry.text.clone());
+    }
     for (key, is_public) in [("public_services", true), ("internal_services", false)] {
         for name in table.texts(key).into_iter().flatten() {
             let result =

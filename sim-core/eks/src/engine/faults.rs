@@ -25,6 +25,6 @@ mod alarm;
 mod effects;
 pub(crate) mod handlers;
 mod messages;
-mod selector;
+pub(crate) mod selector;
 pub(crate) mod state;
 mod stress;

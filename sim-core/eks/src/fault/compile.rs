@@ -20,7 +20,13 @@ const TERMINATE: Effect = Terminate { grace: None };
 /// the random draws for that step.
 pub(crate) fn compile(model: &Model) -> Vec<FaultOrChange> {
     let compile_step = |step: StepSpec<'_>| match step.stored_step() {
-        StoredStep::Change(change) => FaultOrChange::from_change(model, step.start_time(), change),
+        StoredStep::Change(change) => {
+            let compiled = FaultOrChange::from_change(model, step.start_time(), change);
+            match step.node_fault_summary() {
+                Some(summary) => FaultOrChange { summary, description: step.description(), ..compiled },
+                None => compiled,
+            }
+        }
         StoredStep::Fault(fault) => FaultOrChange::from_fault_object(model, fault),
     };
     Spec::of(model).steps().map(|step| compile_node_shutdown(step).unwrap_or_else(|| compile_step(step))).collect()
@@ -33,7 +39,7 @@ fn compile_node_shutdown(step: StepSpec<'_>) -> Option<FaultOrChange> {
         action: Action::Fault(new_fault(Target::Nodes(step.node_shutdown_targets()?), ShutDown, step.duration())),
         is_fault: true,
         is_api_write: false,
-        summary: step.node_shutdown_summary()?,
+        summary: step.node_fault_summary()?,
         description: step.description(),
     })
 }

@@ -45,6 +45,9 @@ pub struct ServiceLimits {
     /// The settings of single services, by `namespace/name`. A dependency has only its name.
     #[serde(skip_serializing_if = "is_default")]
     pub services: BTreeMap<String, ServiceLimit>,
+    /// The weaknesses that the team accepts in an audit, by name, each with its reason.
+    #[serde(skip_serializing_if = "is_default")]
+    pub accepted: BTreeMap<String, String>,
 }
 
 /// The settings of one service, or of all services in one namespace.

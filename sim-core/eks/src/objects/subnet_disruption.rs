@@ -17,6 +17,9 @@ pub struct SubnetDisruption {
     pub scope: DisruptionScope,
     /// How long the bootstrap of an instance waits for the EC2 API before it fails permanently.
     pub bootstrap_timeout: SimDuration,
+    /// Whether databases and caches have subnets of their own, which the fault does not affect.
+    #[serde(default, skip_serializing_if = "super::is_default")]
+    pub spares_dependencies: bool,
 }
 
 /// A selection among the subnets of a zone.
@@ -54,7 +57,7 @@ impl SubnetDisruption {
 
     /// Creates a disruption.
     pub fn new(zone: ZoneId, subnets: SubnetSelection, scope: DisruptionScope, bootstrap_timeout: SimDuration) -> Self {
-        SubnetDisruption { zone, subnets, scope, bootstrap_timeout }
+        SubnetDisruption { zone, subnets, scope, bootstrap_timeout, spares_dependencies: false }
     }
 
     /// Returns the indices of the disrupted subnets in [`crate::plan::Network::subnets`].

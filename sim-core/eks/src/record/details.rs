@@ -81,6 +81,9 @@ pub struct Details {
     /// The workload that determined `service.recovery`, as `namespace/name`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub slowest_to_recover: Option<String>,
+    /// The workloads, as `namespace/name`, whose pods keep Karpenter from ever replacing a drifted node.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub drift_blockers: Vec<String>,
 }
 
 /// A snapshot of the pods of Deployments and StatefulSets just before the first fault or planned change. In a run

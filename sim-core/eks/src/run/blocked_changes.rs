@@ -3,7 +3,8 @@
 use crate::measures::count_metric;
 use crate::model::Model;
 use crate::record::{
-    ClientReachability, DEADLOCKED_ROLLOUTS, DetailedRecord, EventKind, FAILED_NODE_GROUP_UPDATES, LOCKED_OUT_CLIENTS,
+    ClientReachability, DEADLOCKED_ROLLOUTS, DRIFT_BLOCKERS, DetailedRecord, EventKind, FAILED_NODE_GROUP_UPDATES,
+    LOCKED_OUT_CLIENTS,
 };
 use crate::spec::{Spec, StepSpec};
 use sim_kernel::SimTime;
@@ -13,6 +14,7 @@ pub(super) fn add_metrics(model: &Model, record: &mut DetailedRecord, end: SimTi
     let counts = [
         (DEADLOCKED_ROLLOUTS, deadlocked_rollouts(model, record, end)),
         (FAILED_NODE_GROUP_UPDATES, record.timeline.iter().filter(|event| event.is(EventKind::UpdateFails)).count()),
+        (DRIFT_BLOCKERS, record.details.drift_blockers.len()),
         (LOCKED_OUT_CLIENTS, record.places.iter().filter(|client| is_locked_out(model, client)).count()),
     ];
     for (name, count) in counts {

@@ -51,6 +51,11 @@ impl<'m> Spec<'m> {
         kills.find(|kill| kill.workload == self.plan.workload_full_name(workload)).map(PodKill::effective_grace_period)
     }
 
+    /// Returns the workload whose node the `node.stop` fault at `step_index` targets, if the fault names one.
+    pub(crate) fn workload_of_node_stop(self, step_index: usize) -> Option<usize> {
+        self.objects.workload_node_stops.iter().find(|(step, _)| *step == step_index).map(|(_, workload)| *workload)
+    }
+
     /// Returns the node group deletion that `change` represents, if any. The plan stores a deletion as a
     /// `ScaleNodeGroup` change to a maximum size of zero. `at` is the time of the change.
     pub(crate) fn node_group_deletion(self, at: SimTime, change: &Change) -> Option<&'m NodeGroupDeletion> {
@@ -98,14 +103,18 @@ impl<'m> StepSpec<'m> {
         self.spec.objects.node_shutdowns.contains(&self.index).then_some(nodes)
     }
 
-    /// Describes a `node.shutdown` fault without its duration. Returns `None` for any other step.
-    pub(crate) fn node_shutdown_summary(self) -> Option<String> {
+    /// Describes a `node.shutdown` fault, or a `node.stop` that names a workload, without its duration. Returns `None`
+    /// for any other step.
+    pub(crate) fn node_fault_summary(self) -> Option<String> {
+        if let Some(workload) = self.spec.workload_of_node_stop(self.index) {
+            return Some(format!("a node of {} stops", self.spec.plan.workload_full_name(workload)));
+        }
         Some(format!("EC2 stops {}", self.node_shutdown_targets()?.describe("instance", self.spec.plan)))
     }
 
     /// Returns a description of the step and its duration, for reports.
     pub fn description(self) -> String {
-        if let Some(summary) = self.node_shutdown_summary() {
+        if let Some(summary) = self.node_fault_summary() {
             return match self.duration() {
                 Some(duration) => format!("{summary} for {}", crate::quantity::show_duration(duration)),
                 None => format!("{summary} permanently"),

@@ -298,7 +298,20 @@ pub(crate) static FAULT_KINDS: &[(&str, &TableSchema)] = &[
         "node.stop",
         &TableSchema {
             description: "Nodes stop without notice. They start again when the fault ends, unless they were replaced.",
-            keys: &[OPTIONAL_ZONE, OPTIONAL_NODE_GROUP, TARGET_PERCENTAGE, TARGET_COUNT, START_TIME, EFFECT_DURATION],
+            keys: &[
+                OPTIONAL_ZONE,
+                OPTIONAL_NODE_GROUP,
+                key(
+                    "deployment",
+                    Text,
+                    Derived("any nodes"),
+                    "Stops only the node that runs the most serving pods of this Deployment or StatefulSet.",
+                ),
+                TARGET_PERCENTAGE,
+                TARGET_COUNT,
+                START_TIME,
+                EFFECT_DURATION,
+            ],
         },
     ),
     (
@@ -348,6 +361,12 @@ pub(crate) static FAULT_KINDS: &[(&str, &TableSchema)] = &[
                     OneOf(&["all", "availability-zone"]),
                     Default("all"),
                     "The denied traffic: all that enters or leaves a subnet, or only that to and from the VPC's other zones.",
+                ),
+                key(
+                    "dependencies",
+                    Flag,
+                    Default("true"),
+                    "Whether databases and caches are in the disrupted subnets. With false, they have subnets of their own.",
                 ),
                 key(
                     "bootstrap_timeout",

@@ -8,7 +8,7 @@ use crate::cause::{Cause, TimelineEventId};
 use crate::engine::dependencies::failover::{ClientWait, DependencyTransition, ZoneState};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::dependencies::ExternalDependencyResults;
-use crate::engine::network::vpc::Vpc;
+use crate::engine::network::vpc::{NetworkAcl, Vpc};
 use crate::engine::network::zones::Zones;
 use crate::engine::world::World;
 use crate::objects::{DependencyKind, InstanceZone};
@@ -149,7 +149,7 @@ impl World {
         let zone_name = self.dependency_instance_zone_name(index, primary);
         let tracked = &mut self.dependencies[index];
         let zone = tracked.state.instances[primary].zone.as_ref().and_then(InstanceZone::planned);
-        let acl = zone.and_then(|zone| self.vpc.acl_of(self.vpc.subnet_of_managed_services(zone)));
+        let acl = zone.and_then(|zone| acl_of_instance(&self.vpc, zone));
         let cause = match zone.map(|zone| zone_state(&self.zones, zone)) {
             Some(ZoneState::Down) => OutageCause::ZoneDown,
             Some(ZoneState::Isolated) => OutageCause::ZoneCutOff,
@@ -177,11 +177,15 @@ impl World {
 /// Returns the state of a dependency's instance in `zone`. In a public report of an FIS drill, ElastiCache failed over
 /// when network ACLs cut off its primary, and RDS Multi-AZ did not. The other kinds are assumed not to fail over.
 fn instance_state(zones: &Zones, vpc: &Vpc, kind: DependencyKind, zone: ZoneId) -> ZoneState {
-    match (zone_state(zones, zone), vpc.acl_of(vpc.subnet_of_managed_services(zone)), kind) {
+    match (zone_state(zones, zone), acl_of_instance(vpc, zone), kind) {
         (ZoneState::Healthy, Some(_), DependencyKind::Elasticache) => ZoneState::Isolated,
         (ZoneState::Healthy, Some(_), _) => ZoneState::HiddenFromClients,
         (state, ..) => state,
     }
+}
+
+fn acl_of_instance(vpc: &Vpc, zone: ZoneId) -> Option<&NetworkAcl> {
+    vpc.acl_of(vpc.subnet_of_managed_services(zone)).filter(|acl| !acl.disruption.spares_dependencies)
 }
 
 fn zone_state(zones: &Zones, zone: ZoneId) -> ZoneState {

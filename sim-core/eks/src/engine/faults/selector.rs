@@ -16,6 +16,7 @@ use crate::fault::Target;
 use crate::ids::{NodeId, PodId};
 use crate::model::Model;
 use crate::plan::{NodeChoice, PodChoice};
+use crate::spec::Spec;
 use sim_kernel::{RunKey, StreamId};
 
 const DEFAULT_SELECTION_STREAM: StreamId = StreamId::new("disturbance/lot");
@@ -77,12 +78,22 @@ impl TargetSelector<'_> {
     }
 
     pub(super) fn candidate_nodes(&self, fault: &ActiveFault, choice: NodeChoice) -> Vec<Candidate<NodeId>> {
-        let matching =
-            (0..self.cluster.node_count()).map(NodeId).filter(|node| self.matches_zone_and_group(*node, choice));
+        let matching = match Spec::of(self.model).workload_of_node_stop(fault.step_index as usize) {
+            Some(workload) => Vec::from_iter(self.busiest_node_of(workload, choice)),
+            None => (0..self.cluster.node_count()).map(NodeId).collect(),
+        };
+        let matching = matching.into_iter().filter(|node| self.matches_zone_and_group(*node, choice));
         let candidate = |id: NodeId| {
             Some(Candidate { id, rank_seed: u64::from(id.0), state: self.candidate_node_state(id, fault)? })
         };
         matching.filter_map(candidate).collect()
+    }
+
+    /// Returns the matching node that runs the most serving pods of a workload.
+    fn busiest_node_of(&self, workload: usize, choice: NodeChoice) -> Option<NodeId> {
+        let pods = self.cluster.pods.iter().filter(|pod| pod.deployment.index() == workload && pod.standing().serving);
+        let nodes = pods.filter_map(|pod| pod.node).filter(|node| self.matches_zone_and_group(*node, choice));
+        node_with_most_pods(&nodes.collect::<Vec<_>>())
     }
 
     fn matches_zone_and_group(&self, node: NodeId, choice: NodeChoice) -> bool {
@@ -154,4 +165,11 @@ impl TargetSelector<'_> {
             && self.key.draw(DEFAULT_SELECTION_STREAM, u64::from(node.0), u64::from(fault.step_index)).uniform()
                 < choice.share
     }
+}
+
+/// Returns the node that occurs most often in `nodes`, which has one entry for each pod. The first such node wins.
+pub fn node_with_most_pods<Node: Copy + Ord>(nodes: &[Node]) -> Option<Node> {
+    let mut counts = std::collections::BTreeMap::new();
+    nodes.iter().for_each(|node| *counts.entry(*node).or_insert(0) += 1);
+    nodes.iter().rev().max_by_key(|node| counts[*node]).copied()
 }

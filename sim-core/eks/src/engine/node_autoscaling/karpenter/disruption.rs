@@ -129,6 +129,23 @@ impl Karpenter {
         drifted
     }
 
+    /// Returns the workloads that keep a drifted node from ever being replaced: their PodDisruptionBudget allows no
+    /// eviction even if all replicas are healthy, or their pods have `do-not-disrupt`.
+    pub(crate) fn drift_blockers(&self, view: ClusterView<'_>, controllers: &Controllers, now: SimTime) -> Vec<String> {
+        let nodes = self.drifted.iter().map(|node| &view.cluster.nodes[node.index()]);
+        let waits = |node: &&Node| view.node_pool(node.group).is_some_and(|it| it.termination_grace_period.is_none());
+        let mut blockers = Vec::new();
+        for &id in nodes.filter(waits).flat_map(Node::pods) {
+            let pod = &view.cluster.pods[id.index()];
+            let blocks = view.has_active_do_not_disrupt(id, now)
+                || view.pdbs(controllers).is_never_evictable(pod.deployment) && !view.tolerates_disrupted_taint(pod);
+            let name = (pod.is_served() && pod.is_active() && blocks)
+                .then(|| view.model.workload_full_name(pod.deployment.index()));
+            blockers.extend(name.filter(|name| !blockers.contains(name)));
+        }
+        blockers
+    }
+
     /// Returns the NodeClaims that replace a drifted node, or `None` if the node cannot be replaced now. A pod that
     /// cannot be evicted prevents the replacement, unless the NodePool has a `terminationGracePeriod`.
     pub(super) fn plan_drift_replacement(

@@ -1,0 +1,38 @@
+//! Where the pods of a run are at one moment.
+
+use super::Run;
+use crate::plan::ZoneId;
+
+/// A serving pod of a Deployment or StatefulSet, and its node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ServingPod {
+    /// The index of the workload.
+    pub workload: usize,
+    /// The ID of the node.
+    pub node: u32,
+    /// The zone of the node.
+    pub zone: ZoneId,
+    /// The index of the node's group or NodePool; `None` on Fargate.
+    pub node_group: Option<usize>,
+    /// Whether the node is a Spot Instance.
+    pub is_on_spot: bool,
+}
+
+/// Returns the pods that serve now, in the order of their IDs.
+pub fn serving_pods(run: &Run) -> Vec<ServingPod> {
+    let world = run.world();
+    let serving = world.cluster.pods.iter().filter(|pod| pod.is_served() && pod.standing().serving);
+    serving
+        .filter_map(|pod| {
+            let id = pod.node?;
+            let (node, is_instance) = (&world.cluster.nodes[id.index()], !world.cluster.is_micro_vm(id));
+            Some(ServingPod {
+                workload: pod.deployment.index(),
+                node: id.0,
+                zone: node.zone,
+                node_group: is_instance.then(|| node.group.index()),
+                is_on_spot: is_instance && world.model.cluster.offering(node.offering).spot,
+            })
+        })
+        .collect()
+}
