@@ -13,7 +13,7 @@ pub use diff::Diff;
 pub use inputs::{EXACT_OVERRIDE, InputFiles, Inputs, ScenarioArgs};
 pub use output_options::OutputOptions;
 pub use snapshot::{Snapshot, parse_aws_name};
-pub use studies::{Availability, Benchmark, Calibrate, Merge, Size, Sweep};
+pub use studies::{Audit, Availability, Benchmark, Calibrate, Merge, Size, Sweep};
 
 use clap::builder::{OsStringValueParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueEnum, ValueHint};
@@ -79,6 +79,9 @@ pub enum Command {
     Explain(Explain),
     /// Render the report of an earlier run without simulating again
     Report(Report),
+    /// Find what can take each service down, and the changes that prevent it
+    #[command(after_help = help::AUDIT_HELP)]
+    Audit(Audit),
     /// Recommend changes that fix missed objectives, with their costs and drawbacks
     #[command(after_help = help::ADVISE_HELP)]
     Advise(Advise),
@@ -170,6 +173,7 @@ impl Command {
         match self {
             Command::Run(Run { common, .. })
             | Command::Advise(Advise { common, .. })
+            | Command::Audit(Audit { common, .. })
             | Command::Compare(Compare { common, .. })
             | Command::Size(Size { common, .. })
             | Command::Sweep(Sweep { common, .. })

@@ -2,6 +2,7 @@
 
 mod advise;
 mod alternatives;
+mod audit;
 mod availability;
 mod axes;
 mod benchmark;
@@ -30,6 +31,7 @@ mod snapshot;
 mod sweep;
 
 pub use advise::advise;
+pub use audit::audit;
 pub use availability::availability;
 pub use benchmark::benchmark;
 pub use calibrate::calibrate;

@@ -42,6 +42,7 @@ fn dispatch(command: &Command) -> Result<Completion, Failure> {
     match command {
         Command::Run(run) => commands::run(run),
         Command::Advise(advise) => commands::advise(advise),
+        Command::Audit(audit) => commands::audit(audit),
         Command::Check(check) => commands::check(check),
         Command::Import(import) => commands::import(import),
         Command::Snapshot(snapshot) => commands::snapshot(snapshot),

@@ -11,9 +11,11 @@
 //! differ in the cluster's initial state.
 
 mod advice;
+mod audit;
 mod availability;
 mod benchmark;
 mod calibrate;
+mod cluster_incidents;
 mod combination;
 mod diff;
 mod fit;
@@ -30,6 +32,7 @@ pub use crate::compat::{advice, follow_up, incidents, remedies};
 pub use advice::{
     Advice, Advisor, Assessment, Recommendation, Remedy, advice_of, follow_up_report, remedies_for, runs_of_advice,
 };
+pub use audit::{Audit, AuditReport};
 pub use availability::{Availability, INCIDENTS, Incident, incidents_with_objects};
 pub use benchmark::Benchmark;
 pub use calibrate::Calibration;

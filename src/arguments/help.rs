@@ -39,6 +39,7 @@ pub const EXAMPLES: &str = concat!(
   ekssim run az-failure -f prod/                    simulate a zone outage
   ekssim run private-endpoint-switch -f prod/       simulate a switch to the private endpoint
   ekssim run scale-out-10x -f prod/                 simulate a tenfold scale-out
+  ekssim audit -f prod/                             find what can take each service down
   ekssim advise az-failure -f prod/                 find the changes that fix a miss
   ekssim size az-failure -f prod/                   find the cheapest size that is enough
   ekssim diff plan.json -f prod/                    check a Terraform plan for regressions
@@ -170,6 +171,17 @@ pub const MERGE_HELP: &str = concat!(
 ",
     heading!("Result:"),
     "  The result is the same as that of a single process. The study's input files must be unchanged."
+);
+
+pub const AUDIT_HELP: &str = concat!(
+    heading!("Examples:"),
+    "  ekssim audit -f cluster.yaml -f manifests/
+  ekssim audit -f prod/ --patch fix/
+
+",
+    heading!("Incidents:"),
+    "  The audit derives failures and routine operations from your cluster, and simulates them alone and in pairs. It \
+checks 18 placements of the pods, or as many as --replications says. A weakness gives exit code 99."
 );
 
 pub const ADVISE_HELP: &str = concat!(

@@ -119,6 +119,27 @@ pub struct Benchmark {
     pub common: CommonArgs,
 }
 
+/// `ekssim audit`.
+#[derive(Args, Debug)]
+#[command(mut_args(hide_verdict_option))]
+pub struct Audit {
+    /// The input, replication and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+
+    /// Write the fixes to DIR as Kustomize patches and a diff of the eksctl file. Your files are not modified
+    #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
+    pub patch: Option<PathBuf>,
+
+    /// Also fail on, and fix, the weaknesses that need two failures or the loss of a whole node group
+    #[arg(long)]
+    pub fail_on_pairs: bool,
+
+    /// Simulate every incident in every placement. This takes about ten times as long
+    #[arg(long)]
+    pub exhaustive: bool,
+}
+
 /// `ekssim availability`.
 #[derive(Args, Debug)]
 #[command(mut_args(hide_verdict_option))]

@@ -3,7 +3,8 @@
 use super::execution::execute_custom_study;
 use super::model_loader::ModelLoader;
 use super::patch::PatchWriter;
-use crate::arguments::Advise;
+use super::run::format_run_command;
+use crate::arguments::{Advise, Inputs};
 use crate::exit::{Completion, Failure};
 use ekssim::studies::{self, Advice, Advisor, AssumptionCheck, Baseline, Depth, StudyDefinition, StudyResult};
 use ekssim::{Report, RunOptions, StoppingRule};
@@ -44,7 +45,9 @@ pub fn advise(arguments: &Advise) -> Result<Completion, Failure> {
     )?;
     // With `--shard`, the command only simulates the unchanged cluster, so there is no advice to write as patches.
     if let Some((patcher, advice)) = patcher.zip(advice) {
-        patcher.write(&loader, &advice, &arguments.common)?;
+        let seed = arguments.common.seed.wrapping_add(1);
+        let verify = |inputs: &Inputs| format!("{} --seed {seed}", format_run_command(&arguments.scenario, inputs));
+        patcher.write(&loader, (&advice.changes, &advice.result().model), &verify, &arguments.common)?;
     }
     Ok(outcome)
 }

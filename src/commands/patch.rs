@@ -1,17 +1,17 @@
-//! `ekssim advise --patch DIR`: writes the recommended changes as files, with instructions.
+//! `--patch DIR` of `ekssim advise` and `ekssim audit`: writes the recommended changes as files, with instructions.
 
 mod directory;
 mod instructions;
 
 use super::model_loader::ModelLoader;
-use super::run::format_run_command;
 use crate::arguments::{CommonArgs, Format, InputFiles, Inputs, ScenarioArgs, env_lookup};
 use crate::exit::Failure;
 use crate::terminal;
-use ekssim::studies::Advice;
+use ekssim::studies::Recommendation;
 use instructions::Instructions;
 use scenarios::patch::{COPY, Manifests, Patches};
 use scenarios::{Filenames, Imported, Request};
+use sim_eks::Model;
 use std::path::{Path, PathBuf};
 
 /// Writes the recommended changes to the `--patch` directory, as patches for the user's manifests.
@@ -46,15 +46,19 @@ impl<'a> PatchWriter<'a> {
     }
 
     /// Writes the patch files and prints the instructions: to stdout if the output format is text, and to stderr
-    /// otherwise.
-    pub fn write(&self, loader: &ModelLoader<'_>, advice: &Advice, common: &CommonArgs) -> Result<(), Failure> {
+    /// otherwise. `after` is the model with the changes, and `verify` returns the command that checks patched inputs.
+    pub fn write(
+        &self,
+        loader: &ModelLoader<'_>,
+        (recommended, after): (&[Recommendation], &Model),
+        verify: &dyn Fn(&Inputs) -> String,
+        common: &CommonArgs,
+    ) -> Result<(), Failure> {
         let (source, scenario) = (loader.source(), &self.scenario_args.scenario);
         let request = Request { scenario, cluster: source.cluster, sets: &[], still: false };
-        let changes: Vec<(&str, &[String])> =
-            advice.changes.iter().map(|it| (it.name.as_str(), &it.sets[..])).collect();
-        let after = &advice.after.as_ref().unwrap_or(&advice.before).model;
+        let changes: Vec<(&str, &[String])> = recommended.iter().map(|it| (it.name.as_str(), &it.sets[..])).collect();
         let mut patches = Patches::new(&request, source.extras, &self.manifests, &changes, after);
-        let with_cautions = advice.changes.iter().filter(|change| !change.check_first.is_empty());
+        let with_cautions = recommended.iter().filter(|change| !change.check_first.is_empty());
         patches.notes.extend(
             with_cautions.map(|change| format!("Before you {}: {}.", change.name, change.check_first.join("; "))),
         );
@@ -66,8 +70,8 @@ impl<'a> PatchWriter<'a> {
             );
         }
         let inputs = self.verification_inputs(source.extras.imported, &patches, &changes);
-        let run = format!("{} --seed {}", format_run_command(scenario, &inputs), common.seed.wrapping_add(1));
-        let guide = Instructions { folder: self.folder, patches: &patches, changes: &changes, run_command: run };
+        let guide =
+            Instructions { folder: self.folder, patches: &patches, changes: &changes, run_command: verify(&inputs) };
         directory::replace_generated_files(
             self.folder,
             &[&patches.files[..], &[("README.md".to_owned(), guide.to_markdown())]].concat(),

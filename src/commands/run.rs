@@ -156,8 +156,13 @@ fn reproduction_command(arguments: &Run) -> String {
 
 /// Returns the command that runs a scenario on these inputs.
 pub(super) fn format_run_command(scenario: &str, inputs: &Inputs) -> String {
+    format_command(&["run", scenario], inputs)
+}
+
+/// Returns the command that starts with the words of `subcommand`, and reads these inputs.
+pub(super) fn format_command(subcommand: &[&str], inputs: &Inputs) -> String {
     let cluster = inputs.cluster.as_ref().map(|path| path.to_string_lossy());
-    let mut words = vec!["ekssim", "run", scenario];
+    let mut words = [&["ekssim"], subcommand].concat();
     let filenames: Vec<_> = inputs.input_files.filenames.iter().map(|path| path.to_string_lossy()).collect();
     words.extend(filenames.iter().flat_map(|path| ["-f", path]));
     if inputs.input_files.recursive {

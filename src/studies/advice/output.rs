@@ -123,7 +123,7 @@ fn describe_effects(
     clauses
 }
 
-pub(super) fn format_cost(usd_a_month: f64, has_other_costs: bool) -> String {
+pub(in crate::studies) fn format_cost(usd_a_month: f64, has_other_costs: bool) -> String {
     match has_other_costs {
         true if usd_a_month.abs() < 0.5 => "at a cost that is not simulated".to_owned(),
         true => format!("{}, plus a cost that is not simulated", Fix::price(usd_a_month)),

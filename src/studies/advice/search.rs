@@ -56,6 +56,8 @@ pub(super) struct Search<'a> {
     load_model: ModelLoader<'a>,
     runner: &'a Runner<'a>,
     pub goals: Vec<Goal>,
+    /// Whether an outage gets a fix even if it misses no objective.
+    pub fixes_all_outages: bool,
     /// The cluster with all changes that the search has accepted so far.
     pub current_version: ModifiedCluster,
     seed: u64,
@@ -95,6 +97,7 @@ impl<'a> Search<'a> {
             load_model,
             runner,
             goals: Goal::for_objectives(model),
+            fixes_all_outages: true,
             current_version: ModifiedCluster { changes: Vec::new(), model: Arc::clone(model) },
             seed: runner.options.seed,
             runs_per_zone: 1,
@@ -121,7 +124,8 @@ impl<'a> Search<'a> {
             let metrics: Vec<&str> = goals.iter().map(|goal| goal.objective.measure.as_str()).collect();
             Hypotheses::new(&model, evidence.diagnoses.iter().copied(), &metrics, outages)
         };
-        let (mut known, demand) = (hypotheses_for(&failing, has_new_outages), PeakDemand::estimate(&model));
+        let (mut known, demand) =
+            (hypotheses_for(&failing, has_new_outages && self.fixes_all_outages), PeakDemand::estimate(&model));
         let is_promising = |hypotheses: &Hypotheses| {
             hypotheses.proposal_batches(&model, &demand).iter().any(|it| !self.untried_proposals(it).is_empty())
         };
@@ -215,7 +219,12 @@ impl<'a> Search<'a> {
     fn suspected_causes(&self, sample: &ClusterRunResults) -> Hypotheses {
         let missed = self.goals.iter().filter(|goal| goal.needs_improvement && sample.gap_to_goal(goal, 1.0) > 0.0);
         let metrics: Vec<&str> = missed.map(|goal| goal.objective.measure.as_str()).collect();
-        Hypotheses::new(&sample.model, sample.diagnoses.iter(), &metrics, sample.outages_per_run > 0.0)
+        Hypotheses::new(
+            &sample.model,
+            sample.diagnoses.iter(),
+            &metrics,
+            self.fixes_all_outages && sample.outages_per_run > 0.0,
+        )
     }
 
     /// Finds the next change to apply. Each batch has the proposals for one suspected cause, and the batches are tested

@@ -1,0 +1,67 @@
+//! `ekssim audit`: finds what can take each service down.
+
+use super::execution::execute_custom_study;
+use super::model_loader::ModelLoader;
+use super::patch::PatchWriter;
+use super::run::format_run_command;
+use crate::arguments::{self, Inputs};
+use crate::exit::{Completion, Failure};
+use ekssim::studies::{Audit, StudyDefinition};
+use ekssim::{RunOptions, StoppingRule};
+
+/// Audits the user's cluster, and prints its weaknesses.
+///
+/// # Errors
+/// If the input is invalid or missing, the command is interrupted, or I/O fails.
+pub fn audit(arguments: &arguments::Audit) -> Result<Completion, Failure> {
+    let common = &arguments.common;
+    common.reject_verdict_options("audit")?;
+    if common.inputs.input_files.filenames.is_empty() {
+        return Err(Failure::Usage("audit needs your cluster and workloads; add them with -f".to_owned()));
+    }
+    if !common.inputs.additions.to_overrides().is_empty() {
+        return Err(Failure::Usage(
+            "audit derives its own incidents; to add a fault or change, use `ekssim run`".to_owned(),
+        ));
+    }
+    let scenario_args = common.with_scenario(Audit::SCENARIO);
+    let (patcher, loader) = match &arguments.patch {
+        Some(folder) => PatchWriter::open(folder, &scenario_args, common).map(|(it, loader)| (Some(it), loader))?,
+        None => (None, ModelLoader::new(&scenario_args)?),
+    };
+    let format_command = |sets: &[String]| run_command(&common.inputs, common.seed, sets);
+    let audit = Audit::new(loader.source(), &format_command)?
+        .with_deciding_pairs(arguments.fail_on_pairs)
+        .with_all_runs(arguments.exhaustive);
+    let is_sharded = common.shard.is_some() || common.merged_shards.is_some();
+    let mut report = None;
+    let completion = execute_custom_study(
+        common,
+        &loader.load_fit_check(),
+        StoppingRule::default(),
+        |options| if is_sharded { audit.work(options) } else { audit.identity(options) },
+        |options: &RunOptions<'_>| Ok(report.insert(audit.run(options)?).result.clone()),
+    )?;
+    if let Some((patcher, report)) = patcher.zip(report) {
+        let pairs = if arguments.fail_on_pairs { " --fail-on-pairs" } else { "" };
+        let verify = |inputs: &Inputs| format!("{}{pairs}", super::run::format_command(&["audit"], inputs));
+        patcher.write(&loader, (&report.changes, &report.changed_model), &verify, common)?;
+    }
+    Ok(completion)
+}
+
+/// Returns the command that runs an incident, given as `--set` arguments, on the user's inputs.
+fn run_command(inputs: &Inputs, seed: u64, sets: &[String]) -> String {
+    let mut inputs = inputs.clone();
+    for set in sets {
+        let (list, value) = match set.split_once("+=") {
+            Some(("faults", value)) => (&mut inputs.additions.faults, value),
+            Some(("changes", value)) => (&mut inputs.additions.changes, value),
+            Some(("objectives", value)) => (&mut inputs.additions.objectives, value),
+            _ => (&mut inputs.sets, set.as_str()),
+        };
+        list.push(value.to_owned());
+    }
+    let command = format_run_command(Audit::SCENARIO, &inputs);
+    if seed == RunOptions::default().seed { command } else { format!("{command} --seed {seed}") }
+}

@@ -1,0 +1,133 @@
+//! `ekssim audit`: finds the smallest failure that takes each service down, and the changes that prevent it.
+//!
+//! ```text
+//! model -> incidents and pairs -> runs -> harm in each run -> findings -> weaknesses -> fixes -> a second audit
+//!                    placements -----^
+//! ```
+//!
+//! `schedule` chooses the runs, `harm` reads one run, and `survey` simulates all of them and reduces them to findings.
+//! `weaknesses` groups and ranks the findings, `fixes` searches for changes, and `wording` and `result` write the output.
+
+mod fixes;
+mod harm;
+mod result;
+mod schedule;
+mod survey;
+mod weaknesses;
+mod wording;
+
+use super::cluster_incidents::SCENARIO;
+use super::{Recommendation, Runner, Source, StudyDefinition, StudyResult};
+use crate::trial::Task;
+use crate::{PlannedRuns, RunOptions, StoppingRule};
+use harm::RootCause;
+use scenarios::InputErrors;
+use sim_eks::Model;
+use sim_study::StudyError;
+use std::sync::Arc;
+use survey::{Cluster, Progress, Survey};
+
+/// An audit of a cluster.
+pub struct Audit<'a> {
+    source: Source<'a>,
+    cluster: Cluster,
+    pairs_decide: bool,
+    is_exhaustive: bool,
+    format_command: &'a dyn Fn(&[String]) -> String,
+}
+
+/// The outcome of an [`Audit`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct AuditReport {
+    /// The findings, in the form that every output format can render.
+    pub result: StudyResult,
+    /// The changes to make together, in the order in which their `--set` arguments must be applied.
+    pub changes: Vec<Recommendation>,
+    /// The cluster with the changes, and without an incident.
+    pub changed_model: Arc<Model>,
+}
+
+impl<'a> Audit<'a> {
+    /// The built-in scenario to which an audit adds its incidents.
+    pub const SCENARIO: &'static str = SCENARIO;
+
+    /// Creates an audit of the cluster in `source`. `format_command` receives the `--set` arguments of an incident,
+    /// and returns the command that runs [`Audit::SCENARIO`] with them.
+    ///
+    /// # Errors
+    /// Returns all errors in the input.
+    pub fn new(source: Source<'a>, format_command: &'a dyn Fn(&[String]) -> String) -> Result<Self, InputErrors> {
+        let cluster = Cluster::load(&source, Vec::new())?;
+        Ok(Audit { source, cluster, pairs_decide: false, is_exhaustive: false, format_command })
+    }
+
+    /// Sets whether a weakness that needs two failures makes the verdict MISSED.
+    #[must_use]
+    pub fn with_deciding_pairs(self, pairs_decide: bool) -> Self {
+        Audit { pairs_decide, ..self }
+    }
+
+    /// Sets whether every incident is simulated in every placement, instead of only in those that can matter.
+    #[must_use]
+    pub fn with_all_runs(self, is_exhaustive: bool) -> Self {
+        Audit { is_exhaustive, ..self }
+    }
+
+    /// Returns the runs of the cluster without an incident. They identify the audit, and are quicker to list than
+    /// [`StudyDefinition::work`].
+    pub fn identity(&self, options: &RunOptions<'_>) -> PlannedRuns {
+        PlannedRuns::of_independent_tasks(vec![Task::new(&self.cluster.model, options)])
+    }
+
+    /// Runs the audit.
+    ///
+    /// # Errors
+    /// Fails in the same cases as [`crate::study`].
+    pub fn run(&self, options: &RunOptions<'_>) -> Result<AuditReport, StudyError> {
+        let progress = Progress::new(options.progress);
+        let count_run = |_, _| progress.add_unplanned_run();
+        let counting = RunOptions { progress: &count_run, ..*options };
+        let placements = match options.runs {
+            StoppingRule::Exactly(count) => count,
+            _ => StoppingRule::FIRST,
+        };
+        let simulator = survey::Simulator {
+            source: self.source,
+            runner: &Runner::new(&counting)?,
+            progress: &progress,
+            placements,
+            is_exhaustive: self.is_exhaustive,
+        };
+        let survey = Survey::run(&self.cluster, &simulator)?;
+        let weaknesses = weaknesses::group(&survey, self.pairs_decide);
+        let fixes = fixes::search(&survey, &weaknesses, &simulator, self.pairs_decide)?;
+        let result = result::build(self, &survey, &weaknesses, &fixes, options)?;
+        let changed_model = Arc::clone(&fixes.after.as_ref().unwrap_or(&survey).cluster.model);
+        let changes = fixes.changes.into_iter().map(|change| change.recommendation).collect();
+        Ok(AuditReport { result, changes, changed_model })
+    }
+
+    /// Returns the file and line of a cause. For a setting of the cluster, only the file may be known.
+    fn locate(&self, cause: &RootCause) -> Option<String> {
+        let of_group = |name: &str| self.source.size_of_group(SCENARIO, name).into_iter().next();
+        let line_of_group = || of_group(cause.object.as_ref()?).map(|it| format!("{}:{}", it.file.display(), it.line));
+        let cluster_file =
+            || Some(of_group(&self.cluster.model.cluster.node_groups.first()?.name)?.file.display().to_string());
+        cause.source.clone().or_else(line_of_group).or_else(cluster_file)
+    }
+}
+
+impl StudyDefinition for Audit<'_> {
+    /// Returns the first runs of each incident and pair. The other runs depend on the placements and on the findings.
+    fn work(&self, options: &RunOptions<'_>) -> PlannedRuns {
+        let cases = self.cluster.cases.iter().filter(|case| !case.needs_target());
+        let models = cases.filter_map(|case| self.source.model_variation(SCENARIO, &case.sets()).ok());
+        let task = |model| Task::new(&Arc::new(model), options).with_exact_runs(schedule::FIRST_PLACEMENTS);
+        PlannedRuns::of_independent_tasks(models.map(task).collect())
+    }
+
+    fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+        Ok(self.run(options)?.result)
+    }
+}

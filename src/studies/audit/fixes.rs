@@ -1,0 +1,131 @@
+//! Searches for the changes that remove the weaknesses, and audits the cluster again with all of them.
+//!
+//! The search is that of `ekssim advise`. It runs for one incident after another, on top of the changes so far.
+
+use super::schedule::PlannedRun;
+use super::survey::{Cluster, Finding, Simulator, Survey};
+use super::weaknesses::{self, Weakness};
+use crate::studies::Recommendation;
+use crate::studies::advice::changes_for_objectives;
+use crate::studies::cluster_incidents::{Reach, SCENARIO};
+use sim_kernel::internal::CompactSort;
+use sim_study::StudyError;
+
+/// The maximum number of rounds. Each round searches for changes, and then audits the cluster with them.
+const ROUNDS_MAX: usize = 2;
+/// The maximum number of incidents for which one round searches.
+const SEARCHES_PER_ROUND_MAX: usize = 12;
+/// The minimum number of placements on which a search starts.
+const SEARCH_PLACEMENTS_MIN: u32 = 2;
+
+/// A recommended change, with the `--set` arguments of the incident for which it was found.
+pub(super) struct Change {
+    pub recommendation: Recommendation,
+    pub incident: Vec<String>,
+}
+
+#[derive(Default)]
+pub(super) struct Fixes {
+    pub changes: Vec<Change>,
+    /// The `--set` arguments of each incident for which changes were searched.
+    pub searched: Vec<Vec<String>>,
+    /// The audit of the cluster with all changes; `None` if there are none.
+    pub after: Option<Survey>,
+    /// The weaknesses of `after`.
+    pub remaining: Vec<Weakness>,
+}
+
+/// Searches for changes that remove the weaknesses that decide the verdict.
+pub(super) fn search(
+    before: &Survey,
+    weaknesses: &[Weakness],
+    simulator: &Simulator<'_>,
+    pairs_decide: bool,
+) -> Result<Fixes, StudyError> {
+    let mut fixes = Fixes { remaining: weaknesses.to_vec(), ..Fixes::default() };
+    for _ in 0..ROUNDS_MAX {
+        let survey = fixes.after.as_ref().unwrap_or(before);
+        let mut sets = survey.cluster.changes.clone();
+        let mut found = Vec::new();
+        for run in runs_to_fix(survey, &fixes.remaining, pairs_decide) {
+            let load =
+                |more: &[String]| simulator.source.model_variation(SCENARIO, &[&sets, more, &run.sets].concat()).ok();
+            let placements = (run.replication + 1).max(SEARCH_PLACEMENTS_MIN).min(simulator.placements);
+            let recommended = changes_for_objectives(&load, placements, simulator.runner)?;
+            sets.extend(recommended.iter().flat_map(|change| change.sets.clone()));
+            found.extend(
+                recommended.into_iter().map(|recommendation| Change { recommendation, incident: run.sets.clone() }),
+            );
+            fixes.searched.push(run.sets);
+        }
+        let Some(cluster) = (!found.is_empty()).then(|| Cluster::load(&simulator.source, sets).ok()).flatten() else {
+            break;
+        };
+        let after = Survey::run(&cluster, simulator)?;
+        let remaining = weaknesses::group(&after, pairs_decide);
+        if harm_score(&after, &remaining) >= harm_score(survey, &fixes.remaining) {
+            break;
+        }
+        fixes.changes.extend(found);
+        (fixes.after, fixes.remaining) = (Some(after), remaining);
+    }
+    Ok(fixes)
+}
+
+/// Returns one run for each incident with a finding to fix. Zonal incidents come first, because what keeps a service
+/// up through them usually does so through a node failure too.
+fn runs_to_fix(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> Vec<PlannedRun> {
+    let deciding = weaknesses.iter().filter(|weakness| weakness.decides).flat_map(|weakness| &weakness.findings);
+    let mut findings: Vec<&Finding> =
+        deciding.filter(|it| pairs_decide || !survey.case_of(it).is_secondary()).collect();
+    findings.compact_sort_by_key(|finding| {
+        let case = survey.case_of(finding);
+        (finding.run.case > 0, case.is_secondary(), case.first.reach != Reach::Zone, case.needs_target())
+    });
+    let mut runs: Vec<PlannedRun> = Vec::new();
+    for finding in findings {
+        if runs.len() < SEARCHES_PER_ROUND_MAX && runs.iter().all(|run| run.sets != finding.run.sets) {
+            runs.push(finding.run.clone());
+        }
+    }
+    runs
+}
+
+/// Returns the expected number of deciding findings. Changes are kept only if they lower it.
+fn harm_score(survey: &Survey, weaknesses: &[Weakness]) -> f64 {
+    let deciding = weaknesses.iter().filter(|weakness| weakness.decides);
+    deciding.flat_map(|weakness| weakness.leading_findings(survey)).map(|finding| finding.chance).sum()
+}
+
+impl Fixes {
+    /// Returns whether the cluster with all changes has none of the leading findings of a weakness.
+    pub fn removes(&self, weakness: &Weakness, before: &Survey) -> bool {
+        let Some(after) = &self.after else { return false };
+        let remains = |old: &Finding| {
+            after.findings.iter().any(|new| {
+                (&new.injury.root, new.injury.harm) == (&old.injury.root, old.injury.harm)
+                    && after.case_of(new).title() == before.case_of(old).title()
+                    && (new.injury.cause.name() == weakness.name
+                        || old.injury.cause.object.as_ref() == Some(&old.injury.root))
+            })
+        };
+        !weakness.leading_findings(before).any(remains)
+    }
+
+    /// Returns the changes to the weakness's own workloads, and the other changes that were found for its incidents.
+    pub fn changes_for(&self, weakness: &Weakness, before: &Survey) -> Vec<&Recommendation> {
+        let Cluster { model, graph, .. } = &before.cluster;
+        let object = weakness.main().injury.cause.object.as_deref();
+        let members = object.and_then(|name| graph.find(name)).map_or(&[][..], |it| &graph.services()[it].members);
+        let workloads = || members.iter().filter(|member| **member < model.deployments.len());
+        let names = |index: usize| [model.workload_name(index).to_owned(), model.workload_full_name(index)];
+        let is_own = |name: &String| workloads().any(|index| names(*index).contains(name)) || object == Some(name);
+        let is_workload = |name: &String| (0..model.deployments.len()).any(|index| names(index).contains(name));
+        let is_relevant = |change: &&Change| {
+            let objects = &change.recommendation.objects;
+            objects.iter().any(is_own)
+                || !objects.iter().any(is_workload) && weakness.findings.iter().any(|it| it.run.sets == change.incident)
+        };
+        self.changes.iter().filter(is_relevant).map(|change| &change.recommendation).collect()
+    }
+}

@@ -1,0 +1,195 @@
+//! Reads the harm that one run does to the services.
+
+use crate::studies::cluster_incidents::FAILED_REQUESTS;
+use reports::diagnosis::{Cause, Diagnosis, OutageDiagnosis, Part, Subject, diagnose_outages};
+use reports::internal::Harm;
+use sim_eks::Model;
+use sim_eks::objects::ServiceLimits;
+use sim_eks::record::{
+    DEADLOCKED_ROLLOUTS, DRIFT_BLOCKERS, DetailedRecord, DownReason, FAILED_NODE_GROUP_UPDATES, LimitStatus,
+    ServiceDowntime,
+};
+use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
+
+/// The metrics that judge a routine operation, if the model has an objective on them.
+const OPERATION_METRICS: [(&str, Harm); 4] = [
+    (DEADLOCKED_ROLLOUTS, Harm::BlockedOperation),
+    (FAILED_NODE_GROUP_UPDATES, Harm::BlockedOperation),
+    (DRIFT_BLOCKERS, Harm::BlockedOperation),
+    (FAILED_REQUESTS, Harm::LostRequests),
+];
+
+/// The harm to one service in one run.
+#[derive(Clone, Debug)]
+pub(super) struct Injury {
+    pub service: String,
+    pub harm: Harm,
+    pub downtime_s: f64,
+    pub is_unfinished: bool,
+    /// The service that fails for a reason of its own. It can be the same as `service`.
+    pub root: String,
+    pub cause: RootCause,
+    pub explanation: String,
+}
+
+/// The setting that lets an incident do harm.
+#[derive(Clone, Debug)]
+pub(super) struct RootCause {
+    /// The kind, such as `single-replica`.
+    pub kind: String,
+    /// The name of the object that has the setting; `None` for the cluster as a whole.
+    pub object: Option<String>,
+    pub text: String,
+    pub source: Option<String>,
+}
+
+/// What one run shows.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Outcome {
+    pub injuries: Vec<Injury>,
+    /// The services that went down within their limit, each with its downtime in seconds.
+    pub pauses: Vec<(String, f64)>,
+    /// The workloads that lacked a replica at the end of the run.
+    pub incomplete_workloads: Vec<usize>,
+    pub has_failed_requests: bool,
+    /// Whether a node upgrade was still in progress at the end of the run.
+    pub has_unfinished_upgrade: bool,
+}
+
+impl Outcome {
+    pub fn of(model: &Model, graph: &ServiceGraph, record: &DetailedRecord) -> Outcome {
+        let outages = diagnose_outages(model, record, &exceeds_limit);
+        let mut injuries: Vec<Injury> = outages.iter().map(|outage| outage_injury(model, graph, outage)).collect();
+        for (metric, harm) in OPERATION_METRICS {
+            if model.objectives.iter().any(|objective| objective.measure == metric) && is_positive(record, metric) {
+                injuries.extend(operation_injuries(model, graph, record, metric, harm));
+            }
+        }
+        let pauses = record.details.service_downtimes.iter().filter(|it| it.limit.is_some() && !exceeds_limit(it));
+        let waiting = record.details.pod_waits.iter().flatten();
+        Outcome {
+            injuries,
+            pauses: pauses.map(|downtime| (downtime.service.clone(), downtime.down.as_secs_f64())).collect(),
+            incomplete_workloads: waiting
+                .filter(|waits| waits.waits.iter().any(|wait| wait.is_unfinished))
+                .map(|waits| waits.workload)
+                .collect(),
+            has_failed_requests: is_positive(record, FAILED_REQUESTS),
+            has_unfinished_upgrade: record.unfinished.iter().any(|metric| metric == "node_groups.update")
+                && !is_positive(record, FAILED_NODE_GROUP_UPDATES),
+        }
+    }
+}
+
+/// Returns whether a service is over its limit. A long outage that outlasts the run counts too, whatever the limit.
+fn exceeds_limit(downtime: &ServiceDowntime) -> bool {
+    downtime.status == LimitStatus::Over
+        || downtime.limit.is_some() && downtime.is_down_at_end && downtime.down >= ServiceLimits::DEFAULT_OTHER
+}
+
+fn is_positive(record: &DetailedRecord, metric: &str) -> bool {
+    record.measures.iter().any(|measure| measure.name == metric && measure.value.is_some_and(|value| value > 0.0))
+}
+
+fn outage_injury(model: &Model, graph: &ServiceGraph, outage: &OutageDiagnosis<'_>) -> Injury {
+    let root = &outage.root.service;
+    let members = graph.find(root).map_or(&[][..], |index| &graph.services()[index].members);
+    let workloads = || members.iter().copied().filter(|member| *member < model.deployments.len());
+    // A cause outside the service, such as the only NAT gateway, is shared with the other services that it takes down.
+    let is_shared = |part: &&Part| match &part.subject {
+        _ if part.is_ordinary || matches!(part.cause, Cause::Fault | Cause::Other) => false,
+        Subject::Workload(name) => workloads().all(|member| model.workload_full_name(member) != *name),
+        Subject::Dependency(name) => name != root,
+        _ => true,
+    };
+    let reason = outage.root.longest_period(model.end()).map(|period| &period.reason);
+    let own =
+        |kind: &str, text: String| RootCause { kind: kind.into(), object: Some(root.clone()), text, source: None };
+    let mut cause = match (outage.causes.iter().find(is_shared), reason, outage.causes.first()) {
+        (Some(shared), ..) => RootCause::of(shared),
+        (_, Some(DownReason::QuorumLost { .. }), _) => own("quorum", format!("{root} can lose its quorum")),
+        (_, Some(DownReason::PrimaryLost), _) => {
+            own("fixed-primary", format!("nothing replaces the primary of {root}"))
+        }
+        (_, _, Some(first)) => RootCause { object: Some(root.clone()), ..RootCause::of(first) },
+        _ => own("unavailable", format!("{root} can go down")),
+    };
+    if cause.object.as_ref() == Some(root) {
+        cause.source = cause.source.or_else(|| source_of(model, root, workloads().next()));
+    }
+    Injury {
+        service: outage.downtime.service.clone(),
+        harm: Harm::Outage,
+        downtime_s: outage.downtime.down.as_secs_f64(),
+        is_unfinished: outage.downtime.is_down_at_end,
+        root: root.clone(),
+        cause,
+        explanation: outage.explanation.clone(),
+    }
+}
+
+/// Returns the file and line of a workload, or else of the dependency called `name`.
+fn source_of(model: &Model, name: &str, workload: Option<usize>) -> Option<String> {
+    let of_dependency = || model.objects.dependencies.iter().find(|it| it.name == name).map(|it| &it.source);
+    let source = workload.and_then(|index| model.workload(index)).map(|it| &it.source).or_else(of_dependency);
+    source.filter(|source| !source.is_empty()).cloned()
+}
+
+/// Returns the services that block an operation or lose requests in it, by the main cause of `metric`.
+fn operation_injuries(
+    model: &Model,
+    graph: &ServiceGraph,
+    record: &DetailedRecord,
+    metric: &str,
+    harm: Harm,
+) -> Vec<Injury> {
+    let diagnosis = Diagnosis::of_metric(model, record, metric).unwrap_or_default();
+    let updated = Spec::of(model).steps().find_map(StepSpec::updated_workload);
+    let served = model.traffic.sources.first().map(|source| model.traffic.servers[source.server].deployment);
+    let injury = |part: Option<&Part>| {
+        let named = part.and_then(|part| match &part.subject {
+            Subject::Workload(name) => Some(name),
+            _ => part.workload.as_ref(),
+        });
+        let named =
+            named.and_then(|name| (0..model.deployments.len()).find(|it| model.workload_full_name(*it) == *name));
+        let workload = named.or(updated).or(served.filter(|_| harm == Harm::LostRequests));
+        let service = workload.and_then(|workload| graph.services_of(workload).first());
+        let service = service.map_or_else(|| model.cluster.name.clone(), |it| graph.services()[*it].name.clone());
+        let unknown = || RootCause {
+            kind: Cause::Other.name(),
+            object: Some(service.clone()),
+            text: format!("{metric} is above zero"),
+            source: None,
+        };
+        let mut cause = part.map_or_else(unknown, RootCause::of);
+        cause.source = cause.source.or_else(|| source_of(model, &service, workload));
+        let explanation = cause.text.clone();
+        Injury { root: service.clone(), service, harm, downtime_s: 0.0, is_unfinished: false, cause, explanation }
+    };
+    match diagnosis.main_cause() {
+        Some(main) => main.parts.iter().map(|part| injury(Some(part))).collect(),
+        None => vec![injury(None)],
+    }
+}
+
+impl RootCause {
+    fn of(part: &Part) -> RootCause {
+        let object = match &part.subject {
+            Subject::Workload(name)
+            | Subject::NodeGroup(name)
+            | Subject::LoadBalancer(name)
+            | Subject::Client(name)
+            | Subject::Dependency(name)
+            | Subject::Webhook(name)
+            | Subject::Call { from: name, .. } => Some(name.clone()),
+            _ => None,
+        };
+        RootCause { kind: part.cause.name(), object, text: part.text.clone(), source: part.source.clone() }
+    }
+
+    /// Returns the name by which a team accepts the weakness, such as `single-replica:shop/payments`.
+    pub fn name(&self) -> String {
+        self.object.as_ref().map_or_else(|| self.kind.clone(), |object| format!("{}:{object}", self.kind))
+    }
+}

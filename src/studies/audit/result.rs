@@ -1,0 +1,283 @@
+//! Builds the result of an audit: its verdict, sentences, tables and data.
+
+use super::Audit;
+use super::fixes::Fixes;
+use super::survey::{Finding, Survey};
+use super::weaknesses::Weakness;
+use super::wording::{self, list};
+use crate::RunOptions;
+use reports::internal::{self as data, AuditData, AuditFinding, AuditedIncident, AuditedService, Harm, Label, Pause};
+use reports::{Cell, Column, Detail, Row, Sentence, StudyResult, VerdictStatus};
+use serde_json::json;
+use sim_eks::quantity::counted;
+use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_study::{StudyError, Unit};
+
+pub(super) fn build(
+    audit: &Audit<'_>,
+    survey: &Survey,
+    weaknesses: &[Weakness],
+    fixes: &Fixes,
+    options: &RunOptions<'_>,
+) -> Result<StudyResult, StudyError> {
+    let data = AuditData {
+        services: services(survey),
+        incidents: incidents(survey),
+        weaknesses: weaknesses.iter().map(|weakness| describe_weakness(audit, weakness, survey, fixes)).collect(),
+        findings: describe_findings(audit, weaknesses, survey),
+        within_limit: pauses(survey),
+        not_covered: wording::not_covered(survey),
+    };
+    let verdict = verdict(survey, weaknesses);
+    let mut result = StudyResult {
+        title: "What can take each service down".to_owned(),
+        verdict: Some(verdict),
+        sentences: vec![Sentence::answer(Some(verdict), headline(verdict, survey, weaknesses, data.services.len()))],
+        heading: "weakness".to_owned(),
+        columns: columns(),
+        ..options.empty_result(AuditData::KEY)
+    };
+    let mut others = Detail { heading: "not deciding".to_owned(), columns: columns(), rows: Vec::new() };
+    for (weakness, described) in weaknesses.iter().zip(&data.weaknesses) {
+        let rows = if weakness.decides { &mut result.rows } else { &mut others.rows };
+        rows.push(row(weakness, described, survey));
+    }
+    result.details.extend((!others.rows.is_empty()).then_some(others));
+    result.sentences.extend(explanations(weaknesses, &data));
+    result.sentences.extend(fix_sentences(weaknesses, &data, fixes));
+    result.sentences.extend(caveats(survey, weaknesses));
+    result.notes.push(format!("Not covered: {}.", data.not_covered.join("; ")));
+    let changes = fixes.changes.iter().map(|change| &change.recommendation);
+    let changes = changes.map(|it| json!({ "name": it.name, "set": it.sets, "drawback": it.drawback }));
+    let remaining = describe_findings(audit, &fixes.remaining, fixes.after.as_ref().unwrap_or(survey));
+    let remaining =
+        remaining.iter().map(|it| json!({ "service": it.service, "incidents": it.incidents, "weakness": it.weakness }));
+    result.named.insert("remedies".to_owned(), changes.collect());
+    result.named.insert("remaining".to_owned(), remaining.collect());
+    result.named.insert(AuditData::KEY.to_owned(), json!(data));
+    Ok(result.with_warnings(&[&survey.cluster.model.plan]))
+}
+
+/// Harm that is too rare for a finding, or an incident that could not run, leaves the verdict inconclusive.
+fn verdict(survey: &Survey, weaknesses: &[Weakness]) -> VerdictStatus {
+    match () {
+        () if weaknesses.iter().any(|weakness| weakness.decides) => VerdictStatus::Missed,
+        () if rare_findings(survey).next().is_some() || !survey.impossible.is_empty() => VerdictStatus::Open,
+        () => VerdictStatus::Met,
+    }
+}
+
+/// Returns the rare harm of single incidents that the team has not accepted.
+fn rare_findings(survey: &Survey) -> impl Iterator<Item = &Finding> {
+    let limits = survey.cluster.model.objects.service_limits.as_ref();
+    let is_accepted =
+        move |finding: &Finding| limits.is_some_and(|it| it.accepted.contains_key(&finding.injury.cause.name()));
+    survey.rare.iter().filter(move |finding| !survey.case_of(finding).is_secondary() && !is_accepted(finding))
+}
+
+fn headline(verdict: VerdictStatus, survey: &Survey, weaknesses: &[Weakness], service_count: usize) -> String {
+    let deciding: Vec<&Weakness> = weaknesses.iter().filter(|weakness| weakness.decides).collect();
+    let findings = || deciding.iter().flat_map(|weakness| weakness.leading_findings(survey));
+    let outages = findings().filter(|finding| finding.injury.harm == Harm::Outage);
+    let down: SortedSet<&str> = outages.map(|finding| finding.injury.service.as_str()).collect();
+    let services = counted(service_count, "service");
+    let mut harms =
+        Vec::from_iter((!down.is_empty()).then(|| format!("take {} of {services} down for too long", down.len())));
+    let others = [
+        (Harm::BlockedOperation, "block a routine operation"),
+        (Harm::LostRequests, "lose requests in routine operations"),
+    ];
+    let occurring = others.into_iter().filter(|(harm, _)| findings().any(|finding| finding.injury.harm == *harm));
+    harms.extend(occurring.map(|(_, text)| text.to_owned()));
+    let unaccepted =
+        if weaknesses.iter().any(|it| it.accepted.is_some()) { ", apart from what you accept" } else { "" };
+    let conclusion = match verdict {
+        VerdictStatus::Missed => format!("MISSED: {} can {}", count_weaknesses(deciding.len()), harms.join(", and ")),
+        VerdictStatus::Met => format!("MET: No single incident takes any of {services} over its limit{unaccepted}"),
+        _ => format!(
+            "{}: No weakness is likely among {services}, but some are not ruled out",
+            verdict.word().to_uppercase()
+        ),
+    };
+    let pairs = survey.cluster.cases.iter().filter(|case| case.second.is_some()).count();
+    let incidents = counted(survey.cluster.cases.len() - pairs - 1, "incident");
+    format!("{conclusion}. {incidents} and {} took {}", counted(pairs, "pair"), counted(survey.runs.len(), "run"))
+}
+
+fn count_weaknesses(count: usize) -> String {
+    format!("{count} weakness{}", if count == 1 { "" } else { "es" })
+}
+
+fn explanations(weaknesses: &[Weakness], data: &AuditData) -> Vec<Sentence> {
+    let first = weaknesses.iter().zip(&data.weaknesses).find(|(weakness, _)| weakness.decides);
+    let why =
+        first.map(|(weakness, it)| Sentence::why(format!("{}. {}", weakness.main().injury.explanation, it.effect)));
+    let pairs = weaknesses.iter().zip(&data.weaknesses).filter(|(it, _)| !it.decides && it.accepted.is_none());
+    let pairs: Vec<&data::Weakness> = pairs.map(|(_, described)| described).collect();
+    let also = pairs.first().map(|first| {
+        let count = count_weaknesses(pairs.len());
+        Sentence::answer(None, format!("Two failures, or the loss of a node group, expose {count}. {}", first.effect))
+    });
+    why.into_iter().chain(also).collect()
+}
+
+fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, fixes: &Fixes) -> Vec<Sentence> {
+    let deciding: Vec<&data::Weakness> = data.weaknesses.iter().filter(|weakness| weakness.decides).collect();
+    let changes: Vec<_> = fixes.changes.iter().map(|change| &change.recommendation).collect();
+    let mut sentences = Vec::new();
+    if !changes.is_empty() {
+        let removed = match deciding.iter().filter(|weakness| weakness.is_fixed).count() {
+            0 => "lessen the harm".to_owned(),
+            count if count == deciding.len() => "remove every weakness".to_owned(),
+            count => format!("remove {count} of the {}", count_weaknesses(deciding.len())),
+        };
+        let usd: f64 = changes.iter().map(|change| change.usd_a_month).sum();
+        let cost = crate::studies::advice::format_cost(usd, changes.iter().any(|change| change.has_other_costs));
+        let names = changes.iter().map(|change| change.name.as_str()).collect::<Vec<_>>().join("; ");
+        let count = counted(changes.len(), "change");
+        sentences.push(Sentence::fix(format!(
+            "Add --patch DIR to write {count} that can {removed}, {cost}. To do: {names}"
+        )));
+    }
+    let cautions: SortedSet<&str> = changes.iter().flat_map(|change| &change.check_first).map(String::as_str).collect();
+    sentences.extend(cautions.iter().map(|caution| Label::InputToVerify.sentence(*caution)));
+    let unfixed: Vec<&&data::Weakness> = deciding.iter().filter(|weakness| !weakness.is_fixed).collect();
+    sentences.extend(unfixed.first().map(|first| {
+        let reason = first.fix.trim_start_matches("none: ");
+        Label::RemainingProblem.sentence(format!(
+            "{} without a fix. For {}: {reason}",
+            count_weaknesses(unfixed.len()),
+            first.name
+        ))
+    }));
+    let is_new = |weakness: &&Weakness| weakness.decides && weaknesses.iter().all(|old| old.name != weakness.name);
+    let new: Vec<&str> = fixes.remaining.iter().filter(is_new).map(|weakness| weakness.name.as_str()).collect();
+    sentences.extend(
+        (!new.is_empty()).then(|| Label::Caveat.sentence(format!("With the changes, an audit finds {}", list(new)))),
+    );
+    sentences
+}
+
+fn caveats(survey: &Survey, weaknesses: &[Weakness]) -> Vec<Sentence> {
+    let mut sentences = Vec::new();
+    let is_unlisted = |finding: &&Finding| weaknesses.iter().all(|it| it.name != finding.injury.cause.name());
+    let rare: Vec<&Finding> = rare_findings(survey).filter(is_unlisted).collect();
+    if let Some(first) = rare.first() {
+        let services: SortedSet<&str> = rare.iter().map(|finding| finding.injury.service.as_str()).collect();
+        let (services, incident) = (list(services.iter()), survey.case_of(first).title());
+        let text =
+            format!("At most 1 placement in 10 also harms {services}. In {incident}, {}", first.injury.explanation);
+        sentences.push(Label::Caveat.sentence(text));
+    }
+    for (case, problem) in survey.impossible.iter() {
+        let title = survey.cluster.cases[*case].title();
+        sentences.push(Label::Warning.sentence(format!("{title} could not be simulated: {problem}")));
+    }
+    let accepted = survey.cluster.model.objects.service_limits.iter().flat_map(|limits| limits.accepted.keys());
+    let found = || survey.findings.iter().chain(&survey.rare).map(|finding| finding.injury.cause.name());
+    let unused: Vec<&String> = accepted.filter(|name| found().all(|other| other != **name)).collect();
+    if !unused.is_empty() {
+        sentences
+            .push(Label::Warning.sentence(format!("service_limits.accepted names no weakness with {}", list(unused))));
+    }
+    sentences
+}
+
+fn columns() -> Vec<Column> {
+    ["services", "harm", "incident", "source"].map(|name| Column::new(name, name)).into()
+}
+
+fn row(weakness: &Weakness, described: &data::Weakness, survey: &Survey) -> Row {
+    let services = weakness.services(survey).len();
+    let titles = wording::case_titles(survey, weakness.leading_findings(survey));
+    let more = if titles.len() > 1 { format!(" (+{})", titles.len() - 1) } else { String::new() };
+    let source = described.source.as_deref().unwrap_or_default();
+    let accepted = described.accepted.as_ref().map_or_else(String::new, |reason| format!(" Accepted: {reason}."));
+    let data::Weakness { effect, fix, command, .. } = described;
+    Row {
+        name: weakness.name.clone(),
+        outcome: weakness.decides.then_some(VerdictStatus::Missed),
+        cells: vec![
+            Cell::figure(Unit::Count, services as f64, services.to_string()),
+            Cell::words(wording::worst_harm(weakness.leading_findings(survey))),
+            Cell::words(format!("{}{more}", titles[0].trim_start_matches("a ").trim_start_matches("an "))),
+            Cell::words(source.rsplit('/').next().unwrap_or_default()),
+        ],
+        why: Some(format!(
+            "{}. {effect}.{accepted} Fix: {fix}. Reproduce: {command}",
+            weakness.main().injury.explanation
+        )),
+        ..Row::default()
+    }
+}
+
+fn describe_weakness(audit: &Audit<'_>, weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> data::Weakness {
+    let Finding { injury, run, .. } = weakness.main();
+    data::Weakness {
+        name: weakness.name.clone(),
+        cause: injury.cause.kind.clone(),
+        title: injury.cause.text.clone(),
+        effect: wording::effect(weakness, survey),
+        source: audit.locate(&injury.cause),
+        command: (audit.format_command)(&run.sets),
+        fix: wording::fix(weakness, survey, fixes),
+        is_fixed: fixes.removes(weakness, survey),
+        decides: weakness.decides,
+        accepted: weakness.accepted.clone(),
+        replay: None,
+    }
+}
+
+fn describe_findings(audit: &Audit<'_>, weaknesses: &[Weakness], survey: &Survey) -> Vec<AuditFinding> {
+    let describe = |weakness: &Weakness, finding: &Finding| AuditFinding {
+        service: finding.injury.service.clone(),
+        incidents: survey.case_of(finding).incidents().map(|incident| incident.name.clone()).collect(),
+        harm: finding.injury.harm,
+        downtime_s: finding.injury.downtime_s,
+        is_unfinished: finding.injury.is_unfinished,
+        chance: (finding.chance * 1e3).round() / 1e3,
+        explanation: finding.injury.explanation.clone(),
+        command: (audit.format_command)(&finding.run.sets),
+        weakness: weakness.name.clone(),
+    };
+    weaknesses.iter().flat_map(|weakness| weakness.findings.iter().map(move |it| describe(weakness, it))).collect()
+}
+
+fn services(survey: &Survey) -> Vec<AuditedService> {
+    let limited = survey.cluster.judged_services().filter_map(|(_, service)| Some((service, service.limit?)));
+    limited
+        .map(|(it, limit)| AuditedService {
+            name: it.name.clone(),
+            is_public: it.is_public,
+            limit_s: limit.as_secs_f64(),
+        })
+        .collect()
+}
+
+fn incidents(survey: &Survey) -> Vec<AuditedIncident> {
+    let singles = survey.cluster.cases.iter().enumerate().filter(|(_, case)| case.second.is_none());
+    singles
+        .map(|(index, case)| AuditedIncident {
+            name: case.first.name.clone(),
+            title: case.first.title.clone(),
+            runs: survey.runs.iter().filter(|(run, _)| run.case == index).count() as u32,
+        })
+        .collect()
+}
+
+fn pauses(survey: &Survey) -> Vec<Pause> {
+    let cases = &survey.cluster.cases;
+    let mut longest: SortedMap<(usize, &str), f64> = SortedMap::new();
+    for (run, outcome) in survey.runs.iter().filter(|(run, _)| cases[run.case].second.is_none()) {
+        for (service, seconds) in &outcome.pauses {
+            let known = longest.entry((run.case, service)).or_default();
+            *known = known.max(*seconds);
+        }
+    }
+    let pause = |((case, service), downtime_s): ((usize, &str), f64)| Pause {
+        service: service.to_owned(),
+        incident: cases[case].first.name.clone(),
+        downtime_s,
+    };
+    longest.into_iter().map(pause).collect()
+}

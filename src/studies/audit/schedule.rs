@@ -1,0 +1,180 @@
+//! Chooses the runs of an audit.
+//!
+//! Every case runs in the first few placements, which shows the harm that does not depend on the placement. It also
+//! runs in further placements until each service that it can expose has been exposed twice. Nodes whose loss exposes no
+//! service are treated as one for each node group.
+
+use super::survey::Cluster;
+use crate::studies::cluster_incidents::{
+    Incident, Kind, Placement, Reach, groups_with_nodes, node_failure_in, node_failure_of, rollout_of,
+    running_workloads,
+};
+use scenarios::is_application;
+use sim_eks::internal::ServingPod;
+use sim_eks::plan::ZoneId;
+use sim_kernel::internal::SortedMap;
+
+/// The number of placements in which every case is simulated.
+pub(super) const FIRST_PLACEMENTS: u32 = 2;
+/// The number of runs that expose a service, after which further runs that expose it are left out.
+const EXPOSURES_PER_SERVICE: u32 = 2;
+
+/// An incident alone, or with a second one.
+#[derive(Clone, Debug)]
+pub(super) struct Case {
+    pub first: Incident,
+    pub second: Option<Incident>,
+}
+
+/// One run of a case.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct PlannedRun {
+    /// The index of the case.
+    pub case: usize,
+    /// The `--set` arguments of the case and its target.
+    pub sets: Vec<String>,
+    /// The zone of a fault with `zone=every`.
+    pub zone: Option<ZoneId>,
+    pub replication: u32,
+    /// The services that lose their last pod, quorum or primary, each with a workload that has a pod on the lost node.
+    pub exposed: Vec<(usize, usize)>,
+}
+
+/// The runs of one case.
+pub(super) struct Schedule {
+    pub runs: Vec<PlannedRun>,
+    /// The fraction of placements in which the case exposes each service, by index. Other services have no entry.
+    pub exposure: SortedMap<usize, f64>,
+}
+
+impl Case {
+    /// Returns each incident alone, followed by the pairs.
+    pub fn all(incidents: &[Incident]) -> Vec<Case> {
+        let singles = incidents.iter().map(|first| Case { first: first.clone(), second: None });
+        let pairs = incidents.iter().flat_map(|first| {
+            let seconds = incidents.iter().filter(|second| first.pairs_with(second));
+            seconds.map(|second| Case { first: first.clone(), second: Some(second.clone()) })
+        });
+        singles.chain(pairs).collect()
+    }
+
+    pub fn incidents(&self) -> impl Iterator<Item = &Incident> {
+        std::iter::once(&self.first).chain(&self.second)
+    }
+
+    /// Returns whether the case is listed after the single incidents, and decides the verdict only on request.
+    pub fn is_secondary(&self) -> bool {
+        self.second.is_some() || self.first.kind == Kind::Unlikely
+    }
+
+    /// Returns whether [`Case::sets`] lacks the node or workload to act on.
+    pub fn needs_target(&self) -> bool {
+        matches!(self.first.reach, Reach::Node | Reach::Rollout)
+    }
+
+    pub fn sets(&self) -> Vec<String> {
+        self.incidents().flat_map(|incident| incident.sets.clone()).collect()
+    }
+
+    pub fn sets_with(&self, target: String) -> Vec<String> {
+        std::iter::once(target).chain(self.sets()).collect()
+    }
+
+    /// Returns a noun phrase, such as `a zone outage with no new nodes`.
+    pub fn title(&self) -> String {
+        self.incidents().map(|incident| incident.title.as_str()).collect::<Vec<_>>().join(" with ")
+    }
+}
+
+impl PlannedRun {
+    /// Returns the workload by which `node.stop` can select the lost node, if the run exposes a service.
+    pub fn workload_of_exposed(&self, service: usize) -> Option<usize> {
+        self.exposed.iter().find(|(exposed, _)| *exposed == service).map(|(_, workload)| *workload)
+    }
+}
+
+impl Schedule {
+    /// Chooses the runs of the case at `index`. With `is_exhaustive`, no run is left out.
+    pub fn of(cluster: &Cluster, index: usize, placements: &[Placement], is_exhaustive: bool) -> Schedule {
+        let mut schedule = Schedule { runs: Vec::new(), exposure: SortedMap::new() };
+        let mut simulated: SortedMap<usize, u32> = SortedMap::new();
+        for (replication, placement) in (0..).zip(placements) {
+            let mut exposed_here = SortedMap::new();
+            for (run, is_targeted) in possible_runs(cluster, index, replication, placement) {
+                exposed_here.extend(run.exposed.iter().copied());
+                let is_new = |(service, _): &(usize, usize)| {
+                    simulated.get(service).is_none_or(|count| *count < EXPOSURES_PER_SERVICE)
+                };
+                if is_exhaustive || replication < FIRST_PLACEMENTS && !is_targeted || run.exposed.iter().any(is_new) {
+                    run.exposed.iter().for_each(|(service, _)| *simulated.entry(*service).or_default() += 1);
+                    schedule.runs.push(run);
+                }
+            }
+            for service in exposed_here.into_keys() {
+                *schedule.exposure.entry(service).or_default() += 1.0 / placements.len() as f64;
+            }
+        }
+        schedule
+    }
+}
+
+/// Returns the runs that a case can have in one placement. The flag says whether a run exists only for the services
+/// that it exposes.
+fn possible_runs(cluster: &Cluster, index: usize, replication: u32, placement: &Placement) -> Vec<(PlannedRun, bool)> {
+    let (case, model) = (&cluster.cases[index], &*cluster.model);
+    let run = |sets, zone, exposed| PlannedRun { case: index, sets, zone, replication, exposed };
+    let exposed_by = |is_lost: &dyn Fn(&ServingPod) -> bool| -> Vec<(usize, usize)> {
+        let exposed = cluster.judged_services().filter(|(_, service)| placement.exposes(service, is_lost));
+        exposed.map(|(index, service)| (index, service.members[0])).collect()
+    };
+    let whole = |exposed| vec![(run(case.sets(), None, exposed), false)];
+    let in_zone = |zone: &ZoneId| (run(case.sets(), Some(*zone), exposed_by(&|pod| pod.zone == *zone)), false);
+    match case.first.reach {
+        Reach::Cluster => whole(Vec::new()),
+        Reach::Zone => cluster.zones.iter().map(in_zone).collect(),
+        Reach::NatGateway => {
+            let has_gateway = |zone: &&ZoneId| model.cluster.network.nat_gateways.iter().any(|it| it.zone == **zone);
+            cluster.zones.iter().filter(has_gateway).map(in_zone).collect()
+        }
+        Reach::Spot => whole(exposed_by(&|pod| pod.is_on_spot)),
+        Reach::NodeGroup(group) => whole(exposed_by(&|pod| pod.node_group == Some(group))),
+        Reach::Drain(group) => {
+            let exposed = exposed_by_node(cluster, placement).into_values().flatten();
+            whole(
+                exposed.filter(|(_, pod)| pod.node_group == Some(group)).map(|(it, pod)| (it, pod.workload)).collect(),
+            )
+        }
+        Reach::Node => {
+            let targeted = exposed_by_node(cluster, placement).into_values().map(|exposed| {
+                let sets = case.sets_with(node_failure_of(model, exposed[0].1.workload));
+                (run(sets, None, exposed.iter().map(|(service, pod)| (*service, pod.workload)).collect()), true)
+            });
+            let on_fargate = (!model.cluster.fargate_profiles.is_empty()).then_some(None);
+            let groups = groups_with_nodes(model).map(|(_, group)| Some(group)).chain(on_fargate);
+            let random = groups.map(|group| (run(case.sets_with(node_failure_in(group)), None, Vec::new()), false));
+            targeted.chain(random).collect()
+        }
+        // All workloads roll out at once. `survey` repeats the rollouts that show harm, one at a time.
+        Reach::Rollout => {
+            let rollouts = running_workloads(model).map(|workload| rollout_of(model, workload));
+            vec![(run(rollouts.chain(case.sets()).collect(), None, Vec::new()), false)]
+        }
+    }
+}
+
+/// Returns the services that the loss of each node exposes, each with one of its pods there. A service with a higher
+/// priority than some application counts too, because the replacement of its pod can preempt another service.
+fn exposed_by_node(cluster: &Cluster, placement: &Placement) -> SortedMap<u32, Vec<(usize, ServingPod)>> {
+    let model = &*cluster.model;
+    let applications = running_workloads(model).filter(|index| is_application(&model.deployments[*index]));
+    let lowest_priority = applications.map(|index| model.priority(index)).filter(|priority| *priority >= 0).min();
+    let mut by_node: SortedMap<u32, Vec<(usize, ServingPod)>> = SortedMap::new();
+    for (index, service) in cluster.judged_services() {
+        let Some(pod) = placement.busiest_node_of(service) else { continue };
+        let can_preempt = lowest_priority.is_some_and(|lowest| model.priority(pod.workload) > lowest);
+        if can_preempt || placement.exposes(service, &|other| other.node == pod.node) {
+            by_node.entry(pod.node).or_default().push((index, pod));
+        }
+    }
+    by_node
+}

@@ -1,0 +1,68 @@
+//! Groups findings by their root cause, and ranks the groups by harm.
+
+use super::survey::{Finding, Survey};
+use reports::internal::Harm;
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use std::cmp::Reverse;
+
+/// A root cause with its findings.
+#[derive(Clone, Debug)]
+pub(super) struct Weakness {
+    pub name: String,
+    /// The findings, those of the most frequent incident first. Never empty.
+    pub findings: Vec<Finding>,
+    /// Whether all findings need two failures, or the loss of a whole node group.
+    pub is_secondary: bool,
+    /// The team's reason for accepting the weakness.
+    pub accepted: Option<String>,
+    /// Whether the weakness makes the verdict MISSED.
+    pub decides: bool,
+}
+
+impl Weakness {
+    /// Returns the finding that the weakness is reported by.
+    pub fn main(&self) -> &Finding {
+        &self.findings[0]
+    }
+
+    /// Returns the findings that are as easy to cause as the main one: those of single incidents, if there are any.
+    pub fn leading_findings<'w>(&'w self, survey: &'w Survey) -> impl Iterator<Item = &'w Finding> + Clone {
+        self.findings.iter().filter(|finding| survey.case_of(finding).is_secondary() == self.is_secondary)
+    }
+
+    pub fn services<'w>(&'w self, survey: &'w Survey) -> SortedSet<&'w str> {
+        self.leading_findings(survey).map(|finding| finding.injury.service.as_str()).collect()
+    }
+}
+
+/// Returns the weaknesses of a survey. Those that decide come first, then those that harm more public services, then
+/// those with the longer expected downtime over all their services.
+pub(super) fn group(survey: &Survey, pairs_decide: bool) -> Vec<Weakness> {
+    let mut by_name: SortedMap<String, Vec<Finding>> = SortedMap::new();
+    for finding in &survey.findings {
+        by_name.entry(finding.injury.cause.name()).or_default().push(finding.clone());
+    }
+    let limits = survey.cluster.model.objects.service_limits.as_ref();
+    let weakness = |(name, mut findings): (String, Vec<Finding>)| {
+        findings.compact_sort_by_key(|it| (it.run.case, it.injury.harm, it.injury.service != it.injury.root));
+        let is_secondary = survey.case_of(&findings[0]).is_secondary();
+        let accepted = limits.and_then(|limits| limits.accepted.get(&name)).cloned();
+        let decides = accepted.is_none() && (pairs_decide || !is_secondary);
+        Weakness { name, findings, is_secondary, accepted, decides }
+    };
+    let mut ranked: Vec<_> = by_name.into_iter().map(weakness).map(|it| (rank(&it, survey), it)).collect();
+    ranked.compact_sort_by_key(|(rank, _)| Reverse(*rank));
+    ranked.into_iter().map(|(_, weakness)| weakness).collect()
+}
+
+fn rank(weakness: &Weakness, survey: &Survey) -> (bool, bool, usize, u64) {
+    let graph = &survey.cluster.graph;
+    let mut expected_downtime: SortedMap<&str, f64> = SortedMap::new();
+    for finding in weakness.leading_findings(survey).filter(|finding| finding.injury.harm == Harm::Outage) {
+        let longest = expected_downtime.entry(&finding.injury.service).or_default();
+        *longest = longest.max(finding.injury.downtime_s * finding.chance);
+    }
+    let is_public = |name: &&&str| graph.find(name).is_some_and(|index| graph.services()[index].is_public);
+    let public = expected_downtime.keys().filter(is_public).count();
+    (weakness.decides, !weakness.is_secondary, public, expected_downtime.values().sum::<f64>() as u64)
+}

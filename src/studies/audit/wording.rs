@@ -1,0 +1,116 @@
+//! The sentences on one weakness, and on what an audit does not cover.
+
+use super::fixes::Fixes;
+use super::survey::{Cluster, Finding, Survey};
+use super::weaknesses::Weakness;
+use crate::studies::cluster_incidents::{Kind, groups_with_nodes};
+use reports::internal::Harm;
+use reports::show_value;
+use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::objects::MoreReplicas;
+use sim_eks::spec::Spec;
+use sim_study::Unit;
+
+/// Formats names as `a, b and c`, or `a, b and 9 more`.
+pub(super) fn list<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
+    short_list(names, 2, ListStyle::AndAllowingOneExtra)
+}
+
+/// Returns the longest outage of some findings, or else the harm that they do instead.
+pub(super) fn worst_harm<'f>(findings: impl Iterator<Item = &'f Finding>) -> String {
+    let injuries = findings.map(|finding| &finding.injury);
+    let Some(worst) = injuries.max_by(|a, b| a.downtime_s.total_cmp(&b.downtime_s)) else { return String::new() };
+    match worst.harm {
+        Harm::Outage if worst.is_unfinished => "does not recover".to_owned(),
+        Harm::Outage => format!("down {}", show_value(Unit::Seconds, worst.downtime_s.round())),
+        Harm::BlockedOperation => "never finishes".to_owned(),
+        Harm::LostRequests => "loses requests".to_owned(),
+    }
+}
+
+/// Returns the titles of the cases behind some findings, without repetition.
+pub(super) fn case_titles<'f>(survey: &Survey, findings: impl Iterator<Item = &'f Finding>) -> Vec<String> {
+    let mut titles: Vec<String> = findings.map(|finding| survey.case_of(finding).title()).collect();
+    titles.dedup();
+    titles
+}
+
+/// Returns a sentence on the incidents that expose a weakness, and on their harm.
+pub(super) fn effect(weakness: &Weakness, survey: &Survey) -> String {
+    let harm = weakness.main().injury.harm;
+    let findings = weakness.leading_findings(survey).filter(|finding| finding.injury.harm == harm);
+    let (incidents, services) = (list(case_titles(survey, findings.clone())), list(weakness.services(survey).iter()));
+    let longest = findings.clone().map(|finding| finding.injury.downtime_s).fold(0.0, f64::max);
+    let chance = findings.clone().map(|finding| finding.chance).fold(0.0, f64::max);
+    let harm = match harm {
+        Harm::Outage if findings.clone().any(|it| it.injury.is_unfinished) => {
+            format!("{services} can go down and stay down")
+        }
+        Harm::Outage => format!("{services} can go down for up to {}", show_value(Unit::Seconds, longest.round())),
+        Harm::BlockedOperation => format!("{services} keeps the operation from finishing"),
+        Harm::LostRequests => format!("requests to {services} fail"),
+    };
+    let likelihood =
+        if chance < 0.95 { format!(", in about {:.0} % of placements", 100.0 * chance) } else { String::new() };
+    format!("In {incidents}, {harm}{likelihood}")
+}
+
+/// Returns the changes that remove a weakness, or the reason why there are none.
+pub(super) fn fix(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String {
+    let changes = fixes.changes_for(weakness, survey);
+    let cautions = changes.iter().flat_map(|change| &change.check_first).map(|caution| format!("; {caution}"));
+    let names: Vec<&str> = changes.iter().map(|change| change.name.as_str()).collect();
+    let described = format!("{}{}", names.join(", and "), cautions.collect::<String>());
+    match (fixes.removes(weakness, survey), changes.is_empty()) {
+        (true, false) => described,
+        (true, true) => "the changes for the other weaknesses remove this one too".to_owned(),
+        (false, _) if weakness.accepted.is_some() => {
+            "none was searched for, because the weakness is accepted".to_owned()
+        }
+        (false, _) if !weakness.decides => "none was searched for; add --fail-on-pairs".to_owned(),
+        (false, _) => format!("none: {}", why_not_fixed(weakness, survey, fixes)),
+    }
+}
+
+fn why_not_fixed(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String {
+    let (Cluster { model, graph, .. }, root) = (&survey.cluster, &weakness.main().injury.root);
+    let is_own = weakness.main().injury.cause.object.as_ref() == Some(root);
+    let service = graph.find(root).map(|index| &graph.services()[index]).filter(|it| is_own && !it.is_dependency);
+    let workload = service.map(|service| Spec::of(model).workload(service.members[0]));
+    match workload {
+        Some(workload) if workload.software().more_replicas == MoreReplicas::Unsafe => {
+            let reason = &workload.software().more_replicas_reason;
+            format!("more replicas of {root} are not safe{}{reason}", if reason.is_empty() { "" } else { ", because " })
+        }
+        Some(workload) if workload.has_zonal_volume() => {
+            format!("{root} keeps its data on an EBS volume in one zone, so the application itself must replicate it")
+        }
+        _ if weakness.findings.iter().any(|finding| fixes.searched.contains(&finding.run.sets)) => {
+            "no tested change removes it".to_owned()
+        }
+        _ => "the search reached its limit; run `ekssim advise` with the arguments of the command".to_owned(),
+    }
+}
+
+/// Returns what the audit did not test.
+pub(super) fn not_covered(survey: &Survey) -> Vec<String> {
+    let Cluster { model, cases, .. } = &survey.cluster;
+    let mut gaps: Vec<String> =
+        survey.impossible.iter().map(|(case, problem)| format!("{}: {problem}", cases[*case].title())).collect();
+    let unfinished = survey.runs.iter().filter(|(_, outcome)| outcome.has_unfinished_upgrade);
+    let mut unfinished: Vec<String> = unfinished.map(|(run, _)| cases[run.case].title()).collect();
+    unfinished.dedup();
+    gaps.extend(unfinished.iter().map(|title| format!("{title} after its first 90 minutes")));
+    let has_self_managed = groups_with_nodes(model).any(|(_, group)| !group.managed && group.pool.is_none());
+    let conditional = [
+        (!model.has_traffic(), "requests lost in routine operations, because no traffic is stated or measured"),
+        (survey.loses_requests_at_rest(), "requests lost in routine operations, because some fail even without one"),
+        (model.objects.measured.workloads.is_empty(), "peak load, because none is measured"),
+        (!model.objects.dependencies.is_empty(), "a cut of the databases' own subnets"),
+        (has_self_managed, "more than one drain in a self-managed node group, and whether that drain finishes"),
+        (cases.iter().all(|case| case.first.kind != Kind::Unlikely), "the loss of all nodes at once"),
+        (true, "overload, slow or partial failures, bad releases, DaemonSet rollouts and the loss of two zones"),
+    ];
+    gaps.extend(conditional.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));
+    gaps
+}

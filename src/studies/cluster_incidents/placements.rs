@@ -1,0 +1,87 @@
+//! Draws placements of a cluster's pods, and finds the services that the loss of some pods would take down.
+//!
+//! A placement is far cheaper to draw than an incident is to simulate. So many placements are checked, and incidents
+//! are simulated in those that expose a service.
+
+use crate::studies::Runner;
+use sim_eks::internal::{ServingPod, node_with_most_pods, serving_pods};
+use sim_eks::objects::Availability;
+use sim_eks::spec::{GraphService, QuorumSpec, Spec};
+use sim_eks::{Model, Run};
+use sim_kernel::{SimDuration, SimTime};
+use sim_study::{ReplicableModel, StudyError};
+use std::sync::Arc;
+
+/// The time from the end of the warm-up until an incident that `--fault` or `--change` adds.
+const INCIDENT_DELAY: SimDuration = SimDuration::from_mins(1);
+
+/// The serving pods of one replication, just before the incident.
+pub(crate) struct Placement {
+    pods_by_workload: Vec<Vec<ServingPod>>,
+    needs: Arc<[Needs]>,
+}
+
+/// What a workload needs besides one serving pod.
+struct Needs {
+    quorum: Option<QuorumSpec>,
+    has_primary: bool,
+}
+
+/// Returns the placements of the first `count` replications.
+pub(crate) fn draw_placements(
+    model: &Arc<Model>,
+    count: u32,
+    runner: &Runner<'_>,
+) -> Result<Vec<Placement>, StudyError> {
+    let workloads = Spec::of(model).workloads().take(model.deployments.len());
+    let needs: Arc<[Needs]> = workloads
+        .map(|workload| Needs {
+            quorum: workload.quorum(),
+            has_primary: matches!(
+                workload.software().availability,
+                Availability::Failover | Availability::FixedPrimary
+            ),
+        })
+        .collect();
+    let seed = runner.options.seed;
+    runner.parallel_map(&Vec::from_iter(0..count), |&replication| {
+        let mut run = Run::of_model(model, seed, replication);
+        let until = SimTime::ZERO + model.warm_up + INCIDENT_DELAY;
+        run.run_until(until.min(model.end())).map_err(|stuck| StudyError::Stuck { replication, stuck })?;
+        let mut pods_by_workload = vec![Vec::new(); needs.len()];
+        for pod in serving_pods(&run).into_iter().filter(|pod| pod.workload < needs.len()) {
+            pods_by_workload[pod.workload].push(pod);
+        }
+        Ok(Placement { pods_by_workload, needs: Arc::clone(&needs) })
+    })
+}
+
+impl Placement {
+    /// Returns the node that `node.stop` selects for a service, with the workload that the fault must name and one of
+    /// the workload's pods there.
+    pub fn busiest_node_of(&self, service: &GraphService) -> Option<ServingPod> {
+        let pods = service.members.iter().map(|member| self.pods_of(*member)).find(|pods| !pods.is_empty())?;
+        let node = node_with_most_pods(&pods.iter().map(|pod| pod.node).collect::<Vec<_>>())?;
+        pods.iter().find(|pod| pod.node == node).copied()
+    }
+
+    /// Returns whether a service can go down if the pods that `is_lost` selects stop serving.
+    pub fn exposes(&self, service: &GraphService, is_lost: &dyn Fn(&ServingPod) -> bool) -> bool {
+        let mut running = service.members.iter().filter(|member| !self.pods_of(**member).is_empty()).peekable();
+        running.peek().is_some() && running.all(|member| self.exposes_workload(*member, is_lost))
+    }
+
+    fn exposes_workload(&self, workload: usize, is_lost: &dyn Fn(&ServingPod) -> bool) -> bool {
+        let left = |workload: usize| self.pods_of(workload).iter().filter(|pod| !is_lost(pod)).count();
+        let needs = &self.needs[workload];
+        let lacks_quorum =
+            |quorum: &QuorumSpec| quorum.workloads.iter().map(|it| left(*it)).sum::<usize>() < quorum.needed as usize;
+        // Any lost pod may be the primary.
+        let may_lose_primary = needs.has_primary && left(workload) < self.pods_of(workload).len();
+        left(workload) == 0 || may_lose_primary || needs.quorum.as_ref().is_some_and(lacks_quorum)
+    }
+
+    fn pods_of(&self, member: usize) -> &[ServingPod] {
+        self.pods_by_workload.get(member).map_or(&[], Vec::as_slice)
+    }
+}
