@@ -534,6 +534,50 @@ fn library_api_chooses_among_given_candidates() {
 }
 
 #[test]
+fn target_is_judged_on_its_mean_only_if_every_larger_size_often_misses_it() {
+    // The targets stand in for the effects of size. The smallest size misses the target in a few runs, the largest in
+    // all, and the one between them in none.
+    let dir = TestDir::new();
+    let candidate = |&(nodes, target_s): &(u32, u32)| {
+        dir.write(
+            "case.toml",
+            &format!(
+                "duration = '15m'\nclients = []\nfaults = [{{ kind = 'zone.power_loss', zone = 'a', at = '1m' }}]
+objectives = {{ 'workload.recovery' = '<= {target_s}s' }}
+deployments = [{{ name = 'web', replicas = 6, toleration_seconds = 100 }}]
+cluster = {{ region = 'eu-west-1', node_groups = [{{ name = 'example', desired = {nodes} }}] }}"
+            ),
+        );
+        let path = dir.path().join("case.toml");
+        let request = scenarios::Request { scenario: &path.to_string_lossy(), cluster: None, sets: &[], still: false };
+        let plan = Arc::new(scenarios::load(&request).expect("a valid scenario"));
+        let combination = Combination { name: format!("{nodes} nodes"), settings: Vec::new(), plan };
+        Candidate { combination, nodes, instance_type: "m5.large".to_owned(), sets: Vec::new(), changes: Vec::new() }
+    };
+    let choose = |sizes: &[(u32, u32)]| {
+        let size = Size { title: String::new(), candidates: sizes.iter().map(candidate).collect(), notes: Vec::new() };
+        size.answer(&RunOptions { runs: StoppingRule::Exactly(18), ..RunOptions::default() }).expect("a study result")
+    };
+    assert_eq!(choose(&[(3, 340), (4, 780), (5, 100)]).named["best"]["nodes"], 4);
+    let result = choose(&[(3, 340), (5, 100)]);
+    assert_eq!(result.named["best"]["nodes"], 3);
+    assert!(result.sentences[1].text.contains("so it is judged only on its mean"), "{:?}", result.sentences);
+}
+
+#[test]
+fn lost_quorum_counts_as_a_replicated_service_that_is_down() {
+    let store = "{ name = 'store', kind = 'StatefulSet', replicas = 3, availability = 'quorum', votes = true, \
+                 quorum_size = 3, cpu = '100m', memory = '100Mi' }";
+    let sized = run_size_on_node_groups(
+        &[THREE_M5_LARGE_NODES],
+        &format!("deployments = [{store}]"),
+        "--nodes 3 --set objectives=null --objective nodes.not_ready<=3 --set service_limits.other=30m",
+    );
+    sized.assert_summary_contains("but the fault can take default/store down");
+    sized.assert_summary_contains("some replicas survive, but the fault stops default/store");
+}
+
+#[test]
 fn largest_size_is_accepted_despite_service_outages_in_one_zone() {
     // The pods prefer zone a, so `web` goes down only if zone a fails. The outage of zone a is also simulated more
     // often than the others, because the objective on API availability needs more runs to reach a verdict.

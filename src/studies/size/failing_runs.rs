@@ -55,6 +55,11 @@ impl<'t> FailingRuns<'t> {
         metrics().filter(is_often_missed).collect()
     }
 
+    /// Returns the metric whose target the most runs miss.
+    pub fn metric(&self) -> &str {
+        &self.objective.measure
+    }
+
     pub fn fraction(&self) -> f64 {
         f64::from(self.failing) / f64::from(self.runs)
     }

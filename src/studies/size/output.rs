@@ -3,7 +3,6 @@
 
 use super::capacity_check::CapacityCheck;
 use super::config_edits::ConfigEdits;
-use super::failing_runs::FailingRuns;
 use super::fargate_result::FargateResult;
 use super::missing_requests::MissingRequests;
 use super::pricing::{monthly_cost, surplus_credit_cost};
@@ -16,7 +15,7 @@ use super::size_sequence::has_zone_failure;
 use crate::studies::pod_limit::lacks_addresses;
 use crate::trial::Trial;
 use reports::internal::Label;
-use reports::{Cell, Column, Detail, Row, RunWarning, Sentence, StudyResult};
+use reports::{Cell, Column, Detail, Row, Sentence, StudyResult};
 use serde_json::{Value, json};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::quantity::counted;
@@ -133,7 +132,8 @@ pub(super) fn candidate_row(
         settings: candidate.settings.clone(),
         ..trial.table_row(&candidate.model, &[])
     };
-    let down = run_analysis::services_down(trial, true).len();
+    let down =
+        run_analysis::services_down(trial, true).len() + run_analysis::services_without_quorum_or_primary(trial).len();
     row.cells
         .extend(search.rejects_avoidable_outages.then(|| Cell::figure(Unit::Count, down as f64, down.to_string())));
     match rejection_reason {
@@ -241,12 +241,12 @@ impl<'c> ChosenSize<'c> {
 
     fn sentences(&self, comparisons: &ComparisonResults<'_>) -> Vec<Sentence> {
         let mut sentences = vec![self.headline(comparisons.request_range.as_ref())];
+        sentences.extend(self.frequent_failures_caveat());
         let search = self.searcher.search;
         let is_decisive = search.missing_requests.as_ref().is_some_and(MissingRequests::makes_sizing_unreliable);
         sentences.extend(missing_requests_warning(search).filter(|_| is_decisive));
         sentences.extend(assumed_replicas_warning(search));
         sentences.extend(hpa_cap_warning(search));
-        sentences.extend(self.frequent_failures_caveat());
         sentences.extend(self.explain_size_independent_misses());
         sentences.extend(self.explain_next_smaller_size());
         sentences.extend(self.outage_sentences());
@@ -311,19 +311,17 @@ impl<'c> ChosenSize<'c> {
         Sentence::answer(self.state.outcome(), text)
     }
 
-    /// Says so if the size misses a target in more than 1 run of 10. The search accepts such a size only if the largest
-    /// size often misses that target too.
+    /// Says so if the size is not shown to work in 9 runs of 10. The search accepts such a size only if no larger size
+    /// that it tried does better.
     fn frequent_failures_caveat(&self) -> Option<Sentence> {
-        let Trial { model, findings, records, .. } = self.trial;
-        if RunWarning::of(model, findings, records).iter().any(|warning| warning.kind == "met_on_average") {
-            return None;
-        }
-        let failing = self.searcher.failing_runs(self.state_index, self.trial).filter(FailingRuns::are_frequent)?;
-        let text = format!(
-            "{}. The largest size often misses it too, so run `ekssim advise` to find a fix",
-            failing.describe()
-        );
-        Some(Label::Caveat.sentence(text))
+        let failing = self.searcher.failing_runs(self.state_index, self.trial)?;
+        let family = self.searcher.families.get(&self.state.candidate.family_id);
+        let reason = match family.is_some_and(|it| it.often_missed_metrics().iter().any(|it| it == failing.metric())) {
+            true => "Every larger size that was tried often misses it too, so it is judged only on its mean",
+            false if failing.are_frequent() => "No larger size that was tried does better",
+            false => return None,
+        };
+        Some(Label::Caveat.sentence(format!("{}. {reason}. Run `ekssim advise` to find a fix", failing.describe())))
     }
 
     /// Returns a headline that says that the size meets every objective, and names the services that still go down.
@@ -338,10 +336,14 @@ impl<'c> ChosenSize<'c> {
             }
             _ => format!("The cheapest size that meets every objective is {size}"),
         };
-        match &run_analysis::services_down(self.trial, true)[..] {
-            [] => claim,
-            [service] => format!("{claim}, but the fault can take {} down completely", service.name),
-            services => format!("{claim}, but the fault can take {} replicated services down", services.len()),
+        let without_pods = run_analysis::services_down(self.trial, true);
+        match (&without_pods[..], &run_analysis::services_without_quorum_or_primary(self.trial)[..]) {
+            ([], []) => claim,
+            ([service], []) => format!("{claim}, but the fault can take {} down completely", service.name),
+            ([], [service]) => format!("{claim}, but the fault can take {} down", service.name),
+            (some, others) => {
+                format!("{claim}, but the fault can take {} replicated services down", some.len() + others.len())
+            }
         }
     }
 
@@ -463,6 +465,14 @@ impl<'c> ChosenSize<'c> {
                 false => "The search did not require replicated services to stay up".to_owned(),
             };
             texts.push(format!("the fault takes {}. {advice}", run_analysis::describe_outages(&replicated)));
+        }
+        let with_pods = run_analysis::services_without_quorum_or_primary(self.trial).into_iter().map(|service| {
+            let downtime = reports::show_value(Unit::Seconds, service.downtime_s);
+            format!("{} for {downtime} ({})", service.name, service.cause)
+        });
+        let with_pods: Vec<String> = with_pods.collect();
+        if !with_pods.is_empty() {
+            texts.push(format!("some replicas survive, but the fault stops {}", format_name_list(&with_pods)));
         }
         let single: Vec<&str> =
             run_analysis::services_down(self.trial, false).iter().map(|service| &*service.name).collect();

@@ -12,9 +12,10 @@ use reports::blast_radius::{BlastRadius, DownService, ServiceResult};
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
 use reports::internal::judged_metric;
 use reports::{Cell, Column};
-use sim_eks::objects::MeasuredLoad;
+use sim_eks::objects::{Availability, MeasuredLoad};
 use sim_eks::quantity::counted;
 use sim_eks::record::{LimitStatus, UnschedulablePods, unit_of};
+use sim_eks::spec::Spec;
 use sim_kernel::internal::{CompactSort, SortedMap};
 use sim_study::{Findings, Objective, Unit, VerdictStatus};
 
@@ -307,10 +308,32 @@ pub(super) fn rejection_reason_for_single_zone(trial: &Trial) -> Option<Rejectio
 /// Returns the services that go down completely for more than a brief time. If `replicated` is true, only services with
 /// several replicas are returned. Otherwise only single-replica services are returned.
 pub(super) fn services_down(trial: &Trial, replicated: bool) -> Vec<&DownService> {
-    let shortest = if has_zone_failure(&trial.model) { KUBELET_RECONNECT_S } else { BlastRadius::BRIEF_S };
+    let shortest = shortest_outage_s(trial);
     let down = trial.blast_radius.down.iter().filter(|service| !service.never_served);
     let persistent = down.filter(|service| service.downtime_s >= shortest || service.is_unfinished);
     persistent.filter(|service| (service.replicas > 1) == replicated).collect()
+}
+
+fn shortest_outage_s(trial: &Trial) -> f64 {
+    if has_zone_failure(&trial.model) { KUBELET_RECONNECT_S } else { BlastRadius::BRIEF_S }
+}
+
+/// Returns the replicated services that keep a serving pod, but lack their quorum or primary for more than a brief time.
+pub(super) fn services_without_quorum_or_primary(trial: &Trial) -> Vec<&ServiceResult> {
+    let (spec, without_pods) = (Spec::of(&trial.model), services_down(trial, true));
+    let mut clustered = trial.model.monitored_services();
+    clustered.retain(|service| {
+        let planned = service.workloads.iter().filter_map(|index| trial.model.deployments.get(*index));
+        planned.map(|workload| workload.replicas).sum::<u32>() > 1
+            && service.workloads.iter().any(|it| spec.workload(*it).software().availability != Availability::AnyReplica)
+    });
+    let results = trial.blast_radius.limits.iter().flat_map(|limits| &limits.services);
+    let lasting = results.filter(|it| it.downtime_s > shortest_outage_s(trial) || it.status == LimitStatus::Over);
+    lasting
+        .filter(|service| service.root.is_none() && !service.never_ran)
+        .filter(|service| clustered.iter().any(|it| it.name == service.name))
+        .filter(|service| without_pods.iter().all(|it| it.name != service.name))
+        .collect()
 }
 
 /// Returns the mean number of `services` that go down per run.

@@ -127,6 +127,22 @@ pub(super) struct FamilyResults {
     /// The metrics whose objectives are missed even at the largest size, for causes that do not depend on size. A
     /// candidate is not rejected for missing these objectives.
     pub size_independent_metrics: Vec<String>,
+    /// The results of some sizes below the largest, if the largest size often misses a target.
+    intermediate_sizes: Option<Vec<Trial>>,
+}
+
+impl FamilyResults {
+    /// Returns the results of the sizes that were run to see what more nodes achieve.
+    fn larger_sizes(&self) -> impl Iterator<Item = &Trial> {
+        self.largest.iter().map(|(_, trial)| trial).chain(self.intermediate_sizes.iter().flatten())
+    }
+
+    /// Returns the metrics whose targets all of those sizes miss in more than 1 run of 10.
+    pub fn often_missed_metrics(&self) -> Vec<String> {
+        let by_size = self.larger_sizes().map(FailingRuns::often_missed_metrics);
+        let common = by_size.reduce(|all, missed| all.into_iter().filter(|it| missed.contains(it)).collect());
+        common.into_iter().flatten().filter(|metric| !self.size_independent_metrics.contains(metric)).collect()
+    }
 }
 
 /// The state and result of a search.
@@ -409,15 +425,43 @@ impl<'s> SearchState<'s> {
         FailingRuns::of(trial, self.size_independent_metrics(at))
     }
 
-    /// Returns the candidate's failing runs, unless the largest size fails as often. A target that even the largest size
-    /// often misses is left out, because chance would then decide between the sizes.
+    /// Returns the candidate's failing runs, unless every larger size that was tried fails as often. A target that all of
+    /// them often miss is left out, because chance would then decide between the sizes.
     fn avoidable_failures<'t>(&self, at: usize, trial: &'t Trial) -> Option<FailingRuns<'t>> {
         let family = self.families.get(&self.candidate_states[at].candidate.family_id)?;
-        let (largest, largest_trial) = family.largest.as_ref()?;
-        let exempt =
-            [self.size_independent_metrics(at), &FailingRuns::often_missed_metrics(largest_trial)[..]].concat();
-        let unavoidable = FailingRuns::of(largest_trial, &exempt).map_or(0.0, |failing| failing.fraction());
+        let (largest, _) = family.largest.as_ref()?;
+        let exempt = [self.size_independent_metrics(at), &family.often_missed_metrics()[..]].concat();
+        let fraction = |larger: &Trial| FailingRuns::of(larger, &exempt).map_or(0.0, |failing| failing.fraction());
+        let unavoidable = family.larger_sizes().map(fraction).fold(1.0, f64::min);
         FailingRuns::of(trial, &exempt).filter(|failing| *largest != at && failing.fraction() > unavoidable)
+    }
+
+    /// Runs sizes between the candidate and the largest size, if both have failing runs. The largest size may fail
+    /// because it is large: for example, Kubernetes evicts the nodes of a lost zone at a fixed rate. The steps double,
+    /// and stop at the first size that works in every run.
+    fn try_intermediate_sizes(&mut self, at: usize, trial: &Trial) -> Result<(), StudyError> {
+        let candidate = self.candidate_states[at].candidate;
+        let Some(family) = self.families.get(&candidate.family_id) else { return Ok(()) };
+        let Some((largest, largest_trial)) = &family.largest else { return Ok(()) };
+        let fails = |trial: &Trial| self.failing_runs(at, trial).is_some();
+        if family.intermediate_sizes.is_some() || !fails(trial) || !fails(largest_trial) {
+            return Ok(());
+        }
+        let between = self.candidate_states.iter().take(*largest).skip(at + 1);
+        let sizes = between.filter(|it| it.candidate.family_id == candidate.family_id && it.rejection_reason.is_none());
+        let mut trials = Vec::new();
+        for (_, size) in (1_u32..).zip(sizes).filter(|(step, _)| step.is_power_of_two()) {
+            let runs = self.search.task(size.candidate, self.runner.options).first_batch_size();
+            let task = Task::new(&size.candidate.model, self.runner.options).with_exact_runs(runs);
+            let mut larger = self.runner.run_task(&task)?;
+            larger.records.clear(); // only the metrics are compared
+            trials.push(larger);
+            if !trials.last().is_some_and(fails) {
+                break;
+            }
+        }
+        self.families.entry(candidate.family_id).or_default().intermediate_sizes = Some(trials);
+        Ok(())
     }
 
     /// Returns the metrics whose objectives the candidate's family misses at any size.
@@ -483,7 +527,7 @@ impl<'s> SearchState<'s> {
                 family.size_independent_metrics.push(metric.clone());
             }
         }
-        Ok(())
+        self.try_intermediate_sizes(at, trial)
     }
 
     /// Returns the reason for rejecting the candidate because of its first missed objective. Objectives on the metrics
