@@ -98,12 +98,15 @@ fn exporters_operators_and_clients_are_not_taken_for_servers() {
 
 #[test]
 fn more_replicas_depends_on_state_and_leader_election() {
-    let cases: [(&str, &[&str], MoreReplicas); 6] = [
+    let cases: [(&str, &[&str], MoreReplicas); 9] = [
         ("apache/kafka:4.1.0", &[":9092"], MoreReplicas::Unsafe),
         ("registry.k8s.io/autoscaling/vpa-updater:1.4", &[], MoreReplicas::Unsafe),
         ("registry.k8s.io/autoscaling/vpa-updater:1.4", &["--leader-elect=true"], MoreReplicas::Safe),
         ("registry.k8s.io/external-dns/external-dns:v0.18", &[], MoreReplicas::Unsafe),
         ("registry.k8s.io/ingress-nginx/controller:v1.12", &[], MoreReplicas::Safe),
+        ("ghcr.io/mastodon/mastodon:v4", &["--queue=scheduler"], MoreReplicas::Unsafe),
+        ("ghcr.io/mastodon/mastodon:v4", &["--queue=pull"], MoreReplicas::Unknown),
+        ("quay.io/strimzi/operator:1.2.0", &["STRIMZI_LEADER_ELECTION_ENABLED=true"], MoreReplicas::Safe),
         ("example/web:1", &[], MoreReplicas::Unknown),
     ];
     for (image, settings, expected) in cases {
