@@ -35,7 +35,7 @@ mod node_pools;
 mod objectives;
 mod objects;
 mod observed_nodes;
-mod own_cluster;
+pub(crate) mod own_cluster;
 pub(crate) mod parameter_values;
 mod pod_lifecycle;
 mod prices;

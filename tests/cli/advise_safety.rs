@@ -29,6 +29,7 @@ fn unsafe_software_is_not_doubled_and_unknown_software_is_named() {
 {{ name = 'c' }}, {{ name = 'd' }}, {{ name = 'e' }}]"
     ));
     assert!(sets.contains("proxy.replicas=2") && !sets.contains("broker.replicas"), "{sets}");
+    assert!(result["answer"].to_string().contains("Its software is not safe to run twice"), "{}", result["answer"]);
     let changes = result["remedies"].as_array().expect("a list");
     let change = changes.iter().find(|change| change["cause"] == "single-replica").expect("a second replica");
     assert_eq!(change["check_first"][0], "check first that two copies of a, b, c, d, e can run safely");
@@ -90,6 +91,53 @@ deployments = [{{ name = 'web' }}, {{ name = 'db', more_replicas = 'unsafe' }}]"
 fn quorum_in_two_zones_gets_a_third() {
     let (result, sets) = advise(&format!("{ZONE_OUTAGE}{NODES}cluster.zones = ['a', 'b']\ndeployments = [{ETCD}]"));
     assert!(sets.contains("cluster.zones=") && !sets.contains("etcd.replicas"), "{sets} {}", result["answer"]);
+}
+
+#[test]
+fn quorum_that_a_drain_breaks_within_its_limit_gets_a_budget() {
+    let (result, sets) = advise(&format!(
+        "duration = '15m'\n{NODES}service_limits = true
+deployments = [{{ name = 'mq', kind = 'StatefulSet', pod_management = 'Parallel', replicas = 3, \
+availability = 'quorum', votes = true, host_skew = 1, readiness_initial_delay = '90s' }}]
+changes = [{{ kind = 'node_group.update', node_group = 'general', at = '1m' }}]"
+    ));
+    assert_eq!(sets, r#"["deployments.default/mq.pdb_max_unavailable=1"]"#, "{}", result["answer"]);
+}
+
+#[test]
+fn small_quorum_gets_three_voters_unless_that_is_unsafe() {
+    let member = "kind = 'StatefulSet', availability = 'quorum'";
+    for masters in [1, 2] {
+        let (result, sets) = advise(&format!(
+            "{ZONE_OUTAGE}{NODES}deployments = [
+{{ name = 'master', {member}, replicas = {masters}, votes = true, software_group = 'search' }},
+{{ name = 'data', {member}, replicas = 3, votes = false, software_group = 'search' }},
+{{ name = 'etcd', {member}, votes = true, more_replicas = 'unsafe' }}]"
+        ));
+        let answer = result["answer"].to_string();
+        assert!(sets.contains("master.replicas=3") && sets.matches(".replicas=").count() == 1, "{sets} {answer}");
+        assert!(answer.contains("check first that new members of master join"), "{answer}");
+    }
+}
+
+#[test]
+fn clients_that_the_files_imply_move_into_the_vpc() {
+    let dir = TestDir::new();
+    for (vpc, client) in [("", "every administrator"), (", publicAccessCIDRs: [203.0.113.0/24]", "203.0.113.0/24")] {
+        dir.write(
+            "cluster.yaml",
+            &format!(
+                "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: {{name: shop, region: eu-west-1}}
+managedNodeGroups: [{{name: general}}]\nvpc: {{clusterEndpoints: {{publicAccess: true, privateAccess: true}}{vpc}}}\n"
+            ),
+        );
+        let (_, out, err) = dir.run("advise private-endpoint-switch -f cluster.yaml --replications 2 --format json");
+        let result: Value = serde_json::from_str(&out).expect(&err);
+        let change = result["remedies"][0].to_string();
+        assert!(change.contains(&format!("move {client}")), "{}", result["answer"]);
+        assert!(change.contains("network.extra_cidrs=192.168.") && !change.contains("access="), "{change}");
+        assert_eq!(result["advised"]["verdict"], "met");
+    }
 }
 
 #[test]

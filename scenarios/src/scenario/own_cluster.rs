@@ -8,7 +8,7 @@
 //!
 //! The later stages read a model of the cluster at rest, because an eksctl file is not part of the scenario's tables.
 
-pub(super) mod clients;
+pub(crate) mod clients;
 pub(super) mod examples;
 pub(super) mod requirements;
 mod scaling;

@@ -6,7 +6,8 @@ use reports::blast_radius::BlastRadius;
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
 use reports::{VerdictStatus, judge_all};
 use sim_eks::Model;
-use sim_eks::record::{DOWNTIME, SERVICES_OVER_LIMIT};
+use sim_eks::record::{DOWNTIME, SERVICE_DOWNTIME, SERVICES_OVER_LIMIT};
+use sim_eks::spec::Spec;
 use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// The minimum fraction of a metric's loss, such as its downtime or its failed requests, that a cause must explain. A
@@ -111,7 +112,12 @@ impl Hypotheses {
                 explained.push(diagnosis.metric.as_str());
             }
             if includes_outages && diagnosis.metric == DOWNTIME {
-                hypotheses.add_causes_of_outages(diagnosis);
+                hypotheses.add_causes_of_outages(diagnosis, |_| true);
+            }
+            // A service that loses its quorum keeps serving pods, so only the service graph shows that outage.
+            if includes_outages && diagnosis.metric == SERVICE_DOWNTIME {
+                let quorums = workloads_with_quorum(model);
+                hypotheses.add_causes_of_outages(diagnosis, |subject| quorums.contains(subject));
             }
         }
         hypotheses.0.values_mut().for_each(|hypothesis| hypothesis.narrow_to_metric_workloads(model));
@@ -161,15 +167,15 @@ impl Hypotheses {
     /// Adds a hypothesis for each service outage. The cause is the weakness that made the outage possible, such as a
     /// single replica. If the diagnosis names no such weakness, the direct cause is used. Causes that only prolong an
     /// outage are skipped.
-    fn add_causes_of_outages(&mut self, diagnosis: &Diagnosis) {
+    fn add_causes_of_outages(&mut self, diagnosis: &Diagnosis, includes: impl Fn(&Subject) -> bool) {
         let exposures = diagnosis.parts.iter().filter(|part| part.stage == Stage::Precondition);
         let exposed: Vec<&Subject> = exposures.map(|part| &part.subject).collect();
-        for part in &diagnosis.parts {
+        for part in diagnosis.parts.iter().filter(|part| includes(&part.subject)) {
             let is_workload = matches!(part.subject, Subject::Workload(_));
             let is_direct_cause = is_workload && !part.is_ordinary && !exposed.contains(&&part.subject);
             let seconds = part.amount * f64::from(diagnosis.runs) / f64::from(part.runs.max(1));
             if (part.stage == Stage::Precondition || is_direct_cause) && seconds >= BlastRadius::BRIEF_S {
-                self.add(Urgency::ServiceOutage, part.cause, DOWNTIME, &[&part.subject], 1.0);
+                self.add(Urgency::ServiceOutage, part.cause, &diagnosis.metric, &[&part.subject], 1.0);
             }
         }
     }
@@ -233,6 +239,11 @@ impl Hypotheses {
         });
         ranked.into_iter().map(|(_, batch)| batch).collect()
     }
+}
+
+fn workloads_with_quorum(model: &Model) -> Vec<Subject> {
+    let indices = (0..model.deployments.len()).filter(|index| Spec::of(model).workload(*index).quorum().is_some());
+    indices.map(|index| Subject::Workload(model.workload_full_name(index))).collect()
 }
 
 /// Returns the remedies for the causes of the objectives that `trial` misses, without duplicates.

@@ -3,7 +3,9 @@
 use super::goals::Goal;
 use super::modified_cluster::{names_of_down_services, outages_with_serving_pods, significant_outages};
 use super::paired::Effect;
-use super::remedies::{MAX_LISTED_NAMES, format_names, is_stateful, looks_like_singleton, quorums_in_too_few_zones};
+use super::remedies::{
+    MAX_LISTED_NAMES, format_names, is_known_singleton, is_stateful, looks_like_singleton, quorums_in_too_few_zones,
+};
 use super::{Advice, Assessment, Recommendation};
 use crate::{PROGRAM, Report};
 use reports::diagnosis::{Cause, Diagnosis, Subject};
@@ -219,7 +221,12 @@ fn describe_remaining_outages(advice: &Advice) -> Vec<Sentence> {
             [Cause::ZonalVolume, Cause::SingleReplica].into_iter().find(has).filter(|_| has_stateful_workload);
         let is_singleton = has(&Cause::SingleReplica)
             && service.workloads.iter().any(|name| looks_like_singleton(&result.model, name));
-        let unfixable = unfixable.and_then(explain_unfixable).or(is_singleton.then_some(SINGLETON_EXPLANATION));
+        let must_run_once = unfixable == Some(Cause::SingleReplica)
+            && service.workloads.iter().any(|name| is_known_singleton(&result.model, name));
+        let unfixable = must_run_once
+            .then_some("Its software is not safe to run twice")
+            .or(unfixable.and_then(explain_unfixable))
+            .or(is_singleton.then_some(SINGLETON_EXPLANATION));
         groups
             .entry((service.cause.as_deref().unwrap_or("cause unknown"), unfixable))
             .or_default()

@@ -23,7 +23,7 @@ mod zone_spread;
 
 pub(super) use demand::PeakDemand;
 pub(super) use proposal::{Effort, MAX_LISTED_NAMES, Proposal, format_names};
-pub(super) use replicas::{is_stateful, looks_like_singleton};
+pub(super) use replicas::{is_known_singleton, is_stateful, looks_like_singleton};
 pub(super) use scenario_queries::possible_causes;
 pub(super) use target::Target;
 pub(super) use zone_redundancy::{ZONE_FOUNDATIONS, ZONE_SPREADS, propose, quorums_in_too_few_zones};
@@ -98,6 +98,7 @@ const REMEDY_KINDS: &[&RemedyKind] = &[
     &replicas::DEFAULT_HPA_SCALE_UP,
     &replicas::LOWER_HPA_CPU_TARGET,
     &replicas::MORE_REPLICAS,
+    &replicas::THREE_VOTERS,
     &replicas::PARALLEL_POD_MANAGEMENT,
     &replicas::HIGHER_RESOURCE_QUOTA,
     &autoscalers::CLUSTER_AUTOSCALER_TAGS,

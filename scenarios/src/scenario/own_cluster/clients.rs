@@ -14,6 +14,8 @@ use sim_eks::plan::{
 use sim_eks::spec::Spec;
 use std::net::{IpAddr, Ipv4Addr};
 
+/// The name of the client that stands for all users of an open endpoint, while the files name none.
+pub const ANY_INTERNET_CLIENT: &str = "anyone on the internet";
 /// The position of a client that the user's files imply: the first of those files as a whole.
 const USER_FILE: Line = Line { file: 1, number: 0 };
 /// The number of ranges or networks that a sentence names.
@@ -87,7 +89,7 @@ pub(super) fn derive_from_network(adapted: &mut Adapted, model: &Model) {
     clients.extend(known_peers.filter_map(|peer| private_client(peer, network, &mut connected)));
     let declared: Vec<&Client> = model.clients.iter().filter(|it| !Spec::of(model).is_assumed_client(it)).collect();
     if clients.is_empty() && declared.is_empty() {
-        clients.push(if is_open { admin("anyone on the internet") } else { host_behind_nat_gateway() });
+        clients.push(if is_open { admin(ANY_INTERNET_CLIENT) } else { host_behind_nat_gateway() });
     }
     let has_class = |class| declared.iter().any(|client| client.class == class);
     let measured =

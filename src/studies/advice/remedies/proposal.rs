@@ -26,6 +26,7 @@ pub(super) enum Caution {
     AssumedReplicas,
     MayHaveOperatorBudget,
     VolumesStay,
+    NewMembers,
 }
 
 impl Caution {
@@ -37,6 +38,11 @@ impl Caution {
             }
             Caution::MayHaveOperatorBudget => {
                 format!("check first that no operator creates a budget for {names}, because two block every eviction")
+            }
+            Caution::NewMembers => {
+                format!(
+                    "check first that new members of {names} join its cluster, and that its data is replicated to them"
+                )
             }
             Caution::VolumesStay => format!("existing volumes of {names} stay in their zones until you move the data"),
         }

@@ -20,6 +20,9 @@ const RECOMMENDED_HPA_CPU_TARGET: f64 = 0.5;
 /// rollout, and pods that are stuck on a lost node.
 const QUOTA_HEADROOM_FACTOR: f64 = 1.5;
 
+/// The smallest number of voters whose majority survives the loss of one.
+const MIN_VOTERS: u32 = 3;
+
 /// Words in a workload's name that suggest a singleton, whose second replica would repeat the work of the first. The
 /// list is a heuristic.
 const SINGLETON_NAME_HINTS: [&str; 10] =
@@ -31,6 +34,14 @@ pub(super) const SECOND_REPLICA: RemedyKind = RemedyKind {
     effort: Effort::Setting,
     drawback: "The extra pods use node capacity",
     compute_edits: |target| target.workloads_at_risk().into_iter().filter_map(add_second_replica).collect(),
+};
+
+pub(super) const THREE_VOTERS: RemedyKind = RemedyKind {
+    title: "run 3 voting members of {} and spread them out",
+    causes: &[Cause::SingleReplica, Cause::ReplicasInOneZone, Cause::ReplicasOnOneNode, Cause::ZonalVolume],
+    effort: Effort::Capacity,
+    drawback: "The extra members need node capacity and storage",
+    compute_edits: |target| target.workload_edits(add_voters),
 };
 
 pub(super) const MORE_REPLICAS: RemedyKind = RemedyKind {
@@ -115,6 +126,17 @@ pub(in crate::studies::advice) fn is_stateful(model: &Model, name: &str) -> bool
             && workload.software().more_replicas != MoreReplicas::Safe
 }
 
+/// Returns whether a workload (`namespace/name`) keeps no data, but runs software that must not run twice.
+pub(in crate::studies::advice) fn is_known_singleton(model: &Model, name: &str) -> bool {
+    (0..model.deployments.len()).filter(|index| model.workload_full_name(*index) == name).any(|index| {
+        let (control, workload) = (&model.deployments[index].control, Spec::of(model).workload(index));
+        workload.software().more_replicas == MoreReplicas::Unsafe
+            && control.kind == WorkloadKind::Deployment
+            && !workload.has_zonal_volume()
+            && !control.start.image.name.as_deref().is_some_and(scenarios::is_data_store_image)
+    })
+}
+
 /// Returns whether a workload (`namespace/name`) seems to be a singleton, judging by its name and its update strategy.
 ///
 /// `Recreate` and `maxSurge: 0` suggest a singleton, because they keep two pods from running at once. The strategy is
@@ -140,6 +162,21 @@ fn add_second_replica(workload: Workload<'_>) -> Option<Edit> {
     (is_stateless && min_replicas == 1).then(|| {
         let keys = [replica_count_settings(workload, 2), failure_domain_spread_settings(workload)].concat();
         more_replicas_edit(workload, keys)
+    })
+}
+
+/// Grows the quorum that a workload needs to three voters. The voters may be another workload, such as the
+/// master-eligible nodes of Elasticsearch.
+fn add_voters(workload: Workload<'_>) -> Option<Edit> {
+    let quorum = workload.spec().quorum().filter(|quorum| quorum.members < MIN_VOTERS)?;
+    let voters = quorum.workloads.iter().map(|index| Workload { index: *index, ..workload });
+    let voter = voters.filter(|it| it.index < it.model.deployments.len()).min_by_key(|it| it.replicas == 0)?;
+    let shares_volume = voter.control.kind == WorkloadKind::Deployment && voter.spec().has_zonal_volume();
+    let more_replicas = voter.spec().software().more_replicas;
+    (more_replicas != MoreReplicas::Unsafe && !shares_volume).then(|| {
+        let replicas = replica_count_settings(voter, voter.replicas + MIN_VOTERS - quorum.members);
+        let edit = voter.edit([replicas, failure_domain_spread_settings(voter)].concat());
+        edit.with_caution_if(more_replicas != MoreReplicas::Safe, Caution::NewMembers, voter)
     })
 }
 

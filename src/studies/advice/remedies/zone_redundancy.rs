@@ -16,8 +16,8 @@ const QUORUM_ZONES: usize = 3;
 pub(in crate::studies::advice) const ZONE_FOUNDATIONS: [&RemedyKind; 3] =
     [&nodes::THIRD_ZONE, &nodes::NODES_IN_ALL_ZONES, &network::NAT_IN_EACH_ZONE];
 /// The remedies that put replicas into those zones.
-pub(in crate::studies::advice) const ZONE_SPREADS: [&RemedyKind; 3] =
-    [&replicas::SECOND_REPLICA, &placement::PREFERRED_ZONE_SPREAD, &placement::ZONE_SPREAD];
+pub(in crate::studies::advice) const ZONE_SPREADS: [&RemedyKind; 4] =
+    [&replicas::SECOND_REPLICA, &replicas::THREE_VOTERS, &placement::PREFERRED_ZONE_SPREAD, &placement::ZONE_SPREAD];
 
 /// Applies one of the remedies above to the workloads of `services`. Only a quorum gets a third zone.
 pub(in crate::studies::advice) fn propose(
