@@ -4,6 +4,7 @@
 use crate::manifests::Manifest;
 use crate::scenario::tree::Line;
 use sim_kernel::internal::SortedMap;
+use std::path::{Path, PathBuf};
 
 /// The errors, warnings and assumptions of an import.
 #[derive(Clone, Debug, Default)]
@@ -25,6 +26,8 @@ pub(crate) struct Diagnostics {
     pub unknown_dependency_warnings: SortedMap<String, (&'static str, u64)>,
     /// The index of the first file that contains no object, such as an empty kubectl list.
     pub first_empty_file: Option<u32>,
+    /// The files and subdirectories of a directory that may be input, but were not read.
+    pub skipped_files: Vec<SkippedFile>,
     /// Invalid values, each with its field path. Any entry makes the import fail.
     pub errors: Vec<Diagnostic>,
     /// Complete copies of the Kubernetes objects. They are collected only if the caller will generate patches for the
@@ -40,6 +43,22 @@ pub(crate) struct Diagnostic {
     pub subject: String,
     /// The message, without a final period.
     pub text: String,
+}
+
+/// A file or subdirectory that may be input, but was not read.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct SkippedFile {
+    pub path: PathBuf,
+    /// The warning, without a final period.
+    pub text: String,
+}
+
+impl SkippedFile {
+    /// Returns the name with that of its directory, such as `manifests/old.toml`. A record has no full paths.
+    pub fn short_name(&self) -> String {
+        let name = |path: &Path| path.file_name().map_or(".".into(), |name| name.to_string_lossy().into_owned());
+        format!("{}/{}", name(self.path.parent().unwrap_or(Path::new(""))), name(&self.path))
+    }
 }
 
 impl Diagnostics {
@@ -66,6 +85,7 @@ impl Diagnostics {
         self.applied_defaults.extend(others.applied_defaults);
         self.warnings.extend(others.warnings);
         self.errors.extend(others.errors);
+        self.skipped_files.extend(others.skipped_files);
         self.first_empty_file = self.first_empty_file.or(others.first_empty_file);
         self.unmodelled_impacts.extend(others.unmodelled_impacts);
         for (path, ignored) in others.ignored_fields {

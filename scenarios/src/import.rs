@@ -15,6 +15,7 @@ mod experiment;
 mod fields;
 mod files;
 mod missing_workloads;
+mod optional_settings;
 mod summary;
 mod terraform;
 mod toml_writer;
@@ -125,21 +126,26 @@ struct Importer {
 }
 
 /// The text of an eksctl file or a scenario file, which is parsed after all files are read.
+#[derive(Clone)]
 struct UnparsedFile {
     file_number: u32,
     text: String,
+    /// Whether the file is skipped if it is invalid.
+    is_optional: bool,
 }
 
 impl Importer {
     fn import_item(&mut self, file: u32, input_item: InputItem) {
+        let unparsed = |text, is_optional| UnparsedFile { file_number: file, text, is_optional };
         let object = match input_item {
             InputItem::Eksctl(text) => {
                 self.cluster.record_eksctl_file(&text);
                 self.resource_ids.record_eksctl_file(&text);
                 self.workloads.detect_auto_mode_in_eksctl(&text);
-                return self.eksctl_files.push(UnparsedFile { file_number: file, text });
+                return self.eksctl_files.push(unparsed(text, false));
             }
-            InputItem::Scenario(text) => return self.scenario_files.push(UnparsedFile { file_number: file, text }),
+            InputItem::Scenario(text) => return self.scenario_files.push(unparsed(text, false)),
+            InputItem::OptionalSettings(text) => return self.scenario_files.push(unparsed(text, true)),
             InputItem::Terraform(document) => return self.terraform.add_document(file, *document),
             InputItem::Traces(traces) => {
                 self.object_counts.insert("trace".to_owned(), traces.counts.traces as u64);
@@ -203,28 +209,24 @@ impl Importer {
         if !self.diagnostics.errors.is_empty() {
             return Err(invalid_value_errors(self.diagnostics.errors, &files, &addresses));
         }
-        let mut cluster = single_eksctl_file(self.eksctl_files, &files, variables)?;
+        let cluster = single_eksctl_file(self.eksctl_files, &files, variables)?;
         let mut tables = Item::from(table);
         let dependencies = databases.into_tables(&hosts, &tables, &mut self.diagnostics);
         tables = user_input::merge_files(&tables, &dependencies.into());
+        let merge = |scenario_files: &[UnparsedFile], diagnostics: &mut Diagnostics| {
+            merge_scenario_files(&tables, cluster.as_ref(), scenario_files, &files, variables, diagnostics)
+        };
+        let invalid = optional_settings::remove_invalid(&mut self.scenario_files, &files, &|scenario_files| {
+            let (mut tables, eksctl_file) = merge(scenario_files, &mut Diagnostics::default())?;
+            if eksctl_file.is_some() {
+                user_input::remove_cluster(&mut tables);
+            }
+            Ok(Imported::of_tables(files.clone(), eksctl_file, tables))
+        });
+        let unused_files = invalid.iter().map(|file| file.path.clone()).collect();
+        self.diagnostics.skipped_files.splice(..0, invalid);
+        let (mut tables, cluster) = merge(&self.scenario_files, &mut self.diagnostics)?;
         let scenario_files = self.scenario_files.iter().map(|scenario_file| scenario_file.file_number).collect();
-        for UnparsedFile { file_number: file, text } in self.scenario_files {
-            let path = &files[file as usize - 1];
-            let read = tree::parse_file(&text, file)
-                .map_err(|error| InputError::new(path, error.line, "", format!("invalid TOML: {}", error.message)))?;
-            let (mut scenario, ignored) = user_input::extract_user_keys(read);
-            for (key, line) in ignored {
-                let text =
-                    "ignored, because only the cluster and workloads of a scenario file are read with -f".to_owned();
-                self.diagnostics.warnings.push(Diagnostic { line, subject: key, text });
-            }
-            if let Some(named) =
-                user_input::resolve_paths_and_take_eksctl_path(&mut scenario, path.parent().unwrap_or(Path::new("")))
-            {
-                cluster = Some(EksctlSource { text: eksctl::read_with_substitution(&named, variables)?, path: named });
-            }
-            tables = user_input::merge_files(&tables, &scenario);
-        }
         tables = self.telemetry.add_derived_settings(tables, scenario_files, &mut self.diagnostics);
         if let Some(line) = cluster.as_ref().and_then(|_| user_input::remove_cluster(&mut tables)) {
             let text =
@@ -250,16 +252,45 @@ impl Importer {
         notes_table.set_table_list("notes", Line { file: 1, number: 1 }, note_tables);
         let tables = user_input::merge_files(&tables, &notes_table.into());
         Ok(Imported {
-            files,
-            eksctl_file: cluster,
-            tables,
+            unused_files,
             notes,
             objects: self.object_counts,
             missing_workloads_error: no_workload,
             addresses,
             resource_ids: self.resource_ids,
+            ..Imported::of_tables(files, cluster, tables)
         })
     }
+}
+
+/// Merges scenario files into the imported tables. Also returns the eksctl file, which a scenario file can replace.
+fn merge_scenario_files(
+    tables: &Item,
+    cluster: Option<&EksctlSource>,
+    scenario_files: &[UnparsedFile],
+    files: &[PathBuf],
+    variables: Option<Variables>,
+    diagnostics: &mut Diagnostics,
+) -> Result<(Item, Option<EksctlSource>), InputErrors> {
+    let (mut tables, mut cluster) = (tables.clone(), cluster.cloned());
+    for UnparsedFile { file_number: file, text, .. } in scenario_files {
+        let path = &files[*file as usize - 1];
+        let read = tree::parse_file(text, *file)
+            .map_err(|error| InputError::new(path, error.line, "", format!("invalid TOML: {}", error.message)))?;
+        let (mut scenario, ignored) = user_input::extract_user_keys(read);
+        diagnostics.warnings.extend(ignored.into_iter().map(|(subject, line, text)| Diagnostic {
+            line,
+            subject,
+            text,
+        }));
+        if let Some(named) =
+            user_input::resolve_paths_and_take_eksctl_path(&mut scenario, path.parent().unwrap_or(Path::new("")))
+        {
+            cluster = Some(EksctlSource { text: eksctl::read_with_substitution(&named, variables)?, path: named });
+        }
+        tables = user_input::merge_files(&tables, &scenario);
+    }
+    Ok((tables, cluster))
 }
 
 /// Converts invalid values into input errors, up to [`ERRORS_MAX`].
@@ -325,7 +356,14 @@ fn notes_from_diagnostics(
         let text = if count == 1 { "once".to_owned() } else { format!("{count} times") };
         Note { kind: NoteKind::NotModelled, place: place(line), field: name, text }
     });
-    let mut notes: Vec<Note> = to_notes(NoteKind::Warning, diagnostics.warnings)
+    let skipped_files = diagnostics.skipped_files.into_iter().map(|file| Note {
+        kind: NoteKind::Warning,
+        place: import_notes::SKIPPED_FILE_PLACE.to_owned(),
+        field: file.short_name(),
+        text: file.text,
+    });
+    let mut notes: Vec<Note> = skipped_files
+        .chain(to_notes(NoteKind::Warning, diagnostics.warnings))
         .chain(to_notes(NoteKind::Filled, diagnostics.applied_defaults))
         .chain(unmodelled_notes)
         .collect();

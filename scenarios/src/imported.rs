@@ -13,6 +13,8 @@ use std::path::PathBuf;
 pub struct Imported {
     /// The input files, in the order in which they were read.
     pub(crate) files: Vec<PathBuf>,
+    /// The settings files among `files` that were found in a directory and are invalid.
+    pub(crate) unused_files: Vec<PathBuf>,
     /// The eksctl file, if there is one.
     pub(crate) eksctl_file: Option<EksctlSource>,
     pub(crate) tables: Item,
@@ -34,6 +36,21 @@ pub(crate) struct EksctlSource {
 }
 
 impl Imported {
+    /// Creates an import without notes.
+    pub(crate) fn of_tables(files: Vec<PathBuf>, eksctl_file: Option<EksctlSource>, tables: Item) -> Imported {
+        Imported {
+            files,
+            unused_files: Vec::new(),
+            eksctl_file,
+            tables,
+            notes: Vec::new(),
+            objects: BTreeMap::new(),
+            missing_workloads_error: None,
+            addresses: TerraformAddresses::default(),
+            resource_ids: ResourceIds::default(),
+        }
+    }
+
     /// Returns the importer's notes: warnings, defaults that were applied, and features that are not modeled.
     pub fn notes(&self) -> &[Note] {
         &self.notes
@@ -45,9 +62,10 @@ impl Imported {
     }
 
     /// Returns the `-f` argument for the file at `index` in [`Imported::files`]. If the user selected one cluster in a
-    /// Terraform file, the argument has the form `FILE#ADDRESS`.
+    /// Terraform file, the argument has the form `FILE#ADDRESS`. An invalid settings file from a directory has none.
     pub fn argument_of(&self, index: usize) -> Option<PathBuf> {
-        let mut argument = self.files.get(index)?.clone().into_os_string();
+        let mut argument =
+            self.files.get(index).filter(|file| !self.unused_files.contains(file))?.clone().into_os_string();
         if let Some(selector) = self.addresses.cluster_selectors.get(&(index as u32 + 1)) {
             argument.push(format!("#{selector}"));
         }

@@ -14,11 +14,13 @@ use crate::library::{find_built_in, library};
 use crate::lint::{self, LintDepth};
 use crate::problem::{InputError, InputErrors, did_you_mean};
 use crate::scenario::explicit_input::ExplicitInput;
+use crate::scenario::import_notes::SKIPPED_SCENARIO_TEXT;
 use crate::scenario::set_overrides::{self, KeyOverride};
 use crate::scenario::{
     self, ClusterInput, Hooks, ImportedTables, Overrides, ScenarioSource, TraceRequest, version_support_warning,
 };
 use crate::source;
+pub(crate) use check::validate_at_rest;
 pub use check::{check_at_rest, check_scenario};
 use sim_eks::plan::Note;
 use sim_eks::{Model, Parameters, Plan};
@@ -101,7 +103,11 @@ fn load_named_scenario(request: &Request<'_>, extras: Extras<'_>, depth: LintDep
     {
         return Err(error.clone().into());
     }
-    let loaded = load_source(&source, request, extras, depth);
+    let mut loaded = load_source(&source, request, extras, depth);
+    if let (Ok(model), Some(name)) = (&mut loaded, source.file.file_name()) {
+        // The scenario that runs may be in a directory of `-f`.
+        model.notes.retain(|note| note.text != SKIPPED_SCENARIO_TEXT || !Path::new(&note.field).ends_with(name));
+    }
     let imported =
         extras.imported.filter(|imported| imported.has_cluster()).and_then(|imported| imported.files().first());
     let user_cluster = request.cluster.or(imported.map(PathBuf::as_path));

@@ -11,6 +11,7 @@ use ekssim::RunOptions;
 use ekssim::studies::{FitCheck, Source};
 use reports::fit::Fit;
 use reports::{RunWarning, Style, harmless, network_line};
+use scenarios::internal::SKIPPED_FILE_PLACE;
 use scenarios::{Filenames, Finding, Imported, Request, findings};
 use serde_json::json;
 use sim_eks::Model;
@@ -73,7 +74,9 @@ pub fn check(arguments: &Check) -> Result<Completion, Failure> {
         CheckFormat::Text => format_text(&checked, arguments.verbose),
         CheckFormat::Json => to_json(&checked),
     })?;
-    let has_warnings = checked.notes.iter().any(|note| note.kind == NoteKind::Warning);
+    // A skipped file may belong to another tool, so it does not fail the check.
+    let is_strict = |note: &Note| note.kind == NoteKind::Warning && note.place != SKIPPED_FILE_PLACE;
+    let has_warnings = checked.notes.iter().any(is_strict);
     // With `--strict`, a warning gives the same exit code as a missed objective, so a CI pipeline needs only one check.
     Ok(if arguments.strict && has_warnings { Completion::ObjectiveMissed } else { Completion::Success })
 }

@@ -135,3 +135,74 @@ fn directories_and_oversized_files_are_rejected() {
         assert!(err.contains("folder.") || err.contains("huge."), "{line}: {err}");
     }
 }
+
+const WEB: &str = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\n\
+    spec: {replicas: 2, template: {spec: {containers: [{name: web, image: web:1}]}}}\n";
+
+/// Returns a directory with the manifest `in/web.yaml` and `files` next to it.
+fn manifest_dir(files: &[(&str, &str)]) -> TestDir {
+    let dir = TestDir::new();
+    for (name, text) in [("web.yaml", WEB)].iter().chain(files) {
+        let path = dir.path().join("in").join(name);
+        fs::create_dir_all(path.parent().expect("a parent")).expect("writable");
+        fs::write(path, text).expect("writable");
+    }
+    dir
+}
+
+#[test]
+fn directory_is_read_like_the_list_of_its_files() {
+    let top = "Mon Dec 28 09:15:00 UTC 2026\nNAME CPU(cores) MEMORY(bytes)\nweb-0 120m 80Mi\n";
+    let settings = "[[deployments]]\nname = \"web\"\nreplicas = 7\n";
+    let dir = manifest_dir(&[("size.toml", settings), ("top.txt", &top.repeat(2)), ("README.md", "# Web\n")]);
+    let imported = dir.run("import -f in");
+    assert!(imported.1.contains("replicas = 7") && imported.1.contains("120m"), "{imported:?}");
+    assert_eq!(imported, dir.run("import -f in/top.txt -f in/web.yaml -f in/size.toml"));
+
+    dir.write("mine.toml", &settings.replace('7', "9").replace("[[", "servces = []\n[["));
+    let (_, out, err) = dir.run("import -f mine.toml -f in");
+    assert!(out.contains("replicas = 9") && err.contains("the key is unknown; did you mean services"), "{out}{err}");
+}
+
+#[test]
+fn file_that_is_not_read_is_named_and_fails_nothing() {
+    let expected = manifest_dir(&[]).run("check --strict -f in").0;
+    for (name, text, reason) in [
+        ("Cargo.toml", "[package]\nname = \"a\"\n[dependencies]\nserde = \"1\"\n", "the unknown key package"),
+        ("deps.toml", "[dependencies]\nserde = \"1\"\n", "line 1 is invalid for this input"),
+        ("typo.toml", "[[deploymnts]]\nname = \"web\"\n", "did you mean deployments"),
+        ("typo.toml", "[[deployments]]\nname = \"web\"\nreplcas = 7\n", "line 3 is invalid for this input"),
+        ("calls.toml", "[[calls]]\nname = \"a\"\nfrom = \"web\"\nto = \"gone\"\n", "is invalid for this input"),
+        ("titled.toml", "title = \"a\"\n[[deployments]]\nname = \"web\"\n", "the scenario key title"),
+        ("cluster.toml", "cluster = \"other.yaml\"\n", "it defines a cluster"),
+        ("question.toml", "duration = \"1m\"\n", "it is a scenario"),
+        ("broken.toml", "a = \n", "line 1 is invalid TOML"),
+        ("top.txt", "Mon 09:15:00\nNAME CPU(cores) MEMORY(bytes)\nerror\n", "more than the output of kubectl top"),
+        ("api.YAML", WEB, "looks like input"),
+        ("dump", WEB, "looks like input"),
+        ("main.tf", "", "terraform show -json"),
+        ("team/api.yaml", WEB, "Add -R"),
+    ] {
+        let (code, out, err) = manifest_dir(&[(name, text)]).run("check --strict -f in");
+        let words = out.split_whitespace().collect::<Vec<_>>().join(" ");
+        let named = format!("in/{}: not read", name.trim_end_matches("/api.yaml"));
+        assert!(code == expected && words.contains(&named) && words.contains(reason), "{name}: {out}{err}");
+    }
+}
+
+#[test]
+fn run_names_skipped_files_but_not_its_scenario_or_earlier_output() {
+    let dir = manifest_dir(&[
+        ("pyproject.toml", "[project]\nname = \"a\"\n"),
+        (
+            "question.toml",
+            "duration = \"1m\"\nreplications = 1\n[cluster]\nregion = \"eu-west-1\"\nnode_groups = [{ name = \"a\", desired = 2 }]\n",
+        ),
+        ("fix/kustomization.yaml", &format!("# {}\n", scenarios::patch::SIGNATURE)),
+    ]);
+    for options in ["", "--out results", ""] {
+        let (code, out, err) = dir.run(&format!("run in/question.toml -R -f . {options}"));
+        assert!(code == 0 && out.contains("in/pyproject.toml: not read"), "{out}{err}");
+        assert_eq!(out.matches("not read").count(), 1, "{out}");
+    }
+}

@@ -4,6 +4,7 @@
 //! The format is detected from the content, not the file name. A small file is read whole. A large one, such as a
 //! cluster dump, is streamed object by object, without its bulky fields ([`dropped_fields`]).
 
+mod directory;
 pub(super) mod documents;
 mod dropped_fields;
 mod fast_yaml;
@@ -50,6 +51,8 @@ pub(crate) enum InputItem {
     Eksctl(String),
     /// A scenario in TOML.
     Scenario(String),
+    /// A settings file in TOML that was found in a directory. It is used only if it is valid for the other input.
+    OptionalSettings(String),
     /// A Kubernetes object, or an AWS CLI response.
     Object(Node),
     /// A Terraform plan or state.
@@ -83,7 +86,7 @@ fn read_with_stdin(
     diagnostics: &mut Diagnostics,
     on_item: &mut dyn FnMut(u32, InputItem),
 ) -> Result<Vec<PathBuf>, InputErrors> {
-    let (inputs, mut errors) = paths::expand_arguments(paths, recursive);
+    let (inputs, mut errors) = paths::expand_arguments(paths, recursive, diagnostics);
     let (mut bytes, mut count) = (0, 0);
     let mut traces = TraceFiles::default();
     for (file, input) in (1..).zip(&inputs) {
@@ -117,6 +120,10 @@ fn read_input(
     objects: &mut ObjectSink<'_>,
     traces: &mut TraceFiles,
 ) -> Result<(), InputError> {
+    if let Some(text) = &input.optional_settings {
+        objects.emit(InputItem::OptionalSettings(text.clone()));
+        return Ok(());
+    }
     let input_error = |why: String| InputError::new(&input.path, 0, "", why);
     let opened = input.open(stdin).and_then(source::stream::utf8_reader);
     let opened = opened.map_err(|error| input_error(source::describe_io_error(&error)))?;

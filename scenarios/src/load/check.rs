@@ -35,7 +35,18 @@ pub fn check_scenario(request: &Request<'_>, extras: Extras<'_>) -> Result<Model
 /// # Errors
 /// Same as [`crate::load_model`].
 pub fn check_at_rest(request: &Request<'_>, extras: Extras<'_>) -> Result<Model, InputErrors> {
+    load_at_rest_with_depth(request, extras, LintDepth::Full)
+}
+
+/// Returns the errors that [`check_at_rest`] would find, without its slow checks for warnings.
+pub(crate) fn validate_at_rest(imported: &Imported) -> Result<(), InputErrors> {
+    let request = Request { scenario: "at-rest", cluster: None, sets: &[], still: false };
+    let extras = Extras { imported: Some(imported), ..Extras::default() };
+    load_at_rest_with_depth(&request, extras, LintDepth::Quick).map(drop)
+}
+
+fn load_at_rest_with_depth(request: &Request<'_>, extras: Extras<'_>, depth: LintDepth) -> Result<Model, InputErrors> {
     let has_cluster = request.cluster.is_some() || extras.imported.is_some_and(Imported::has_cluster);
     let text = if has_cluster { IDLE_SCENARIO.to_owned() } else { format!("{IDLE_SCENARIO}{EXAMPLE_CLUSTER}") };
-    load_source(&ScenarioSource::internal("at-rest", &text), request, extras, LintDepth::Full)
+    load_source(&ScenarioSource::internal("at-rest", &text), request, extras, depth)
 }

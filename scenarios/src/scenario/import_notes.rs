@@ -13,6 +13,12 @@ const NOTE_KINDS: [(&str, NoteKind); 3] =
 /// The `kind` of a note that is shown as a warning only if the scenario has application traffic.
 const TRAFFIC_WARNING_KIND: &str = "warning-with-traffic";
 
+/// The `Note::place` of the warnings about the files of a directory that were not read.
+pub const SKIPPED_FILE_PLACE: &str = "-f";
+/// The warning about a scenario in a directory.
+pub(crate) const SKIPPED_SCENARIO_TEXT: &str =
+    "not read, because it is a scenario. To use its cluster and workloads, pass it with -f";
+
 /// The keys of a note that asks the user to add databases or caches to the scenario. Each key gives the expected
 /// number. For example, a note with `until_databases = 2` is dropped once `[[dependencies]]` has two databases.
 pub(crate) const DEPENDENCY_COUNT_KEYS: [&str; 2] = ["until_databases", "until_caches"];

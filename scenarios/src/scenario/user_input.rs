@@ -1,9 +1,10 @@
 //! Merges the user's files (`-f`) into a scenario. The user's files provide the cluster and its workloads. The scenario
 //! provides the faults, changes and timing.
 
-use super::format::KUBERNETES_OBJECT_KEYS;
+use super::format::{KUBERNETES_OBJECT_KEYS, SCENARIO};
 use super::tree::{Entry, Item, Line, Node};
 use super::variant_lists::merge_tables_by_name;
+use crate::problem::did_you_mean;
 use std::path::{Path, PathBuf};
 
 /// The top-level keys that the user's files may provide, in addition to [`KUBERNETES_OBJECT_KEYS`]. Only the scenario
@@ -36,7 +37,7 @@ pub(crate) const USER_PROVIDED_KEYS: [&str; 25] = [
     "measured",
 ];
 
-fn can_user_provide_key(key: &str) -> bool {
+pub(crate) fn can_user_provide_key(key: &str) -> bool {
     USER_PROVIDED_KEYS.contains(&key) || KUBERNETES_OBJECT_KEYS.iter().any(|known| known.name == key)
 }
 
@@ -174,13 +175,20 @@ fn append_missing(base: &Item, user: &Item) -> Item {
 }
 
 /// Filters a scenario file that was passed with `-f`. Returns a table with only the keys that a `-f` file may provide.
-/// Also returns the name and line of each dropped key that deserves a note, such as `faults`.
-pub(crate) fn extract_user_keys(scenario: Item) -> (Item, Vec<(String, Line)>) {
+/// Also returns the name, line and warning of each dropped key that deserves one: an unknown key, or one such as
+/// `faults`.
+pub(crate) fn extract_user_keys(scenario: Item) -> (Item, Vec<(String, Line, String)>) {
     let Node::Table(entries) = scenario.node else { return (scenario, Vec::new()) };
     let (kept, others): (Vec<Entry>, Vec<Entry>) =
         entries.into_iter().partition(|entry| can_user_provide_key(&entry.key));
-    let deserves_note = |entry: &Entry| ["faults", "changes", "variants", "created"].contains(&entry.key.as_str());
-    let ignored = others.into_iter().filter(deserves_note).map(|entry| (entry.key, entry.line)).collect();
+    let warning = |key: &str| match key {
+        "faults" | "changes" | "variants" | "created" => {
+            Some("ignored, because only the cluster and workloads of a scenario file are read with -f".to_owned())
+        }
+        _ if SCENARIO.key(key).is_some() => None,
+        _ => Some(format!("ignored, because the key is unknown{}", did_you_mean(key, SCENARIO.key_names()))),
+    };
+    let ignored = others.iter().filter_map(|it| Some((it.key.clone(), it.line, warning(&it.key)?))).collect();
     (Item { line: scenario.line, node: Node::Table(kept) }, ignored)
 }
 

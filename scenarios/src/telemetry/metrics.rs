@@ -11,7 +11,7 @@ mod snapshot;
 mod unsupported_formats;
 mod usage;
 
-pub(crate) use kubectl_top::{is_top_output, is_top_pods_output, read_top};
+pub(crate) use kubectl_top::{is_top_output, is_top_pods_output, read_top, starts_with_timestamp};
 pub(crate) use reader::Reader;
 pub(crate) use readings::Reading;
 use sim_kernel::internal::SortedMap;

@@ -79,21 +79,23 @@ impl ParsedFiles {
         self.objects.retain(|(file, _)| !is_side_file[*file as usize - 1]);
         self.terraform_documents.retain(|(file, _)| !is_side_file[*file as usize - 1]);
         self.other_items.retain(|(file, _)| !is_side_file[*file as usize - 1]);
+        let is_read = |path: PathBuf| side_paths.iter().any(|side| side.starts_with(&path));
+        self.diagnostics.skipped_files.retain(|file| !file.path.canonicalize().is_ok_and(is_read));
     }
 
     /// Returns the prior state of the Terraform plans in these files. Fails if the files contain anything but plans.
     pub fn prior_state(&self) -> Result<ParsedFiles, InputErrors> {
         let before =
             self.terraform_documents.iter().map(|(file, document)| Some((*file, document.prior_state_document()?)));
+        let has_other_items = self.other_items.iter().any(|(_, item)| !matches!(item, InputItem::OptionalSettings(_)));
         let found = match before.collect::<Option<Vec<_>>>() {
             None => "a state",
-            Some(documents) if documents.is_empty() || !self.objects.is_empty() || !self.other_items.is_empty() => {
-                "other input"
-            }
+            Some(documents) if documents.is_empty() || !self.objects.is_empty() || has_other_items => "other input",
             Some(documents) => {
                 return Ok(ParsedFiles {
                     files: self.files.clone(),
                     terraform_documents: documents,
+                    other_items: self.other_items.clone(),
                     diagnostics: self.diagnostics.clone(),
                     ..ParsedFiles::default()
                 });

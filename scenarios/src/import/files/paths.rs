@@ -1,12 +1,10 @@
 //! Expands the arguments of `-f` into files, as kubectl does.
 
-use crate::import::terraform;
+use super::directory::{DirectoryListing, is_toml};
+use crate::diagnostics::{Diagnostics, SkippedFile};
 use crate::problem::InputError;
-use crate::scenario::tree;
-use crate::source::stream;
-use crate::telemetry::metrics;
-use sim_kernel::internal::{CompactSort, SortedSet};
-use std::fs::{self, File};
+use sim_kernel::internal::SortedSet;
+use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
@@ -14,10 +12,6 @@ use std::path::{Path, PathBuf};
 pub(in crate::import) const STDIN_NAME: &str = "stdin";
 /// The maximum directory depth, which bounds symlink loops.
 const DEPTH_MAX: usize = 32;
-/// The size above which a TOML file in a directory is not searched for service limits.
-const TOML_SIZE_MAX_MIB: u64 = 4;
-/// The extensions of the files that are read from a directory. Each may also be followed by `.gz`.
-const EXTENSIONS: [&str; 6] = ["yaml", "yml", "json", "jsonl", "ndjson", "tfstate"];
 
 /// An input file, or standard input.
 #[derive(Debug, PartialEq)]
@@ -26,6 +20,8 @@ pub(super) struct InputFile {
     pub path: PathBuf,
     /// The text after `#` in the argument, which selects a cluster in a Terraform file.
     pub cluster_selector: Option<String>,
+    /// The text of a settings file that was found in a directory. See [`DirectoryListing::optional_settings`].
+    pub optional_settings: Option<String>,
     is_stdin: bool,
 }
 
@@ -43,9 +39,16 @@ impl InputFile {
     }
 }
 
-/// Returns the inputs in argument order, without duplicates. The files of a directory are sorted by name.
-pub(super) fn expand_arguments(paths: &[PathBuf], recursive: bool) -> (Vec<InputFile>, Vec<InputError>) {
+/// Returns the inputs in argument order, without duplicates. The files of a directory are sorted by name. Its settings
+/// files come before all other TOML files, which therefore take precedence. Adds its skipped files to `diagnostics`.
+pub(super) fn expand_arguments(
+    paths: &[PathBuf],
+    recursive: bool,
+    diagnostics: &mut Diagnostics,
+) -> (Vec<InputFile>, Vec<InputError>) {
     let (mut inputs, mut errors, mut seen) = (Vec::new(), Vec::new(), SortedSet::new());
+    let (mut settings, mut skipped): (Vec<(PathBuf, String)>, Vec<SkippedFile>) = (Vec::new(), Vec::new());
+    let canonical = |file: &Path| file.canonicalize().unwrap_or_else(|_| file.to_owned());
     for path in paths {
         let stdin_selector = path.to_str().and_then(|text| text.strip_prefix("-#"));
         if path.as_os_str() == "-" || stdin_selector.is_some() {
@@ -53,6 +56,7 @@ pub(super) fn expand_arguments(paths: &[PathBuf], recursive: bool) -> (Vec<Input
                 inputs.push(InputFile {
                     path: STDIN_NAME.into(),
                     cluster_selector: stdin_selector.map(str::to_owned),
+                    optional_settings: None,
                     is_stdin: true,
                 });
             }
@@ -60,15 +64,35 @@ pub(super) fn expand_arguments(paths: &[PathBuf], recursive: bool) -> (Vec<Input
         }
         let (path, selector) = split_selector(path);
         match input_files_at(path, recursive) {
-            Ok(files) => {
-                let is_new = |file: &PathBuf| seen.insert(file.canonicalize().unwrap_or_else(|_| file.clone()));
-                inputs.extend(files.into_iter().filter(is_new).map(|path| InputFile {
+            Ok(found) => {
+                let is_new = |file: &PathBuf| seen.insert(canonical(file));
+                inputs.extend(found.files.into_iter().filter(is_new).map(|path| InputFile {
                     path,
                     cluster_selector: selector.map(str::to_owned),
+                    optional_settings: None,
                     is_stdin: false,
                 }));
+                settings.extend(found.optional_settings);
+                skipped.extend(found.skipped);
             }
             Err(why) => errors.push(InputError::new(path, 0, "", why)),
+        }
+    }
+    settings.retain(|(path, _)| seen.insert(canonical(path)));
+    let first_toml = inputs.iter().position(|input| is_toml(&input.path)).unwrap_or(inputs.len());
+    let settings = settings.into_iter().map(|(path, text)| InputFile {
+        path,
+        cluster_selector: None,
+        optional_settings: Some(text),
+        is_stdin: false,
+    });
+    inputs.splice(first_toml..first_toml, settings);
+    for file in skipped {
+        let path = canonical(&file.path);
+        // Another argument may name the file, or a file in the subdirectory.
+        if !seen.iter().any(|read| read.starts_with(&path)) {
+            seen.insert(path);
+            diagnostics.skipped_files.push(file);
         }
     }
     (inputs, errors)
@@ -83,9 +107,9 @@ fn split_selector(path: &Path) -> (&Path, Option<&str>) {
 }
 
 /// Returns the path itself if it is a file, or the input files of a directory.
-fn input_files_at(path: &Path, recursive: bool) -> Result<Vec<PathBuf>, String> {
+fn input_files_at(path: &Path, recursive: bool) -> Result<DirectoryListing, String> {
     if !path.is_dir() {
-        return Ok(vec![path.to_owned()]);
+        return Ok(DirectoryListing { files: vec![path.to_owned()], ..DirectoryListing::default() });
     }
     let found = DirectoryListing::read(path, if recursive { DEPTH_MAX } else { 0 })?;
     let is_yaml = |file: &PathBuf| file.extension().is_some_and(|extension| extension == "yaml" || extension == "yml");
@@ -96,93 +120,12 @@ fn input_files_at(path: &Path, recursive: bool) -> Result<Vec<PathBuf>, String> 
             path.display()
         ));
     }
-    if !found.files.is_empty() {
-        return Ok(found.files);
+    if !found.files.is_empty() || !found.optional_settings.is_empty() {
+        return Ok(found);
     }
     let missing = "no manifests (.yaml, .yml or .json files)";
     Err(match found.has_subdirectories {
         true => format!("the directory contains {missing}, only subdirectories; add -R to read them"),
         false => format!("the directory contains {missing}"),
-    })
-}
-
-/// The contents of a directory.
-#[derive(Default)]
-struct DirectoryListing {
-    files: Vec<PathBuf>,
-    has_subdirectories: bool,
-    /// Whether the directory itself contains Terraform source files.
-    has_terraform_sources: bool,
-}
-
-impl DirectoryListing {
-    /// Lists a directory, and descends at most `levels` levels.
-    fn read(path: &Path, levels: usize) -> Result<DirectoryListing, String> {
-        let why = |error: io::Error| crate::source::describe_io_error(&error);
-        let entries = fs::read_dir(path).map_err(why)?.collect::<io::Result<Vec<_>>>().map_err(why)?;
-        let mut paths: Vec<PathBuf> = entries.into_iter().map(|entry| entry.path()).collect();
-        paths.compact_sort();
-        if let Some(problem) = unrendered_directory_error(path, &paths) {
-            return Err(problem);
-        }
-        let mut found = DirectoryListing::default();
-        for path in paths {
-            if path.is_dir() {
-                found.has_subdirectories = true;
-                if levels > 0 && !path.ends_with(".terraform") {
-                    found.files.extend(DirectoryListing::read(&path, levels - 1)?.files);
-                }
-            } else if terraform::is_source_file(&path) {
-                found.has_terraform_sources = true;
-            } else if has_known_extension(&path) || is_kubectl_top_file(&path) || is_service_limits_file(&path) {
-                found.files.push(path);
-            }
-        }
-        Ok(found)
-    }
-}
-
-fn has_known_extension(path: &Path) -> bool {
-    let is_gzip = path.extension().is_some_and(|extension| extension == "gz");
-    let name = if is_gzip { Path::new(path.file_stem().unwrap_or_default()) } else { path };
-    name.extension().is_some_and(|extension| EXTENSIONS.iter().any(|known| extension == *known))
-}
-
-/// Whether a file is a `.txt` with the output of `kubectl top pods`. Other text files are ignored.
-fn is_kubectl_top_file(path: &Path) -> bool {
-    let mut start = Vec::new();
-    if path.extension().is_some_and(|extension| extension == "txt") && path.is_file() {
-        _ = File::open(path).and_then(stream::utf8_reader).and_then(|text| text.take(1 << 12).read_to_end(&mut start));
-    }
-    metrics::is_top_pods_output(&String::from_utf8_lossy(&start))
-}
-
-/// Whether a file is a `.toml` file with `service_limits`. A scenario, which has a `duration`, and other TOML files are
-/// ignored. A file with a syntax error is read, so that the error is reported.
-fn is_service_limits_file(path: &Path) -> bool {
-    let is_toml = path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml")) && path.is_file();
-    let Some(text) = is_toml.then(|| crate::source::read(path, TOML_SIZE_MAX_MIB, "TOML").ok()).flatten() else {
-        return false;
-    };
-    match tree::parse(&text) {
-        Ok(tables) => tables.get("service_limits").is_some() && tables.get("duration").is_none(),
-        Err(_) => text.contains("service_limits"),
-    }
-}
-
-/// Returns an error message if a directory is a Helm chart or a kustomization. The message includes the command that
-/// renders the manifests.
-fn unrendered_directory_error(folder: &Path, paths: &[PathBuf]) -> Option<String> {
-    let has = |name: &str| paths.iter().any(|path| path.ends_with(name));
-    let folder = folder.display();
-    if has("Chart.yaml") {
-        return Some(format!(
-            "the directory is a Helm chart; render it first: helm template {folder} | ekssim ... -f -"
-        ));
-    }
-    let names = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
-    let built = names.into_iter().any(has);
-    built.then(|| {
-        format!("the directory is a kustomization; build it first: kustomize build {folder} | ekssim ... -f -")
     })
 }

@@ -32,7 +32,7 @@ fn describe_items(items: &[InputItem]) -> Vec<String> {
     let text = |node: &Node, key: &str| node.get(key).and_then(|it| it.node.text()).unwrap_or_default().to_owned();
     let describe = |item: &InputItem| match item {
         InputItem::Eksctl(_) => "eksctl".to_owned(),
-        InputItem::Scenario(_) => "scenario".to_owned(),
+        InputItem::Scenario(_) | InputItem::OptionalSettings(_) => "scenario".to_owned(),
         InputItem::Terraform(_) => "terraform".to_owned(),
         InputItem::KubectlTop(_) => "top".to_owned(),
         InputItem::Traces(_) => "traces".to_owned(),

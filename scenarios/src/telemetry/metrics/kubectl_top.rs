@@ -28,11 +28,30 @@ impl Columns {
 
 /// Returns the line number and cells of each line. Skips empty lines, comments, shell prompts, warnings and separator
 /// lines.
-fn rows(text: &str) -> impl Iterator<Item = (usize, Vec<&str>)> {
+fn lines(text: &str) -> impl Iterator<Item = (usize, Vec<&str>)> {
     let is_remark = |line: &str| ["#", "$ ", "Warning:", "________"].iter().any(|start| line.starts_with(start));
     let end = if text.contains('\n') { '\n' } else { '\r' };
     let lines = (1..).zip(text.split(end).map(str::trim)).filter(move |(_, line)| !line.is_empty() && !is_remark(line));
     lines.map(|(number, line)| (number, line.split_whitespace().collect()))
+}
+
+/// Like [`lines`], but also skips timestamps.
+fn rows(text: &str) -> impl Iterator<Item = (usize, Vec<&str>)> {
+    lines(text).filter(|(_, cells)| !is_timestamp(cells))
+}
+
+/// Whether a line is the output of `date`, which a shell loop prints before each run.
+fn is_timestamp(cells: &[&str]) -> bool {
+    let is_time = |bytes: &[u8]| matches!(bytes, [b'0'..=b'9', b':', b'0'..=b'5', b'0'..=b'9', b':', b'0'..=b'5']);
+    cells.iter().any(|cell| cell.as_bytes().windows(6).any(is_time))
+        && !cells.iter().any(|cell| cell.ends_with(':') || cell.contains(['"', '=']))
+        && !is_header(cells)
+        && cpu_column_index(cells).is_none()
+}
+
+/// Returns whether a text starts with the output of `date`.
+pub(crate) fn starts_with_timestamp(start: &str) -> bool {
+    lines(start).next().is_some_and(|(_, cells)| is_timestamp(&cells))
 }
 
 fn is_header(cells: &[&str]) -> bool {

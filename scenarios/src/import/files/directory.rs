@@ -1,0 +1,258 @@
+//! Lists the input files of a directory. A file that may be input is either read or named in a warning. The output of
+//! ekssim and unrelated files, such as a README, are left out.
+
+use crate::diagnostics::SkippedFile;
+use crate::import::terraform;
+use crate::problem::did_you_mean;
+use crate::scenario::format::SCENARIO;
+use crate::scenario::import_notes::SKIPPED_SCENARIO_TEXT;
+use crate::scenario::{tree, user_input};
+use crate::source::{self, stream};
+use crate::telemetry::metrics;
+use crate::telemetry::traces::Format;
+use crate::yaml::truncate_for_message;
+use sim_kernel::internal::CompactSort;
+use std::fs::{self, File};
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+
+/// The size above which a TOML file in a directory is not read.
+const TOML_SIZE_MAX_MIB: u64 = 4;
+/// The extensions of the files that are read from a directory. Each may also be followed by `.gz`.
+const EXTENSIONS: [&str; 6] = ["yaml", "yml", "json", "jsonl", "ndjson", "tfstate"];
+/// The number of entries after which the search for input in a skipped subdirectory ends.
+const SEARCHED_ENTRIES_MAX: usize = 2_000;
+/// The default directory for results and unfinished runs.
+const DEFAULT_OUT_DIRECTORY: &str = "ekssim-out";
+
+/// The contents of a directory.
+#[derive(Default)]
+pub(super) struct DirectoryListing {
+    pub files: Vec<PathBuf>,
+    /// The path and text of each TOML file that has only the keys of a settings file. Such a file may still belong to
+    /// another cluster or tool, so the importer uses it only if it is valid for the other input.
+    pub optional_settings: Vec<(PathBuf, String)>,
+    pub skipped: Vec<SkippedFile>,
+    pub has_subdirectories: bool,
+    /// Whether the directory itself contains Terraform source files.
+    pub has_terraform_sources: bool,
+}
+
+/// What happens to a file in a directory.
+enum Treatment {
+    Read,
+    /// The file is read if it is valid. The field is its text.
+    ReadIfValid(String),
+    /// The file is named in a warning with this text.
+    Warn(String),
+    Ignore,
+}
+
+impl DirectoryListing {
+    /// Lists a directory, and descends at most `levels` levels.
+    pub fn read(path: &Path, levels: usize) -> Result<DirectoryListing, String> {
+        let mut paths = entries_of(path).map_err(|error| source::describe_io_error(&error))?;
+        paths.compact_sort();
+        if let Some(problem) = unrendered_directory_error(path, &paths) {
+            return Err(problem);
+        }
+        let mut found = DirectoryListing::default();
+        for path in paths {
+            if path.is_dir() {
+                found.add_subdirectory(path, levels)?;
+                continue;
+            }
+            found.has_terraform_sources |= terraform::is_source_file(&path);
+            match treatment_of(&path) {
+                Treatment::Read => found.files.push(path),
+                Treatment::ReadIfValid(text) => found.optional_settings.push((path, text)),
+                Treatment::Warn(text) => found.skipped.push(SkippedFile { path, text }),
+                Treatment::Ignore => {}
+            }
+        }
+        Ok(found)
+    }
+
+    fn add_subdirectory(&mut self, path: PathBuf, levels: usize) -> Result<(), String> {
+        if path.ends_with(".terraform") || is_own_output_directory(&path) {
+            return Ok(());
+        }
+        self.has_subdirectories = true;
+        if levels > 0 {
+            let inner = DirectoryListing::read(&path, levels - 1)?;
+            self.files.extend(inner.files);
+            self.optional_settings.extend(inner.optional_settings);
+            self.skipped.extend(inner.skipped);
+        } else if !is_hidden(&path) && may_contain_input(&path) {
+            self.skipped.push(SkippedFile { path, text: "not read. Add -R to read subdirectories".to_owned() });
+        }
+        Ok(())
+    }
+}
+
+fn treatment_of(path: &Path) -> Treatment {
+    if terraform::is_source_file(path) {
+        return match is_hidden(path) {
+            true => Treatment::Ignore,
+            false => Treatment::Warn("not read. For Terraform, pass the output of terraform show -json".to_owned()),
+        };
+    }
+    if has_known_extension(path) {
+        return if is_own_result(path) { Treatment::Ignore } else { Treatment::Read };
+    }
+    if !path.is_file() {
+        return Treatment::Ignore;
+    }
+    if is_toml(path) {
+        return treatment_of_toml(path);
+    }
+    let start = start_of(path);
+    if path.extension().is_some_and(|extension| extension == "txt") && metrics::is_top_pods_output(&start) {
+        return treatment_of_kubectl_top(path, &start);
+    }
+    match !is_hidden(path) && looks_like_input(path, &start) {
+        true => Treatment::Warn("not read, but looks like input. To read it, pass it with -f".to_owned()),
+        false => Treatment::Ignore,
+    }
+}
+
+fn treatment_of_toml(path: &Path) -> Treatment {
+    let warn = |reason: &str| Treatment::Warn(format!("not read, because {reason}"));
+    let Ok(text) = source::read(path, TOML_SIZE_MAX_MIB, "TOML") else {
+        return warn("it is unreadable or too large. For details, pass it with -f");
+    };
+    // An error in the service limits fails the command, because the default limits may be looser than the team's.
+    let tables = match tree::parse(&text) {
+        Ok(tables) => tables,
+        Err(_) if text.contains("service_limits") => return Treatment::Read,
+        Err(error) => return warn(&format!("line {} is invalid TOML", error.line)),
+    };
+    if tables.get("duration").is_some() {
+        return Treatment::Warn(SKIPPED_SCENARIO_TEXT.to_owned());
+    }
+    if tables.get("service_limits").is_some() {
+        return Treatment::Read;
+    }
+    let mut keys = tables.entries().iter().map(|entry| entry.key.as_str());
+    match keys.find(|key| *key == "cluster" || !user_input::can_user_provide_key(key)) {
+        None if tables.entries().is_empty() => Treatment::Ignore,
+        None => Treatment::ReadIfValid(text),
+        Some("cluster") => warn("it defines a cluster. To use that cluster, pass the file with -f"),
+        Some(key) if SCENARIO.key(key).is_some() => {
+            warn(&format!("it has the scenario key {key}. To read its other keys, pass it with -f"))
+        }
+        Some(key) => {
+            let hint = did_you_mean(key, SCENARIO.key_names());
+            warn(&format!("it has the unknown key {}{hint}", truncate_for_message(key)))
+        }
+    }
+}
+
+/// A file that starts with the output of `date` is the log of a shell loop, and may have the output of other commands
+/// too. It is read only if it is valid.
+fn treatment_of_kubectl_top(path: &Path, start: &str) -> Treatment {
+    let is_valid = || {
+        let text = source::read(path, super::KUBECTL_TOP_BYTES_MAX >> 20, "the output of kubectl top");
+        text.is_ok_and(|text| metrics::read_top(path, &text).is_ok())
+    };
+    match !metrics::starts_with_timestamp(start) || is_valid() {
+        true => Treatment::Read,
+        false => Treatment::Warn(
+            "not read, because it has more than the output of kubectl top pods. For details, pass it with -f"
+                .to_owned(),
+        ),
+    }
+}
+
+/// Whether a file that is not read has the name or the content of an input file, as `web.YAML` and `dump.out` do.
+fn looks_like_input(path: &Path, start: &str) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
+    let mut lines = start.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with(['#', '-']));
+    let first = lines.next().unwrap_or_default();
+    let is_json_input = || {
+        start.contains("\"apiVersion\"")
+            || source::terraform::is_json_output(start)
+            || Format::detect(start.as_bytes()) == Format::Traces
+    };
+    name.split('.').skip(1).any(|part| part == "toml" || EXTENSIONS.contains(&part))
+        || first.starts_with("apiVersion:")
+        || first.starts_with("kind:")
+        || first.starts_with(['{', '[']) && is_json_input()
+        || metrics::is_top_output(start)
+        || start.contains("CPU(cores)") && !name.ends_with(".md")
+}
+
+/// Whether a directory has a file with the extension of an input file, or is too large to search.
+fn may_contain_input(directory: &Path) -> bool {
+    let (mut pending, mut searched) = (entries_of(directory).unwrap_or_default(), 0);
+    while let Some(path) = pending.pop() {
+        searched += 1;
+        if searched > SEARCHED_ENTRIES_MAX {
+            return true;
+        }
+        if !path.is_dir() {
+            if is_toml(&path) || has_known_extension(&path) && !is_own_result(&path) {
+                return true;
+            }
+        } else if !is_hidden(&path) && !is_own_output_directory(&path) {
+            pending.extend(entries_of(&path).unwrap_or_default());
+        }
+    }
+    false
+}
+
+/// Whether a directory is ekssim's default output directory, or was written by `--patch`.
+fn is_own_output_directory(path: &Path) -> bool {
+    path.ends_with(DEFAULT_OUT_DIRECTORY)
+        || start_of(&path.join("kustomization.yaml")).starts_with("# Written by ekssim ")
+}
+
+/// Whether a file is the JSON of a run or a study, such as `record.json`.
+fn is_own_result(path: &Path) -> bool {
+    let start: String = start_of(path).chars().filter(|letter| !letter.is_whitespace()).take(64).collect();
+    start.starts_with("{\"schema\":") && start.contains("\"program\":\"ekssim")
+}
+
+/// Returns the first 4 KiB of a file's text, or nothing if it is not a readable, regular file.
+fn start_of(path: &Path) -> String {
+    let mut start = Vec::new();
+    if path.is_file() {
+        _ = File::open(path).and_then(stream::utf8_reader).and_then(|text| text.take(1 << 12).read_to_end(&mut start));
+    }
+    String::from_utf8_lossy(&start).into_owned()
+}
+
+fn entries_of(directory: &Path) -> io::Result<Vec<PathBuf>> {
+    fs::read_dir(directory)?.map(|entry| entry.map(|entry| entry.path())).collect()
+}
+
+fn is_hidden(path: &Path) -> bool {
+    path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."))
+}
+
+pub(super) fn is_toml(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml"))
+}
+
+fn has_known_extension(path: &Path) -> bool {
+    let is_gzip = path.extension().is_some_and(|extension| extension == "gz");
+    let name = if is_gzip { Path::new(path.file_stem().unwrap_or_default()) } else { path };
+    name.extension().is_some_and(|extension| EXTENSIONS.iter().any(|known| extension == *known))
+}
+
+/// Returns an error message if a directory is a Helm chart or a kustomization. The message includes the command that
+/// renders the manifests.
+fn unrendered_directory_error(folder: &Path, paths: &[PathBuf]) -> Option<String> {
+    let has = |name: &str| paths.iter().any(|path| path.ends_with(name));
+    let folder = folder.display();
+    if has("Chart.yaml") {
+        return Some(format!(
+            "the directory is a Helm chart; render it first: helm template {folder} | ekssim ... -f -"
+        ));
+    }
+    let names = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
+    let built = names.into_iter().any(has);
+    built.then(|| {
+        format!("the directory is a kustomization; build it first: kustomize build {folder} | ekssim ... -f -")
+    })
+}
