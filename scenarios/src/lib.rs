@@ -52,6 +52,7 @@ pub mod pod_trace;
 pub mod price_file;
 pub mod problem;
 mod quantity;
+mod redact;
 mod reference;
 mod resource_ids;
 pub mod scenario;
@@ -91,6 +92,7 @@ pub use source_values::{SourceValue, place_of_pool_key, size_of_group};
 pub mod internal {
     pub use crate::fis::{ExperimentClock, experiment_clock, is_experiment_file};
     pub use crate::import::import_experiment;
+    pub use crate::redact::{Redactor, redact_config_map};
     pub use crate::scenario::import_notes::SKIPPED_FILE_PLACE;
     pub use crate::scenario::own_cluster::clients::ANY_INTERNET_CLIENT;
 }

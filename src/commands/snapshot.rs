@@ -2,7 +2,7 @@
 //! and `aws`. With `--prometheus`, the [`prometheus`] module saves the cluster's measured load instead.
 //!
 //! ```text
-//!   kubernetes, aws --calls--> cli_call --objects--> redact --> scenarios::trim_object --> directory
+//!   kubernetes, aws --calls--> cli_call --objects--> scenarios::internal::Redactor --> directory
 //! ```
 
 mod aws;
@@ -12,7 +12,6 @@ mod directory;
 mod kubernetes;
 mod pod_metrics;
 mod prometheus;
-mod redact;
 mod target_cluster;
 
 use crate::arguments::Snapshot;

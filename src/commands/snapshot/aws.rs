@@ -1,11 +1,11 @@
 //! Collects the EKS cluster, its VPC, and the databases and caches of its region. The AWS CLI handles pagination.
 
 use super::cli_call::{CallError, CliCall};
-use super::redact::Redactor;
 use super::target_cluster::{TargetCluster, eks_host};
 use super::{Collector, databases};
 use crate::arguments::parse_aws_name;
 use crate::exit::Failure;
+use scenarios::internal::Redactor;
 use serde_json::Value;
 
 /// A type of EKS resource, such as node groups. One AWS CLI call lists the names, and one further call describes each

@@ -2,10 +2,10 @@
 //! not affect the others.
 
 use super::cli_call::{CallError, CliCall};
-use super::redact::{Redactor, redact_config_map};
 use super::{Collector, pod_metrics};
 use crate::arguments::Snapshot;
 use crate::exit::Failure;
+use scenarios::internal::{Redactor, redact_config_map};
 
 /// The built-in resource types that the importer reads or warns about. Secrets are never requested.
 ///

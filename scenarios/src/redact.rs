@@ -1,7 +1,7 @@
 //! Removes secrets from the objects of a snapshot. Only the fields that the importer reads are kept, and free-form
 //! values that can hold secrets are removed.
 //!
-//! [`scenarios::trim_object`] drops every field that the importer does not read. However, that function keeps all
+//! [`trim_object`] drops every field that the importer does not read. However, that function keeps all
 //! environment variables, arguments and annotations, because the importer searches them. This module removes the
 //! variables, arguments and annotations that the importer does not recognize.
 
@@ -9,8 +9,8 @@ mod annotations;
 mod container;
 mod ingress;
 
+use crate::import::{AddressFinder, trim_object};
 pub use ingress::redact_config_map;
-use scenarios::AddressFinder;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
@@ -61,7 +61,7 @@ impl Redactor {
             self.ingress_state.anonymize_hosts_and_paths(object);
         }
         redact(object, &EnclosingObject { name, namespace, address_finder: &self.address_finder });
-        scenarios::trim_object(object);
+        trim_object(object);
         // Skip ReplicaSets, because the ReplicaSet of an old revision may refer to a ConfigMap that is no longer in
         // use.
         if object["kind"] != "ReplicaSet" {

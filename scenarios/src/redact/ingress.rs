@@ -193,7 +193,7 @@ fn redact_nginx_setting(name: &str, value: &mut Value) -> bool {
 }
 
 fn redact_istio_config(value: &mut Value) -> bool {
-    *value = scenarios::trim_istio_config(value.as_str().unwrap_or_default()).into();
+    *value = crate::import::trim_istio_config(value.as_str().unwrap_or_default()).into();
     true
 }
 
