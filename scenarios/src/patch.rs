@@ -9,6 +9,7 @@
 //! Each `--set` argument results in exactly one of these three outputs. This module only returns the text of the files,
 //! and writes nothing to disk.
 
+mod allow_list;
 mod autoscaling;
 mod disruption_budgets;
 mod editor;
@@ -17,7 +18,6 @@ mod kustomize;
 mod load_balancers;
 mod manual_steps;
 mod policies;
-mod secrets;
 mod terraform;
 mod workload;
 
@@ -36,7 +36,7 @@ pub const SIGNATURE: &str = "Written by ekssim advise --patch.";
 pub const COMPONENT: &str = "changes";
 /// The name of the output file that holds the unified diff for the user's eksctl file.
 pub const EKSCTL_DIFF: &str = "eksctl.diff";
-/// The name of the output file that holds a copy of the user's manifests, with secrets removed.
+/// The name of the output file that holds the simulated fields of the user's manifests.
 pub const COPY: &str = "manifests.yaml";
 
 /// The patch files and manual steps that apply a set of changes to the user's cluster.
@@ -58,7 +58,7 @@ pub struct Patches {
     pub kept_assumptions: Vec<String>,
     /// Notes that the user should read before applying the patches.
     pub notes: Vec<String>,
-    /// The number of Secrets and secret values omitted from [`COPY`].
+    /// The number of Secrets, and of values that may be secret, omitted from [`COPY`].
     pub secrets_left_out: usize,
 }
 
@@ -116,7 +116,7 @@ impl Patches {
         let edited = editor.finish();
         (patches.notes, patches.kept_assumptions) = (edited.notes, edited.original_load_overrides);
         kustomize::add_kustomize_files(manifests, &edited.objects, &mut patches);
-        if let Some((path, diff)) = cluster_file.and_then(EksctlFileEditor::into_diff) {
+        if let Some((path, diff)) = cluster_file.and_then(|file| file.into_diff(&mut patches.notes)) {
             patches.files.push((EKSCTL_DIFF.to_owned(), diff));
             patches.eksctl_file = Some(path);
         }

@@ -1,4 +1,4 @@
-//! Removes secrets from the objects of a snapshot. Only the fields that the importer reads are kept, and free-form
+//! The allow-list of snapshots and patch directories. Only the fields that the importer reads are kept, and free-form
 //! values that can hold secrets are removed.
 //!
 //! [`trim_object`] drops every field that the importer does not read. However, that function keeps all
@@ -10,12 +10,14 @@ mod container;
 mod ingress;
 
 use crate::import::{AddressFinder, trim_object};
+pub(crate) use annotations::is_kept_attribute;
+pub(crate) use container::redact_probe_or_hook;
 pub use ingress::redact_config_map;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
 /// The placeholder for a redacted value. It is used where the importer only needs to know that a value is set.
-const REDACTED: &str = "redacted";
+pub(crate) const REDACTED: &str = "redacted";
 
 /// The fields that hold maps of labels or quantities, which are kept unchanged. Users choose the keys of these maps.
 /// For example, a label named `env` must not be removed as if it were a container's `env` field.
@@ -69,10 +71,10 @@ impl Redactor {
         }
     }
 
-    /// Remembers a ConfigMap in memory. When a pod that uses the ConfigMap is redacted later, the ConfigMap's data is
-    /// searched for addresses that the pod calls. The snapshot does not contain the ConfigMap itself.
-    pub fn add_config_map(&mut self, config_map: &Value) {
-        self.address_finder.note(config_map);
+    /// Remembers a Service or a ConfigMap in memory. A pod that is redacted later keeps the addresses of the known
+    /// Services in its configuration, which includes the known ConfigMaps that it uses.
+    pub fn add_address_source(&mut self, object: &Value) {
+        self.address_finder.note(object);
     }
 
     /// Returns the namespace and name of each known ConfigMap that configures ingress-nginx, Istio or the priority expander.
@@ -141,7 +143,7 @@ fn vpc_cni_settings(configuration: &Value) -> String {
 }
 
 /// Returns whether a text is a Boolean, a number, a duration or a range such as `0:100`.
-fn is_boolean_or_numeric(text: &str) -> bool {
+pub(crate) fn is_boolean_or_numeric(text: &str) -> bool {
     let is_numeric = text.len() <= 16 && text.chars().all(|it| it.is_ascii_digit() || ".:-hmsun".contains(it));
     ["true", "false"].iter().any(|word| word.eq_ignore_ascii_case(text))
         || is_numeric && text.starts_with(|first: char| first.is_ascii_digit() || first == '-')

@@ -35,7 +35,10 @@ fn patch_writes_a_kustomize_component_for_manifests_from_stdin() {
     command.write_stdin(MANIFESTS);
     let (_, out, err) = capture_output(command);
     let check = "\n    kubectl kustomize fix | ekssim run question.toml -f in/cluster.yaml -f - ";
-    assert!(out.contains(check) && out.contains("--seed 2\n") && out.contains("omits 1 secret"), "{out}{err}");
+    assert!(
+        out.contains(check) && out.contains("--seed 2\n") && out.contains("only the simulated fields"),
+        "{out}{err}"
+    );
     assert!(dir.read("fix/changes/deployment-web.yaml").contains("tolerationSeconds: "));
     assert!(dir.read("fix/README.md").contains("kubectl patch deployment/web --type strategic --patch-file "));
     assert!(

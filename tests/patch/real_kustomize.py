@@ -86,7 +86,7 @@ def patches_give_the_model_of_their_settings(folder: Folder) -> None:
         return {key: record[key] for key in ("plan", "objects")}
 
     promised = model("tests/patch/manifests.yaml", *(inputs / "settings.txt").read_text().splitlines())
-    folder.run("git", "apply", "fix/eksctl.diff")
+    folder.run("git", "apply", "--unidiff-zero", "fix/eksctl.diff")
     folder.write("patched.yaml", folder.run("kubectl", "kustomize", "fix"))
     found = differences(promised, model("patched.yaml", "deployments.web.load=400m"), "")
     expect(not found, "\n".join(found))

@@ -3,6 +3,7 @@
 //! Each argument is also applied to a copy of the imported scenario tables. The tables must stay up to date, because a
 //! later argument may use a list index or a key that exists only in the scenario format, such as `spread_zones`.
 
+use super::{allow_list, kustomize};
 use crate::manifests::Manifests;
 use crate::manifests::value::{Value, map};
 use crate::scenario::set_overrides::{self, has_entry_name, split_key_path};
@@ -27,8 +28,8 @@ pub(super) enum PatchError {
     OwnedByController,
     /// The manifest has a form that cannot be edited safely.
     Unsupported,
-    /// The patch would contain a secret value.
-    ContainsSecret,
+    /// The patch would repeat a value that is not on the allow-list.
+    MayRepeatSecret,
 }
 
 pub(super) type EditResult<T = ()> = Result<T, PatchError>;
@@ -43,7 +44,7 @@ impl PatchError {
                 " Change the resource that owns it, because its controller would undo a patch."
             }
             PatchError::Unsupported => " Its manifest cannot be patched safely.",
-            PatchError::ContainsSecret => " A patch would have to contain a secret value.",
+            PatchError::MayRepeatSecret => " A patch would repeat text from its manifest that may be secret.",
         }
     }
 }
@@ -159,8 +160,36 @@ impl<'a> ManifestEditor<'a> {
         }
     }
 
-    /// Applies a `--set` argument to the Kubernetes objects that the argument affects.
+    /// Applies a `--set` argument to the Kubernetes objects that the argument affects. They are unchanged if it fails.
     pub fn edit(&mut self, setting: &SetArgument<'_>) -> EditResult {
+        let earlier: Vec<(usize, Value)> = self.edited_indices().map(|at| (at, self.objects[at].clone())).collect();
+        let (object_count, note_count) = (self.objects.len(), self.notes.len());
+        let result = self.apply(setting).and_then(|()| self.check_allow_list());
+        if result.is_err() {
+            self.objects.truncate(object_count);
+            self.notes.truncate(note_count);
+            for index in self.edited_indices().collect::<Vec<usize>>() {
+                self.objects[index] = self.manifests.objects[index].object.clone();
+            }
+            earlier.into_iter().for_each(|(index, object)| self.objects[index] = object);
+        }
+        result
+    }
+
+    /// Returns the indices of the user's objects that differ from their manifests.
+    fn edited_indices(&self) -> impl Iterator<Item = usize> {
+        (0..self.manifests.objects.len()).filter(|at| self.objects[*at] != self.manifests.objects[*at].object)
+    }
+
+    fn check_allow_list(&self) -> EditResult {
+        let repeats = |index: usize| {
+            let (before, after) = (&self.manifests.objects[index].object, &self.objects[index]);
+            allow_list::repeats_private_value(before, after, &kustomize::patch_between(before, after))
+        };
+        if self.edited_indices().any(repeats) { Err(PatchError::MayRepeatSecret) } else { Ok(()) }
+    }
+
+    fn apply(&mut self, setting: &SetArgument<'_>) -> EditResult {
         let path = setting.path();
         let (list, name, key) = match path[..] {
             ["services", name, "traffic_distribution"] => return self.set_traffic_distribution(name, setting),

@@ -1,5 +1,6 @@
 //! Edits the user's eksctl file, and returns the result as a unified diff.
 
+mod shown_lines;
 mod yaml_rewrite;
 
 use super::editor::SetArgument;
@@ -24,6 +25,8 @@ pub(super) struct EksctlFileEditor {
     path: PathBuf,
     original_text: String,
     edited_text: String,
+    /// The number of context lines that the diff may show.
+    context_lines: usize,
     variables: Option<Variables>,
 }
 
@@ -64,12 +67,13 @@ impl EksctlFileEditor {
             path,
             edited_text: original.clone(),
             original_text: original,
+            context_lines: 0,
             variables: extras.variables,
         })
     }
 
     /// Applies a `--set` argument to the eksctl file's text. Returns `None` if the change cannot be written in this
-    /// file.
+    /// file, or only on a line that may hold a secret.
     pub fn edit(&mut self, setting: &SetArgument<'_>, model: &Model) -> Option<()> {
         let mut config = yaml_rewrite::parse_cluster_config(&self.edited_text)?;
         match setting.path()[..] {
@@ -91,7 +95,9 @@ impl EksctlFileEditor {
             [section, key] => edit_cluster(&mut config, [section, key], setting, model)?,
             _ => return None,
         }
-        self.edited_text = yaml_rewrite::rewrite_cluster_config(&self.edited_text, &config)?;
+        let edited = yaml_rewrite::rewrite_cluster_config(&self.edited_text, &config)?;
+        self.context_lines = shown_lines::context_line_count(&self.original_text, &edited)?;
+        self.edited_text = edited;
         Some(())
     }
 
@@ -107,8 +113,18 @@ impl EksctlFileEditor {
         Some((config.list_mut(&[list]).iter_mut().find(|group| has_name(group))?, list == "managedNodeGroups"))
     }
 
-    /// Returns the file's path and the diff, or `None` if nothing has changed.
-    pub fn into_diff(self) -> Option<(PathBuf, String)> {
+    /// Returns the file's path and the diff, or `None` if nothing has changed. Adds to `notes` how to apply a diff
+    /// without context.
+    pub fn into_diff(self, notes: &mut Vec<String>) -> Option<(PathBuf, String)> {
+        if self.original_text == self.edited_text {
+            return None;
+        }
+        if self.context_lines == 0 {
+            notes.push(format!(
+                "{EKSCTL_DIFF} has no context lines, because they may hold secrets. Apply it before you edit the \
+                 file, with patch or git apply --unidiff-zero."
+            ));
+        }
         // If the file is below the working directory, the diff header has the relative path, which `git apply` and
         // `patch -p1` can find. Otherwise, the header has only the file name, and the user must pass the file's path to
         // `patch`.
@@ -121,8 +137,12 @@ impl EksctlFileEditor {
         // In a unified diff header, a file name that contains spaces must end with a tab.
         let end = if name.contains(' ') { "\t" } else { "" };
         let diff = TextDiff::from_lines(&self.original_text, &self.edited_text);
-        let hunks = diff.unified_diff().header(&format!("a/{name}{end}"), &format!("b/{name}{end}")).to_string();
-        (self.original_text != self.edited_text).then(|| (self.path.clone(), format!("# {SIGNATURE}\n{hunks}")))
+        let hunks = diff
+            .unified_diff()
+            .context_radius(self.context_lines)
+            .header(&format!("a/{name}{end}"), &format!("b/{name}{end}"))
+            .to_string();
+        Some((self.path.clone(), format!("# {SIGNATURE}\n{hunks}")))
     }
 }
 

@@ -1,9 +1,9 @@
 //! Writes the differences between the user's manifests and the edited ones as a kustomize Component.
 //!
 //! Kustomize reads no files outside the kustomization's directory. The output directory therefore also gets a copy of
-//! the user's manifests, which serves as the base.
+//! the user's manifests, which serves as the base. The copy has only what is on the allow-list.
 
-use super::secrets::redact;
+use super::allow_list;
 use super::{COMPONENT, COPY, Patches, SIGNATURE};
 use crate::manifests::Manifests;
 use crate::manifests::value::{Value, map};
@@ -13,8 +13,11 @@ use sim_eks::quantity::counted;
 /// patch, because a plain merge patch would replace whole lists, such as the containers of an Argo Rollout.
 const STRATEGIC_MERGE_API_GROUPS: [&str; 7] =
     ["", "apps", "autoscaling", "batch", "policy", "networking.k8s.io", "admissionregistration.k8s.io"];
-/// The list fields whose items a strategic merge patch matches by `name`.
-const LISTS_MERGED_BY_NAME: [&str; 3] = ["containers", "initContainers", "webhooks"];
+
+/// Whether a strategic merge patch matches the items of a list field by `name`.
+pub(super) fn is_merged_by_name(field: &str) -> bool {
+    ["containers", "initContainers", "webhooks"].contains(&field)
+}
 
 /// A patch of a Kubernetes object, or a new object.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,7 +45,7 @@ pub(super) fn add_kustomize_files(manifests: &Manifests, edited: &[Value], patch
             add_patch_or_resource(before, after, &mut component, patches);
         }
     }
-    let copy = redacted_manifests(manifests, patches);
+    let copy = allowed_manifests(manifests, edited, patches);
     let mut root = map([("apiVersion", "kustomize.config.k8s.io/v1beta1".into()), ("kind", "Kustomization".into())]);
     root.list_mut(&["resources"]).extend((!copy.is_empty()).then(|| COPY.into()));
     if !patches.objects.is_empty() {
@@ -50,7 +53,7 @@ pub(super) fn add_kustomize_files(manifests: &Manifests, edited: &[Value], patch
         patches.files.push((format!("{COMPONENT}/kustomization.yaml"), to_yaml_with_header(&component)));
     }
     patches.files.push(("kustomization.yaml".to_owned(), to_yaml_with_header(&root)));
-    let warning = "# A copy of your manifests without secrets, to preview and simulate the changes. Do not apply it to a cluster.";
+    let warning = "# The simulated fields of your manifests, to preview the changes. Do not apply this to a cluster.";
     if !copy.is_empty() {
         patches.files.push((COPY.to_owned(), format!("# {SIGNATURE}\n{warning}\n{}", copy.join("---\n"))));
     }
@@ -69,9 +72,9 @@ fn add_patch_or_resource(before: Option<&Value>, after: &Value, component: &mut 
             component.list_mut(&["resources"]).push(name.as_str().into());
             (after.clone(), None)
         }
-        Some(before) if is_built_in && after.get("apiVersion").exists() => {
+        Some(before) if has_strategic_merge(after) => {
             component.list_mut(&["patches"]).push(map([("path", name.as_str().into())]));
-            (strategic_merge_patch(before, after), Some("strategic"))
+            (patch_between(before, after), Some("strategic"))
         }
         Some(before) => {
             // Kustomize treats the `name` in a patch target as a regular expression, so dots must be escaped.
@@ -83,9 +86,7 @@ fn add_patch_or_resource(before: Option<&Value>, after: &Value, component: &mut 
                 }
             }
             component.list_mut(&["patches"]).push(map([("path", name.as_str().into()), ("target", target)]));
-            let mut operations = Vec::new();
-            add_json_patch_operations("", before, after, &mut operations);
-            (Value::List(operations), Some("json"))
+            (patch_between(before, after), Some("json"))
         }
     };
     let file = format!("{COMPONENT}/{name}");
@@ -103,6 +104,20 @@ fn unique_file_name(kind: &str, namespace: Option<&str>, name: &str, patches: &P
     let mut names = std::iter::once(format!("{stem}.yaml")).chain((2..).map(|number| format!("{stem}-{number}.yaml")));
     let is_free = |name: &String| patches.objects.iter().all(|other| other.file != format!("{COMPONENT}/{name}"));
     names.find(is_free).expect("the numbered candidates are unbounded")
+}
+
+fn has_strategic_merge(object: &Value) -> bool {
+    STRATEGIC_MERGE_API_GROUPS.contains(&object.api_group()) && object.get("apiVersion").exists()
+}
+
+/// Returns the strategic merge patch or the JSON patch that turns one object into another.
+pub(super) fn patch_between(before: &Value, after: &Value) -> Value {
+    if has_strategic_merge(after) {
+        return strategic_merge_patch(before, after);
+    }
+    let mut operations = Vec::new();
+    add_json_patch_operations("", before, after, &mut operations);
+    Value::List(operations)
 }
 
 fn strategic_merge_patch(before: &Value, after: &Value) -> Value {
@@ -125,7 +140,7 @@ fn add_merge_patch_fields(before: &Value, after: &Value, patch: &mut Value) {
             (Value::Map(_), Value::Map(_)) => add_merge_patch_fields(old, new, target),
             // List the unchanged items in the patch too. Kustomize moves the items that a patch lists to the front, so
             // a partial list would change the order.
-            (Value::List(old), Value::List(new)) if LISTS_MERGED_BY_NAME.contains(&key.as_str()) => {
+            (Value::List(old), Value::List(new)) if is_merged_by_name(key) => {
                 let item_patch = |(old, new): (&Value, &Value)| {
                     let mut patch = map([("name", new.get("name").clone())]);
                     add_merge_patch_fields(old, new, &mut patch);
@@ -173,18 +188,21 @@ fn add_json_patch_operations(pointer: &str, before: &Value, after: &Value, opera
     }
 }
 
-/// Returns the user's objects as YAML documents, without Secrets and secret values.
-fn redacted_manifests(manifests: &Manifests, patches: &mut Patches) -> Vec<String> {
+/// Returns the allowed part of the user's objects as YAML documents, without Secrets.
+fn allowed_manifests(manifests: &Manifests, edited: &[Value], patches: &mut Patches) -> Vec<String> {
     let (mut documents, mut unnamed) = (Vec::new(), 0);
-    for object in manifests.objects.iter().map(|manifest| &manifest.object) {
+    let objects = manifests.objects.iter().map(|manifest| &manifest.object);
+    for ((object, after), mut allowed) in objects.zip(edited).zip(allow_list::allowed_objects(manifests)) {
         if object.kind() == "Secret" {
             patches.secrets_left_out += 1;
         } else if object.name().is_empty() {
             unnamed += 1;
         } else {
-            let mut object = object.clone();
-            patches.secrets_left_out += redact(&mut object);
-            documents.push(object.to_block_yaml());
+            patches.secrets_left_out += allow_list::omitted_string_count(object, &allowed);
+            if !has_strategic_merge(after) {
+                allow_list::add_patched_paths(object, after, &mut allowed);
+            }
+            documents.push(allowed.to_block_yaml());
         }
     }
     if unnamed > 0 {

@@ -5,6 +5,7 @@
 
 use super::editor::{EditRequest, EditResult, ManifestEditor, PatchError, SetArgument};
 use crate::manifests::value::{Value, map};
+use crate::redact::is_kept_attribute;
 
 const ALB_ANNOTATION_PREFIX: &str = "alb.ingress.kubernetes.io/";
 const SERVICE_ANNOTATION_PREFIX: &str = "service.beta.kubernetes.io/aws-load-balancer-";
@@ -31,12 +32,12 @@ impl ManifestEditor<'_> {
         if kind != "alb" {
             for annotation in service_annotation_edits(&self.objects[source], kind, target.key_path[0], target.setting)?
             {
-                annotate(&mut self.objects[source], SERVICE_ANNOTATION_PREFIX, &annotation);
+                annotate(&mut self.objects[source], SERVICE_ANNOTATION_PREFIX, &annotation)?;
             }
             return Ok(());
         }
         let annotation = ingress_annotation_edit(target.key_path[0], target.setting)?;
-        annotate(&mut self.objects[source], ALB_ANNOTATION_PREFIX, &annotation);
+        annotate(&mut self.objects[source], ALB_ANNOTATION_PREFIX, &annotation)?;
         // If the backend Service has the same annotation, update the Service too. An annotation on the Service takes
         // precedence over the annotation on the Ingress.
         let (backend, name) = (target.table_before.text("service"), format!("{ALB_ANNOTATION_PREFIX}{}", annotation.0));
@@ -46,7 +47,7 @@ impl ManifestEditor<'_> {
                 && it.at_path(&["metadata", "annotations", &name]).exists()
         };
         if let Some(service) = self.find_object_index(overrides) {
-            annotate(&mut self.objects[service], ALB_ANNOTATION_PREFIX, &annotation);
+            annotate(&mut self.objects[service], ALB_ANNOTATION_PREFIX, &annotation)?;
         }
         Ok(())
     }
@@ -181,11 +182,18 @@ fn service_annotation_edits(
 
 /// Sets an annotation. If the edit names an attribute, sets only that attribute in the annotation's list of
 /// `attribute=value` pairs.
-fn annotate(object: &mut Value, prefix: &str, (name, attribute, value): &AnnotationEdit) {
+fn annotate(object: &mut Value, prefix: &str, (name, attribute, value): &AnnotationEdit) -> EditResult {
     let annotation = object.get_or_insert_path(&["metadata", "annotations", &format!("{prefix}{name}")]);
-    let Some(attribute) = attribute else { return *annotation = value.as_str().into() };
+    let Some(attribute) = attribute else {
+        *annotation = value.as_str().into();
+        return Ok(());
+    };
     let others = annotation.text().split(',').map(str::trim);
     let others = others.filter(|pair| !pair.is_empty() && pair.split('=').next().map(str::trim) != Some(attribute));
+    if !others.clone().all(|pair| pair.split_once('=').is_some_and(|(key, value)| is_kept_attribute(key, value))) {
+        return Err(PatchError::MayRepeatSecret);
+    }
     let pairs: Vec<String> = others.map(str::to_owned).chain([format!("{attribute}={value}")]).collect();
     *annotation = Value::Text(pairs.join(","));
+    Ok(())
 }

@@ -90,14 +90,11 @@ impl ManifestEditor<'_> {
             _ => return Err(PatchError::NoManifestField),
         };
         let workload = workload?;
-        let unchanged = self.objects[workload].clone();
         // An Argo Rollout with a `workloadRef` has no pod template to edit.
-        let result = if unchanged.at_path(&POD_SPEC_PATH).exists() {
-            edit(self, workload, target)
-        } else {
-            Err(PatchError::Unsupported)
-        };
-        result.inspect_err(|_| self.objects[workload] = unchanged)
+        if !self.objects[workload].at_path(&POD_SPEC_PATH).exists() {
+            return Err(PatchError::Unsupported);
+        }
+        edit(self, workload, target)
     }
 
     fn edit_dns_policy(&mut self, workload: usize, target: &EditRequest<'_>) -> EditResult {

@@ -1,10 +1,11 @@
-//! The annotations that a snapshot keeps.
+//! The annotations that are kept.
 
-use super::{REDACTED, ingress};
+use super::{REDACTED, ingress, is_boolean_or_numeric};
 use serde_json::Value;
 
 /// Prefixes of the annotations that are kept with their values.
-const KEPT_PREFIXES: [&str; 28] = [
+const KEPT_PREFIXES: [&str; 30] = [
+    "apf.kubernetes.io/autoupdate-spec",
     "argocd.argoproj.io/hook",
     "autoscaling.keda.sh/paused",
     "cluster-autoscaler.kubernetes.io/",
@@ -23,6 +24,7 @@ const KEPT_PREFIXES: [&str; 28] = [
     "kubernetes.io/ingress.class",
     "linkerd.io/inject",
     "networking.istio.io/service-type",
+    "rabbitmq.com/disable-default-topology-spread-constraints",
     "service.kubernetes.io/topology-",
     "sidecar.istio.io/inject",
     "sidecar.istio.io/nativeSidecar",
@@ -111,15 +113,22 @@ pub fn redact(annotations: &mut Value) {
     });
 }
 
-/// Redacts a list such as `idle_timeout.timeout_seconds=30,access_logs.s3.bucket=logs`, keeping only the values of
-/// known settings.
+/// Redacts a list such as `idle_timeout.timeout_seconds=30,access_logs.s3.bucket=logs`, keeping only the values that
+/// [`is_kept_attribute`] accepts.
 fn redact_attributes(list: &str) -> String {
-    // A value can itself contain commas and equals signs. Accept only keys that look like attribute names, so that no
-    // part of such a value is saved as a key.
-    let is_name = |key: &str| key.contains('.') && key.chars().all(|it| it.is_ascii_lowercase() || "._23".contains(it));
-    let pairs = list.split(',').filter_map(|pair| pair.split_once('=')).filter(|(key, _)| is_name(key.trim()));
-    let kept = pairs.map(|(key, value)| {
-        format!("{key}={}", if LOAD_BALANCER_SETTINGS.contains(&key.trim()) { value } else { REDACTED })
-    });
+    let pairs = list.split(',').filter_map(|pair| pair.split_once('=')).filter(|(key, _)| is_attribute_name(key));
+    let kept =
+        pairs.map(|(key, value)| format!("{key}={}", if is_kept_attribute(key, value) { value } else { REDACTED }));
     kept.collect::<Vec<_>>().join(",")
+}
+
+/// Whether a load balancer attribute keeps its value, because it is a known setting, a number or a Boolean.
+pub(crate) fn is_kept_attribute(key: &str, value: &str) -> bool {
+    LOAD_BALANCER_SETTINGS.contains(&key.trim()) || is_attribute_name(key) && is_boolean_or_numeric(value.trim())
+}
+
+/// A value can itself contain commas and equals signs. Only keys that look like attribute names are accepted, so that
+/// no part of such a value is saved as a key.
+fn is_attribute_name(key: &str) -> bool {
+    key.contains('.') && key.trim().chars().all(|it| it.is_ascii_lowercase() || "._23".contains(it))
 }

@@ -27,6 +27,34 @@ const KARPENTER_SETTINGS: [&str; 10] = [
 const AUTOSCALER_STRING_FLAGS: [&str; 6] =
     ["cloud-provider", "estimator", "expander", "namespace", "node-group-auto-discovery", "nodes"];
 
+/// The words of which a probe's path may consist to be kept. Any other path can hold a token.
+const HEALTH_PATH_WORDS: [&str; 24] = [
+    "",
+    "actuator",
+    "alive",
+    "api",
+    "check",
+    "health",
+    "healthcheck",
+    "healthy",
+    "healthz",
+    "live",
+    "liveness",
+    "livez",
+    "metrics",
+    "ping",
+    "q",
+    "readiness",
+    "ready",
+    "readyz",
+    "started",
+    "startup",
+    "status",
+    "up",
+    "v1",
+    "version",
+];
+
 /// The programs whose settings the importer reads.
 #[derive(Clone, Copy, PartialEq)]
 enum Program {
@@ -172,10 +200,11 @@ fn ingress_controller_flags(list: &Value) -> Vec<String> {
     program.into_iter().chain(redacted_flags(list).into_iter().filter(is_known)).collect()
 }
 
-/// Reduces a probe or lifecycle hook to its type, its port and any `sleep` in its command.
-fn redact_probe_or_hook(handler: &mut Value) {
+/// Reduces a probe or lifecycle hook to its type, its port, a well-known path and any `sleep` in its command.
+pub(crate) fn redact_probe_or_hook(handler: &mut Value) {
     for (kind, action) in handler.as_object_mut().into_iter().flatten() {
         match kind.as_str() {
+            "exec" if only_sleeps(&action["command"]) => *action = json!({"command": action["command"]}),
             "exec" => {
                 let words = shell_words(&action["command"]);
                 let is_sleep =
@@ -185,8 +214,29 @@ fn redact_probe_or_hook(handler: &mut Value) {
                 sleeps.extend(words.iter().find(|word| **word == "/wait-shutdown"));
                 *action = json!({"command": if sleeps.is_empty() { vec![REDACTED] } else { sleeps }});
             }
-            "httpGet" | "tcpSocket" | "grpc" => *action = json!({"port": action["port"]}),
+            "httpGet" | "tcpSocket" | "grpc" => {
+                let mut fields = action.as_object().cloned().unwrap_or_default();
+                fields.retain(|key, value| match (key.as_str(), value.as_str()) {
+                    ("port", _) | ("scheme", Some("HTTP" | "HTTPS")) => true,
+                    ("path", Some(path)) => path.split(['/', '-', '_']).all(|word| HEALTH_PATH_WORDS.contains(&word)),
+                    _ => false,
+                });
+                *action = fields.into();
+            }
             _ => {}
         }
+    }
+}
+
+/// Whether a command is `sleep` with a duration, directly or in a shell.
+fn only_sleeps(command: &Value) -> bool {
+    let is_program = |word: &str, names: &[&str]| {
+        names.contains(&["/usr/bin/", "/bin/"].into_iter().find_map(|it| word.strip_prefix(it)).unwrap_or(word))
+    };
+    let is_sleep = |program, seconds| is_program(program, &["sleep"]) && is_boolean_or_numeric(seconds);
+    match shell_words(command)[..] {
+        [program, seconds] => is_sleep(program, seconds),
+        [shell, "-c", program, seconds] => is_program(shell, &["sh", "bash"]) && is_sleep(program, seconds),
+        _ => false,
     }
 }

@@ -48,7 +48,7 @@ fn settings_of_every_kind_become_the_expected_patches() {
     assert_eq!(patches.manual_steps, []);
     assert_eq!(patches.kept_assumptions, ["deployments.\"shop/web\".load=400m"]);
     let all: String = patches.files.iter().map(|(name, text)| format!("==> {name}\n{text}")).collect();
-    assert!(!all.contains("planted") && patches.secrets_left_out == 3, "{all}");
+    assert!(!all.contains("planted") && patches.secrets_left_out >= 3, "{all}");
     let found = Path::new(env!("CARGO_TARGET_TMPDIR")).join("expected.txt");
     fs::write(&found, &all).expect("writable");
     let expected = fs::read_to_string(Path::new(FIXTURE_DIRECTORY).join("expected.txt")).expect("readable");
@@ -114,22 +114,60 @@ fn spread_selector_ignores_the_labels_of_helm_test_pods() {
 }
 
 #[test]
-fn owned_objects_and_pre_stop_hooks_with_secrets_need_a_manual_step() {
+fn owned_object_needs_a_manual_step() {
     let owner = r#","ownerReferences":[{"kind":"Shop","name":"shop","controller":true}]"#;
-    let hook = r#","lifecycle":{"preStop":{"exec":{"command":["leave","--token=planted"]}}}"#;
-    for (text, reason) in
-        [(deployment("web", owner, "", ""), "resource that owns it"), (deployment("web", "", "", hook), "secret")]
-    {
-        let patches = patches_for_text(&text, &["deployments.web.pre_stop=15s"]);
-        assert!(patches.objects.is_empty() && patches.manual_steps[0].text.contains(reason), "{patches:#?}");
+    let patches = patches_for_text(&deployment("web", owner, "", ""), &["deployments.web.pre_stop=15s"]);
+    assert!(patches.objects.is_empty() && patches.manual_steps[0].text.contains("that owns it"), "{patches:#?}");
+}
+
+#[test]
+fn change_that_would_repeat_private_text_needs_a_manual_step() {
+    let fixture = fs::read_to_string(&fixture_paths()[0]).expect("readable");
+    let metric = "{type: External, external: {metric: {name: planted}, target: {type: Value, value: 1}}}";
+    for (old, new, set) in [
+        ("sleep 5", "sleep 5; leave planted", "deployments.web.pre_stop=15s"),
+        ("/healthz", "/healthz/planted", "deployments.web.containers.server.startup_probe.failures=30"),
+        ("metrics: [", &format!("metrics: [{metric}, "), "deployments.web.hpa_target=60%"),
+        ("deletion_protection.enabled=true", "access_logs.s3.prefix=planted", "load_balancers.web.cross_zone=true"),
+    ] {
+        let patches = patches_for_text(&fixture.replace(old, new), &["deployments.web.min_ready=5s", set]);
+        let [step] = &patches.manual_steps[..] else { panic!("{set}: {patches:#?}") };
+        assert!(step.text.contains("may be secret") && !format!("{patches:?}").contains("planted"), "{patches:#?}");
+        let patch = file_content(&patches, "changes/deployment-shop-web.yaml");
+        assert!(patches.objects.len() == 1 && patch.ends_with("\nspec:\n  minReadySeconds: 5\n"), "{patch}");
     }
 }
 
 #[test]
-fn copied_manifests_keep_unmodelled_fields_and_omit_duplicate_objects() {
+fn copied_manifests_omit_unneeded_fields_and_duplicate_objects() {
     let config = r#"{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"logo"},"binaryData":{"png":"iVBO"}}"#;
-    let web = deployment("web", "", "", "");
+    let volumes =
+        r#""volumes":[{"name":"a","emptyDir":{}},{"name":"b","persistentVolumeClaim":{"claimName":"c"}}],"containers""#;
+    let web = deployment("web", "", "", "").replace(r#""containers""#, volumes);
     let patches = patches_for_text(&[config, &web, &web].join("\n"), &[]);
     let copy = file_content(&patches, COPY);
-    assert!(copy.contains("binaryData:\n  png: REDACTED\n") && copy.matches("kind: Deployment").count() == 1, "{copy}");
+    assert!(!copy.contains("iVBO") && copy.matches("kind: Deployment").count() == 1, "{copy}");
+    assert_eq!(copy.matches(" name: ").count(), 5, "kustomize needs a name for each volume: {copy}");
+}
+
+#[test]
+fn copied_manifests_give_the_same_scenario() {
+    let scenario = |path: PathBuf| {
+        let text = scenarios::import(&Filenames { paths: &[path], ..Filenames::default() }).expect("valid").scenario();
+        let lines = text.split("\n[[notes]]").next().unwrap_or_default().lines();
+        lines.filter(|line| !line.starts_with("source = ")).collect::<Vec<_>>().join("\n")
+    };
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    for input in [
+        "tests/patch/manifests.yaml",
+        "tests/data/dump.yaml",
+        "tests/data/manifests/online-boutique.yaml",
+        "../examples/shop/manifests",
+        "../tests/data/snapshot/objects.json",
+        "../tests/data/snapshot/entries.json",
+    ] {
+        let patches = patches_for_paths(&[input.into()], &[]);
+        fs::write(folder.path().join(COPY), file_content(&patches, COPY)).expect("writable");
+        assert_eq!(scenario(folder.path().join(COPY)), scenario(input.into()), "{input}");
+    }
 }

@@ -136,12 +136,9 @@ impl Instructions<'_> {
         };
         let manual = if self.patches.manual_steps.is_empty() { "" } else { ", and with --set for the manual steps" };
         let mut items = vec![(format!("Simulate the patched files with another seed{manual}:"), vec![command])];
-        if self.patches.secrets_left_out > 0 {
-            let secrets = counted(self.patches.secrets_left_out, "secret");
-            items.push((
-                format!("That output omits {secrets} from your manifests. Do not apply it to a cluster."),
-                Vec::new(),
-            ));
+        if has_copy {
+            let text = "The output of kustomize has only the simulated fields. Do not apply it to a cluster.";
+            items.push((text.to_owned(), Vec::new()));
         }
         items
     }

@@ -120,7 +120,7 @@ pub fn collect(arguments: &Snapshot, collector: &mut Collector) -> Result<(), Fa
     let mut redactor = Redactor::default();
     if arguments.config_maps {
         let call = list_call(arguments, "configmaps");
-        let result = call.run_streaming(collector.timeout, &mut |object| redactor.add_config_map(&object));
+        let result = call.run_streaming(collector.timeout, &mut |object| redactor.add_address_source(&object));
         if let Err(problem) = result.and_then(|rest| rest.get("items").map(drop).ok_or(CallError::UnexpectedOutput)) {
             collector.record_failure("configmaps", &call, problem);
         }

@@ -17,13 +17,13 @@ use std::path::Path;
 const EDITS_MAX: usize = 1_010;
 
 /// A YAML value with its byte range in the source text.
-struct SyntaxNode {
-    range: Range<usize>,
+pub(super) struct SyntaxNode {
+    pub range: Range<usize>,
     is_flow_style: bool,
-    kind: SyntaxKind,
+    pub kind: SyntaxKind,
 }
 
-enum SyntaxKind {
+pub(super) enum SyntaxKind {
     /// The text of a scalar. A YAML alias is stored as a scalar with empty text.
     Scalar(String),
     List(Vec<SyntaxNode>),
@@ -34,7 +34,7 @@ enum SyntaxKind {
 /// A byte range of the text and its replacement.
 type Replacement = (Range<usize>, String);
 
-fn strip_bom(text: &str) -> &str {
+pub(super) fn strip_bom(text: &str) -> &str {
     text.strip_prefix('\u{feff}').unwrap_or(text)
 }
 
@@ -77,7 +77,7 @@ fn is_equivalent(this: &Value, that: &Value) -> bool {
     }
 }
 
-fn parse_config_syntax(text: &str) -> Option<SyntaxNode> {
+pub(super) fn parse_config_syntax(text: &str) -> Option<SyntaxNode> {
     let mut events = Parser::new_from_str(text).map_while(Result::ok);
     while let Some(event) = events.next() {
         if matches!(event.0, Event::MappingStart(..) | Event::SequenceStart(..)) {

@@ -2,8 +2,8 @@
 
 use super::POD_SPEC_PATH;
 use crate::manifests::value::{Value, map};
+use crate::patch::allow_list::allows_handler;
 use crate::patch::editor::{EditRequest, EditResult, ManifestEditor, PatchError, SetArgument, scalar_text};
-use crate::patch::secrets::contains_secret;
 use crate::quantity::{parse_cpu, parse_memory, show_cpu, show_memory};
 use crate::scenario::tree::Item;
 
@@ -66,7 +66,7 @@ impl ManifestEditor<'_> {
             let hook = container.at_path(&["lifecycle", "preStop"]);
             if !hook.exists() || *container.get("name") == main {
                 let longer = hook_with_sleep(hook, seconds, has_sleep_action)?;
-                needs_programs |= longer.get("exec").exists() && !is_sleep_command(hook);
+                needs_programs |= longer.get("exec").exists() && !hook.to_flow_yaml(false).contains("sleep");
                 container.set(&["lifecycle", "preStop"], longer);
             }
         }
@@ -161,8 +161,8 @@ fn edit_probe(container: &mut Value, probe: &str, key: &[&str], setting: &SetArg
         let handler =
             fields.find(|(field, _)| PROBE_HANDLER_FIELDS.contains(&field.as_str())).ok_or(PatchError::Unsupported)?;
         let new = Value::Map(vec![handler.clone()]);
-        if contains_secret(&new) {
-            return Err(PatchError::ContainsSecret);
+        if !allows_handler(&new) {
+            return Err(PatchError::MayRepeatSecret);
         }
         container.set(&[probe], new);
     }
@@ -170,39 +170,22 @@ fn edit_probe(container: &mut Value, probe: &str, key: &[&str], setting: &SetArg
     Ok(())
 }
 
-fn is_sleep_command(hook: &Value) -> bool {
-    hook.at_path(&["exec", "command"]).items().iter().any(|word| word.text().contains("sleep"))
-}
-
-/// Returns a preStop hook that sleeps for `seconds` in total and still runs the commands of the existing `hook`.
-/// `has_sleep_action` says whether the cluster supports the `sleep` hook action.
+/// Returns a preStop hook that sleeps for `seconds`, in the style of the existing `hook`. Fails if that hook does more
+/// than sleep. `has_sleep_action` says whether the cluster supports the `sleep` hook action.
 fn hook_with_sleep(hook: &Value, seconds: u64, has_sleep_action: bool) -> EditResult<Value> {
-    let exec = |words: Vec<&str>| map([("exec", map([("command", words.into_iter().collect())]))]);
+    let exec = |words: &[&str]| map([("exec", map([("command", words.iter().copied().collect())]))]);
     let command: Vec<&str> = hook.at_path(&["exec", "command"]).items().iter().map(Value::text).collect();
-    let is_program = |word: &str, program: &str| word.rsplit('/').next() == Some(program);
-    let joined = command.join(" ");
-    let words: Vec<&str> = joined.split(|letter: char| letter.is_whitespace() || ";&|".contains(letter)).collect();
-    let sleeps = words.windows(2).filter(|pair| is_program(pair[0], "sleep"));
-    let existing_sleep_seconds =
-        sleeps.filter_map(|pair| pair[1].trim_end_matches('s').parse().ok()).fold(0, u64::saturating_add);
-    let extra = seconds.checked_sub(existing_sleep_seconds);
-    let longer = match command[..] {
+    Ok(match command[..] {
         [] if hook.get("sleep").exists() || !hook.exists() && has_sleep_action => {
             map([("sleep", map([("seconds", seconds.into())]))])
         }
-        [] if !hook.exists() => exec(vec!["sleep", &seconds.to_string()]),
+        [] if !hook.exists() => exec(&["sleep", &seconds.to_string()]),
         [] => return Err(PatchError::Unsupported),
-        [program, _] if is_program(program, "sleep") => exec(vec![program, &seconds.to_string()]),
-        [shell, "-c", _] if words.len() == 4 && existing_sleep_seconds > 0 => {
-            exec(vec![shell, "-c", &format!("sleep {seconds}")])
-        }
-        [shell, "-c", script] if is_program(shell, "sh") || is_program(shell, "bash") => {
-            exec(vec![shell, "-c", &format!("sleep {}; {script}", extra.ok_or(PatchError::Unsupported)?)])
-        }
-        _ => {
-            let script = format!("sleep {}; exec \"$@\"", extra.ok_or(PatchError::Unsupported)?);
-            exec([&["sh", "-c", &script, "sh"], &command[..]].concat())
-        }
-    };
-    if contains_secret(&longer) { Err(PatchError::ContainsSecret) } else { Ok(longer) }
+        // The shutdown hook of ingress-nginx must run after the sleep.
+        ["/wait-shutdown"] => exec(&["sh", "-c", &format!("sleep {seconds}; /wait-shutdown")]),
+        _ if !allows_handler(hook) => return Err(PatchError::MayRepeatSecret),
+        [program, _] => exec(&[program, &seconds.to_string()]),
+        [shell, "-c", _] => exec(&[shell, "-c", &format!("sleep {seconds}")]),
+        _ => return Err(PatchError::Unsupported),
+    })
 }
