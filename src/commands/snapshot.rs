@@ -25,7 +25,7 @@ use target_cluster::TargetCluster;
 /// Writes a snapshot. With `--dry-run` or without `-o`, prints the commands that it would run instead.
 ///
 /// # Errors
-/// If the folder cannot be written, or nothing at all could be collected.
+/// If the folder cannot be written, a login has expired, or nothing at all could be collected.
 pub fn snapshot(arguments: &Snapshot) -> Result<Completion, Failure> {
     if let Some(url) = &arguments.prometheus.url {
         return prometheus::snapshot(url, arguments);
@@ -92,7 +92,16 @@ struct MissingResource {
 impl Collector {
     /// Records a call that failed. The error message of `kubectl` or `aws` is never shown or stored, because it can
     /// contain credentials.
-    fn record_failure(&mut self, what: &str, call: &CliCall, problem: CallError) {
+    ///
+    /// # Errors
+    /// If the login has expired. The snapshot then stops, so that it does not replace a complete one.
+    fn record_failure(&mut self, what: &str, call: &CliCall, problem: CallError) -> Result<(), Failure> {
+        if problem == CallError::LoginExpired {
+            return Err(Failure::System(format!(
+                "{}, so no snapshot was written. Log in again, for example with aws sso login. For details, run: {call}",
+                problem.reason(call.program)
+            )));
+        }
         let reason = problem.reason(call.program);
         let hint = match problem {
             CallError::ProgramNotFound => String::new(),
@@ -101,6 +110,7 @@ impl Collector {
         };
         print_note(&format!("skipped {what}: {reason}{hint}"));
         self.missing.push(MissingResource { what: what.to_owned(), reason });
+        Ok(())
     }
 
     /// Records a resource that was skipped without making a call.

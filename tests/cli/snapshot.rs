@@ -283,6 +283,40 @@ fn empty_snapshot_fails_and_keeps_the_previous_one() {
 }
 
 #[test]
+fn throttled_call_is_retried() {
+    let fakes = FakeTools::new();
+    fakes.run("snapshot -o out");
+    let complete = fakes.snapshot_files();
+    let error =
+        "An error occurred (RequestLimitExceeded) when calling the DescribeSubnets operation (reached max retries: 2)";
+    fakes.0.write("replies/describe-subnets.error-once", error);
+    fakes.0.write("replies/pods.error-once", "Error from server (TooManyRequests): please try again later");
+    let (code, _, err) = fakes.run("snapshot -o out");
+    assert_eq!((code, err.matches("is throttled, retrying").count()), (0, 2), "{err}");
+    assert_eq!(fakes.snapshot_files(), complete);
+}
+
+#[test]
+fn expired_login_stops_the_snapshot_and_keeps_the_previous_one() {
+    let fakes = FakeTools::new();
+    fakes.run("snapshot -o out");
+    let before = fakes.snapshot_files();
+    for (call, error) in [
+        ("services", "Error when retrieving token from sso: Token has expired and refresh failed"),
+        ("pods", "error: You must be logged in to the server (Unauthorized)"),
+        ("describe-cluster", "Error loading SSO Token: Token for PLANTED does not exist"),
+        ("list-nodegroups", "An error occurred (ExpiredTokenException) when calling the ListNodegroups operation"),
+        ("describe-subnets", "An error occurred (RequestExpired) when calling the DescribeSubnets operation"),
+    ] {
+        fakes.0.write(&format!("replies/{call}.error-once"), error);
+        let (code, _, err) = fakes.run("snapshot -o out");
+        assert!(code == 1 && err.contains("has expired") && !err.contains("PLANTED"), "{call}: {err}");
+        assert!(fakes.logged_calls().last().is_some_and(|last| last.contains(call)), "{call}");
+        assert_eq!(fakes.snapshot_files(), before);
+    }
+}
+
+#[test]
 fn snapshot_keeps_ingress_and_mesh_settings_without_their_secrets() {
     let fakes = FakeTools::with_objects(&read_fixture("entries.json"));
     let (code, _, err) = fakes.run("snapshot -o out");

@@ -122,13 +122,13 @@ pub fn collect(target: &TargetCluster, collector: &mut Collector) -> Result<(), 
             write_resource_file(CLUSTER, vec![output], 1, collector)?;
         }
         Err(problem) if problem.is_fatal() || problem == CallError::ResourceNotFound => {
-            collector.record_failure(ALL_RESOURCES_LABEL, &call, problem);
+            collector.record_failure(ALL_RESOURCES_LABEL, &call, problem)?;
             return Ok(());
         }
-        Err(problem) => collector.record_failure(CLUSTER, &call, problem),
+        Err(problem) => collector.record_failure(CLUSTER, &call, problem)?,
     }
     for resource in &EKS_RESOURCES {
-        let outputs = aws.describe_all(resource, collector);
+        let outputs = aws.describe_all(resource, collector)?;
         subnets.extend(outputs.iter().flat_map(|output| valid_aws_names(&output["nodegroup"]["subnets"])));
         if !outputs.is_empty() {
             let count = outputs.len();
@@ -171,24 +171,25 @@ impl AwsCli<'_> {
         self.build_call(&["ec2", subcommand, option, &format!("Name=vpc-id,Values={vpc}")])
     }
 
-    fn describe_all(&self, resource: &EksResourceType, collector: &mut Collector) -> Vec<Value> {
+    fn describe_all(&self, resource: &EksResourceType, collector: &mut Collector) -> Result<Vec<Value>, Failure> {
         let call = self.list_call(resource);
-        let all = run_expecting_key(&call, resource.names_key, collector)
-            .map(|output| valid_aws_names(&output[resource.names_key]));
-        let all = all
-            .inspect_err(|problem| collector.record_failure(resource.display_name, &call, *problem))
-            .unwrap_or_default();
+        let all = match run_expecting_key(&call, resource.names_key, collector) {
+            Ok(output) => valid_aws_names(&output[resource.names_key]),
+            Err(problem) => {
+                return collector.record_failure(resource.display_name, &call, problem).map(|()| Vec::new());
+            }
+        };
         let mut outputs = Vec::new();
         for name in all.iter().filter(|name| resource.name_filter.is_none_or(|only| only == *name)) {
             let call = self.describe_call(resource, name);
             match call.run(collector.timeout) {
                 Ok(output) => outputs.push(output),
                 Err(problem) => {
-                    collector.record_failure(&format!("{name} of the {}", resource.display_name), &call, problem)
+                    collector.record_failure(&format!("{name} of the {}", resource.display_name), &call, problem)?
                 }
             }
         }
-        outputs
+        Ok(outputs)
     }
 
     /// Looks up the VPC ID of a subnet. This is the fallback if `describe-cluster` has failed or has returned no VPC
@@ -209,7 +210,7 @@ impl AwsCli<'_> {
                     let count = output[key].as_array().map_or(0, Vec::len);
                     write_resource_file(label, vec![output], count, collector)?;
                 }
-                Err(problem) => collector.record_failure(label, &call, problem),
+                Err(problem) => collector.record_failure(label, &call, problem)?,
             }
         }
         Ok(())

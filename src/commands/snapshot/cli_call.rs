@@ -24,6 +24,8 @@ pub enum CallError {
     ProgramNotFound,
     NoConfiguration,
     NoCredentials,
+    LoginExpired,
+    Throttled,
     Unreachable,
     TimedOut,
     Forbidden,
@@ -32,22 +34,37 @@ pub enum CallError {
     Other,
 }
 
+/// The maximum number of attempts of a throttled call. The delay between them starts at a second, and doubles.
+const ATTEMPTS_MAX: u32 = 5;
+
 /// Lowercase substrings of kubectl and AWS CLI errors, by category. The first match wins.
-const ERROR_SUBSTRINGS: [(CallError, &[&str]); 5] = [
-    (CallError::Forbidden, &["forbidden", "accessdenied", "unauthorizedoperation", "not authorized"]),
+const ERROR_SUBSTRINGS: [(CallError, &[&str]); 7] = [
     (
-        CallError::NoCredentials,
+        CallError::LoginExpired,
         &[
-            "unauthorized",
-            "must be logged in",
-            "credentials",
-            "expiredtoken",
-            "token has expired",
-            "authfailure",
-            "security token",
+            "error loading sso token",
             "sso session",
+            "session has expired",
+            "session token not found or invalid",
+            "token has expired",
+            "expiredtoken",
+            "requestexpired",
         ],
     ),
+    (CallError::Forbidden, &["forbidden", "accessdenied", "unauthorizedoperation", "not authorized"]),
+    // kubectl also logs "client-side throttling" next to other errors, so only AWS's error codes match.
+    (
+        CallError::Throttled,
+        &[
+            "(throttling",
+            "requestthrottled",
+            "requestlimitexceeded",
+            "toomanyrequests",
+            "too many requests",
+            "rate exceeded",
+        ],
+    ),
+    (CallError::NoCredentials, &["unauthorized", "must be logged in", "credentials", "authfailure", "security token"]),
     (
         CallError::NoConfiguration,
         &[
@@ -87,6 +104,8 @@ impl CallError {
             CallError::ProgramNotFound => format!("{program} is not installed or cannot be started"),
             CallError::NoConfiguration => format!("{program} is not configured for this cluster"),
             CallError::NoCredentials => format!("{program} has no valid credentials"),
+            CallError::LoginExpired => format!("the login of {program} has expired"),
+            CallError::Throttled => format!("{program} was throttled in {ATTEMPTS_MAX} attempts"),
             CallError::Unreachable => format!("{program} cannot reach its server"),
             CallError::TimedOut => format!("{program} timed out"),
             CallError::Forbidden => "permission denied".to_owned(),
@@ -131,8 +150,28 @@ impl CliCall {
 
     /// Runs the call, and passes each element of the output's `items` list to `on_item` as it arrives. A large list is
     /// therefore never held in memory as a whole. Returns the other fields of the output. The time spent in `on_item`
-    /// does not count toward the timeout.
+    /// does not count toward the timeout. A throttled call is retried, unless it has already passed on an item.
     pub fn run_streaming(&self, timeout: Duration, on_item: &mut dyn FnMut(Value)) -> Result<Value, CallError> {
+        let (mut attempts, mut has_items) = (0, false);
+        loop {
+            attempts += 1;
+            let result = self.run_once(timeout, &mut |item| {
+                has_items = true;
+                on_item(item);
+            });
+            match result {
+                Err(CallError::Throttled) if has_items => return Err(CallError::Other),
+                Err(CallError::Throttled) if attempts < ATTEMPTS_MAX => {
+                    let seconds = 1 << (attempts - 1);
+                    super::print_note(&format!("{} is throttled, retrying in {seconds}s", self.program));
+                    thread::sleep(Duration::from_secs(seconds));
+                }
+                result => return result,
+            }
+        }
+    }
+
+    fn run_once(&self, timeout: Duration, on_item: &mut dyn FnMut(Value)) -> Result<Value, CallError> {
         let mut child = Command::new(self.program)
             .args(&self.arguments)
             .envs([("AWS_PAGER", ""), ("AWS_CLI_AUTO_PROMPT", "off")])

@@ -30,7 +30,7 @@ pub fn collect(aws: &AwsCli<'_>, collector: &mut Collector) -> Result<(), Failur
                     write_resource_file(resource, vec![output], count, collector)?;
                 }
             }
-            Err(problem) => collector.record_failure(resource, &call, problem),
+            Err(problem) => collector.record_failure(resource, &call, problem)?,
         }
     }
     Ok(())

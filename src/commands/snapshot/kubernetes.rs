@@ -122,7 +122,7 @@ pub fn collect(arguments: &Snapshot, collector: &mut Collector) -> Result<(), Fa
         let call = list_call(arguments, "configmaps");
         let result = call.run_streaming(collector.timeout, &mut |object| redactor.add_address_source(&object));
         if let Err(problem) = result.and_then(|rest| rest.get("items").map(drop).ok_or(CallError::UnexpectedOutput)) {
-            collector.record_failure("configmaps", &call, problem);
+            collector.record_failure("configmaps", &call, problem)?;
         }
     }
     for (index, resource) in resource_types().enumerate() {
@@ -142,10 +142,12 @@ pub fn collect(arguments: &Snapshot, collector: &mut Collector) -> Result<(), Fa
                 collector.missing_crds.push(short_name(resource))
             }
             Err(problem) if index == 0 && problem.is_fatal() => {
-                collector.record_failure("all Kubernetes objects", &call, problem);
+                collector.record_failure("all Kubernetes objects", &call, problem)?;
                 return Ok(());
             }
-            Err(problem) => collector.record_failure(short_name(resource), &call, problem),
+            // The credentials were valid for the first call.
+            Err(CallError::NoCredentials) => collector.record_failure(resource, &call, CallError::LoginExpired)?,
+            Err(problem) => collector.record_failure(short_name(resource), &call, problem)?,
         }
     }
     collect_controller_config_maps(arguments, &redactor, collector)?;
@@ -167,7 +169,7 @@ fn collect_controller_config_maps(
             }
         });
         if let Err(problem) = result {
-            collector.record_failure(&format!("the ConfigMap {namespace}/{name}"), &call, problem);
+            collector.record_failure(&format!("the ConfigMap {namespace}/{name}"), &call, problem)?;
         }
     }
     if list.count() > 0 {
