@@ -290,6 +290,26 @@ fn native_histogram_is_saved_as_buckets_and_nan_is_a_gap() {
 }
 
 #[test]
+fn http_metrics_of_an_application_give_its_request_rate() {
+    for counter in ["http_server_request_duration_seconds_count", "http_requests_total"] {
+        let dir = TestDir::new();
+        let mock = MockPrometheus::new(move |request| match request.query_contains(counter) {
+            true if request.query_contains("max by (cluster") => series_response(request, json!({}), |_| "20"),
+            true if !request.query_contains("5..") => {
+                series_response(request, json!({"serving_namespace": "shop", "serving_workload": "web"}), |_| "42")
+            }
+            _ => success_response(json!([])),
+        });
+        let (code, out, err) = mock.run_snapshot(&dir, "");
+        assert!(code == 0 && out.contains("1 service, 42.00 requests/s"), "{out}{err}");
+        let spec = "{template: {spec: {containers: [{name: web, image: web:1}]}}}";
+        dir.write("out/web.yaml", &format!("kind: Deployment\nmetadata: {{name: web, namespace: shop}}\nspec: {spec}"));
+        let (_, scenario, err) = dir.run("import -f out");
+        assert!(scenario.contains("[[traffic]]") && scenario.contains("42/s"), "{scenario}{err}");
+    }
+}
+
+#[test]
 fn only_a_previous_metrics_file_is_overwritten() {
     let (dir, mock) = (TestDir::new(), MockPrometheus::new(respond_with_cpu_only));
     assert_eq!(mock.run_snapshot(&dir, "").0, 0);

@@ -114,6 +114,22 @@ def add_other_requests(prod: Cluster) -> None:
         prod.histogram("apiserver_request_duration_seconds", 4, 0.3, **labels)
 
 
+def add_applications(prod: Cluster) -> None:
+    """Each application has 20 requests a second, of which a tenth fail, and health checks."""
+    collector = {"namespace": "monitoring", "pod": "collector-0", "job": "collector"}
+    pod = {"namespace": "shop", "pod": "cart-5f6585d649-fnmft", "job": "monitoring/pods"}
+    for metric, mean, status, route, labels in [
+        ("http_server_request_duration_seconds", 0.05, "http_response_status_code", "http_route", {"job": "a/pay"}),
+        ("http_server_duration_milliseconds", 50, "http_status_code", "http_route", collector | {"exported_job": "ad"}),
+        ("http_server_requests_seconds", 0.05, "status", "uri", pod),
+        ("http_request_duration_seconds", 0.05, "code", "handler", pod),
+    ]:
+        for rate, code, path in [(18, "200", "/items"), (2, "503", "/items"), (5, "200", "/actuator/health/liveness")]:
+            prod.histogram(metric, rate, mean, **labels, **{status: code, route: path})
+            if route == "handler":
+                prod.counter("http_requests_total", rate, **labels, **{status: code, route: path})
+
+
 def add_spans(cluster: Cluster, counter: str, histogram: str, mean: float, name_label: str) -> None:
     """The service search has 30 requests a second, of which a tenth fail."""
     server = {name_label: "search", "span_kind": "SPAN_KIND_SERVER", "span_name": "GET /delivery"}
@@ -140,6 +156,7 @@ def openmetrics() -> str:
     add_workloads(prod)
     add_meshes(prod)
     add_other_requests(prod)
+    add_applications(prod)
     # No kube-state-metrics, rare scrapes, and the old span metrics processor.
     old = Cluster("old", interval=300)
     for pod in ["web-5f6585d649-fnmft", "web-cf787dd48-vpjrd", "db-0", "aws-node-x7k2p", "lone-shell"]:

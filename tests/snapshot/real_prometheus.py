@@ -128,6 +128,10 @@ def check_requests(prod: Saved) -> None:
     prod.has_requests("span-metrics", {"search": (30, 0.05)}, 0.1)
     prod.has_requests("service-graph", {"index": (90, 0.01)}, 0.1)
     prod.has_requests("service-graph-edges", {"search/index/database": (90, 0.012)}, 0.1)
+    prod.has_requests("http-otel", {"pay": (20, 0.05)}, 0.1)
+    prod.has_requests("http-otel-legacy", {"ad": (20, 0.05)}, 0.1)
+    for source in ["http-micrometer", "http-counter", "http-histogram"]:
+        prod.has_requests(source, {"shop/cart": (20, 0.05)}, 0.1)
     prod.has("api-server", "requests", {"pods/LIST": 8})
     sums, counts = (prod.rows("api-server", measure)["pods/LIST"]["mean"] for measure in ["latencySum", "latencyCount"])
     expect(close(sums / counts, 0.3), "the latency of the API server")

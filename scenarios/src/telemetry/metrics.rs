@@ -90,6 +90,8 @@ pub(crate) enum Source {
     SpanMetrics,
     /// OpenTelemetry service graph metrics. Like span metrics, they are affected by trace sampling.
     ServiceGraph,
+    /// An application's own HTTP metrics.
+    Application,
     IngressNginx,
 }
 
@@ -182,6 +184,7 @@ impl fmt::Display for Source {
             Source::Linkerd => "Linkerd",
             Source::SpanMetrics => "span metrics",
             Source::ServiceGraph => "the service graph",
+            Source::Application => "application metrics",
             Source::IngressNginx => "ingress-nginx",
         })
     }

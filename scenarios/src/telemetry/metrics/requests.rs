@@ -9,13 +9,19 @@ use super::{Edge, Latency, Metrics, NamespacedName, RequestMetrics, Series, Sour
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The metrics sources with their names in the snapshot file, in order of preference. Mesh proxies count every request,
-/// while spans may be sampled, and ingress-nginx sees only external requests.
-const SOURCES: [(&str, Source); 6] = [
+/// while spans may be sampled, an application may count only some of its routes, and ingress-nginx
+/// sees only external requests.
+const SOURCES: [(&str, Source); 11] = [
     ("istio", Source::Istio),
     ("istio-waypoint", Source::Istio),
     ("linkerd", Source::Linkerd),
     ("span-metrics", Source::SpanMetrics),
     ("service-graph", Source::ServiceGraph),
+    ("http-otel", Source::Application),
+    ("http-otel-legacy", Source::Application),
+    ("http-micrometer", Source::Application),
+    ("http-counter", Source::Application),
+    ("http-histogram", Source::Application),
     ("ingress-nginx", Source::IngressNginx),
 ];
 

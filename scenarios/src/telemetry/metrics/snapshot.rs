@@ -27,6 +27,11 @@ const SOURCES: &[&str] = &[
     "span-metrics",
     "service-graph",
     "service-graph-edges",
+    "http-otel",
+    "http-otel-legacy",
+    "http-micrometer",
+    "http-counter",
+    "http-histogram",
     "ingress-nginx",
     "api-server",
 ];

@@ -1,13 +1,16 @@
 //! The exporters that report request rates and latencies, such as Istio and ingress-nginx, and the queries for their
 //! metrics.
 
-use super::query::{EvaluationMode, KeyFields, Query, RANGE_PLACEHOLDER, copy_label, label_replace};
+use super::query::{EvaluationMode, KeyFields, Query, RANGE_PLACEHOLDER, label_replace};
 use super::response::Labels;
 use super::selector::Selector;
+use super::workload_metrics::POD_NAME_PATTERNS;
 
 /// The labels that differ when the same process is scraped twice, by two scrape jobs or by two Prometheus replicas.
 const SCRAPER_LABELS: &str = "job, service, endpoint, container, prometheus, prometheus_replica, replica, __replica__, \
      receive_replica";
+/// The pattern that copies a label if it is set.
+const WHOLE: &str = "(.+)";
 const SECONDS_PER_MILLISECOND: f64 = 1e-3;
 
 /// A request counter and its latency histogram.
@@ -22,8 +25,8 @@ pub struct RequestMetric {
     failure_counters: Vec<(String, &'static str)>,
     /// The name of the latency histogram without `_bucket`, and the factor that converts its values to seconds.
     histogram: Option<(String, f64)>,
-    /// The labels to copy before aggregating, as `(target label, source label)`.
-    label_copies: &'static [(&'static str, &'static str)],
+    /// The labels to copy before aggregating, as `(target label, source label, pattern)`. A later copy takes precedence.
+    label_copies: &'static [(&'static str, &'static str, &'static str)],
     fields: KeyFields,
 }
 
@@ -72,7 +75,8 @@ pub fn sources(span_metrics: Option<RequestMetric>) -> Vec<RequestMetricSource> 
     let spans = span_metrics.map(|services| RequestMetricSource { per_service: services, per_call_edge: None });
     let sidecars = istio("istio", "Istio", "destination", "source");
     let waypoints = istio("istio-waypoint", "Istio waypoint", "waypoint", "waypoint");
-    [sidecars, waypoints, linkerd()].into_iter().chain(spans).chain([service_graph(), ingress_nginx()]).collect()
+    let traces = spans.into_iter().chain([service_graph()]);
+    [sidecars, waypoints, linkerd()].into_iter().chain(traces).chain(http_servers()).chain([ingress_nginx()]).collect()
 }
 
 /// Returns the metrics of Istio. Both the client's and the server's proxy report each call, so each query must select
@@ -132,6 +136,57 @@ fn service_graph() -> RequestMetricSource {
     }
 }
 
+/// Returns the HTTP metrics that applications export themselves. They do not identify callers.
+///
+/// Sources: OpenTelemetry's semantic conventions for HTTP metrics, from 1.21 and before; Micrometer's
+/// `http.server.requests`; and the names in Prometheus's guide to metric naming.
+fn http_servers() -> [RequestMetricSource; 5] {
+    const OTEL: &[&str] = &[r#"http_response_status_code=~"5..""#, r#"http_status_code=~"5..""#];
+    const OTHERS: &[&str] = &[r#"status=~"5..""#, r#"code=~"5..""#, r#"status_code=~"5..""#];
+    const DURATION: &str = "http_request_duration_seconds";
+    let metrics = [
+        ("http-otel", None, "http_server_request_duration_seconds", 1.0, OTEL),
+        ("http-otel-legacy", None, "http_server_duration_milliseconds", SECONDS_PER_MILLISECOND, OTEL),
+        ("http-micrometer", None, "http_server_requests_seconds", 1.0, OTHERS),
+        ("http-counter", Some("http_requests_total"), DURATION, 1.0, OTHERS),
+        ("http-histogram", None, DURATION, 1.0, OTHERS),
+    ];
+    metrics.map(|(id, counter, histogram, unit, failures)| {
+        let counter = counter.map_or_else(|| format!("{histogram}_count"), str::to_owned);
+        let metric = http_server_metric(id, &counter).with_histogram(histogram, unit);
+        let per_service = failures.iter().copied().fold(metric, RequestMetric::with_failure_filter);
+        RequestMetricSource { per_service, per_call_edge: None }
+    })
+}
+
+fn http_server_metric(id: &str, counter: &str) -> RequestMetric {
+    const SERVICE: KeyFields = &[("namespace", &["serving_namespace"]), ("name", &["serving_workload"])];
+    const PROBES: &str = "(?i)(.*/)?(health|healthz|healthcheck|ready|readyz|livez|ping|metrics|actuator)(/.*)?";
+    // A scraped series has the labels of its pod. A series that came through OTLP has the job `NAMESPACE/SERVICE` or
+    // `SERVICE`. If a collector exports it, `pod` and `namespace` are the collector's, and an empty group clears them.
+    const COPIES: &[(&str, &str, &str)] = &[
+        ("serving_pod", "kubernetes_pod_name", WHOLE),
+        ("serving_pod", "pod", WHOLE),
+        ("serving_workload", "job", WHOLE),
+        ("serving_workload", "service", WHOLE),
+        ("serving_workload", "serving_pod", POD_NAME_PATTERNS[0]),
+        ("serving_workload", "serving_pod", POD_NAME_PATTERNS[1]),
+        ("serving_workload", "serving_pod", POD_NAME_PATTERNS[2]),
+        ("serving_workload", "exported_job", "(?:.*/)?(.+)"),
+        ("serving_workload", "service_name", WHOLE),
+        ("serving_workload", "k8s_statefulset_name", WHOLE),
+        ("serving_workload", "k8s_deployment_name", WHOLE),
+        ("serving_workload", "serving_workload", ".*/(.+)"),
+        ("serving_namespace", "kubernetes_namespace", WHOLE),
+        ("serving_namespace", "namespace", WHOLE),
+        ("serving_namespace", "exported_job", "().+"),
+        ("serving_namespace", "k8s_namespace_name", WHOLE),
+    ];
+    let filter = ["http_route", "uri", "handler", "route", "path"].map(|label| format!(r#"{label}!~"{PROBES}""#));
+    let title = format!("applications ({})", counter.trim_end_matches("_count"));
+    RequestMetric { label_copies: COPIES, ..RequestMetric::new(id, &title, counter, &filter.join(","), SERVICE) }
+}
+
 fn ingress_nginx() -> RequestMetricSource {
     const BACKEND: KeyFields = &[("namespace", &["backend_namespace"]), ("name", &["backend"])];
     let services =
@@ -142,10 +197,10 @@ fn ingress_nginx() -> RequestMetricSource {
     // backend's labels with the prefix `exported_`. Copy the `exported_` labels last, so that they take precedence if
     // they exist.
     let copies = &[
-        ("backend_namespace", "namespace"),
-        ("backend_namespace", "exported_namespace"),
-        ("backend", "service"),
-        ("backend", "exported_service"),
+        ("backend_namespace", "namespace", WHOLE),
+        ("backend_namespace", "exported_namespace", WHOLE),
+        ("backend", "service", WHOLE),
+        ("backend", "exported_service", WHOLE),
     ];
     RequestMetricSource { per_service: RequestMetric { label_copies: copies, ..services }, per_call_edge: None }
 }
@@ -195,7 +250,7 @@ pub fn select_span_metric(found: &[&Labels]) -> RequestMetric {
     let filter = format!(r#"{SERVER_SPAN_MATCHER},span_name!~"{PROBES}",operation!~"{PROBES}""#);
     RequestMetric {
         histogram: histogram.or_else(|| Some((format!("{prefix}duration_milliseconds"), SECONDS_PER_MILLISECOND))),
-        label_copies: &[("traced_service", "service"), ("traced_service", "service_name")],
+        label_copies: &[("traced_service", "service", WHOLE), ("traced_service", "service_name", WHOLE)],
         ..RequestMetric::new("span-metrics", "span metrics", counter, &filter, SERVICE)
             .with_failure_filter(r#"status_code="STATUS_CODE_ERROR""#)
     }
@@ -293,7 +348,7 @@ impl RequestQueryBuilder<'_> {
         self.metric
             .label_copies
             .iter()
-            .fold(inner.to_owned(), |inner, (target, label)| copy_label(&inner, target, label))
+            .fold(inner.to_owned(), |inner, (target, label, pattern)| label_replace(&inner, target, label, pattern))
     }
 
     fn grouping_labels(&self) -> String {

@@ -25,7 +25,7 @@ const KIND_FIELDS: KeyFields = &[("namespace", &["namespace"]), ("name", &["work
 /// 3. The name without a ReplicaSet hash or CronJob timestamp and a random suffix, as in `web-5d4f8b7c9d-x2k7q`.
 ///
 /// The importer for `kubectl top` output uses the same patterns.
-const POD_NAME_PATTERNS: [&str; 3] = [
+pub const POD_NAME_PATTERNS: [&str; 3] = [
     "(.+)",
     "(.+)-([0-9]{1,4}|[bcdfghj-np-tv-xz24-9]{5})",
     "(.+)-([0-9a-f]{6,10}|[bcdfghj-np-tv-xz24-9]{8,10})-[a-z0-9]{5}",
