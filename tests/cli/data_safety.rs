@@ -1,8 +1,8 @@
 //! Tests that ekssim neither loses nor leaks data. A killed study keeps its finished runs, `ekssim report` leaves
-//! stored results unchanged, and messages contain no secrets.
+//! stored results unchanged, and no output contains secrets.
 
 use crate::studies::{ZONE_LOSS_SCENARIO, zone_loss_dir};
-use crate::support::TestDir;
+use crate::support::{TestDir, data};
 use std::fs;
 
 /// Returns whether the first entry of a journal is complete. A process that is killed during a write leaves only a part.
@@ -94,6 +94,62 @@ fn errors_do_not_quote_secret_values() {
             assert!(code == 2 && !(out + &err).contains("hunter2"), "{command} on {text}: {err}");
         }
     }
+}
+
+/// Returns the text of all files below a directory, each with its path.
+fn files_below(directory: &std::path::Path) -> Vec<(String, String)> {
+    let paths = fs::read_dir(directory).expect("a directory").map(|entry| entry.expect("an entry").path());
+    let read = |path: std::path::PathBuf| match fs::read(&path) {
+        Ok(bytes) => vec![(path.display().to_string(), String::from_utf8_lossy(&bytes).into_owned())],
+        Err(_) => files_below(&path),
+    };
+    paths.flat_map(read).collect()
+}
+
+#[test]
+fn secrets_in_unneeded_fields_reach_no_output_of_any_command() {
+    let (dir, edited) = (TestDir::new(), TestDir::new());
+    let [cluster, manifests] =
+        ["cluster", "manifests"].map(|name| format!("'{}'", data(&format!("secrets/{name}.yaml"))));
+    for (name, path) in [("cluster.yaml", &cluster), ("manifests.yaml", &manifests)] {
+        let text = fs::read_to_string(path.trim_matches('\'')).expect("test data");
+        edited.write(name, &text.replace("planted", "planted-new").replace("replicas: 3", "replicas: 2"));
+    }
+    let faults =
+        r#"faults = [{kind = "zone.power_loss", zone = "a", at = "10s"}, {kind = "capacity.shortage", at = "10s"}]"#;
+    let objective = r#"objectives = {"workload.web.recovery" = "<= 3m"}"#;
+    dir.write("zone.toml", &format!("duration = \"4m\"\nwarm_up = \"5s\"\nclients = []\n{faults}\n{objective}\n"));
+    let (files, edited) = (format!("-f {cluster} -f {manifests}"), edited.path().display());
+    let study = format!("zone.toml {files} --replications 1");
+    let mut outputs = Vec::new();
+    for command in [
+        format!("check {files} --verbose"),
+        format!("check zone.toml {files} --traffic web=1/s --format json"),
+        format!("import {files}"),
+        format!("show zone.toml {files}"),
+        format!("paths zone.toml {files}"),
+        format!("create {files} --format json"),
+        format!("run {study} --traffic web=1/s --verbose --out run"),
+        "report run --format markdown".to_owned(),
+        format!("advise {study} --patch fix --out advise"),
+        format!("size {study} cluster.node_groups.general.desired=3,4 --out size"),
+        format!("sweep {study} deployments.web.replicas=2 --out sweep"),
+        format!("compare {study} --try deployments.web.replicas=2 --out compare"),
+        format!(
+            "diff --before {cluster} --before {manifests} --after '{edited}' --scenario zone.toml --replications 1 --out diff"
+        ),
+    ] {
+        let (code, out, err) = dir.run(&command);
+        assert!(code == 0 || code == 99, "{command}: {out}{err}");
+        outputs.push((command, out + &err));
+    }
+    assert!(dir.read("fix/eksctl.diff").contains("desiredCapacity") && dir.path().join("fix/changes").is_dir());
+    let mut leaks = Vec::new();
+    for (name, text) in outputs.into_iter().chain(files_below(dir.path())) {
+        let secret = |(at, _)| text[at..].chars().take_while(|it| it.is_alphabetic() || *it == '-').collect::<String>();
+        leaks.extend(text.match_indices("planted-").map(|found| format!("{name}: {}", secret(found))));
+    }
+    assert!(leaks.is_empty(), "{leaks:#?}");
 }
 
 #[test]
