@@ -47,6 +47,7 @@ use missing_workloads::WorkloadHint;
 use sim_eks::plan::{Note, NoteKind};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+pub(crate) use workloads::is_data_mount;
 pub use workloads::{AddressFinder, is_data_store_image, trim_istio_config};
 
 /// The maximum number of invalid values that are listed. In a cluster dump, the same error can occur in every pod.

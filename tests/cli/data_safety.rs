@@ -143,7 +143,7 @@ fn secrets_in_unneeded_fields_reach_no_output_of_any_command() {
         assert!(code == 0 || code == 99, "{command}: {out}{err}");
         outputs.push((command, out + &err));
     }
-    assert!(dir.read("fix/eksctl.diff").contains("desiredCapacity") && dir.path().join("fix/changes").is_dir());
+    assert!(dir.read("fix/eksctl.diff").contains("gateway") && dir.path().join("fix/changes").is_dir());
     let mut leaks = Vec::new();
     for (name, text) in outputs.into_iter().chain(files_below(dir.path())) {
         let secret = |(at, _)| text[at..].chars().take_while(|it| it.is_alphabetic() || *it == '-').collect::<String>();

@@ -47,6 +47,7 @@ use crate::scenario::table_builder::Table;
 use crate::yaml::Node;
 pub use addresses::AddressFinder;
 use addresses::AddressResolver;
+pub(crate) use addresses::is_data_mount;
 use autoscaling::PodAutoscalers;
 use bare_pods::BarePods;
 use buffered_diagnostics::{BufferedDiagnostics, display_name};

@@ -38,9 +38,16 @@ pub fn check_at_rest(request: &Request<'_>, extras: Extras<'_>) -> Result<Model,
     load_at_rest_with_depth(request, extras, LintDepth::Full)
 }
 
-/// Returns the errors that [`check_at_rest`] would find, without its slow checks for warnings.
+/// Returns the errors that [`check_at_rest`] would find, without its slow checks for warnings. If the input has
+/// no traffic, one workload gets some, because calls and load balancers are only checked with traffic.
 pub(crate) fn validate_at_rest(imported: &Imported) -> Result<(), InputErrors> {
-    let request = Request { scenario: "at-rest", cluster: None, sets: &[], still: false };
+    let tables = imported.tables();
+    let workload = tables.list("deployments").and_then(<[_]>::first).filter(|_| tables.get("traffic").is_none());
+    let traffic = workload.and_then(|workload| {
+        let name = format!("{}/{}", workload.text("namespace").unwrap_or("default"), workload.text("name")?);
+        Some(format!("traffic.{name:?}.rate=1/s"))
+    });
+    let request = Request { scenario: "at-rest", cluster: None, sets: traffic.as_slice(), still: false };
     let extras = Extras { imported: Some(imported), ..Extras::default() };
     load_at_rest_with_depth(&request, extras, LintDepth::Quick).map(drop)
 }

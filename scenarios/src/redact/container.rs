@@ -2,6 +2,7 @@
 
 use super::ingress::{self, Controller};
 use super::{EnclosingObject, REDACTED, VPC_CNI_VARIABLES, is_boolean_or_numeric, objects_in, retain_items};
+use crate::import::is_data_mount;
 use serde_json::{Map, Value, json};
 
 /// The environment variables that are kept without their values. EKS injects one of them into each pod that gets AWS
@@ -92,12 +93,20 @@ pub fn redact(container: &mut Map<String, Value>, enclosing: &EnclosingObject<'_
             }
             "command" | "args" => return false,
             "envFrom" => retain_items(value, |source| redact_env_from(source, enclosing)),
+            "volumeMounts" => objects_in(value).enumerate().for_each(redact_mount),
             "lifecycle" => value.as_object_mut().into_iter().flat_map(Map::values_mut).for_each(redact_probe_or_hook),
             "livenessProbe" | "readinessProbe" | "startupProbe" => redact_probe_or_hook(value),
             _ => {}
         }
         true
     });
+}
+
+/// Replaces the path of a volume mount with one that says only whether the volume holds data.
+fn redact_mount((index, mount): (usize, &mut Map<String, Value>)) {
+    if let Some(Value::String(path)) = mount.get_mut("mountPath") {
+        *path = format!("{}/{REDACTED}-{index}", if is_data_mount(path) { "/data" } else { "" });
+    }
 }
 
 /// Redacts an environment variable in place. Returns whether to keep the variable.
@@ -206,7 +215,7 @@ pub(crate) fn redact_probe_or_hook(handler: &mut Value) {
         match kind.as_str() {
             "exec" if only_sleeps(&action["command"]) => *action = json!({"command": action["command"]}),
             "exec" => {
-                let words = shell_words(&action["command"]);
+                let words = unquoted_words(&action["command"]);
                 let is_sleep =
                     |pair: &&[&str]| pair[0].rsplit('/').next() == Some("sleep") && is_boolean_or_numeric(pair[1]);
                 let mut sleeps: Vec<&str> =
@@ -234,9 +243,14 @@ fn only_sleeps(command: &Value) -> bool {
         names.contains(&["/usr/bin/", "/bin/"].into_iter().find_map(|it| word.strip_prefix(it)).unwrap_or(word))
     };
     let is_sleep = |program, seconds| is_program(program, &["sleep"]) && is_boolean_or_numeric(seconds);
-    match shell_words(command)[..] {
+    match unquoted_words(command)[..] {
         [program, seconds] => is_sleep(program, seconds),
         [shell, "-c", program, seconds] => is_program(shell, &["sh", "bash"]) && is_sleep(program, seconds),
         _ => false,
     }
+}
+
+/// Like [`shell_words`], but also splits at quotes, as the importer does for a hook such as `sleep "90"`.
+fn unquoted_words(command: &Value) -> Vec<&str> {
+    shell_words(command).into_iter().flat_map(|word| word.split(['"', '\''])).filter(|it| !it.is_empty()).collect()
 }

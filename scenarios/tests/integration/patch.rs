@@ -123,9 +123,9 @@ fn owned_object_needs_a_manual_step() {
 #[test]
 fn change_that_would_repeat_private_text_needs_a_manual_step() {
     let fixture = fs::read_to_string(&fixture_paths()[0]).expect("readable");
-    let metric = "{type: External, external: {metric: {name: planted}, target: {type: Value, value: 1}}}";
+    let metric = "{type: External, external: {metric: {name: a, selector: {matchLabels: {b: planted}}}, target: {type: Value, value: 1}}}";
     for (old, new, set) in [
-        ("sleep 5", "sleep 5; leave planted", "deployments.web.pre_stop=15s"),
+        ("'sleep ", "'leave planted; sleep ", "deployments.web.pre_stop=15s"),
         ("/healthz", "/healthz/planted", "deployments.web.containers.server.startup_probe.failures=30"),
         ("metrics: [", &format!("metrics: [{metric}, "), "deployments.web.hpa_target=60%"),
         ("deletion_protection.enabled=true", "access_logs.s3.prefix=planted", "load_balancers.web.cross_zone=true"),
@@ -158,13 +158,16 @@ fn copied_manifests_give_the_same_scenario() {
         lines.filter(|line| !line.starts_with("source = ")).collect::<Vec<_>>().join("\n")
     };
     let folder = tempfile::tempdir().expect("a temporary directory");
+    let entries = fs::read_to_string("../tests/data/snapshot/entries.json").expect("readable");
+    let proxies = folder.path().join("proxies.json");
+    fs::write(&proxies, entries.replacen('{', r#"{"kind": "List","#, 1)).expect("writable");
     for input in [
         "tests/patch/manifests.yaml",
         "tests/data/dump.yaml",
         "tests/data/manifests/online-boutique.yaml",
         "../examples/shop/manifests",
         "../tests/data/snapshot/objects.json",
-        "../tests/data/snapshot/entries.json",
+        &proxies.to_string_lossy(),
     ] {
         let patches = patches_for_paths(&[input.into()], &[]);
         fs::write(folder.path().join(COPY), file_content(&patches, COPY)).expect("writable");

@@ -26,7 +26,7 @@ spec:
           resources: {requests: {cpu: 200m, memory: 128Mi}, limits: {cpu: 300m}}
           livenessProbe: {httpGet: {path: /healthz, port: 80}}
           readinessProbe: {httpGet: {path: /ready, port: 80}}
-          lifecycle: {preStop: {exec: {command: [sh, -c, "sleep 5"]}}}
+          lifecycle: {preStop: {exec: {command: [sh, -c, 'sleep "5"']}}}
 ---
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler

@@ -5,6 +5,7 @@ mod host_names;
 mod pod_configuration;
 
 pub use finder::AddressFinder;
+pub(crate) use pod_configuration::is_data_mount;
 pub(super) use pod_configuration::{ConfigurationText, PodConfiguration};
 
 use super::field_cursor::FieldCursor;

@@ -147,6 +147,11 @@ impl PodConfiguration {
     }
 }
 
+/// Whether a volume with this mount path probably holds a store's data.
+pub(crate) fn is_data_mount(path: &str) -> bool {
+    path.starts_with("/var/lib/") || path.split('/').any(|it| it == "data")
+}
+
 impl ContainerConfiguration {
     fn read(container: FieldCursor<'_>) -> ContainerConfiguration {
         let from = list_items(container, "envFrom").filter_map(|source| {
@@ -166,7 +171,7 @@ impl ContainerConfiguration {
         let mut paths = list_items(container, "volumeMounts").filter_map(|it| text_within_size_limit(it, "mountPath"));
         ContainerConfiguration {
             name: text_within_size_limit(container, "name").unwrap_or_default(),
-            has_data_mount: paths.any(|path| path.starts_with("/var/lib/") || path.split('/').any(|it| it == "data")),
+            has_data_mount: paths.any(|path| is_data_mount(&path)),
             env_from: from.collect(),
             variables: variables.collect(),
             command_line: (words.join(" "), line),
