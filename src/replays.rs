@@ -134,7 +134,10 @@ pub(crate) fn record_selected_replays(
 ) -> Result<Vec<Replay>, StudyError> {
     let selection = ReplaySelection::from_trial(&trials[0]);
     let source = |plan: usize| {
-        let (model, _) = trials[plan].model_and_findings_for_metric(selection.ranking_metric.as_deref());
+        let model = match plan {
+            0 => selection.model,
+            _ => trials[plan].model_and_findings_for_metric(selection.ranking_metric.as_deref()).0,
+        };
         sources[plan].iter().find(|source| Arc::ptr_eq(&source.model, model)).expect("a trial ran one of its sources")
     };
     let request = |plan, variant, role, replication| ReplayRequest { source: source(plan), variant, role, replication };

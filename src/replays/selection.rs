@@ -1,9 +1,13 @@
-//! Selects the replications that the HTML report replays: the median one and the worst one.
+//! Selects the replications that the HTML report replays: the median one and the worst one. If an objective is
+//! missed, both are chosen among the runs that miss it.
 
 use crate::trial::Trial;
-use reports::{Verdict, judge_all};
+use reports::internal::reported_metric;
+use reports::{Judgement, Verdict, judge_all};
+use sim_eks::Model;
 use sim_kernel::internal::CompactSort;
-use sim_study::{Better, Estimate, Findings, Objective, Unit};
+use sim_study::{Better, Estimate, Findings, Objective, Unit, VerdictStatus};
+use std::sync::Arc;
 
 /// The metrics that rank the replications if the plan has no objective. The first metric that has values is used.
 const DEFAULT_METRICS: [&str; 4] = ["traffic.availability", "workload.recovery", "workload.growth", "api.availability"];
@@ -11,7 +15,9 @@ const DEFAULT_METRICS: [&str; 4] = ["traffic.availability", "workload.recovery",
 /// is normally not replayed.
 const RELATIVE_DIFFERENCE_THRESHOLD: f64 = 0.1;
 
-pub(super) struct ReplaySelection {
+pub(super) struct ReplaySelection<'t> {
+    /// The model of the selected runs, with the faults in their zone.
+    pub model: &'t Arc<Model>,
     /// The metric that ranks the runs.
     pub ranking_metric: Option<String>,
     /// The replication with the median value. If the number of replications is even, this is the worse of the two
@@ -19,6 +25,14 @@ pub(super) struct ReplaySelection {
     pub median_replication: u32,
     /// The replication with the worst value, or `None` if that value is close to the median.
     pub worst_replication: Option<u32>,
+}
+
+/// The runs among which the replays are chosen.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Candidates {
+    All,
+    /// The runs whose value misses the objective.
+    Misses,
 }
 
 /// The value of the ranking metric in one replication.
@@ -29,25 +43,41 @@ struct ReplicationValue {
     is_unfinished: bool,
 }
 
-impl ReplaySelection {
-    pub fn from_trial(trial: &Trial) -> ReplaySelection {
+impl<'t> ReplaySelection<'t> {
+    pub fn from_trial(trial: &'t Trial) -> ReplaySelection<'t> {
         let verdict = Verdict { objectives: judge_all(&trial.model.objectives, &trial.findings), missed: false };
         let deciding = verdict.deciding();
-        let objectives = deciding.iter().map(|it| (it.objective.measure.as_str(), Some(&it.objective)));
-        let mut candidates = objectives.chain(DEFAULT_METRICS.map(|metric| (metric, None)));
-        let select_by = |(metric, objective)| {
-            ReplaySelection::from_metric(metric, objective, trial.model_and_findings_for_metric(Some(metric)).1)
+        let select_by_objective = |judgement: &&Judgement| {
+            let objective = &judgement.objective;
+            let reported = trial.model_and_findings_for_metric(Some(&objective.measure));
+            // A verdict on placements takes the worst zone of each, so the reported zone may have no run that misses.
+            let others = trial.other_zones.iter().map(|zone| (&zone.model, &zone.findings));
+            let mut zones = std::iter::once(reported).chain(others);
+            let select = |zone, runs| ReplaySelection::from_metric(&objective.measure, Some(objective), zone, runs);
+            let miss = (judgement.outcome == VerdictStatus::Missed)
+                .then(|| zones.find_map(|zone| select(zone, Candidates::Misses)));
+            miss.flatten().or_else(|| select(reported, Candidates::All))
         };
-        candidates.find_map(select_by).unwrap_or(ReplaySelection {
+        let select_by_metric =
+            |metric| ReplaySelection::from_metric(metric, None, (&trial.model, &trial.findings), Candidates::All);
+        let selection = deciding.iter().find_map(select_by_objective);
+        selection.or_else(|| DEFAULT_METRICS.into_iter().find_map(select_by_metric)).unwrap_or(ReplaySelection {
+            model: &trial.model,
             ranking_metric: None,
             median_replication: 0,
             worst_replication: None,
         })
     }
 
-    /// Ranks the replications by one metric, and selects the median and the worst replication. Returns `None` if no
-    /// replication has a value for the metric.
-    fn from_metric(metric: &str, objective: Option<&Objective>, findings: &Findings) -> Option<ReplaySelection> {
+    /// Ranks the replications of one zone by a metric, and selects the median and the worst replication. Returns `None`
+    /// if no candidate has a value for the metric.
+    fn from_metric(
+        metric: &str,
+        objective: Option<&Objective>,
+        (model, findings): (&'t Arc<Model>, &Findings),
+        candidates: Candidates,
+    ) -> Option<ReplaySelection<'t>> {
+        let metric = reported_metric(metric, findings);
         let column = findings.total.iter().position(|estimate| estimate.name == metric)?;
         let estimate = &findings.total[column];
         let is_lower_better = objective.map_or(estimate.better != Better::Up, Objective::is_upper);
@@ -55,6 +85,11 @@ impl ReplaySelection {
         for run in &findings.runs {
             let (replication, is_unfinished) = (run.replication, run.unfinished.contains(&(column as u32)));
             values.extend(run.values[column].map(|value| ReplicationValue { replication, value, is_unfinished }));
+        }
+        if candidates == Candidates::Misses {
+            // A duration that never ends is a miss, but a count of services is unfinished if it is undecided.
+            let never_ends = |run: &ReplicationValue| run.is_unfinished && estimate.unit == Unit::Seconds;
+            values.retain(|run| objective.is_some_and(|it| !it.keeps(run.value) || it.is_upper() && never_ends(run)));
         }
         let badness = |run: &ReplicationValue| if is_lower_better { run.value } else { -run.value };
         values.compact_sort_by(|a, b| a.is_unfinished.cmp(&b.is_unfinished).then(badness(a).total_cmp(&badness(b))));
@@ -64,6 +99,7 @@ impl ReplaySelection {
             || differs_materially(estimate, median.value, worst.value);
         let worst = differs.then_some(worst.replication);
         Some(ReplaySelection {
+            model,
             ranking_metric: Some(metric.to_owned()),
             median_replication: median.replication,
             worst_replication: worst,

@@ -301,6 +301,23 @@ fn report_has_replays_of_the_median_run_the_worst_run_and_each_variant() {
 }
 
 #[test]
+fn replay_of_a_missed_verdict_shows_a_run_that_misses() {
+    // The only replica is in the failed zone in about a third of the runs, so the median run has no outage.
+    let rest = "[[deployments]]\nname = \"db\"\nreplicas = 1\n[service_limits]\nother = \"30s\"\n";
+    for zone in ["a", "every"] {
+        let dir = TestDir::new();
+        let simulation = simulation(&dir, &[NAT_IN_EACH_ZONE, ZONE_A_POWER_LOSS, rest]).set("duration=2m");
+        let simulation = simulation.set("objectives={ \"workload.db.downtime\" = \"<= 1s in 100% of runs\" }");
+        let report = simulation.set(format!("faults.0.zone={zone}")).replications(7).run().expect("a report");
+        assert!(reports::verdict(&report).missed);
+        let metric = report.replays[0].run.metric.as_ref().expect("a metric");
+        let column = report.findings.total.iter().position(|it| it.name == metric.name).expect("the metric");
+        let harmless = report.findings.runs.iter().filter(|run| run.values[column] == Some(0.0)).count();
+        assert!(harmless >= 4 && metric.value > Some(0.0), "{zone}: {harmless} harmless runs, {metric:?}");
+    }
+}
+
+#[test]
 fn corrupt_replay_is_an_error_but_a_missing_one_is_not() {
     let dir = TestDir::new();
     let report = simulation(&dir, &[NAT_IN_EACH_ZONE]).set("duration=60s").replications(1).run().expect("a report");

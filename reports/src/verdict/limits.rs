@@ -35,7 +35,7 @@ pub fn judged_metric<'m>(metric: &'m str, findings: &Findings) -> &'m str {
 
 /// Returns the name under which the judged value of `metric` is reported. The name differs from `metric` only if waits
 /// for a volume were left out of the value.
-pub(crate) fn reported_metric<'m>(metric: &'m str, findings: &Findings) -> &'m str {
+pub fn reported_metric<'m>(metric: &'m str, findings: &Findings) -> &'m str {
     let judged = judged_metric(metric, findings);
     let column = |name: &str| findings.total.iter().position(|estimate| estimate.name == name);
     let (Some(whole), Some(part)) = (column(metric), column(judged)) else { return metric };
