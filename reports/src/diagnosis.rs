@@ -22,6 +22,7 @@ pub(crate) mod dependencies;
 pub(crate) mod events;
 mod fallback;
 mod faults;
+mod ip_addresses;
 mod metrics;
 mod part;
 mod pods;

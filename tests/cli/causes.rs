@@ -137,6 +137,45 @@ fn size_names_volume_attachments_if_they_run_out_first() {
 }
 
 #[test]
+fn free_and_missing_ip_addresses_name_the_subnet_and_the_cni_setting() {
+    let scale = change("deployment.scale", "deployment = 'web'\nreplicas = 100");
+    let command = format!("{RUN} --set duration=4m");
+    let roomy = [NODES, WEB, "replicas = 2", &scale, &objective("subnet.free.min", ">= 1")];
+    assert_says(
+        &command,
+        &roomy,
+        "/19, offers 8,187, and the VPC CNI keeps spare ones on each node (WARM_ENI_TARGET=1)",
+    );
+    let small = "[network]\ncidr = '192.168.0.0/24'\n[parameters]\nvpc_cni.warm_ip_target = 2";
+    let text =
+        output(&command, &[NODES, WEB, "replicas = 2", small, &scale, &objective("pods.without_address", "<= 0")]);
+    let parts = ["Cause A subnet has run out of IP addresses", "/27, offers 27", "(WARM_IP_TARGET=2,"];
+    assert!(parts.iter().all(|part| text.contains(part)), "{text}");
+}
+
+#[test]
+fn zonal_shift_names_the_workload_that_needs_spare_replicas() {
+    let shift = change("cluster.zonal_shift", "zone = 'a'\nduration = '5m'");
+    let parts =
+        [NODES, WEB, "replicas = 3\nspread_zones = true", &shift, &objective("workload.web.availability", ">= 99%")];
+    let text = output(&format!("{RUN} --set duration=8m"), &parts);
+    assert!(text.contains("Cause The web pods in the shifted zone") && text.contains("its replicas must"), "{text}");
+}
+
+#[test]
+fn replicas_in_one_zone_name_the_setting_that_allows_it() {
+    let fault = "[[faults]]\nkind = 'zone.power_loss'\nzone = 'a'\nat = '2m'";
+    let (target, command) = (objective("workload.web.downtime", "<= 1s"), format!("{RUN} --set duration=4m"));
+    let in_zone_a = "replicas = 2\nnode_selector = { 'topology.kubernetes.io/zone' = 'eu-west-1a' }";
+    assert_says(&command, &[NODES, WEB, in_zone_a, fault, &target], "eu-west-1a, which its node selector requires");
+    let (in_one_zone, web) = (format!("{NODES}zones = ['a']"), "replicas = 2");
+    assert_says(&command, &[&in_one_zone, WEB, web, fault, &target], "eu-west-1a, the only zone of the node groups");
+    let empty = "[[cluster.node_groups]]\nname = 'spare'\nmin = 0\ndesired = 0\nmax = 1";
+    let parts = [&in_one_zone, empty, WEB, web, fault, &target];
+    assert_says(&command, &parts, "and it has no topology spread constraint across zones");
+}
+
+#[test]
 fn first_screen_counts_the_warnings_that_play_no_part() {
     let taint = "labels = { pool = 'apps' }\nstartup_taints = [{ taint = 'example.com/wait:NoSchedule' }]";
     let target = objective("api.availability", ">= 1%");

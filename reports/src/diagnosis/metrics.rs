@@ -1,7 +1,7 @@
 //! Dispatches a metric to the module that diagnoses it, unless the `pods` module covers the metric. Also has helpers
 //! that the diagnosis modules share.
 
-use super::{Part, Stage, api, bill, cpu, dependencies, fallback, scale_down, traffic};
+use super::{Part, Stage, api, bill, cpu, dependencies, fallback, ip_addresses, scale_down, traffic};
 use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, Record, is_about_dependencies, is_about_requests};
 use sim_study::{Better, Unit};
@@ -21,6 +21,9 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
         }
         _ if metric.starts_with("cost.") => bill::diagnose_metric(record, metric, value),
         "nodes.end" | "nodes.removed" => scale_down::diagnose_metric(model, record, metric, value),
+        "subnet.free.min" | "pods.without_address" => {
+            Vec::from_iter(ip_addresses::diagnose_metric(model, record, metric, value))
+        }
         _ => api::diagnose_metric(model, record, metric, value),
     };
     if specific.is_empty() { fallback::diagnose_metric(model, record, metric, value) } else { specific }

@@ -3,7 +3,7 @@
 
 use super::indexed_run::{IndexedRun, TimeWindow, event_overlap_seconds, overlap, window_seconds};
 use super::phases::part_blaming_cluster;
-use crate::diagnosis::{Cause, Part, Stage, Subject, api, baseline, events, faults};
+use crate::diagnosis::{Cause, Part, Stage, Subject, api, baseline, events, faults, ip_addresses};
 use sim_eks::api_op::ClientClass;
 use sim_eks::plan::{AutoscalerKind, NodeAutoscaler};
 use sim_eks::record::{BlockedPath, EventKind, PodWait, SUBNET_IS_FULL, TimelineEvent, WaitPhase};
@@ -193,11 +193,7 @@ pub(super) fn ip_address_blocker(run: &IndexedRun<'_>, event: &TimelineEvent, wi
         .filter(|found| found.is(EventKind::SubnetShort))
         .or_else(|| run.events_in_window(EventKind::SubnetShort, before).next())
     {
-        let part = part_blaming_cluster(
-            Cause::IpAddresses,
-            "a subnet has run out of IP addresses, so pods stay in ContainerCreating",
-        );
-        return part.with_events([exhausted.id, event.id]);
+        return ip_addresses::exhausted_subnet_cause(run.model).with_events([exhausted.id, event.id]);
     }
     if let Some(failed) = run.events_in_window(EventKind::AwsNoAttachment, window).next() {
         return injected_fault_part(run, failed);

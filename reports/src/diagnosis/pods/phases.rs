@@ -121,9 +121,7 @@ fn cause_by_phase_kind(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Part {
         }
         WaitPhase::Unready => failing_container_cause(run, span),
         WaitPhase::Unresponsive => disrupted_subnet_cause(run, span).unwrap_or_else(|| injected_fault_cause(run, span)),
-        WaitPhase::ShiftedAway => {
-            part_blaming_cluster(Cause::Fault, "a zonal shift removes the pods in that zone from all EndpointSlices")
-        }
+        WaitPhase::ShiftedAway => zonal_shift_cause(run, span),
         _ => {
             let text =
                 "a pod receives traffic only after its kubelet reports it Ready and the EndpointSlice is updated";
@@ -430,4 +428,15 @@ fn failing_container_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Part {
         }),
     };
     part.with_events(run.causal_chain_ids(Some(event.id)))
+}
+
+/// Explains why a workload lacks replicas for as long as a zonal shift lasts.
+fn zonal_shift_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Part {
+    let name = run.workload_display_name(span.workload());
+    let has_hpa = run.spec().workload(span.workload()).hpa_max_replicas().is_some();
+    let setting = if has_hpa { "the minReplicas of its HPA" } else { "its replicas" };
+    let text = format!(
+        "the {name} pods in the shifted zone get no traffic until the zonal shift ends, and are not replaced because they stay Ready, so {setting} must include spare pods"
+    );
+    part_blaming_workload(run, span, Cause::Fault, text)
 }

@@ -4,7 +4,7 @@
 use super::indexed_run::IndexedRun;
 use super::{blockers, memory};
 use crate::diagnosis::{Cause, Part, Stage, Subject};
-use sim_eks::objects::UpdateStrategy;
+use sim_eks::objects::{UpdateStrategy, ZONE_LABEL};
 use sim_eks::plan::ZoneId;
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{EventKind, PodWait, Shortage, TimelineEvent, WaitPhase, WorkloadWaits};
@@ -364,7 +364,8 @@ fn placement_precondition(run: &IndexedRun<'_>, loss: &MissingReplicas<'_>, at: 
         let zones = run.model.cluster.zones.iter().filter(|zone| zone.in_cluster).count().max(1) as u32;
         let is_ordinary = 2 * loss.missing < loss.desired && loss.missing <= loss.desired.div_ceil(zones);
         let verb = if loss.missing == 1 { "runs" } else { "run" };
-        let text = format!("{replicas} of {name} {verb} in the failed zone {}", run.zone_name(zone));
+        let setting = describe_weak_zone_spread(run, workload).filter(|_| !is_ordinary).unwrap_or_default();
+        let text = format!("{replicas} of {name} {verb} in the failed zone {}{setting}", run.zone_name(zone));
         return Some(Part {
             is_ordinary,
             ..run.workload_part(workload, Stage::Precondition, Cause::ReplicasInOneZone, text)
@@ -376,6 +377,28 @@ fn placement_precondition(run: &IndexedRun<'_>, loss: &MissingReplicas<'_>, at: 
     };
     let is_ordinary = loss.node_count() >= loss.previous_locations.len();
     Some(Part { is_ordinary, ..run.workload_part(workload, Stage::Precondition, Cause::ReplicasOnOneNode, text) })
+}
+
+/// Returns a clause on the setting that lets a workload's replicas gather in one zone. Returns `None` if the workload
+/// must spread across zones.
+fn describe_weak_zone_spread(run: &IndexedRun<'_>, workload: usize) -> Option<&'static str> {
+    let zones: BTreeSet<&ZoneId> = run.model.cluster.node_groups.iter().flat_map(|group| &group.zones).collect();
+    if zones.len() == 1 {
+        return Some(", the only zone of the node groups");
+    }
+    let spec = run.spec().workload(workload);
+    if run.model.deployments.get(workload).is_some_and(|it| it.node_selector.contains_key(ZONE_LABEL)) {
+        return Some(", which its node selector requires");
+    }
+    if spec.node_affinity_by_setting_path().flat_map(|(_, all)| all).any(|it| it.key == ZONE_LABEL) {
+        return Some(", and its node affinity restricts its zones");
+    }
+    let spread = spec.topology_spread().filter(|it| it.topology_key() == ZONE_LABEL);
+    match spread.map(|it| it.is_required()).max() {
+        None => Some(", and it has no topology spread constraint across zones"),
+        Some(false) => Some(", and its spread across zones is only a preference (ScheduleAnyway)"),
+        Some(true) => None,
+    }
 }
 
 /// Explains why a drain could evict all the missing replicas at once, for example because there is no
