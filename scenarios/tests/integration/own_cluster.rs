@@ -161,7 +161,8 @@ fn judges(model: &Model, metric: &str) -> bool {
 
 #[test]
 fn loss_of_a_zone_is_judged_in_every_zone() {
-    for scenario in ["endpoint-modes", "zone-loss-no-capacity", "zone-return", "upgrade-meets-fault", "asg-rebalance"] {
+    let outages = ["endpoint-modes", "zone-loss-no-capacity", "zone-return", "upgrade-meets-fault", "asg-rebalance"];
+    for scenario in outages.into_iter().chain(["grey-zone"]) {
         assert!(load(scenario, "", &[]).judges_every_zone(), "{scenario}");
     }
     assert!(!load("upgrade-meets-fault", "", &["faults.0.zone=second"]).judges_every_zone());
