@@ -70,7 +70,9 @@ fn describe_notably_worse_zone(in_this_zone: &Judgement, others: &[TrialSummary]
     let base_loss = loss(base_estimate.mean?);
     let min_excess = (EXTRA_LOSS_FRACTION_MIN * base_loss.abs())
         .max(EXTRA_LOSS_BUDGET_FRACTION_MIN * loss(objective.threshold).abs());
-    let is_notable = objective.share_of_runs.is_none() && largest - base_loss > min_excess;
+    let is_notable = objective.share_of_runs.is_none()
+        && largest - base_loss > min_excess
+        && !has_similar_result(in_this_zone, other);
     is_notable.then(|| format!(" ({} if {} fails)", format_estimate(estimate), other.name))
 }
 

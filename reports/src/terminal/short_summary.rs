@@ -11,7 +11,7 @@ use crate::study_result::label::Label;
 use crate::summary::count_with_noun;
 use crate::table::Tone;
 use crate::text::{harmless, truncate, width, wrap_breaking_words};
-use crate::view::{Importance, Note, TableKind, sentence_format};
+use crate::view::{Importance, Note, TableKind, ViewRow, ViewTable, sentence_format};
 use sim_kernel::internal::CompactSort;
 use std::path::Path;
 
@@ -25,6 +25,8 @@ const LABEL_WIDTH: usize = 9;
 const SENTENCE_WIDTH_MAX: usize = 270;
 /// The maximum number of lines for the headline or for a note's first sentence.
 const SENTENCE_LINES_MAX: usize = 4;
+/// The sentence that replaces the drawbacks of a fix that is too long for the screen.
+const ABRIDGED_FIX_NOTICE: &str = "Before you apply this, read the whole fix and any drawbacks with --verbose.";
 /// Two limits on the number of rows in each table. Rows up to the first limit take priority over the second sentence of
 /// any note. The second limit is the maximum number of rows.
 const ROW_LIMITS: [usize; 2] = [3, 6];
@@ -66,7 +68,9 @@ impl View {
             let mut larger = selection.clone();
             match step {
                 ContentAddition::Rows { table, count } => larger.rows[table] = count.max(selection.rows[table]),
-                ContentAddition::Sentences { note, count } => larger.sentences[note] = count,
+                ContentAddition::Sentences { note, count } => {
+                    larger.sentences[note] = count.max(selection.sentences[note]);
+                }
             }
             if layout.lines(&larger).len() <= LINES_MAX {
                 selection = larger;
@@ -104,8 +108,16 @@ impl View {
             main.iter().copied().filter(|note| self.notes[*note].sentence_label == Some(Label::Fix)).collect();
         let (first_fix, other_fixes) = fixes.split_at(fixes.len().min(1));
         let mut steps = [sentences(first_fix, 1), sentences(top_caveats, 1)].concat();
-        steps.extend(rows(1, 1).chain(sentences(first_main, 1)).chain(sentences(other_fixes, 1)));
-        steps.extend(self.overview_rows());
+        steps.extend(rows(1, 1).chain(self.leading_rows(TableKind::Overview, |row| row.drop_priority == 0)));
+        steps.extend(sentences(first_main, 1).into_iter().chain(sentences(other_fixes, 1)));
+        steps.extend(self.leading_rows(TableKind::Overview, |_| true));
+        steps.extend(self.leading_rows(TableKind::ServiceOutages, |row| row.is_over_limit).take(ROW_LIMITS[0]));
+        // So far, a long fix is abridged. Its full text takes priority over every warning but the first.
+        let first_warning = caveats.iter().find(|note| self.notes[**note].sentence_label == Some(Label::Warning));
+        steps.extend(sentences(first_warning.copied().as_slice(), 1).into_iter().chain(sentences(&fixes, 2)));
+        if self.tables.iter().any(|table| table.kind == TableKind::Overview) {
+            steps.extend(self.leading_rows(TableKind::ServiceOutages, |_| true).take(ROW_LIMITS[0]));
+        }
         steps.extend(sentences(first_caveats, 1).into_iter().chain(rows(2, 2)));
         steps.extend(
             sentences(other_caveats, 1).into_iter().chain(sentences(other_main, 1)).chain(rows(3, ROW_LIMITS[0])),
@@ -117,15 +129,13 @@ impl View {
         steps
     }
 
-    /// Returns the rows of the overview and the first rows of the services table, if the view has an overview.
-    fn overview_rows(&self) -> Vec<ContentAddition> {
-        let find = |kind| self.tables.iter().position(|table| table.kind == kind);
-        let Some(overview) = find(TableKind::Overview) else { return Vec::new() };
-        let up_to = |table: usize, limit: usize| {
-            (1..=self.tables[table].rows.len().min(limit)).map(move |count| ContentAddition::Rows { table, count })
-        };
-        let services = find(TableKind::ServiceOutages).into_iter().flat_map(|table| up_to(table, ROW_LIMITS[0]));
-        up_to(overview, ROW_LIMITS[1]).chain(services).collect()
+    /// Returns the steps that show as many rows of the table of this kind as `is_counted` accepts.
+    fn leading_rows(&self, kind: TableKind, is_counted: fn(&ViewRow) -> bool) -> impl Iterator<Item = ContentAddition> {
+        let tables = self.tables.iter().enumerate().filter(move |(_, table)| table.kind == kind);
+        tables.flat_map(move |(table, ViewTable { rows, .. })| {
+            let count = rows.iter().filter(|row| is_counted(row)).count().min(ROW_LIMITS[1]);
+            (1..=count).map(move |count| ContentAddition::Rows { table, count })
+        })
     }
 
     /// Returns the indices of the notes with this importance. Notes with `is_pinned` come first. The other notes
@@ -199,9 +209,8 @@ impl SummaryRenderer<'_> {
     fn note_lines(&self, note: &Note, sentences: usize, is_repeated: bool) -> Vec<String> {
         let (text, columns) = (harmless(&note.text), self.style.width - LABEL_WIDTH);
         let prefixes = sentence_format::sentence_prefixes(&text);
-        // The second sentence of a fix is its drawback, without which the fix could be unsafe to follow.
-        let sentences = if note.sentence_label == Some(Label::Fix) { sentences.max(2) } else { sentences };
         let mut lines = match sentences.min(prefixes.len()) {
+            _ if sentences == 1 && note.sentence_label == Some(Label::Fix) => shortest_form_of_fix(&prefixes, columns),
             1 => wrap_and_shorten(prefixes[0], columns),
             count => wrap_breaking_words(prefixes[count - 1], columns),
         };
@@ -238,6 +247,22 @@ impl SummaryRenderer<'_> {
             false => self.labeled_lines("Report", Tone::Strong, &[path, dimmed_hint]),
         }
     }
+}
+
+/// Wraps the first two sentences of a fix. The second is its drawback, without which the fix could be unsafe to follow.
+/// If they are long, the result is the first sentence and a notice to read the rest. `prefixes` are the fix's
+/// [`sentence_format::sentence_prefixes`].
+fn shortest_form_of_fix(prefixes: &[&str], columns: usize) -> Vec<String> {
+    let whole = wrap_breaking_words(prefixes.get(1).unwrap_or(&prefixes[0]), columns);
+    let mut abridged = wrap_breaking_words(prefixes[0], columns);
+    if abridged.len() > SENTENCE_LINES_MAX {
+        // The end of the sentence has the price, and says if the fix is not enough.
+        let end = sentence_format::suffix_within_width(prefixes[0], columns - 2);
+        abridged.truncate(SENTENCE_LINES_MAX - 1);
+        abridged.push(format!("… {}", end.split_once(' ').map_or(end, |(_, whole_words)| whole_words)));
+    }
+    abridged.extend(wrap_breaking_words(ABRIDGED_FIX_NOTICE, columns));
+    if whole.len() <= abridged.len().max(SENTENCE_LINES_MAX + 1) { whole } else { abridged }
 }
 
 /// Keeps `--set` on the same line as its argument. A `--set` at the end of a line moves to the next line if it fits

@@ -5,6 +5,7 @@ use super::{TableKind, ViewColumn, ViewRow, ViewTable, study};
 use crate::alternatives::{self, metric_comparison_cells};
 use crate::headline::{self, run_explaining_verdict};
 use crate::numbers::{MISSING_VALUE, format_chance, show_estimate, without_interval};
+use crate::study_result::label::Label;
 use crate::verdict::limits::{RECOVERY, is_limit};
 use crate::{Cell, Judgement, Report, Row, Verdict, VerdictStatus, summary, variants};
 use sim_eks::record::LimitStatus;
@@ -53,10 +54,13 @@ pub(super) fn service_outages_table(report: &Report) -> Option<ViewTable> {
     ViewTable::new(TableKind::ServiceOutages, columns.collect(), service_rows.enumerate().map(row).collect())
 }
 
-/// Returns the lines on the services within their limits, the Kubernetes API and the requests.
+/// Returns the lines on the services within their limits, the Kubernetes API and the requests. The last two, which give
+/// availability and latency, are dropped last.
 pub(super) fn overview_table(report: &Report) -> Option<ViewTable> {
     let row = |sentence: crate::Sentence| {
-        view_row(vec![super::sentence_format::capitalized(sentence.label.unwrap_or_default()), sentence.text])
+        let drop_priority = usize::from(!matches!(Label::of(&sentence), Some(Label::Api | Label::Requests)));
+        let topic = super::sentence_format::capitalized(sentence.label.unwrap_or_default());
+        ViewRow { drop_priority, ..view_row(vec![topic, sentence.text]) }
     };
     let columns = vec![ViewColumn::new_text("topic", 0), ViewColumn::new_text("result", 1)];
     ViewTable::new(
@@ -199,12 +203,14 @@ pub(super) fn objectives_table(report: &Report, verdict: &Verdict) -> Option<Vie
     let is_shown = |judgement: &&Judgement| !is_limit(&judgement.objective) || judgement.outcome != VerdictStatus::Met;
     let mut rows: Vec<ViewRow> = verdict.objectives.iter().filter(is_shown).map(objective_row).collect();
     rows.compact_sort_by_key(|row| row.drop_priority);
+    // A verdict is open because its interval includes the target, so the interval then matters more than the remark.
+    let is_open = verdict.outcome() == Some(VerdictStatus::Open);
     let columns = vec![
         ViewColumn::new_text("objective", 0),
         ViewColumn::new_numeric("result", 1),
-        ViewColumn::new_text("interval", 4),
+        ViewColumn::new_text("interval", if is_open { 3 } else { 5 }),
         ViewColumn::new_text("target", 2),
-        ViewColumn::new_text("single runs", 3),
+        ViewColumn::new_text("single runs", 4),
     ];
     ViewTable::new(TableKind::Objectives, columns, rows)
 }

@@ -117,3 +117,20 @@ fn long_report_path_is_truncated_at_its_start() {
     let text = study_result(Vec::new()).view().to_brief(Style { colour: false, width: 100 }, Some(&path));
     assert!(text.lines().all(|line| line.width() <= 100) && text.contains("results/report.html\n"), "{text}");
 }
+
+#[test]
+fn long_fix_is_abridged_only_to_make_space_and_then_points_to_its_drawbacks() {
+    let names = "a-workload-with-a-long-name, ".repeat(16);
+    let fix = format!("run 2 replicas of {names}for 102 USD a month more. Check first that {names}can run twice");
+    let with_other_fixes = |count: usize| {
+        let mut sentences = vec![labeled_sentence("fix", fix.as_str())];
+        sentences.extend((0..count).map(|_| labeled_sentence("fix", "add a node to a group ".repeat(12))));
+        sentences.extend((0..9).map(|number| labeled_sentence("Warning", format!("w{number} is ignored"))));
+        collapse_whitespace(&render_within_limits(&study_result(sentences).view(), 100))
+    };
+    let roomy = with_other_fixes(0);
+    assert!(roomy.contains("can run twice") && !roomy.contains("Before you apply"), "{roomy}");
+    let crowded = with_other_fixes(4);
+    let parts = ["Fix Run 2 replicas", "for 102 USD a month more. Before you apply this", "w0 is ignored"];
+    assert!(parts.iter().all(|part| crowded.contains(part)), "{crowded}");
+}
