@@ -32,13 +32,22 @@ fn stateful_set(name: &str, image: &str, replicas: u32) -> Value {
     set
 }
 
+fn public_service() -> Value {
+    json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web"},
+        "spec": {"type": "LoadBalancer", "selector": {"app": "web"}, "ports": [{"port": 80}]}})
+}
+
 /// Runs a command on the cluster and `objects`. Returns the exit code, the short summary on one line, and the result.
 fn run(command: &str, objects: &[Value]) -> (i32, String, Value) {
+    run_with_follow_up(&format!("{command} --sensitivity off"), objects)
+}
+
+/// Like [`run`], but with the search for a fix.
+fn run_with_follow_up(command: &str, objects: &[Value]) -> (i32, String, Value) {
     let dir = TestDir::new();
     dir.write("cluster.yaml", CLUSTER);
     dir.write("app.json", &json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string());
-    let (code, screen, errors) =
-        dir.run(&format!("run {command} -f cluster.yaml -f app.json --sensitivity off --brief --out out"));
+    let (code, screen, errors) = dir.run(&format!("run {command} -f cluster.yaml -f app.json --brief --out out"));
     assert!([0, 99].contains(&code), "{errors}");
     assert!(screen.lines().count() <= 25 && screen.lines().all(|line| line.chars().count() <= 100), "{screen}");
     let result = serde_json::from_str(&dir.read("out/result.json")).expect("the result is JSON");
@@ -76,9 +85,7 @@ fn replica_that_waits_for_its_volume_is_reduced_redundancy() {
 
 #[test]
 fn public_service_is_ranked_above_a_longer_outage() {
-    let service = json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web"},
-        "spec": {"type": "LoadBalancer", "selector": {"app": "web"}, "ports": [{"port": 80}]}});
-    let objects = [stateful_set("db", "postgres:17", 1), workload("Deployment", "web", "web:1", 1), service];
+    let objects = [stateful_set("db", "postgres:17", 1), workload("Deployment", "web", "web:1", 1), public_service()];
     let (code, screen, result) = run("az-failure --replications 1", &objects);
     let services = &result["blast_radius"]["limits"]["services"];
     assert_eq!((code, &services[0]["name"], &services[0]["limit_s"]), (99, &json!("default/web"), &json!(60.0)));
@@ -127,4 +134,34 @@ fn lockout_is_missed_for_a_declared_client_and_a_caveat_for_any_other() {
     );
     let (code, screen, _) = dir.run(switch);
     assert!(code == 0 && screen.contains("lockout of admin and ci is no miss"), "{screen}");
+}
+
+#[test]
+fn public_service_is_down_while_coredns_is_scaled_to_zero() {
+    let objects = [workload("Deployment", "web", "web:1", 3), public_service()];
+    let (code, screen, _) = run("dns-outage --traffic web=1/s --replications 1", &objects);
+    assert!(code == 99 && screen.starts_with("MISSED Public service default/web goes down for 5m"), "{screen}");
+    assert!(screen.contains("the scenario scales kube-system/coredns to 0 replicas"), "{screen}");
+}
+
+#[test]
+fn caller_needs_dns_only_if_it_opens_a_connection_for_each_request() {
+    let report = ekssim::Simulation::new("dns-outage").set("traffic.web.rate=1/s").replications(1).threads(1).run();
+    let report = report.expect("a run");
+    let findings = [&report.findings, &report.variants[0].findings];
+    let [new, kept] = findings.map(|it| it.total.iter().find(|it| it.name == "service.web.downtime")?.mean);
+    assert!(new.is_some_and(|seconds| (290.0..330.0).contains(&seconds)) && kept == Some(0.0), "{new:?}, {kept:?}");
+    let screen = report.view().to_brief(reports::Style { colour: false, width: 100 }, None);
+    assert!(screen.contains("1 other keeps running") && !screen.contains("working"), "{screen}");
+}
+
+#[test]
+fn long_fix_leaves_space_for_the_latency_and_a_warning() {
+    let name = |index| format!("worker-with-a-name-as-long-as-those-that-helm-generates-{index}");
+    let mut objects: Vec<Value> = (0..5).map(|index| workload("Deployment", &name(index), "app:1", 1)).collect();
+    objects[0]["spec"]["priorityClassName"] = json!("misplaced");
+    let command = "az-failure --replications 6 --set duration=20m --set faults.0.at=6m --set service_limits.other=1m";
+    let (_, screen, _) = run_with_follow_up(command, &objects);
+    let parts = ["Fix ", "Before you apply this", "admin requests succeed; p99 latency", "unknown field"];
+    assert!(parts.iter().all(|part| screen.contains(part)), "{screen}");
 }

@@ -164,6 +164,8 @@ pub enum Cause {
     InstanceTargets,
     /// Pods keep the node autoscaler from removing their nodes.
     BlockedScaleDown,
+    /// CoreDNS is scaled to zero replicas.
+    ScaledToZero,
     /// The injected fault itself, as opposed to a setting that made the fault's effect worse.
     Fault,
     /// Any other cause. A cause name that this ekssim version does not know also deserializes to this variant.

@@ -1,14 +1,16 @@
 //! Explains why a service did not work. The explanation follows the service graph to the service that failed for a
 //! reason of its own, and then names the setting behind that failure.
 
+use super::metrics::workload_part;
 use super::rendering::describe_cause_with_location;
-use super::{Cause, Diagnosis, Part, Subject, averaging, dependencies, main_outage_causes, pods};
+use super::{Cause, Diagnosis, Part, Stage, Subject, averaging, dependencies, main_outage_causes, pods};
 use crate::view::sentence_format::format_sentence;
 use sim_eks::Model;
 use sim_eks::record::{
     DOWNTIME, DetailedRecord, DownReason, LimitStatus, NeedKind, PUBLIC_DOWNTIME, SERVICE_DOWNTIME,
     SERVICES_OVER_LIMIT, ServiceDowntime, service_in_downtime_metric,
 };
+use sim_eks::spec::Spec;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of services in one run whose own failure is diagnosed.
@@ -82,8 +84,21 @@ pub fn diagnose_outages<'r>(
 fn own_failure_causes(model: &Model, record: &DetailedRecord, downtime: &ServiceDowntime) -> Vec<Part> {
     match downtime.is_dependency {
         true => dependencies::diagnose_metric(model, record, &format!("dependency.{}.downtime", downtime.service)),
-        false => pods::diagnose_service_downtime(model, record, downtime),
+        false => scaled_to_zero_cause(model, downtime)
+            .map_or_else(|| pods::diagnose_service_downtime(model, record, downtime), |part| vec![part]),
     }
+}
+
+/// Blames the scenario's change if a service went down while it was scaled to zero. Only cluster DNS is down then.
+fn scaled_to_zero_cause(model: &Model, downtime: &ServiceDowntime) -> Option<Part> {
+    let from = downtime.longest_period(model.end())?.from;
+    let earlier = Spec::of(model).steps().filter(|step| step.start_time() <= from);
+    let scalings = earlier.filter_map(|step| Some((step.start_time(), step.scaled_workload_and_replicas()?)));
+    let (_, (workload, replicas)) =
+        scalings.filter(|(_, (workload, _))| model.workload_full_name(*workload) == downtime.service).max()?;
+    let text = format!("the scenario scales {} to 0 replicas", downtime.service);
+    let part = workload_part(model, workload, Stage::Other, Cause::ScaledToZero, text);
+    (replicas == 0).then(|| part.scaled(downtime.down.as_secs_f64()))
 }
 
 /// Returns a short label for the cause of a service's downtime. `root` is the downtime of the service that failed for a
@@ -146,8 +161,8 @@ fn explain_with(model: &Model, downtime: &ServiceDowntime, root: &ServiceDowntim
     };
     let causes = main_outage_causes(diagnosis);
     let Some(first) = causes.first() else { return format!("{subject} {failure}") };
-    // The sentence on a single replica names the service, and needs no introduction.
-    let is_self_contained = matches!(first.cause, Cause::SingleReplica)
+    // These sentences name the service, and need no introduction.
+    let is_self_contained = matches!(first.cause, Cause::SingleReplica | Cause::ReplicasInOneZone)
         && matches!(reason_of(model, downtime), DownReason::NoServingPod)
         && !root.never_ran;
     let introduction = if is_self_contained { String::new() } else { format!("{subject} {failure}: ") };

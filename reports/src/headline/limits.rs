@@ -18,6 +18,8 @@ const LISTED_NAMES_MAX: usize = 3;
 const API_CLIENT_CLASSES: [&str; 2] = ["admin", "kubelet"];
 /// The time after the last fault or change starts that counts as "during", if that step has no duration. In seconds.
 const INSTANT_STEP_WINDOW_S: f64 = 600.0;
+/// The request success rate below which services that are up are said to keep running, instead of working.
+const WORKING_SUCCESS_RATE_MIN: f64 = 0.99;
 
 /// Returns a clause on the services that decide the verdict `outcome` on the limits, which is missed or open.
 pub(crate) fn describe_unmet_limits(limits: &LimitResults, outcome: VerdictStatus) -> Option<String> {
@@ -188,7 +190,10 @@ fn describe_services_within_limits(report: &Report, limits: &LimitResults) -> Op
             some => format!(", {some} with fewer replicas"),
         };
         let noun = if paused.is_some() { "other" } else { "service" };
-        format!("{} {verb} working{fewer}", count_with_noun(up as u64, noun))
+        // The service graph does not see overload or failed lookups, so a service that is up may still fail requests.
+        let success_rate = find_estimate(&report.findings.total, "traffic.availability").and_then(|it| it.mean);
+        let state = if success_rate.is_some_and(|it| it < WORKING_SUCCESS_RATE_MIN) { "running" } else { "working" };
+        format!("{} {verb} {state}{fewer}", count_with_noun(up as u64, noun))
     });
     paused.into_iter().chain(up).reduce(|paused, up| format!("{paused}; {up}"))
 }

@@ -81,6 +81,10 @@ pub(crate) fn replace(source: &ScenarioSource, original: &Item, overrides: &Over
     }
     let mut scenario = original.clone();
     remove_examples(&mut scenario, overrides);
+    if source.is_in_library() {
+        // A built-in scenario sets limits only for its examples. The default limits apply without the key.
+        scenario.remove("service_limits");
+    }
     for entry in settings.entries().iter().filter(|entry| REPLACED_KEYS.contains(&entry.key.as_str())) {
         scenario.set(&entry.key, entry.item.clone());
     }

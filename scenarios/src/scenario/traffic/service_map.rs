@@ -8,7 +8,7 @@ use crate::problem::{did_you_mean, truncated_input};
 use crate::scenario::fields::{Errors, Fields};
 use sim_eks::Model;
 use sim_eks::objects::{ServiceCall, ServiceEntryPoint};
-use sim_eks::plan::traffic::LoadBalancer;
+use sim_eks::plan::traffic::{LoadBalancer, Reuse};
 use sim_eks::plan::{Note, NoteKind};
 use sim_eks::record::{service_downtime_metric, service_in_downtime_metric, service_measures_of, service_metric};
 use sim_eks::spec::{ServiceGraph, Spec};
@@ -115,6 +115,11 @@ fn add_calls(
             None => stored.workloads = sorted_workload_names(call.to, directory, model),
         }
         (stored.from, stored.is_guessed) = (model.workload_full_name(caller), settings.guessed);
+        // A gateway or a client-side balancer keeps its list of addresses, and an alternative call is not always made.
+        stored.needs_dns = call.client.connections == Reuse::PerRequest
+            && !gateways.contains(&caller)
+            && settings.balancing.is_none()
+            && settings.alternative.is_none();
         stored.one_of = settings.alternative.map(|alternative| alternative.group);
         model.objects.service_map.calls.insert(stored);
     }

@@ -75,6 +75,9 @@ pub struct ServiceCall {
     /// Whether the call was inferred from an address in the caller's configuration.
     #[serde(skip_serializing_if = "is_default")]
     pub is_guessed: bool,
+    /// Whether the caller opens a connection, and so makes a DNS lookup, for each request.
+    #[serde(skip_serializing_if = "is_default")]
+    pub needs_dns: bool,
 }
 
 /// A Service, or a single workload, whose downtime is measured. It counts as down while none of its pods is serving.

@@ -2,7 +2,8 @@
 //!
 //! The graph has two levels. A *member* is a workload or a dependency. Members fail on their own, and call each other.
 //! A *service* is what users reach. It has one or more members, and works while any of them does. A public service also
-//! needs cluster DNS and one of its entry points. Callers inside the cluster use no entry point.
+//! needs cluster DNS and one of its entry points. Callers inside the cluster use no entry point, and need DNS only if
+//! they open a connection for each request.
 //!
 //! Members are numbered like workloads, and the dependencies follow. `links` builds the edges, and `failures` finds the
 //! services that are down when some members are.
@@ -97,6 +98,11 @@ impl ServiceGraph {
     /// Returns the index of the service with this [`GraphService::name`].
     pub fn find(&self, name: &str) -> Option<usize> {
         self.services.iter().position(|service| service.name == name)
+    }
+
+    /// Returns the CoreDNS workload, or `None` if DNS runs on each node.
+    pub(crate) fn cluster_dns(&self) -> Option<usize> {
+        self.dns
     }
 
     /// Returns the number of members: all workloads and dependencies.

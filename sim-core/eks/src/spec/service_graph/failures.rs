@@ -77,7 +77,8 @@ impl ServiceGraph {
             for need in self.needs_by_callee[member].iter().map(|need| &self.needs[*need]) {
                 let has_worked = states[need.caller] == MemberState::Works && failed.failures[need.caller].is_none();
                 if has_worked && failed.failure_of_all(&need.callees).is_some() {
-                    failed.failures[need.caller] = Some(ServiceFailure::Needs { member, kind: NeedKind::Call, root });
+                    let kind = if self.dns == Some(member) { NeedKind::Dns } else { NeedKind::Call };
+                    failed.failures[need.caller] = Some(ServiceFailure::Needs { member, kind, root });
                     queue.push_back((need.caller, root));
                 }
             }

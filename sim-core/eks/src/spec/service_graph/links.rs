@@ -85,6 +85,10 @@ impl ServiceGraph {
             if call.is_guessed {
                 continue;
             }
+            if let Some(dns) = self.dns.filter(|dns| call.needs_dns && *dns != caller) {
+                self.needs_by_callee[dns].push(self.needs.len());
+                self.needs.push(CallNeed { caller, callees: vec![dns] });
+            }
             let next = self.needs.len();
             let need =
                 call.one_of.as_deref().map_or(next, |group| *need_by_group.entry((caller, group)).or_insert(next));

@@ -39,6 +39,8 @@ struct Requirements {
     /// The index of the installation whose primary the workload needs.
     installation: Option<usize>,
     has_fixed_primary: bool,
+    /// Whether the workload is cluster DNS, which is down instead of idle if it is scaled to zero during the run.
+    is_cluster_dns: bool,
     /// The other workloads whose condition depends on this workload's pods.
     observers: Vec<usize>,
 }
@@ -66,7 +68,10 @@ pub(super) struct Conditions {
 impl Conditions {
     /// Starts the histories with the pods at time zero.
     pub fn new(model: &Model, graph: &ServiceGraph, workloads: Workloads<'_>, key: RunKey) -> Conditions {
-        let (requirements, installations) = read_requirements(Spec::of(model), model.deployments.len());
+        let (mut requirements, installations) = read_requirements(Spec::of(model), model.deployments.len());
+        if let Some(dns) = graph.cluster_dns().and_then(|workload| requirements.get_mut(workload)) {
+            dns.is_cluster_dns = true;
+        }
         let histories = vec![Vec::new(); model.deployments.len()];
         let mut conditions = Conditions { requirements: requirements.into(), installations, histories };
         conditions.add_initial_pods(workloads, key);
@@ -133,7 +138,8 @@ impl Conditions {
 
     fn record(&mut self, now: SimTime, workload: usize, workloads: Workloads<'_>, is_handover: bool) {
         let previous = self.condition_at(now, workload);
-        let is_idle = workloads.deployments[workload].wanted() == 0;
+        let is_still_needed = self.requirements[workload].is_cluster_dns && previous != Condition::Idle;
+        let is_idle = workloads.deployments[workload].wanted() == 0 && !is_still_needed;
         let is_starting = is_handover || matches!(previous, Condition::Idle | Condition::Starting(_));
         let promoted_at = self.installation_of(workload).map_or(now, |installation| installation.promoted_at);
         let condition = match self.lasting_failure(workload, workloads) {
