@@ -15,6 +15,7 @@ pub use output_options::OutputOptions;
 pub use snapshot::{Snapshot, parse_aws_name};
 pub use studies::{Audit, Availability, Benchmark, Calibrate, Merge, Size, Sweep};
 
+use crate::exit::Failure;
 use clap::builder::{OsStringValueParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueEnum, ValueHint};
 use clap_complete::Shell;
@@ -158,13 +159,18 @@ impl Command {
         }
     }
 
-    /// Returns the output options, if the command prints a result.
-    pub fn output_options(&mut self) -> Option<OutputOptions> {
+    /// Checks the output options before anything runs. `report` and `merge` check the format once they know the study.
+    ///
+    /// # Errors
+    /// If the options conflict, or the command cannot print the format.
+    pub fn validate_output_options(&mut self) -> Result<(), Failure> {
         match self {
             Command::Report(Report { printing, .. }) | Command::Merge(Merge { output_options: printing, .. }) => {
-                Some(*printing)
+                printing.validate()
             }
-            other => other.common_args_mut().map(|common| common.printing),
+            other => other
+                .common_args_mut()
+                .map_or(Ok(()), |common| common.printing.validate().and_then(|()| common.printing.reject_sarif())),
         }
     }
 

@@ -14,7 +14,7 @@ mod shell;
 mod signals;
 mod terminal;
 
-use arguments::{Arguments, Command, OutputOptions};
+use arguments::{Arguments, Command};
 use clap::Parser;
 use exit::{Completion, Failure};
 use std::process::ExitCode;
@@ -22,7 +22,7 @@ use std::process::ExitCode;
 fn main() -> ExitCode {
     let mut arguments = Arguments::parse();
     terminal::set_color_mode(arguments.color);
-    let checked = arguments.command.output_options().map_or(Ok(()), OutputOptions::validate);
+    let checked = arguments.command.validate_output_options();
     match checked.and_then(|()| panics::catch_panics(|| dispatch(&arguments.command))) {
         Ok(completion) => completion.exit_code(),
         Err(failure) => {

@@ -68,7 +68,7 @@ pub fn print_report(
         _ if output_options.is_brief() => format_brief(&report.view(), files.map(|(out, _)| out.as_path())),
         Format::Json => report.to_json(),
         Format::Text => report.to_text(Style { colour: terminal::stdout_has_color(), width: terminal::width() }),
-        other => format_result(&report.answer(), other),
+        other => format_result(&report.answer(), other)?,
     };
     if let (Format::Text, false, Some((out, files))) = (output_options.format, output_options.is_brief(), files) {
         text.push_str(&reports::where_the_files_are(out, files));
@@ -108,7 +108,7 @@ pub fn print_and_write_stored(
 ) -> Result<Completion, Failure> {
     terminal::print(&match output_options.is_brief() {
         true => format_brief(&study_result.view(), out.filter(|_| !quiet)),
-        false => format_result(study_result, output_options.format),
+        false => format_result(study_result, output_options.format)?,
     })?;
     if let Some(out) = out {
         signals.disable_forced_exit();
@@ -131,8 +131,8 @@ fn format_brief(view: &View, out: Option<&Path>) -> String {
     view.to_brief(style, out.map(|out| out.join("report.html")).as_deref())
 }
 
-fn format_result(study_result: &StudyResult, format: Format) -> String {
-    match format {
+fn format_result(study_result: &StudyResult, format: Format) -> Result<String, Failure> {
+    Ok(match format {
         Format::Text => {
             study_result.to_text(Style { colour: terminal::stdout_has_color(), width: terminal::width_capped_at(180) })
         }
@@ -140,5 +140,6 @@ fn format_result(study_result: &StudyResult, format: Format) -> String {
         Format::Csv => study_result.to_csv(),
         Format::Json => study_result.to_json(),
         Format::Junit => study_result.to_junit(),
-    }
+        Format::Sarif => study_result.to_sarif().ok_or_else(OutputOptions::sarif_error)?,
+    })
 }

@@ -5,7 +5,7 @@
 //! noticeably. Such a study therefore enables the recorder for every run, and needs no reruns.
 //!
 //! A rerun must end with the same event digest as the original run. The studies in [`crate::studies`], such as sweeps,
-//! record no replays.
+//! record no replays, except that an audit records the worst run of its first weaknesses.
 
 mod selection;
 
@@ -25,6 +25,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 /// The size limit for the JSON of a report's replays. It keeps the HTML report of the largest cluster under 5 MB.
 const REPLAY_BYTES_MAX: usize = 2_500_000;
+/// The size limit for the JSON of each replay of an audit. It is lower than a run's, because `result.json` stores these
+/// replays too.
+const AUDIT_REPLAY_BYTES_MAX: usize = 500_000;
 /// The maximum number of variants that get a replay.
 const REPLAYED_VARIANTS_MAX: usize = 4;
 /// The maximum number of runs for which the recorder is enabled from the start. If the first batch of replications has
@@ -160,6 +163,18 @@ pub(crate) fn record_selected_replays(
         .parallel_map(&requests, |request| request.record_replay(selection.ranking_metric.as_deref()))?;
     replays[0].limits.extend(limits);
     Ok(replays)
+}
+
+/// Simulates one run of an audit again, and returns its replay for [`reports::internal::Weakness::replay`].
+pub(crate) fn record_for_audit(
+    model: &Arc<Model>,
+    seed: u64,
+    replication: u32,
+    options: &RunOptions<'_>,
+) -> Result<serde_json::Value, StudyError> {
+    let (_, mut replay) = record_replay(model, seed, replication, AUDIT_REPLAY_BYTES_MAX, options.stop)?;
+    replay.run.role = Role::Worst;
+    Ok(reports::internal::replay_to_store(model, replay))
 }
 
 fn is_second_replay_affordable(trial: &Trial, source: &RunSource<'_>) -> bool {

@@ -13,6 +13,7 @@ mod junit;
 pub(crate) mod label;
 mod markdown;
 mod pull_request_comment;
+mod sarif;
 mod scorecard;
 mod sentence;
 

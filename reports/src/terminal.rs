@@ -156,7 +156,7 @@ pub(crate) fn wrap_and_truncate(text: &str, width: usize, max_lines: usize) -> V
 /// Returns the last line of the summary, which lists the output directory and its files.
 pub fn where_the_files_are(out: &Path, written: &[PathBuf]) -> String {
     let plots = written.iter().filter(|path| path.parent().is_some_and(|parent| parent.ends_with("plots"))).count();
-    let mut named: Vec<String> = ["report.html", "result.json", "record.json", "summary.txt"]
+    let mut named: Vec<String> = ["report.html", "result.json", "results.sarif", "record.json", "summary.txt"]
         .iter()
         .filter(|name| written.iter().any(|path| path.file_name().is_some_and(|found| found == **name)))
         .map(|name| (*name).to_owned())

@@ -143,7 +143,7 @@ impl Report {
 }
 
 /// Writes `result.json`, `report.html`, `summary.txt` and the charts of a study to the directory `out`, as
-/// [`Report::write`] does for a run.
+/// [`Report::write`] does for a run. An audit also gets `results.sarif`.
 ///
 /// # Errors
 /// `WriteError` if the output cannot be written. Existing files are then unchanged.
@@ -178,6 +178,9 @@ fn write_study(
         files.write_with_plots(plots::study_plots(study), |files| {
             files.write("result.json", result.as_bytes())?;
             files.write("report.html", study.to_html().as_bytes())?;
+            if let Some(sarif) = study.to_sarif() {
+                files.write("results.sarif", sarif.as_bytes())?;
+            }
             files.write("summary.txt", study.to_text(SUMMARY_STYLE).as_bytes())
         })?;
         Ok(files.written_paths)

@@ -86,6 +86,8 @@ pub enum Format {
     Json,
     /// One test case per verdict
     Junit,
+    /// The weaknesses of an audit, for code scanning
+    Sarif,
 }
 
 impl CommonArgs {

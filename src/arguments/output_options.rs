@@ -36,6 +36,22 @@ impl OutputOptions {
         }
     }
 
+    /// Rejects `--format sarif`. It is called for every result that is not an audit's.
+    ///
+    /// # Errors
+    /// If the format is SARIF.
+    pub fn reject_sarif(self) -> Result<(), Failure> {
+        match self.format {
+            Format::Sarif => Err(Self::sarif_error()),
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns the error for `--format sarif` with a result that is not an audit's.
+    pub fn sarif_error() -> Failure {
+        Failure::Usage("--format sarif can only be used with `ekssim audit` and its results".to_owned())
+    }
+
     /// Returns whether the short summary is printed.
     pub fn is_brief(self) -> bool {
         self.format == Format::Text && (self.brief || !self.verbose && crate::terminal::stdout_is_terminal())

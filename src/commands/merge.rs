@@ -31,6 +31,7 @@ pub fn merge(arguments: &Merge) -> Result<Completion, Failure> {
     let common = command.common_args_mut().ok_or_else(not_a_study)?;
     (common.out, common.printing, common.quiet) = (arguments.out.clone(), arguments.output_options, arguments.quiet);
     (common.shard, common.merged_shards) = (None, Some(MergedShards { header, store }));
+    command.validate_output_options()?;
     dispatch(&command)
 }
 

@@ -35,6 +35,7 @@ pub fn report(arguments: &Report) -> Result<Completion, Failure> {
         return output::print_and_write_stored(&result, &text, arguments.printing, out, false, &signals);
     }
     let StoredReport { file, text, report } = read_stored_report(&arguments.record)?;
+    arguments.printing.reject_sarif()?;
     let record_dir = parent_dir(&file);
     let out = arguments.out.clone().unwrap_or_else(|| record_dir.to_owned());
     output::check_out_dir(&out)?;

@@ -5,6 +5,7 @@
 
 mod api_requests;
 mod assumptions;
+mod audit;
 mod charts;
 mod control_plane_placements;
 mod costs;
@@ -17,6 +18,8 @@ mod summary;
 mod timelines;
 mod variants;
 mod vpc_diagram;
+
+pub use replay::replay_to_store;
 
 use crate::fit::{Fit, FitTable};
 use crate::text::harmless;

@@ -2,12 +2,14 @@
 //! the scripts in `templates/replay/` draw the diagram.
 //!
 //! The player is plain JavaScript, and the data is escaped JSON. The player and the page's charts exchange the DOM
-//! events `ekssim:time` and `ekssim:seek`.
+//! events `ekssim:time` and `ekssim:seek`. The page of an audit chooses the run with `ekssim:choose`.
 
 use crate::numbers::show;
 use crate::text::harmless;
 use crate::{Report, summary};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use sim_eks::Model;
 use sim_eks::objects::ScheduledStep;
 use sim_eks::replay::{MetricValue, Replay, Role, RunLabel};
 use sim_kernel::SimTime;
@@ -37,8 +39,8 @@ struct ReplaySection {
 
 /// A run that is embedded in the page for the replay player. Its TypeScript type is `EmbeddedRun` in
 /// `templates/replay/types.d.ts`.
-#[derive(Serialize)]
-struct EmbeddedRun {
+#[derive(Serialize, Deserialize)]
+pub(super) struct EmbeddedRun {
     label: String,
     /// The formatted value of the metric that was used to select this run as the worst or the representative one.
     result: Option<String>,
@@ -47,7 +49,7 @@ struct EmbeddedRun {
 }
 
 /// A fault or planned change, as marked on the time slider.
-#[derive(Serialize)]
+#[derive(Serialize, Deserialize)]
 struct SliderMark {
     at_ms: u64,
     until_ms: Option<u64>,
@@ -56,11 +58,29 @@ struct SliderMark {
 
 /// Renders the replay with its style, data and script. Returns an empty string if the record has no replay.
 pub fn render_replay_section(report: &Report) -> String {
-    if report.replays.is_empty() {
+    let embed = |replay: &Replay| {
+        embedded_run(run_label(report, &replay.run), &faults_and_changes(report, &replay.run), replay.clone())
+    };
+    render_player(&report.replays.iter().map(embed).collect::<Vec<_>>())
+}
+
+/// Converts a replay of `model` to the form in which an audit's result stores it for the page.
+pub fn replay_to_store(model: &Model, replay: Replay) -> Value {
+    let run = embedded_run("Worst run".to_owned(), &model.objects.schedule(&model.plan), replay);
+    serde_json::to_value(run).expect("a replay is serializable")
+}
+
+/// Reads a value of [`replay_to_store`]. Returns `None` if the value is damaged.
+pub(super) fn stored_run(value: &Value) -> Option<EmbeddedRun> {
+    EmbeddedRun::deserialize(value).ok()
+}
+
+/// Renders the player for `runs`. Returns an empty string if there are none.
+pub(super) fn render_player(runs: &[EmbeddedRun]) -> String {
+    if runs.is_empty() {
         return String::new();
     }
-    let runs: Vec<EmbeddedRun> = report.replays.iter().map(|replay| embedded_run(report, replay)).collect();
-    let json = serde_json::to_string(&runs).expect("a replay is serializable");
+    let json = serde_json::to_string(runs).expect("a replay is serializable");
     // Escape `<`, so that no name in the data can end the script element or start an HTML comment in it.
     let data = harmless(&json).replace('<', "\\u003c");
     let section =
@@ -68,17 +88,16 @@ pub fn render_replay_section(report: &Report) -> String {
     super::render_template("section.html", include_str!("../../templates/replay/section.html"), &section)
 }
 
-fn embedded_run(report: &Report, replay: &Replay) -> EmbeddedRun {
-    let mut replay = replay.clone();
+fn embedded_run(label: String, steps: &[ScheduledStep], mut replay: Replay) -> EmbeddedRun {
     // Keep only the success rate series, because the replay player uses no others. The report's charts embed their own
     // copy of the data.
     replay
         .series
         .retain(|series| series.name == "traffic.availability" || series.name.starts_with("api.availability."));
     EmbeddedRun {
-        label: run_label(report, &replay.run),
+        label,
         result: replay.run.metric.as_ref().and_then(format_metric),
-        steps: faults_and_changes(report, &replay.run).iter().map(slider_mark).collect(),
+        steps: steps.iter().map(slider_mark).collect(),
         replay,
     }
 }

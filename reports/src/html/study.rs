@@ -2,6 +2,7 @@
 //! each setting that the study varies, an input control selects the value to show.
 
 use super::{STYLESHEET, render_template};
+use crate::audit::AuditData;
 use crate::chart::render_inline_gantt;
 use crate::drill_timeline;
 use crate::study_result::{BorrowedTable, Cell, Row, StudyResult};
@@ -21,6 +22,8 @@ struct StudyPage {
     seed: String,
     /// The HTML of the overview at the top of the page.
     answer: String,
+    /// The HTML of an audit's matrix and weaknesses; empty for other studies.
+    audit: String,
     charts: Vec<(String, String)>,
     controls: Vec<SettingControl>,
     tables: Vec<Table>,
@@ -87,6 +90,7 @@ impl StudyResult {
             command: harmless(&self.command),
             seed: self.seed.to_string(),
             answer: super::overview::render_overview(&view),
+            audit: AuditData::of(self).as_ref().map(super::audit::render_audit_section).unwrap_or_default(),
             charts: pictures.chain(timeline).collect(),
             tables: self.for_display().tables().map(|table_ref| build_table(table_ref, &setting_controls)).collect(),
             controls: setting_controls,

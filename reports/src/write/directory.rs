@@ -7,7 +7,8 @@ use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 /// The names of the files and subdirectories that a run writes to its output directory.
-const OUTPUT_FILE_NAMES: [&str; 6] = ["record.json", "result.json", "report.html", "summary.txt", "plots", "run.log"];
+const OUTPUT_FILE_NAMES: [&str; 7] =
+    ["record.json", "result.json", "results.sarif", "report.html", "summary.txt", "plots", "run.log"];
 /// The name prefix of a staging directory inside the output directory.
 const INNER_STAGING_PREFIX: &str = ".ekssim-";
 /// The maximum number of attempts to rename the staging directory to the output directory. An attempt can fail if

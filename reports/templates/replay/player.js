@@ -1,7 +1,7 @@
 // Puts the replay together: the choice of runs, the selection, printing, and the link to the page's charts.
 //
-// The page and the replay exchange two events on `document`. The replay sends "ekssim:time" whenever its time changes,
-// and follows "ekssim:seek".
+// The page and the replay exchange events on `document`. The replay sends "ekssim:time" whenever its time changes,
+// and follows "ekssim:seek" and "ekssim:choose".
 
 class Player {
   /** @param {HTMLElement} root @param {Run[]} runs */
@@ -29,6 +29,10 @@ class Player {
       if (event.key === "Escape") this.stages.forEach((stage) => this.select(stage, null));
     });
     document.addEventListener("ekssim:seek", ({ detail }) => this.follow(detail.seconds, detail.replication));
+    document.addEventListener("ekssim:choose", ({ detail }) => {
+      this.first.value = String(detail.run);
+      this.showChosenRuns(peakMoment(runs[detail.run], interestOf));
+    });
     addEventListener("resize", () => this.show(this.controls.ms));
     addEventListener("beforeprint", () => this.drawKeyFrames());
     this.showChosenRuns(peakMoment(runs[0], interestOf));

@@ -126,5 +126,6 @@ interface View { tag: string; attributes: Attributes; children: (View | string)[
 type Child = View | string | false | null | undefined | Child[];
 
 interface DocumentEventMap {
+  "ekssim:choose": CustomEvent<{ run: number }>;
   "ekssim:seek": CustomEvent<{ seconds: number; replication?: number }>;
 }

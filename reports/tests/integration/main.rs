@@ -1,5 +1,6 @@
 //! The integration tests of `reports`. They share one binary, so that they are compiled and linked once.
 
+mod audit;
 mod charts;
 mod common;
 mod html_report;

@@ -1,0 +1,170 @@
+//! The matrix of an audit: a row for each service, and a column for each incident or pair of incidents.
+
+use crate::audit::{AuditData, AuditFinding, AuditedService, Harm};
+use crate::numbers::{format_run_count, show};
+use crate::summary::count_with_noun;
+use crate::text::harmless;
+use serde::Serialize;
+use sim_kernel::internal::CompactSort;
+use sim_study::Unit;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The maximum number of incidents of one kind that get a column each. More than that, such as the rollouts of all
+/// services, share one column, so that the matrix does not grow with the square of the cluster.
+const COLUMNS_PER_KIND_MAX: usize = 2;
+
+#[derive(Serialize)]
+pub(super) struct Matrix {
+    /// The single incidents, and then the pairs that have a finding.
+    columns: Vec<Column>,
+    pair_count: usize,
+    rows: Vec<Row>,
+}
+
+#[derive(Serialize)]
+struct Column {
+    heading: String,
+    tooltip: String,
+}
+
+#[derive(Serialize)]
+struct Row {
+    service: String,
+    is_public: bool,
+    limit: String,
+    has_findings: bool,
+    cells: Vec<Option<Cell>>,
+}
+
+#[derive(Clone, Serialize)]
+struct Cell {
+    severity: Severity,
+    text: String,
+    /// The index in [`AuditData::findings`].
+    finding: Option<usize>,
+    #[serde(skip)]
+    downtime_s: f64,
+}
+
+/// How much a cell matters, in ascending order. It is also the cell's CSS class.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+enum Severity {
+    WithinLimit,
+    /// A finding that does not decide the verdict.
+    Listed,
+    Decides,
+}
+
+pub(super) fn build_matrix(audit: &AuditData) -> Matrix {
+    let mut columns = Columns::of_single_incidents(audit);
+    let single_count = columns.list.len();
+    let deciding: BTreeSet<&str> =
+        audit.weaknesses.iter().filter(|weakness| weakness.decides).map(|weakness| weakness.name.as_str()).collect();
+    let pauses = audit.within_limit.iter().map(|pause| {
+        let text = show(Unit::Seconds, pause.downtime_s);
+        let cell = Cell { severity: Severity::WithinLimit, text, finding: None, downtime_s: pause.downtime_s };
+        (&pause.service, std::slice::from_ref(&pause.incident), cell)
+    });
+    let findings = audit.findings.iter().enumerate().map(|(index, finding)| {
+        let severity = if deciding.contains(finding.weakness.as_str()) { Severity::Decides } else { Severity::Listed };
+        let cell = Cell { severity, text: cell_text(finding), finding: Some(index), downtime_s: finding.downtime_s };
+        (&finding.service, finding.incidents.as_slice(), cell)
+    });
+    let mut cells: BTreeMap<&str, BTreeMap<usize, Cell>> = BTreeMap::new();
+    for (service, incidents, cell) in pauses.chain(findings) {
+        let (row, column) = (cells.entry(service).or_default(), columns.find_or_add(incidents));
+        if row.get(&column).is_none_or(|other| (cell.severity, cell.downtime_s) > (other.severity, other.downtime_s)) {
+            row.insert(column, cell);
+        }
+    }
+    let mut rows = Vec::new();
+    for service in &audit.services {
+        let cells = cells.remove(service.name.as_str()).unwrap_or_default();
+        rows.push(build_row(&service.name, Some(service), cells, columns.list.len()));
+    }
+    // A workload without a downtime limit can still block an operation.
+    rows.extend(cells.into_iter().map(|(name, cells)| build_row(name, None, cells, columns.list.len())));
+    rows.compact_sort_by_key(|row| {
+        (Reverse(row.cells.iter().flatten().map(|cell| cell.severity).max()), !row.is_public)
+    });
+    Matrix { pair_count: columns.list.len() - single_count, columns: columns.list, rows }
+}
+
+fn build_row(name: &str, service: Option<&AuditedService>, mut cells: BTreeMap<usize, Cell>, width: usize) -> Row {
+    Row {
+        service: harmless(name),
+        is_public: service.is_some_and(|service| service.is_public),
+        limit: service.map_or_else(String::new, |service| show(Unit::Seconds, service.limit_s)),
+        has_findings: cells.values().any(|cell| cell.finding.is_some()),
+        cells: (0..width).map(|column| cells.remove(&column)).collect(),
+    }
+}
+
+fn cell_text(finding: &AuditFinding) -> String {
+    match finding.harm {
+        Harm::Outage if finding.is_unfinished => format!(">{}", show(Unit::Seconds, finding.downtime_s)),
+        Harm::Outage => show(Unit::Seconds, finding.downtime_s),
+        Harm::BlockedOperation => "blocks".to_owned(),
+        Harm::LostRequests => "errors".to_owned(),
+    }
+}
+
+/// The columns, and which incidents belong to each.
+#[derive(Default)]
+struct Columns<'a> {
+    list: Vec<Column>,
+    /// The kinds whose incidents share a column.
+    shared_kinds: BTreeSet<&'a str>,
+    /// The index in `list` of each incident or pair, by the results of [`Columns::key`].
+    indices: BTreeMap<Vec<&'a str>, usize>,
+}
+
+impl<'a> Columns<'a> {
+    fn of_single_incidents(audit: &'a AuditData) -> Self {
+        let mut totals: BTreeMap<&str, (usize, u32)> = BTreeMap::new();
+        for incident in &audit.incidents {
+            let (count, runs) = totals.entry(kind(&incident.name)).or_default();
+            (*count, *runs) = (*count + 1, runs.saturating_add(incident.runs));
+        }
+        totals.retain(|_, (count, _)| *count > COLUMNS_PER_KIND_MAX);
+        let mut columns = Columns { shared_kinds: totals.keys().copied().collect(), ..Columns::default() };
+        for incident in &audit.incidents {
+            let (subject, runs) = match totals.get(kind(&incident.name)) {
+                Some(&(count, runs)) => (format!("the worst of {}", count_with_noun(count as u64, "incident")), runs),
+                None => (harmless(&incident.title), incident.runs),
+            };
+            let index = columns.find_or_add(std::slice::from_ref(&incident.name));
+            let runs = if runs == 0 { "not simulated".to_owned() } else { format_run_count(runs) };
+            columns.list[index].tooltip = format!("{subject}, {runs}");
+        }
+        columns
+    }
+
+    /// Returns the kind of an incident that shares its column, and otherwise its name.
+    fn key(&self, incident: &'a str) -> &'a str {
+        if self.shared_kinds.contains(kind(incident)) { kind(incident) } else { incident }
+    }
+
+    fn find_or_add(&mut self, incidents: &'a [String]) -> usize {
+        let keys: Vec<&str> = incidents.iter().map(|incident| self.key(incident)).collect();
+        if let Some(index) = self.indices.get(&keys) {
+            return *index;
+        }
+        let describe = |key: &&str| match key.split_once(':') {
+            Some((kind, subject)) => format!("{}: {subject}", kind.replace('-', " ")),
+            None if self.shared_kinds.contains(key) => format!("any {}", key.replace('-', " ")),
+            None => key.replace('-', " "),
+        };
+        let heading = harmless(&keys.iter().map(describe).collect::<Vec<_>>().join(" + "));
+        self.indices.insert(keys, self.list.len());
+        self.list.push(Column { tooltip: heading.clone(), heading });
+        self.list.len() - 1
+    }
+}
+
+/// Returns the part of an incident's name before its subject: `rollout` for `rollout:shop/web`.
+fn kind(incident: &str) -> &str {
+    incident.split_once(':').map_or(incident, |(kind, _)| kind)
+}
