@@ -168,6 +168,7 @@ impl Command {
             Command::Report(Report { printing, .. }) | Command::Merge(Merge { output_options: printing, .. }) => {
                 printing.validate()
             }
+            Command::Audit(Audit { common, .. }) => common.printing.validate(),
             other => other
                 .common_args_mut()
                 .map_or(Ok(()), |common| common.printing.validate().and_then(|()| common.printing.reject_sarif())),

@@ -6,12 +6,17 @@ use super::survey::{Finding, Survey};
 use super::weaknesses::Weakness;
 use super::wording::{self, list};
 use crate::RunOptions;
+use crate::replays::record_for_audit;
 use reports::internal::{self as data, AuditData, AuditFinding, AuditedIncident, AuditedService, Harm, Label, Pause};
 use reports::{Cell, Column, Detail, Row, Sentence, StudyResult, VerdictStatus};
 use serde_json::json;
 use sim_eks::quantity::counted;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::{StudyError, Unit};
+use std::sync::Arc;
+
+/// The number of weaknesses whose worst run the page can replay.
+const REPLAYED_WEAKNESSES_MAX: usize = 3;
 
 pub(super) fn build(
     audit: &Audit<'_>,
@@ -20,7 +25,7 @@ pub(super) fn build(
     fixes: &Fixes,
     options: &RunOptions<'_>,
 ) -> Result<StudyResult, StudyError> {
-    let data = AuditData {
+    let mut data = AuditData {
         services: services(survey),
         incidents: incidents(survey),
         weaknesses: weaknesses.iter().map(|weakness| describe_weakness(audit, weakness, survey, fixes)).collect(),
@@ -28,6 +33,13 @@ pub(super) fn build(
         within_limit: pauses(survey),
         not_covered: wording::not_covered(survey),
     };
+    for (weakness, described) in weaknesses.iter().zip(&mut data.weaknesses).take(REPLAYED_WEAKNESSES_MAX) {
+        let run = &weakness.main().run;
+        if let Ok(mut model) = survey.cluster.with_incident(&audit.source, &run.sets) {
+            run.zone.into_iter().for_each(|zone| model.move_faults_to(zone));
+            described.replay = Some(record_for_audit(&Arc::new(model), options.seed, run.replication, options)?);
+        }
+    }
     let verdict = verdict(survey, weaknesses);
     let mut result = StudyResult {
         title: "What can take each service down".to_owned(),
