@@ -125,13 +125,6 @@ pub struct Pause {
     pub downtime_s: f64,
 }
 
-impl Weakness {
-    /// Returns the label of [`Weakness::fix`], which is either a confirmed fix or what stands in its place.
-    pub(crate) fn fix_label(&self) -> &'static str {
-        if self.is_fixed { "Fix" } else { "No confirmed fix" }
-    }
-}
-
 impl AuditData {
     /// The key in `result.json`, and the value of [`StudyResult::study`].
     pub const KEY: &str = "audit";

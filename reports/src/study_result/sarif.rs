@@ -57,7 +57,7 @@ fn rule(cause: &str) -> Value {
 fn result(weakness: &Weakness) -> Value {
     let mut lines = vec![
         format!("{}. {}.", weakness.title, weakness.effect),
-        format!("{}: {}.", weakness.fix_label(), weakness.fix),
+        format!("Fix: {}.", weakness.fix),
         format!("Reproduce: {}", weakness.command),
     ];
     lines.extend(weakness.accepted.iter().map(|reason| format!("Accepted: {reason}")));
