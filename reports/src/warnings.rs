@@ -47,7 +47,7 @@ const ASSUMED_NAT_FIELDS: [&str; 2] = ["network.nat", "network"];
 /// - `calls`: the calls between services are guessed.
 /// - `dependencies`: no file describes a database that is in use.
 /// - `service_time`: the distribution of service times was not measured.
-const ASSUMED_TRAFFIC_FIELDS: [&str; 5] = ["traffic", "entry", "calls", "dependencies", "service_time"];
+pub(crate) const ASSUMED_TRAFFIC_FIELDS: [&str; 5] = ["traffic", "entry", "calls", "dependencies", "service_time"];
 /// The `Note::field` prefix of the warnings about the user's measurements. They say that the simulation matches the
 /// measurements poorly, or that the simulated load is outside the measured range. Such problems affect every result, so
 /// these warnings come first and are always shown in full.

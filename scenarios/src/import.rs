@@ -3,7 +3,7 @@
 //!
 //! [`files`] parses the input into objects with line numbers. [`cluster`] and [`workloads`] convert the objects into
 //! the TOML tables of a scenario file. The `load` module merges these tables into the scenario to run, and
-//! [`toml_writer`] prints them.
+//! [`toml_writer`] prints them. [`references`] checks whether the objects that others name exist.
 //!
 //! Every value keeps its file and line. `ekssim import` prints the same tables that a run would use, so running a saved
 //! import gives the same result as running the original files. Some scenario keys are shorthands for Kubernetes
@@ -16,6 +16,7 @@ mod fields;
 mod files;
 mod missing_workloads;
 mod optional_settings;
+mod references;
 mod summary;
 mod terraform;
 mod toml_writer;
@@ -37,7 +38,7 @@ use crate::scenario::tree::{self, Item, Line};
 use crate::scenario::{import_notes, user_input};
 use crate::telemetry::Telemetry;
 use crate::yaml::{Node, Redaction};
-pub use comparison::{Change, Comparison, Transition, TransitionVariant, UnsimulatedChange};
+pub use comparison::{BrokenReference, Change, Comparison, Transition, TransitionVariant, UnsimulatedChange};
 pub use experiment::import_experiment;
 pub use fields::trim_object;
 use files::InputItem;
@@ -124,6 +125,9 @@ struct Importer {
     object_counts: BTreeMap<String, u64>,
     missing_workload_hint: Option<WorkloadHint>,
     resource_ids: ResourceIds,
+    references: references::ReferenceIndex,
+    /// Whether this is one side of a comparison, which judges broken routes itself.
+    is_compared: bool,
 }
 
 /// The text of an eksctl file or a scenario file, which is parsed after all files are read.
@@ -142,6 +146,7 @@ impl Importer {
             InputItem::Eksctl(text) => {
                 self.cluster.record_eksctl_file(&text);
                 self.resource_ids.record_eksctl_file(&text);
+                self.references.record_eksctl_file(&text);
                 self.workloads.detect_auto_mode_in_eksctl(&text);
                 return self.eksctl_files.push(unparsed(text, false));
             }
@@ -180,6 +185,7 @@ impl Importer {
     /// imported it.
     fn import_object(&mut self, file: u32, object: &Node) -> bool {
         self.resource_ids.record_object(object);
+        self.references.record_object(file, object);
         let is_cluster_object = self.cluster.import_object(file, object, &mut self.diagnostics);
         self.workloads.import_object(file, object, &mut self.diagnostics) || is_cluster_object
     }
@@ -190,6 +196,7 @@ impl Importer {
         let terraform = std::mem::take(&mut self.terraform);
         self.object_counts
             .extend(Some(("Terraform file".to_owned(), terraform.document_count())).filter(|(_, count)| *count > 0));
+        terraform.helm_charts().for_each(|chart| self.references.record_helm_chart(chart));
         let (objects, addresses) = terraform.finish(&mut self.diagnostics);
         for (file, object) in objects {
             match (self.import_object(file, &object), object.peek("kind")) {
@@ -205,15 +212,21 @@ impl Importer {
     fn finish(mut self, files: Vec<PathBuf>, variables: Option<Variables>) -> Result<Imported, InputErrors> {
         let addresses = self.import_terraform();
         let mut table = Table::new(Line { file: 1, number: 1 });
-        let databases = self.cluster.finish(&mut table, &mut self.diagnostics);
-        let hosts = self.workloads.finish(&mut table, &mut self.diagnostics);
+        let (databases, subnet_references) = self.cluster.finish(&mut table, &mut self.diagnostics);
+        let (hosts, pod_sets) = self.workloads.finish(&mut table, &mut self.diagnostics);
         if !self.diagnostics.errors.is_empty() {
             return Err(invalid_value_errors(self.diagnostics.errors, &files, &addresses));
         }
         let cluster = single_eksctl_file(self.eksctl_files, &files, variables)?;
+        let (mut references, broken_entries) = self.references.resolve(&pod_sets, &databases);
+        references.all.extend(subnet_references);
+        references::warn_of_broken_references(&references, &mut self.diagnostics);
         let mut tables = Item::from(table);
-        let dependencies = databases.into_tables(&hosts, &tables, &mut self.diagnostics);
-        tables = user_input::merge_files(&tables, &dependencies.into());
+        let mut links = databases.into_tables(&hosts, &tables, &mut self.diagnostics);
+        if let Some(line) = broken_entries.first().map(Table::line).filter(|_| !self.is_compared) {
+            links.set_table_list("unknown_entries", line, broken_entries);
+        }
+        tables = user_input::merge_files(&tables, &links.into());
         let merge = |scenario_files: &[UnparsedFile], diagnostics: &mut Diagnostics| {
             merge_scenario_files(&tables, cluster.as_ref(), scenario_files, &files, variables, diagnostics)
         };
@@ -259,6 +272,7 @@ impl Importer {
             missing_workloads_error: no_workload,
             addresses,
             resource_ids: self.resource_ids,
+            references,
             ..Imported::of_tables(files, cluster, tables)
         })
     }

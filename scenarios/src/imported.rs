@@ -1,5 +1,6 @@
 //! The result of importing the user's files. The `load` functions merge this result into a scenario.
 
+use crate::object_references::References;
 use crate::problem::InputError;
 use crate::resource_ids::ResourceIds;
 use crate::scenario::terraform_addresses::TerraformAddresses;
@@ -25,6 +26,7 @@ pub struct Imported {
     pub(crate) missing_workloads_error: Option<InputError>,
     pub(crate) addresses: TerraformAddresses,
     pub(crate) resource_ids: ResourceIds,
+    pub(crate) references: References,
 }
 
 /// The path and contents of an eksctl file.
@@ -48,6 +50,7 @@ impl Imported {
             missing_workloads_error: None,
             addresses: TerraformAddresses::default(),
             resource_ids: ResourceIds::default(),
+            references: References::default(),
         }
     }
 

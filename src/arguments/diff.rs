@@ -44,6 +44,15 @@ pub struct Diff {
     #[arg(long, value_name = "USD|PERCENT", allow_hyphen_values = true)]
     pub max_cost_increase: Option<CostLimit>,
 
+    /// Also fail if the change deletes or replaces something whose loss is not simulated
+    #[arg(long)]
+    pub fail_on_deletion: bool,
+
+    /// Accept that the change breaks, deletes or replaces this, named as in the result, such as 'Service shop/cart'
+    /// (repeatable)
+    #[arg(long, value_name = "NAME")]
+    pub accept: Vec<String>,
+
     /// The options that apply to both sides.
     #[command(flatten)]
     pub common: CommonArgs,

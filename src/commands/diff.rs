@@ -27,12 +27,14 @@ pub fn diff(arguments: &Diff) -> Result<Completion, Failure> {
         recursive: input_files.recursive,
         variables: env_lookup(scenario_args.inputs.env),
     };
-    let comparison = match &arguments.sides[..] {
+    let mut comparison = match &arguments.sides[..] {
         [plan] => Comparison::of_plan(plan, &shared)?,
         [before, after] => Comparison::of_inputs(std::slice::from_ref(before), std::slice::from_ref(after), &shared)?,
         _ => Comparison::of_inputs(&arguments.before, &arguments.after, &shared)?,
     };
+    comparison.accept(&arguments.accept);
     let mut limits = Limits::default();
+    limits.fails_on_deletion = arguments.fail_on_deletion;
     (limits.threshold, limits.cost) = (arguments.threshold.unwrap_or(limits.threshold), arguments.max_cost_increase);
     // Compare the user's measurements with the old configuration, because they were taken before the change.
     let loader = ModelLoader::with_imported(&scenario_args, comparison.before().cloned())?;

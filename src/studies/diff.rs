@@ -19,6 +19,7 @@
 //! | `incident_comparison`, `runs` | the runs of an incident |
 //! | `classification`, `statistics`, `limits` | the test for a regression |
 //! | `attribution`, `delta_debugging` | the search for the responsible changes |
+//! | `removals` | the broken references and unchecked deletions |
 //! | `output`, `headline`, `table_lines`, `caveats` | the result |
 
 mod attribution;
@@ -33,6 +34,7 @@ mod metric;
 mod metric_selection;
 mod output;
 mod pinned_scenario;
+mod removals;
 mod runs;
 mod statistics;
 mod table_lines;
@@ -68,7 +70,7 @@ pub struct Diff<'s> {
     source: Source<'s>,
     limits: Limits,
     /// The incidents, starting with normal operation. Empty if there is no cluster to simulate before or after the
-    /// change.
+    /// change, or if the change breaks a reference.
     incidents: Vec<Incident>,
 }
 

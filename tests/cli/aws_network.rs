@@ -149,7 +149,13 @@ fn routes_decide_which_gateway_each_subnet_uses() {
         assert_eq!(subnet_egress_labels(&model), expected);
         let no_route_warning =
             "subnets: the nodes in subnet-c have no working default route and no VPC endpoint for ECR";
-        assert_eq!(warnings(&model), Vec::from_iter(expected.contains(&"none").then_some(no_route_warning)));
+        let no_address_warning = "node group general: uses a public subnet that assigns no public IP addresses, so its \
+            nodes cannot join the cluster";
+        let warning = expected.contains(&"none").then_some(no_route_warning);
+        assert_eq!(
+            warnings(&model),
+            Vec::from_iter(warning.or(expected.contains(&"public").then_some(no_address_warning)))
+        );
         assert_eq!(model.cluster.network.cidr.to_string(), "10.0.0.0/16");
         assert_eq!(model.cluster.network.control_plane_subnets.len(), 2);
     }

@@ -1,5 +1,6 @@
 //! Tests `ekssim diff`. A real regression must fail, with its cause named in the output. A harmless change must pass.
 
+mod references;
 mod terraform_plans;
 
 use crate::output_formats::parse_and_validate_result;

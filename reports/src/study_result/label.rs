@@ -65,11 +65,15 @@ pub enum Label {
     Api,
     /// The success rate and latency of application requests.
     Requests,
+    /// An object that is still needed after a change, but is gone or no longer works.
+    Broken,
+    /// An object that a change deletes or replaces, with an unknown effect.
+    Unchecked,
 }
 
 /// Every label with its name. The order must match the enum, because `Label::name` indexes this array. The names appear
 /// in `result.json`, so they must not change.
-const LABEL_NAMES: [(Label, &str); 29] = [
+const LABEL_NAMES: [(Label, &str); 31] = [
     (Label::Why, "why"),
     (Label::Stages, "stages"),
     (Label::AlsoMissed, "also missed"),
@@ -99,6 +103,8 @@ const LABEL_NAMES: [(Label, &str); 29] = [
     (Label::Redundancy, "less redundancy"),
     (Label::Api, "Kubernetes API"),
     (Label::Requests, "all requests"),
+    (Label::Broken, "broken"),
+    (Label::Unchecked, "not checked"),
 ];
 
 impl Label {

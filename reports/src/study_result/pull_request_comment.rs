@@ -3,7 +3,10 @@
 use super::label::Label;
 use super::markdown::escape_markdown;
 use super::{BorrowedTable, Row, StudyResult};
+use crate::Sentence;
 use crate::text::{harmless, truncate};
+use crate::view::sentence_format::capitalized;
+use crate::warnings::ASSUMED_TRAFFIC_FIELDS;
 use sim_study::VerdictStatus;
 
 /// The invisible first line of the comment. A CI workflow searches for this line to find the comment that it posted
@@ -20,14 +23,40 @@ const COMMAND_WIDTH_MAX: usize = 2_000;
 /// The maximum number of table rows and of items per list. This limit is halved repeatedly if the comment is too long.
 const LISTED_ITEMS_MAX: usize = 64;
 
+/// The part of the comment in which a sentence appears.
+#[derive(Clone, Copy, PartialEq)]
+enum Section {
+    AboveTable,
+    BelowTable,
+    Details,
+}
+
+impl Section {
+    fn of(sentence: &Sentence) -> Option<Section> {
+        match Label::label_and_text(sentence) {
+            // The table already lists the causes.
+            Some((Label::Why, _)) => None,
+            Some((Label::Broken | Label::Unchecked, _)) => Some(Section::AboveTable),
+            // The assumed traffic is the same in every comment.
+            Some((Label::Warning, text)) if is_about_assumed_traffic(text) => Some(Section::Details),
+            _ => Some(Section::BelowTable),
+        }
+    }
+}
+
+fn is_about_assumed_traffic(warning: &str) -> bool {
+    warning.split_once(": ").is_some_and(|(field, _)| ASSUMED_TRAFFIC_FIELDS.contains(&field))
+}
+
 impl StudyResult {
     /// Returns whether this is the result of `ekssim diff`.
     pub(crate) fn is_diff(&self) -> bool {
         self.study == "diff"
     }
 
-    /// Renders the pull request comment. It starts with the verdict, the rows that differ and the warnings. Everything
-    /// else is in a collapsed section. Lists are shortened until the comment fits GitHub's size limit.
+    /// Renders the pull request comment. It starts with the verdict, what the change breaks or removes, the rows that
+    /// differ and the warnings. Everything else is in a collapsed section.
+    /// Lists are shortened until the comment fits GitHub's size limit.
     pub(super) fn to_pull_request_comment(&self) -> String {
         let mut max_items = LISTED_ITEMS_MAX;
         loop {
@@ -53,14 +82,14 @@ impl StudyResult {
             .unwrap_or_default();
         let mut blocks = vec![COMMENT_MARKER.to_owned(), format!("**{mark}{first}.**")];
         let table_ref = BorrowedTable { heading: &self.heading, columns: &self.columns, rows: &self.rows };
+        let sentences = |section| {
+            let chosen = self.sentences.iter().skip(1).filter(|sentence| Section::of(sentence) == Some(section));
+            render_list(chosen.map(|sentence| capitalized(&sentence.told())).collect(), max_items)
+        };
+        blocks.push(sentences(Section::AboveTable));
         blocks.extend([render_table(table_ref, max_items), render_list(table_ref.row_explanations(), max_items)]);
-        // Skip the `why` sentences, because the table already lists the causes.
-        let others = self.sentences.iter().skip(1).filter(|sentence| Label::of(sentence) != Some(Label::Why));
-        blocks.push(render_list(
-            others.map(|sentence| crate::view::sentence_format::capitalized(&sentence.told())).collect(),
-            max_items,
-        ));
-        blocks.push("<details><summary>Details</summary>".to_owned());
+        blocks.push(sentences(Section::BelowTable));
+        blocks.extend(["<details><summary>Details</summary>".to_owned(), sentences(Section::Details)]);
         for changes in self.details.iter().filter(|detail| !detail.rows.is_empty()) {
             blocks.push("Changes to the model:".to_owned());
             blocks.push(render_list(changes.rows.iter().map(|row| row.name.clone()).collect(), max_items));
@@ -117,7 +146,7 @@ fn truncate_and_escape(text: &str, columns: usize) -> String {
         let name = word.trim_end_matches([',', ';', ':', '.']);
         let is_plain =
             name.chars().all(|character| character.is_ascii_alphanumeric() || "._-[]\"/".contains(character));
-        match is_plain && name.contains(['_', '[']) {
+        match is_plain && name.contains(['_', '[']) && !name.starts_with('[') {
             true => format!("`{name}`{}", &word[name.len()..]),
             // `escape_markdown` puts a backslash before a leading `+`, `-` or `=`. Remove that backslash here, because
             // these characters are Markdown syntax only at the start of a line.
@@ -137,7 +166,7 @@ fn sanitize_and_truncate(text: &str, columns: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Cell, Column, Sentence};
+    use crate::{Cell, Column};
 
     fn diff_result(name: &str, rows: usize) -> StudyResult {
         let row = |index| Row {
@@ -174,6 +203,7 @@ mod tests {
     fn names_cannot_inject_markup_links_or_mentions() {
         let shown = |name| truncate_and_escape(name, CELL_WIDTH_MAX);
         assert_eq!(shown("a.b_c[\"d\"]: gone"), "`a.b_c[\"d\"]`: gone");
+        assert_eq!(shown("[a, b]"), "\\[a, b\\]");
         assert_eq!(shown("@team a`_|\n<b>"), "@&#8203;team a\\`\\_\\| \\<b\\>");
         assert_eq!(shown("[x](https://e.io) #12"), "\\[x\\](https:&#8203;//e.io) \\#&#8203;12");
     }

@@ -7,7 +7,9 @@ use sim_kernel::internal::CompactSort;
 
 /// The heading and the importance of the note for each sentence label, in display order. The entry with `None` applies
 /// to sentences without a label.
-const NOTE_KINDS: [(Option<Label>, &str, Importance); 21] = [
+const NOTE_KINDS: [(Option<Label>, &str, Importance); 23] = [
+    (Some(Label::Broken), "Broken", Importance::Caveat),
+    (Some(Label::Unchecked), "Removed", Importance::Caveat),
     (Some(Label::Caveat), "But", Importance::Caveat),
     (Some(Label::UnhealthyBaseline), Label::Warning.name(), Importance::Caveat),
     (None, "Also", Importance::KeyFinding),

@@ -23,6 +23,7 @@ mod snapshot_index;
 mod vpc_cni;
 
 use crate::diagnostics::Diagnostics;
+use crate::object_references::Reference;
 use crate::scenario::table_builder::Table;
 use crate::scenario::tree::Line;
 use crate::yaml::Node;
@@ -85,8 +86,8 @@ impl Cluster {
     }
 
     /// Writes the scenario's `cluster`, `network`, `autoscaler` and `node_pools` tables. Returns the databases and
-    /// caches, which the caller links to workloads.
-    pub fn finish(self, scenario: &mut Table, diagnostics: &mut Diagnostics) -> DependencyCandidates {
+    /// caches, which the caller links to workloads, and the node groups and NodePools whose subnets do not work.
+    pub fn finish(self, scenario: &mut Table, diagnostics: &mut Diagnostics) -> (DependencyCandidates, Vec<Reference>) {
         scenario_tables::write_cluster_tables(self, scenario, diagnostics)
     }
 }

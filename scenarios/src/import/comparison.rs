@@ -7,11 +7,12 @@
 //! 1. Read a Terraform plan, or two sets of files.
 //! 2. Import each side into scenario tables.
 //! 3. Compute the edits that turn the old tables into the new ones, and group them into changes.
-//! 4. Derive the transitions, and list the changes that are not simulated.
+//! 4. Find the references that the change breaks, derive the transitions, and list the changes that are not simulated.
 //!
 //! A [`Change`] is a group of edits to the scenario tables. The old cluster can therefore be simulated with any subset
 //! of the changes applied.
 
+mod broken_references;
 mod descriptions;
 mod edits;
 mod eksctl;
@@ -25,6 +26,7 @@ mod unsimulated_changes;
 use super::terraform::{self, ResourceChange};
 use super::{Filenames, Imported};
 use crate::problem::InputErrors;
+pub use broken_references::BrokenReference;
 use edits::Edit;
 use inputs::ParsedFiles;
 use scenario_trees::ScenarioTrees;
@@ -43,6 +45,9 @@ pub struct Comparison {
     changes: Vec<Change>,
     unsimulated: Vec<UnsimulatedChange>,
     transitions: Vec<Transition>,
+    broken_references: Vec<BrokenReference>,
+    /// The broken references and removals that the user accepts, as sentences.
+    accepted: Vec<String>,
 }
 
 /// A group of related differences between the old and the new cluster. Each change can be applied without the others.
@@ -68,6 +73,9 @@ pub struct UnsimulatedChange {
     /// A phrase that describes the change and says why the change is not simulated. The phrase has no final period, and
     /// quotes no values from the input.
     pub reason: String,
+    /// Whether the change deletes or replaces the subject.
+    #[doc(hidden)]
+    pub is_removal: bool,
 }
 
 impl Comparison {
@@ -108,6 +116,11 @@ impl Comparison {
                 let (edits, no_op_eksctl_edits) = trees.effective_and_no_op_edits();
                 comparison.changes = grouping::group_into_changes(&trees, edits, &resources);
                 comparison.scenario_trees = Some(trees);
+                // A replaced cluster loses everything, which its transition reports.
+                if sides.cluster_deletion_or_replacement().is_none() {
+                    (comparison.broken_references, comparison.unsimulated) =
+                        broken_references::compare(&before.references, &after.references);
+                }
                 comparison.find_transitions_and_unsimulated_changes(&sides, &resources, no_op_eksctl_edits);
             }
             (None, None) => {
@@ -132,7 +145,11 @@ impl Comparison {
         unsimulated_changes.extend(unsimulated_changes::overridden_changes(sides, self));
         unsimulated_changes.extend(unsimulated_changes::endpoint_lockout_risk(self));
         unsimulated_changes.extend(unsimulated_changes::kubernetes_version_change(self));
-        unsimulated_changes.compact_sort();
+        unsimulated_changes.append(&mut self.unsimulated);
+        // Of several entries for one subject, the one that reports its removal is kept.
+        unsimulated_changes.compact_sort_by(|a, b| {
+            (&a.subject, !a.is_removal, &a.reason).cmp(&(&b.subject, !b.is_removal, &b.reason))
+        });
         unsimulated_changes.dedup_by(|next, first| next.subject == first.subject);
         self.unsimulated = unsimulated_changes;
     }
@@ -173,6 +190,43 @@ impl Comparison {
     /// Returns the transitions that the running cluster goes through while the changes are applied.
     pub fn transitions(&self) -> &[Transition] {
         &self.transitions
+    }
+
+    /// Returns the objects that are still needed after the change, but are gone or no longer work.
+    #[doc(hidden)]
+    pub fn broken_references(&self) -> &[BrokenReference] {
+        &self.broken_references
+    }
+
+    /// Accepts the broken references and removals with these subjects. They are then listed only by
+    /// [`Comparison::accepted`].
+    #[doc(hidden)]
+    pub fn accept(&mut self, subjects: &[String]) {
+        let broken = self.broken_references.extract_if(.., |it| subjects.contains(&it.subject));
+        self.accepted.extend(broken.map(|it| format!("{} {}", it.subject, it.problem)));
+        let removals = self.unsimulated.extract_if(.., |it| it.is_removal && subjects.contains(&it.subject));
+        self.accepted.extend(removals.map(|it| format!("{} {}", it.subject, it.reason)));
+    }
+
+    /// Describes the broken references and removals that the user accepts.
+    #[doc(hidden)]
+    pub fn accepted(&self) -> &[String] {
+        &self.accepted
+    }
+
+    /// Returns whether the change edits the pod template or the update strategy of a Deployment or a StatefulSet.
+    #[doc(hidden)]
+    pub fn changes_rollouts(&self) -> bool {
+        let is_scaling = |key: &str| {
+            ["replicas", "load", "observed_pods"].contains(&key) || key.starts_with("hpa_") || key.starts_with("pdb_")
+        };
+        self.edits().any(|edit| matches!(edit.path_segments()[..], ["deployments", _, key, ..] if !is_scaling(key)))
+    }
+
+    /// Returns whether the change affects a database, a cache or another dependency.
+    #[doc(hidden)]
+    pub fn changes_dependencies(&self) -> bool {
+        self.edits().any(|edit| edit.path[0].text() == "dependencies")
     }
 
     fn edits(&self) -> impl Iterator<Item = &Edit> + Clone {

@@ -91,6 +91,12 @@ impl TerraformImporter {
         self.documents.len() as u64
     }
 
+    /// Returns the charts of all Helm releases.
+    pub fn helm_charts(&self) -> impl Iterator<Item = &str> {
+        let resources = self.documents.iter().flat_map(|(_, document)| &document.root_module.resources);
+        resources.filter(|resource| resource.type_name == "helm_release").filter_map(|release| release.text("chart"))
+    }
+
     /// Marks this import as the old or the new cluster of `ekssim diff`. `merged` holds objects of the running cluster
     /// with the Terraform changes already applied. They replace the Terraform resources that declare the same objects.
     pub fn set_merged_objects(&mut self, merged: Vec<DeclaredObject>) {

@@ -22,6 +22,7 @@ mod node_constraints;
 mod observed_pods;
 mod operators;
 mod pod;
+mod pod_sets;
 mod pod_templates;
 mod priority_classes;
 mod quotas;
@@ -54,7 +55,9 @@ use buffered_diagnostics::{BufferedDiagnostics, display_name};
 use disruption_budgets::DisruptionBudgets;
 use field_cursor::FieldCursor;
 use jobs::JobImporter;
+pub(super) use lifecycle::strip_image_tag;
 use pod::Pod;
+pub(super) use pod_sets::{PodSet, WorkloadAddress, is_template_label};
 use pod_templates::PodTemplateContext;
 use priority_classes::PriorityClasses;
 use quotas::Quotas;
@@ -225,8 +228,9 @@ impl WorkloadImporter {
     }
 
     /// Writes the imported workloads to the scenario, under `deployments`, `jobs`, `daemon_sets`, `autoscaler` and
-    /// related keys. Returns the hosts outside the cluster that appear in the workloads' configuration.
-    pub fn finish(mut self, scenario: &mut Table, diagnostics: &mut Diagnostics) -> Vec<ExternalHost> {
+    /// related keys. Returns the hosts outside the cluster that appear in the workloads' configuration, and a summary of
+    /// each workload.
+    pub fn finish(mut self, scenario: &mut Table, diagnostics: &mut Diagnostics) -> (Vec<ExternalHost>, Vec<PodSet>) {
         self.workload_ref_rollouts.replace_referenced_deployments(&mut self.registry, diagnostics);
         self.templates.add_inferred_workloads(&mut self.registry, &mut self.disruption_budgets);
         self.traffic.entry_points.detect_auto_mode_in_cluster(scenario);
@@ -245,6 +249,7 @@ impl WorkloadImporter {
         }
         self.autoscalers.apply(&mut self.registry, diagnostics);
         let budgets = self.disruption_budgets.finish(&mut self.registry, diagnostics);
+        let pod_sets = pod_sets::summarize(&self.registry);
         node_autoscaler::move_autoscalers_to_scenario(
             &mut self.registry,
             &self.templates.namespaces,
@@ -253,6 +258,7 @@ impl WorkloadImporter {
             scenario,
             diagnostics,
         );
+        let pod_sets = pod_sets::with_scenario_names(pod_sets, &self.registry);
         affinity::write(&mut self.registry, &self.templates.namespaces, diagnostics);
         self.traffic.write_webhooks(&self.registry, scenario, diagnostics);
         let hosts = scenario_tables::write_workloads(self.registry, &self.traffic, scenario, diagnostics);
@@ -261,7 +267,7 @@ impl WorkloadImporter {
         {
             scenario.set_table_list(list, tables.first().map(Table::line).unwrap_or_default(), tables);
         }
-        hosts
+        (hosts, pod_sets)
     }
 }
 

@@ -6,6 +6,7 @@ use super::incidents::{Incident, IncidentKind};
 use super::statistics::MIN_RUNS_FOR_INTERVAL;
 use reports::internal::Label;
 use reports::{Sentence, show_value};
+use scenarios::UnsimulatedChange;
 use sim_eks::Model;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::{Note, NoteKind};
@@ -24,7 +25,11 @@ impl Diff<'_> {
     /// Describes the parts of the change that could matter but were not simulated. If there are any, the diff cannot
     /// pass: its verdict is at best inconclusive.
     pub(super) fn unsimulated_changes(&self) -> Vec<String> {
-        let unsimulated = self.comparison.unsimulated().iter().map(|gap| format!("{}: {}", gap.subject, gap.reason));
+        self.unsimulated_changes_where(|_| true)
+    }
+
+    fn unsimulated_changes_where(&self, is_included: fn(&UnsimulatedChange) -> bool) -> Vec<String> {
+        let unsimulated = self.comparison.unsimulated().iter().filter(|it| is_included(it)).map(describe_unsimulated);
         let has_both_clusters = self.comparison.before().is_some() && self.comparison.after().is_some();
         let uncompared =
             self.incidents.iter().filter(|_| has_both_clusters).filter_map(|it| self.reason_not_compared(it));
@@ -47,7 +52,7 @@ impl Diff<'_> {
     /// Returns the caveats and warnings to print after the diff's verdict.
     pub(super) fn caveats(&self, rows: &[IncidentResult]) -> Vec<Sentence> {
         let mut texts = truncate_and_note_remainder(
-            self.unsimulated_changes(),
+            self.unsimulated_changes_where(|change| !change.is_removal),
             "change that is not simulated",
             "changes that are not simulated",
         );
@@ -67,7 +72,7 @@ impl Diff<'_> {
             let runs = counted(count as usize, "replication");
             texts.push(format!("with only {runs}, chance can cause or hide a regression"));
         }
-        let assumed = self.comparison.transitions().iter().filter_map(|transition| transition.assumption.clone());
+        let assumed = self.incidents.iter().filter_map(|incident| self.transition_of(incident)?.assumption.clone());
         texts.extend(assumed.collect::<SortedSet<String>>());
         let qualifications = texts.into_iter().map(|text| Label::Caveat.sentence(text));
         let warnings =
@@ -111,7 +116,8 @@ impl Diff<'_> {
     fn removed_services_caveat(&self) -> Option<String> {
         let [Ok(before), Ok(after)] = &self.incidents.first()?.models else { return None };
         let names = |model: &Model| model.monitored_services().into_iter().map(|it| it.name).collect::<SortedSet<_>>();
-        let removed: Vec<String> = names(before).difference(&names(after)).cloned().collect();
+        let mut removed: Vec<String> = names(before).difference(&names(after)).cloned().collect();
+        removed.retain(|name| !self.deletions().any(|deletion| deletion.subject.ends_with(&format!(" {name}"))));
         let verb = if removed.len() == 1 { "is" } else { "are" };
         (!removed.is_empty()).then(|| {
             format!(
@@ -120,6 +126,10 @@ impl Diff<'_> {
             )
         })
     }
+}
+
+pub(super) fn describe_unsimulated(change: &UnsimulatedChange) -> String {
+    format!("{}: {}", change.subject, change.reason)
 }
 
 fn input_warnings(model: &Model) -> impl Iterator<Item = &Note> {
@@ -141,7 +151,7 @@ fn warning_text(note: &Note) -> String {
     }
 }
 
-fn truncate_and_note_remainder(mut texts: Vec<String>, singular: &str, plural: &str) -> Vec<String> {
+pub(super) fn truncate_and_note_remainder(mut texts: Vec<String>, singular: &str, plural: &str) -> Vec<String> {
     let more = texts.split_off(texts.len().min(LISTED_CAVEATS_MAX)).len();
     let noun = if more == 1 { singular } else { plural };
     texts.extend((more > 0).then(|| format!("result.json lists {more} more {noun}")));

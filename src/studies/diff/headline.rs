@@ -24,7 +24,7 @@ impl Diff<'_> {
             .is_some_and(|(limit, [before, after])| limit.is_exceeded(before, after))
     }
 
-    /// Returns the diff's verdict. The verdict is missed if there is a regression or the cost limit is exceeded, and
+    /// Returns the diff's verdict. The verdict is missed if there is a regression, a reference is broken, or a limit is exceeded, and
     /// inconclusive if a regression cannot be ruled out. If the change creates the cluster, there is nothing to compare
     /// with, so the result is `None` unless the cost limit is exceeded.
     pub(super) fn verdict(&self, rows: &[IncidentResult]) -> Option<VerdictStatus> {
@@ -32,7 +32,7 @@ impl Diff<'_> {
         // A regression is hard to detect in a cluster that is already mostly down.
         let is_broken =
             |row: &IncidentResult| row.preexisting_unavailability.as_ref().is_some_and(|loss| loss.availability < 0.5);
-        if has(MetricFinding::Worse) || self.exceeds_cost_limit(rows) {
+        if has(MetricFinding::Worse) || self.exceeds_cost_limit(rows) || self.fails_for_removals() {
             Some(VerdictStatus::Missed)
         } else if self.comparison.before().is_none() && self.comparison.after().is_some() {
             None
@@ -51,6 +51,9 @@ impl Diff<'_> {
         let limit = self.limits.cost.filter(|_| self.exceeds_cost_limit(rows));
         let limit_note = limit.map_or_else(String::new, |limit| format!(" (the limit is {limit})"));
         let usd = |amount: f64| Cell::usd(amount.abs()).text;
+        let (broken_count, deletion_count) = (self.comparison.broken_references().len(), self.deletions().count());
+        let deletion_clause = (deletion_count > 0)
+            .then(|| format!("removes {} whose loss is not checked", counted(deletion_count, "resource")));
         let text = match (self.comparison.before(), self.comparison.after()) {
             (None, Some(_)) => {
                 let misses = |row: &IncidentResult| {
@@ -70,16 +73,35 @@ impl Diff<'_> {
                     usd(before)
                 )
             }
+            _ if broken_count > 0 => {
+                format!(
+                    "This change breaks {} that worked before, so nothing was simulated",
+                    counted(broken_count, "reference")
+                )
+            }
             _ if rows.iter().all(|row| row.total_runs == 0 && row.lines.is_empty()) => {
-                "This change does not affect the model of the cluster, so nothing was simulated".to_owned()
+                match (deletion_clause, self.unsimulated_changes().len()) {
+                    (Some(clause), _) => format!("This change {clause}, and nothing was simulated"),
+                    (None, 0) => {
+                        "This change does not affect the model of the cluster, so nothing was simulated".to_owned()
+                    }
+                    (None, count) => {
+                        format!("This change has {} whose effect cannot be simulated", counted(count, "part"))
+                    }
+                }
             }
             _ => {
+                let scope = if self.comparison.changes_dependencies() { " (databases are not priced)" } else { "" };
                 let cost = match after - before {
-                    more if more >= 0.5 => format!("costs {} more a month{limit_note}", usd(more)),
-                    less if less <= -0.5 => format!("saves {} a month", usd(less)),
-                    _ => "costs the same".to_owned(),
+                    more if more >= 0.5 => Some(format!("costs {} more a month{limit_note}{scope}", usd(more))),
+                    // A cluster that does not work needs fewer nodes and less traffic, which is no saving.
+                    _ if rows[0].most_severe_finding() == MetricFinding::Worse => None,
+                    less if less <= -0.5 => Some(format!("saves {} a month{scope}", usd(less))),
+                    _ => Some(format!("costs the same{scope}")),
                 };
-                format!("This change {}", join_with_and(&[vec![cost], self.effect_clauses(rows)].concat()))
+                let clauses: Vec<String> =
+                    deletion_clause.into_iter().chain(cost).chain(self.effect_clauses(rows)).collect();
+                format!("This change {}", join_with_and(&clauses))
             }
         };
         Sentence::answer(self.verdict(rows), text)

@@ -14,6 +14,8 @@ use std::sync::Arc;
 /// The scenario that tests whether the cluster can scale out. It is taken from the benchmark suite `suite-1`, because
 /// the scenarios of `suite-2` need fewer nodes and so test less of the autoscaler's range.
 const SCALE_OUT_SCENARIO: &str = "suite-1/spike";
+/// The scenario that rolls out a release. It is added if the change edits a pod template or an update strategy.
+const ROLLOUT_SCENARIO: &str = "suite-1/rollout";
 
 /// The kind of an incident, which determines the metrics that are compared.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -84,6 +86,10 @@ pub(super) fn load_incidents(
     source: Source<'_>,
     scenarios: &DiffScenarios,
 ) -> Result<Vec<Incident>, InputErrors> {
+    // The new model would lack the broken routes and calls, and so look healthier and cheaper than the cluster.
+    if !comparison.broken_references().is_empty() {
+        return Ok(Vec::new());
+    }
     let loader = IncidentLoader { source, files: [comparison.before(), comparison.after()] };
     let suite = scenarios.suite.iter().flat_map(|suite| suite.questions).map(|question| question.name);
     let names: Vec<&str> = suite.chain(scenarios.named.iter().map(String::as_str)).collect();
@@ -109,6 +115,13 @@ pub(super) fn load_incidents(
         incidents.push(incident);
     }
     incidents.extend(needs_scale_out.then(|| loader.load(SCALE_OUT_SCENARIO, IncidentKind::ScaleOut).incident));
+    let needs_rollout =
+        scenarios.suite.is_some() && !names.contains(&ROLLOUT_SCENARIO) && comparison.changes_rollouts();
+    incidents.extend(needs_rollout.then(|| loader.load(ROLLOUT_SCENARIO, IncidentKind::Fault).incident));
+    // Without a change, the models differ at most in image tags and in the order of their objects.
+    if comparison.changes().is_empty() {
+        incidents.iter_mut().for_each(|incident| incident.is_unaffected |= incident.models.iter().all(Result::is_ok));
+    }
     incidents.extend(scenarios.of_sides.as_ref().and_then(|files| loader.load_compared_scenario_files(files)));
     incidents
         .extend(comparison.transitions().iter().enumerate().map(|(index, it)| transition_incident(index, it, source)));

@@ -11,6 +11,8 @@ pub struct Limits {
     pub threshold: f64,
     /// The allowed increase of the monthly cost; `None` for no limit.
     pub cost: Option<CostLimit>,
+    /// Whether a deletion or replacement that is not simulated fails the check. Otherwise it is inconclusive.
+    pub fails_on_deletion: bool,
 }
 
 impl Default for Limits {
@@ -20,7 +22,7 @@ impl Default for Limits {
     /// adding a seventh node to three zones puts 3/7 instead of 1/3 of the pods into one zone. An outage of that zone
     /// then affects 29 % more pods.
     fn default() -> Limits {
-        Limits { threshold: 0.5, cost: None }
+        Limits { threshold: 0.5, cost: None, fails_on_deletion: false }
     }
 }
 

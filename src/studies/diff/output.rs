@@ -1,6 +1,7 @@
 //! The output of `diff`: the summary, the table and the JSON fields.
 
 use super::Diff;
+use super::caveats::describe_unsimulated;
 use super::classification::MetricFinding;
 use super::incident_comparison::IncidentResult;
 use super::incidents::Incident;
@@ -22,6 +23,7 @@ impl Diff<'_> {
         let fixes = rows.iter().filter_map(|row| row.safer_update_advice.clone()).map(Sentence::fix);
         let sentences = [self.headline(rows)]
             .into_iter()
+            .chain(self.removal_sentences())
             .chain(regression_causes_sentence(rows))
             .chain(fixes)
             .chain(self.caveats(rows));
@@ -128,7 +130,10 @@ impl Diff<'_> {
                 && row.lines.iter().any(TableLine::is_missed_before_and_after)
         });
         let absent = titles(&|incident, _| incident.newest_model().is_none() && self.transition_of(incident).is_none());
-        let mut notes: Vec<String> = Vec::new();
+        let mut notes: Vec<String> = self.comparison.accepted().iter().map(|it| format!("Accepted: {it}.")).collect();
+        if self.fails_for_removals() {
+            notes.push("If that is intended, pass the name of the object to --accept.".to_owned());
+        }
         notes.extend(missed.map(|titles| format!("Missed before and after, which is no regression: {titles}.")));
         notes.extend(absent.map(|titles| format!("Not applicable to either side: {titles}.")));
         if self.comparison.before().is_none() || self.comparison.after().is_none() {
@@ -140,7 +145,9 @@ impl Diff<'_> {
             );
         }
         let cost = self.monthly_costs(rows).map(|usd| usd.map(|usd| Cell::usd(usd).text));
-        notes.extend(cost.map(|[before, after]| format!("Monthly cost: {before} before, {after} after.")));
+        notes.extend(cost.map(|[before, after]| {
+            format!("Monthly cost: {before} before, {after} after. Databases and caches are not priced.")
+        }));
         let runs: u32 = rows.iter().map(|row| row.total_runs).sum();
         notes.extend((runs > 0).then(|| {
             format!(
@@ -174,6 +181,8 @@ impl Diff<'_> {
             ("cost", cost),
             ("changes", self.comparison.changes().iter().map(|change| change.summary.as_str()).collect()),
             ("not_simulated", json!(self.unsimulated_changes())),
+            ("broken_references", json!(self.broken_references())),
+            ("deletions", self.deletions().map(describe_unsimulated).collect()),
             ("new_warnings", self.new_warnings().into_iter().map(warning).collect()),
         ];
         fields.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()

@@ -143,7 +143,7 @@ fn tag_change_passes_without_simulation_but_an_unmodeled_change_is_inconclusive(
     before.insert("aws_iam_role_policy_attachment.cni".to_owned(), json!({ "id": "cni", "policy_arn": "planted" }));
     let result = run_diff(&dir_with_terraform_plan(&before, &after, &[]), PLAN_OPTIONS);
     assert!(result["verdict"] == "open" && result["runs"] == 0 && !result.to_string().contains("planted"), "{result}");
-    assert!(summary_text(&result).contains("but: aws_iam_role_policy_attachment.cni: "), "{result}");
+    assert!(summary_text(&result).contains("not checked: aws_iam_role_policy_attachment.cni is deleted"), "{result}");
 }
 
 #[test]

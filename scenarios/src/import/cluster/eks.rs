@@ -63,6 +63,8 @@ pub(super) struct DescribedNodeGroup {
     /// Whether the nodes are in private subnets. `None` if the routes of the subnets are unknown.
     pub is_private: Option<bool>,
     pub has_launch_template: bool,
+    /// Whether a launch template may give the nodes public IP addresses, whatever their subnet does.
+    pub may_associate_public_ip: bool,
     pub is_managed: bool,
     /// The group's zones, if they cannot be derived from its subnets.
     pub zones: Vec<String>,
@@ -241,6 +243,7 @@ fn read_node_group(group: Object<'_>, diagnostics: &mut Diagnostics) -> Describe
         diagnostics.add_unmodelled("nodegroup.updateConfig.updateStrategy: MINIMAL", group.line());
     }
     let distribution = |key| group.unsigned_integer(&["instancesDistribution", key]);
+    let has_launch_template = ["id", "name"].iter().any(|key| group.text(&["launchTemplate", key]).is_some());
     DescribedNodeGroup {
         line: group.line(),
         min_desired_max: [size("minSize").unwrap_or(desired), desired, size("maxSize").unwrap_or(desired)],
@@ -251,7 +254,8 @@ fn read_node_group(group: Object<'_>, diagnostics: &mut Diagnostics) -> Describe
         subnets: group.text_list(&["subnets"]),
         auto_repair: group.boolean(&["nodeRepairConfig", "enabled"]) == Some(true),
         is_private: None,
-        has_launch_template: ["id", "name"].iter().any(|key| group.text(&["launchTemplate", key]).is_some()),
+        has_launch_template,
+        may_associate_public_ip: group.boolean(&["mayAssociatePublicIp"]).unwrap_or(has_launch_template),
         is_managed: group.boolean(&["selfManaged"]) != Some(true),
         zones: group.text_list(&["availabilityZones"]),
         security_groups: group.text_list(&["securityGroups"]),

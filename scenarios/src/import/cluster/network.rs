@@ -154,6 +154,24 @@ impl Network {
         pools
     }
 
+    /// Returns the node groups and NodePools that launch nodes in a public subnet without public IP addresses. An
+    /// internet gateway does not translate private addresses, so such nodes have no egress. Source: the EKS user guide,
+    /// managed node groups.
+    pub fn node_sources_without_public_addresses(&self, eks: &EksResponses) -> Vec<(String, Line)> {
+        if self.resources.has_ecr_endpoint() || eks.cluster.as_ref().is_some_and(|cluster| cluster.is_ipv6) {
+            return Vec::new();
+        }
+        let lacks_egress = |id: &String| {
+            self.resources.subnets[id].maps_public_ip == Some(false)
+                && self.default_routes[id] == DefaultRoute::InternetGateway
+        };
+        let mut found = self.subnet_usage.sources_with_default_addressing(eks);
+        found.retain(|(source, ..)| {
+            self.subnet_usage.configured_subnets(source, eks, &self.resources).into_iter().any(lacks_egress)
+        });
+        found.into_iter().map(|(_, name, line)| (name, line)).collect()
+    }
+
     /// Returns the `network` table. `zones` is `None` if only an eksctl file describes the cluster.
     pub fn to_scenario_table(
         &self,

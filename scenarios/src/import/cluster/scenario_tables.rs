@@ -6,17 +6,18 @@ use super::nodes::{Node, Nodes};
 use super::{node_groups, observed_nodes};
 use crate::catalogue::{self, Region};
 use crate::diagnostics::{Diagnostic, Diagnostics};
+use crate::object_references::{Problem, Reference, ReferenceKind};
 use crate::scenario::table_builder::Table;
 use crate::scenario::tree::Line;
 use sim_kernel::internal::SortedSet;
 
 /// Writes the cluster's tables to `scenario`. Returns the RDS databases and ElastiCache caches in the input, which
-/// workloads may depend on.
+/// workloads may depend on, and the node groups and NodePools whose subnets do not work.
 pub(super) fn write_cluster_tables(
     cluster: Cluster,
     scenario: &mut Table,
     diagnostics: &mut Diagnostics,
-) -> super::DependencyCandidates {
+) -> (super::DependencyCandidates, Vec<Reference>) {
     let Cluster { mut eks, mut network, mut nodes, mut pools, fargate, dependencies } = cluster;
     let vpc = network.select_vpc(&mut eks, diagnostics);
     node_groups::assign_nodes_to_self_managed_groups(&eks, &mut nodes);
@@ -49,10 +50,17 @@ pub(super) fn write_cluster_tables(
     if let Some(cluster) = described {
         scenario.set_subtable("scoring_strategy", cluster.scoring_strategy.clone());
     }
-    pools.mark_pools_without_subnets(network.node_pools_without_subnets(&eks, diagnostics));
+    let without_subnets = network.node_pools_without_subnets(&eks, diagnostics);
+    let problems = without_subnets.iter().map(|(pool, line)| (format!("NodePool {pool}"), *line, Problem::NoSubnets));
+    let without_addresses = network.node_sources_without_public_addresses(&eks).into_iter();
+    let references = problems
+        .chain(without_addresses.map(|(name, line)| (name, line, Problem::NoPublicAddress)))
+        .map(|(name, line, problem)| Reference::new(&name, line, ReferenceKind::Subnets, name.clone(), Some(problem)))
+        .collect();
+    pools.mark_pools_without_subnets(without_subnets);
     pools.write_tables(scenario);
     scenario.set_table_list("observed_nodes", line, observed);
-    dependencies.finish(vpc, diagnostics)
+    (dependencies.finish(vpc, diagnostics), references)
 }
 
 /// Returns the earliest source line among the `describe-cluster` response, the `describe-nodegroup` responses and the

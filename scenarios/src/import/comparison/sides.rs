@@ -175,7 +175,7 @@ impl<'a> ComparisonInputs<'a> {
             other.keys().filter(|it| !this.contains_key(*it)).cloned().collect();
         let merged = self.merge_declared_objects(side, &mut observed, &mut removed, group_by_node);
         observed_objects::remove_with_dependents(&mut observed, &removed);
-        let mut importer = Importer::default();
+        let mut importer = Importer { is_compared: true, ..Importer::default() };
         if self.is_terraform_comparison() {
             importer.terraform.set_merged_objects(merged);
         }
@@ -201,7 +201,7 @@ impl<'a> ComparisonInputs<'a> {
 
     /// Imports only the old or only the new files, as selected by `side`, without the files that both share.
     pub fn import_without_shared_files(&self, side: usize) -> Option<Imported> {
-        let mut importer = Importer::default();
+        let mut importer = Importer { is_compared: true, ..Importer::default() };
         import_input(&mut importer, &self.inputs[side], &self.inputs[side].objects);
         importer.finish([&self.shared.files[..], &self.inputs[side].files].concat(), self.variables).ok()
     }
@@ -244,7 +244,12 @@ impl<'a> ComparisonInputs<'a> {
             let is_deleted =
                 |it: &DeclaredObject| is_renamed(it) || action(it).is_some_and(|action| action != Action::Update);
             match (this, other, taken.remove(identity)) {
-                (None, Some(other), _) if is_deleted(other) => _ = removed.insert(identity.clone()),
+                (None, Some(other), _) if is_deleted(other) => {
+                    removed.insert(identity.clone());
+                    removed.extend(
+                        observed_objects::workloads_of_deleted_addon(identity).into_iter().filter(|_| side == AFTER),
+                    );
+                }
                 (Some(this), Some(other), Some(object)) => {
                     let with = |a: &DeclaredObject, b: &DeclaredObject| DeclaredObject {
                         object: three_way_merge::three_way_merge(&object, &a.object, &b.object),

@@ -10,7 +10,8 @@ use super::{Comparison, UnsimulatedChange};
 use crate::diagnostics::{Diagnostics, Impact};
 use crate::import::Importer;
 use crate::import::fields::{self};
-use crate::import::terraform::{Action, ChangeVerb, NodeReplacement, ResourceChange};
+use crate::import::references::is_cluster_scoped;
+use crate::import::terraform::{Action, ChangeVerb, NodeReplacement, ResourceChange, text_in};
 use crate::scenario::network::NAT_GATEWAYS_KEYWORD;
 use crate::scenario::tree::Node as Toml;
 use crate::yaml::Node;
@@ -18,11 +19,24 @@ use sim_kernel::internal::SortedSet;
 
 /// The kinds whose objects change between two snapshots without user action.
 const TRANSIENT_KINDS: [&str; 6] = ["Pod", "Node", "NodeClaim", "ReplicaSet", "Job", "PersistentVolume"];
+/// The endings of the kinds whose deletion is harmless, or fully shows in the simulation or as a broken reference.
+const SAFELY_DELETED_KIND_ENDINGS: &str = "ConfigMap HorizontalPodAutoscaler ScaledObject PodDisruptionBudget \
+    ResourceQuota LimitRange PriorityClass NodePool NodeClass Snapshot Monitor PrometheusRule Dashboard Event Lease \
+    Endpoints EndpointSlice ControllerRevision";
+/// The endings of the annotations that decide which IAM role a pod has, or who can reach a load balancer.
+const ACCESS_ANNOTATION_ENDINGS: &str = "/role-arn /scheme -scheme load-balancer-internal /certificate-arn -ssl-cert \
+    /inbound-cidrs security-groups /subnets -subnets /listen-ports /group.name -source-range -source-ranges";
+const UNKNOWN_USERS_REASON: &str = "and only the references to it in the input are checked";
 /// The fields of an eksctl file that concern only descriptions, logs and logins.
 const HARMLESS_EKSCTL_FIELDS: [&str; 5] = ["tags", "annotations", "cloudWatch", "ssh", "propagateASGTags"];
 
 pub(super) fn unsimulated_change(subject: &str, reason: impl Into<String>) -> UnsimulatedChange {
-    UnsimulatedChange { subject: subject.to_owned(), reason: reason.into() }
+    UnsimulatedChange { subject: subject.to_owned(), reason: reason.into(), is_removal: false }
+}
+
+fn change_with_verb(subject: &str, verb: ChangeVerb, reason: &str) -> UnsimulatedChange {
+    let is_removal = matches!(verb, ChangeVerb::Deleted | ChangeVerb::Replaced);
+    UnsimulatedChange { is_removal, ..unsimulated_change(subject, format!("{verb}, {reason}")) }
 }
 
 pub(super) fn terraform_resource_changes(
@@ -47,8 +61,7 @@ pub(super) fn terraform_resource_changes(
             true => SimulatedAs::ModelChange,
             false => SimulatedAs::Nothing,
         };
-        unsimulated_reason(resource, effect)
-            .map(|reason| unsimulated_change(&resource.address, format!("{}, {reason}", resource.verb())))
+        unsimulated_reason(resource, effect).map(|reason| change_with_verb(&resource.address, resource.verb(), reason))
     };
     resources.iter().filter_map(to_unsimulated_change).collect()
 }
@@ -87,7 +100,7 @@ fn unsimulated_reason(resource: &ResourceChange, effect: SimulatedAs) -> Option<
             "and EKS replaces its nodes for the new tags of its launch template, which is not simulated"
         }
         _ if effect == SimulatedAs::Transition => return None,
-        Action::Delete if is_service => "and nothing is assumed to need it any longer",
+        Action::Delete if is_service || type_contains(&["aws_eks_addon", "_manifest"]) => UNKNOWN_USERS_REASON,
         Action::CreateBeforeDestroy if is_service => "and the switch to its replacement is not simulated",
         // A route, a security group rule or a launch template is recreated within seconds, so its absence is ignored.
         Action::Replace if !type_contains(&["_route", "_security_group", "_launch_"]) => {
@@ -113,13 +126,20 @@ pub(super) fn kubernetes_object_changes(sides: &ComparisonInputs<'_>) -> Vec<Uns
         else {
             continue;
         };
+        let annotation = old.zip(new).and_then(|(old, new)| changed_access_annotation(old, new));
         let verb = match old.zip(new) {
-            Some((old, new)) if has_same_content(old, new) => continue,
+            Some((old, new)) if has_same_content(old, new) && annotation.is_none() => continue,
             Some(_) => ChangeVerb::Changed,
             None if old.is_some() => ChangeVerb::Deleted,
             None => ChangeVerb::Created,
         };
         let reason = match [old, new].map(|object| object.map_or(Some(SortedSet::new()), unsimulated_field_paths)) {
+            _ if annotation.is_some() => {
+                format!("and the effect of {} is not simulated", annotation.unwrap_or_default())
+            }
+            _ if verb == ChangeVerb::Deleted && !has_ending(kind, SAFELY_DELETED_KIND_ENDINGS) => {
+                UNKNOWN_USERS_REASON.to_owned()
+            }
             [Some(_), Some(_)] if kind.ends_with("NodeClass") && old.zip(new).is_some() => {
                 "and the replacement of drifted nodes is not simulated".to_owned()
             }
@@ -132,9 +152,21 @@ pub(super) fn kubernetes_object_changes(sides: &ComparisonInputs<'_>) -> Vec<Uns
             }
             _ => "and such objects are not simulated".to_owned(),
         };
-        changes.push(unsimulated_change(&format!("{kind} {name}"), format!("{verb}, {reason}")));
+        let name = name.strip_prefix("default/").filter(|_| is_cluster_scoped(kind)).unwrap_or(name);
+        changes.push(change_with_verb(&format!("{kind} {name}"), verb, &reason));
     }
     changes
+}
+
+fn has_ending(name: &str, endings: &str) -> bool {
+    endings.split_whitespace().any(|ending| name.ends_with(ending))
+}
+
+fn changed_access_annotation<'n>(old: &'n Node, new: &'n Node) -> Option<&'n str> {
+    let value = |object, key| text_in(object, &["metadata", "annotations", key]);
+    let annotations = [old, new].into_iter().filter_map(|object| object.peek("metadata")?.peek("annotations"));
+    let mut keys = annotations.flat_map(Node::peek_entries).map(|entry| entry.key.as_str());
+    keys.find(|&key| has_ending(key, ACCESS_ANNOTATION_ENDINGS) && value(old, key) != value(new, key))
 }
 
 fn has_same_content(old: &Node, new: &Node) -> bool {

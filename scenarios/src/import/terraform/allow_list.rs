@@ -1,7 +1,7 @@
 //! The allow-list: the resource types and attributes that are kept while a file is read. Everything else may be a secret.
 
 use super::digest;
-use super::resources::ResourceMode;
+use super::resources::{ResourceMode, split_module_path};
 use serde_json::{Map, Value};
 use sim_kernel::internal::SortedMap;
 use std::sync::LazyLock;
@@ -20,10 +20,11 @@ const MANAGED_RESOURCE_ATTRIBUTES: &[(&str, &str)] = &[
          launch_template.version:* release_version",
     ),
     ("aws_eks_fargate_profile", "cluster_name fargate_profile_name subnet_ids:l selector.namespace selector.labels:m"),
-    ("aws_eks_addon", "cluster_name addon_name configuration_values"),
+    ("aws_eks_addon", "cluster_name addon_name configuration_values preserve:b"),
     (
         "aws_launch_template",
         "name latest_version:* instance_type user_data vpc_security_group_ids:l network_interfaces.security_groups:l \
+         network_interfaces.associate_public_ip_address:* \
          block_device_mappings.device_name block_device_mappings.ebs.volume_size:n instance_market_options.market_type",
     ),
     (
@@ -142,9 +143,15 @@ pub(super) const UNIMPORTED_WORKLOAD_TYPES: &str = "kubernetes_deployment kubern
     kubernetes_stateful_set_v1 kubernetes_daemonset kubernetes_daemon_set_v1 kubernetes_pod_disruption_budget \
     kubernetes_pod_disruption_budget_v1";
 
-/// The prefixes of resource types that are not simulated, although a change to them can break a cluster or its
-/// workloads. Only a hash of each such resource is kept, to detect changes.
-const UNSIMULATED_TYPE_PREFIXES: &str = "aws_eks_ aws_iam_role aws_iam_policy aws_iam_instance_profile aws_iam_openid_ aws_kms_key \
+/// The prefixes of the resource types that no cluster or workload depends on. Logs and alarms only observe, and a new
+/// generated value shows as a change to the resources that use it. Of every other type that is not imported, a hash is
+/// kept to detect changes.
+const HARMLESS_TYPE_PREFIXES: &str = "null_resource terraform_data random_ time_ tls_ local_ archive_ aws_budgets_ \
+    aws_cloudwatch_log_ aws_cloudwatch_dashboard aws_cloudwatch_metric_alarm aws_cloudwatch_composite_alarm aws_flow_log \
+    aws_cloudtrail aws_prometheus_ aws_grafana_ grafana_ datadog_ newrelic_ pagerduty_";
+
+/// The prefixes of the resource types that are not simulated, and of which even a new resource can break a cluster.
+const INTRUSIVE_TYPE_PREFIXES: &str = "aws_eks_ aws_iam_role aws_iam_policy aws_iam_instance_profile aws_iam_openid_ aws_kms_key \
     aws_kms_grant aws_ec2_ aws_instance aws_autoscaling_ aws_placement_group aws_vpc_ aws_vpn_ aws_dx_ aws_eip \
     aws_network_interface aws_networkfirewall_ aws_route53_ aws_lb aws_alb aws_elb aws_wafv2_ aws_cloudfront_distribution \
     aws_ecr_ aws_efs_ aws_ebs_ aws_sqs_queue aws_cloudwatch_event_ aws_db_ aws_rds_ aws_elasticache_ aws_docdb_ \
@@ -179,14 +186,24 @@ pub(super) fn schema_of_type(mode: ResourceMode, type_name: &str) -> Option<&'st
     SCHEMAS_BY_TYPE[usize::from(mode == ResourceMode::Data)].get(type_name)
 }
 
-/// Returns the allowed attributes of a managed resource type that matches `UNSIMULATED_TYPE_PREFIXES` and is not
-/// imported. Returns `None` for all other types.
+/// Returns the allowed attributes of a managed resource type that is neither imported nor harmless. Returns `None` for
+/// all other types.
 pub(super) fn schema_of_unsimulated_type(mode: ResourceMode, type_name: &str) -> Option<&'static AttributeSchema> {
     static EMPTY_SCHEMA: LazyLock<AttributeSchema> = LazyLock::new(AttributeSchema::default);
     static TAG_SCHEMA: LazyLock<AttributeSchema> = LazyLock::new(|| AttributeSchema::from_attribute_lists(["key"]));
-    let is_listed = || UNSIMULATED_TYPE_PREFIXES.split_whitespace().any(|prefix| type_name.starts_with(prefix));
-    let is_unsimulated = mode == ResourceMode::Managed && schema_of_type(mode, type_name).is_none() && is_listed();
+    let is_unsimulated = mode == ResourceMode::Managed
+        && schema_of_type(mode, type_name).is_none()
+        && !has_prefix(type_name, HARMLESS_TYPE_PREFIXES);
     is_unsimulated.then(|| if type_name == "aws_ec2_tag" { &*TAG_SCHEMA } else { &*EMPTY_SCHEMA })
+}
+
+/// Whether a new resource of a type that is not imported can break a cluster, as a DNS record or a firewall can.
+pub(super) fn is_intrusive_type(type_name: &str) -> bool {
+    has_prefix(type_name, INTRUSIVE_TYPE_PREFIXES)
+}
+
+fn has_prefix(type_name: &str, prefixes: &str) -> bool {
+    prefixes.split_whitespace().any(|prefix| type_name.starts_with(prefix))
 }
 
 /// Whether the resources of a type are part of the simulated cluster.
@@ -196,14 +213,10 @@ pub(super) fn is_simulated_type(type_name: &str) -> bool {
         && UNIMPORTED_WORKLOAD_TYPES.split_whitespace().all(|unimported| unimported != type_name)
 }
 
-/// Returns the resource type in a Terraform address, if that type matches `UNSIMULATED_TYPE_PREFIXES` and is not
-/// imported. Otherwise returns an empty string.
+/// Returns the resource type in a Terraform address, or an empty string if that type is imported.
 pub(super) fn unsimulated_type_in_address(address: &str) -> &str {
-    let parts = || address.split('.');
-    let is_type = |(previous, part): &(&str, &str)| {
-        *previous != "module" && schema_of_unsimulated_type(ResourceMode::Managed, part).is_some()
-    };
-    [""].into_iter().chain(parts()).zip(parts()).find(is_type).map_or("", |(_, part)| part)
+    let (_, resource) = split_module_path(address);
+    resource.split('.').next().filter(|name| schema_of_type(ResourceMode::Managed, name).is_none()).unwrap_or_default()
 }
 
 /// Returns the union of the allowed attributes of all resource types. It is used when a file lists a resource's

@@ -64,6 +64,7 @@ pub(in crate::import) fn diff_resources(
     if before.is_empty() || after.is_empty() {
         return Vec::new();
     }
+    keep_preserved_add_ons(before, after);
     let mut changes = unsimulated_resource_changes(before, after);
     let pairs = pair_resources(before, after);
     let (templates, rest): (Vec<_>, Vec<_>) = pairs.into_iter().partition(|(old, new)| {
@@ -94,6 +95,20 @@ pub(in crate::import) fn diff_resources(
     }
     changes.compact_sort_by(|a, b| (a.action, &a.address).cmp(&(b.action, &b.address)));
     changes
+}
+
+/// Copies the deleted add-ons that have `preserve` to `after`, because EKS leaves their software running. Source: the
+/// EKS API reference, DeleteAddon.
+fn keep_preserved_add_ons(before: &[(u32, PlanOrState)], after: &mut [(u32, PlanOrState)]) {
+    let deleted = pair_resources(before, after).into_iter().filter_map(|(old, new)| old.filter(|_| new.is_none()));
+    for position @ (document, _) in deleted {
+        let old = resource_at(before, position);
+        let resources = &mut after[document.min(after.len() - 1)].1.root_module.resources;
+        let is_same = |new: &Resource| ["cluster_name", "addon_name"].iter().all(|key| new.get(key) == old.get(key));
+        if old.type_name == "aws_eks_addon" && old.flag("preserve") == Some(true) && !resources.iter().any(is_same) {
+            resources.push(old.clone());
+        }
+    }
 }
 
 fn resource_at(side: &[(u32, PlanOrState)], (document, index): ResourcePosition) -> &Resource {
@@ -314,17 +329,15 @@ fn unsimulated_resource_changes(before: &[(u32, PlanOrState)], after: &[(u32, Pl
     let planned =
         |address: &String| after.iter().find_map(|(_, it)| it.prior_state.as_ref()?.actions.get(address).copied());
     let change = |address: &String| {
+        let type_name = allow_list::unsimulated_type_in_address(address);
         let action = match (old.get(address), new.get(address)) {
-            (None, _) => Action::Create,
+            (None, _) => allow_list::is_intrusive_type(type_name).then_some(Action::Create)?,
             (_, None) => Action::Delete,
             (old, new) => {
                 planned(address).filter(|it| it.is_replacement()).or((old != new).then_some(Action::Update))?
             }
         };
-        Some(ResourceChange {
-            is_simulated: false,
-            ..ResourceChange::new(address, allow_list::unsimulated_type_in_address(address), action)
-        })
+        Some(ResourceChange { is_simulated: false, ..ResourceChange::new(address, type_name, action) })
     };
     old.keys().chain(new.keys()).collect::<SortedSet<_>>().into_iter().filter_map(change).collect()
 }

@@ -12,15 +12,17 @@ use std::fmt;
 /// The attributes whose changes cannot affect availability. These include descriptions, settings for Terraform itself,
 /// values that AWS computes, and settings for logs and backups.
 const IGNORED_ATTRIBUTES: &str = "id arn description tags_all tag_specifications timeouts status created_at create_date modified_at \
-    owner_id unique_id latest_version default_version update_default_version metadata resources platform_version \
+    owner_id unique_id latest_version default_version update_default_version preserve resources platform_version \
     certificate_authority identity enabled_cluster_log_types enabled_cloudwatch_logs_exports enabled_metrics monitoring \
-    force_delete force_destroy force_detach_policies force_update_version deletion_protection apply_immediately \
+    force_delete force_destroy force_detach_policies deletion_protection apply_immediately \
     skip_final_snapshot final_snapshot_identifier backup_retention_period backup_window latest_restorable_time \
     copy_tags_to_snapshot revoke_rules_on_delete wait timeout atomic max_history cleanup_on_fail yaml_incluster \
     live_manifest_incluster live_uid uid object";
 
 /// The attributes that hold tags, as a map or as blocks with `key` and `value`.
 const TAG_ATTRIBUTES: [&str; 2] = ["tags", "tag"];
+
+const METADATA_ATTRIBUTE: &str = "metadata";
 
 pub(super) fn is_ignored_attribute(key: &str) -> bool {
     IGNORED_ATTRIBUTES.split(' ').any(|known| known == key) || TAG_ATTRIBUTES.contains(&key)
@@ -34,6 +36,7 @@ pub(super) fn of_attributes<'v>(attributes: impl IntoIterator<Item = (&'v String
 pub(super) fn of_attribute(key: &str, value: &Value) -> u64 {
     match value {
         _ if TAG_ATTRIBUTES.contains(&key) => of_value(&Value::Object(tags_read_by_controllers(value))),
+        _ if key == METADATA_ATTRIBUTE => of_metadata(value),
         _ if is_ignored_attribute(key) => 0,
         value => hash_with_key(key, of_value(value)),
     }
@@ -41,8 +44,8 @@ pub(super) fn of_attribute(key: &str, value: &Value) -> u64 {
 
 /// Like [`of_attribute`], but reads the attribute's value from a streaming deserializer.
 pub(super) fn of_streamed_attribute<'de, A: MapAccess<'de>>(key: &str, map: &mut A) -> Result<u64, A::Error> {
-    if TAG_ATTRIBUTES.contains(&key) {
-        map.next_value().map(|tags| of_attribute(key, &tags))
+    if TAG_ATTRIBUTES.contains(&key) || key == METADATA_ATTRIBUTE {
+        map.next_value().map(|value| of_attribute(key, &value))
     } else if is_ignored_attribute(key) {
         map.next_value::<IgnoredAny>().map(|_| 0)
     } else {
@@ -52,6 +55,16 @@ pub(super) fn of_streamed_attribute<'de, A: MapAccess<'de>>(key: &str, map: &mut
 
 pub(super) fn of_value(value: &Value) -> u64 {
     DigestVisitor.deserialize(value).expect("every JSON value has a digest")
+}
+
+/// Returns the digest of the labels and annotations of a Kubernetes provider's resource. The rest of its `metadata`, and
+/// all of a Helm release's, is computed.
+fn of_metadata(metadata: &Value) -> u64 {
+    let block = metadata.get(0).unwrap_or(metadata);
+    ["labels", "annotations"]
+        .map(|key| hash_with_key(key, of_value(&block[key])))
+        .into_iter()
+        .fold(0, u64::wrapping_add)
 }
 
 fn tags_read_by_controllers(tags: &Value) -> Map<String, Value> {

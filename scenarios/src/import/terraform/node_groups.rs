@@ -204,6 +204,7 @@ impl NodeGroupTranslator<'_, '_, '_> {
         response["nodegroupName"] = name.into();
         response["availabilityZones"] = self.guess_zones(group, &subnets).into();
         response["subnets"] = subnets.into();
+        response["mayAssociatePublicIp"] = template.may_associate_public_ip().into();
         response["maxPods"] = user_data.max_pods.into();
         response["securityGroups"] = security_groups.clone().into();
         self.security_groups.extend(security_groups);

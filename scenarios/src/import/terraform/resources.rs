@@ -124,6 +124,27 @@ impl Resource {
     }
 }
 
+pub(super) fn parse_instance_key(index: &Value) -> Option<InstanceKey> {
+    index.as_u64().map(InstanceKey::Count).or_else(|| index.as_str().map(|key| InstanceKey::ForEach(key.to_owned())))
+}
+
+/// Splits an address into its module path and the rest. An instance key may contain dots and brackets.
+pub(super) fn split_module_path(mut address: &str) -> (Vec<ModulePathSegment>, &str) {
+    let mut steps = Vec::new();
+    while let Some(rest) = address.strip_prefix("module.") {
+        let (name, mut rest) = rest.split_at(rest.find(['.', '[']).unwrap_or(rest.len()));
+        let mut index = None;
+        if let Some(inside) = rest.strip_prefix('[') {
+            let mut values = serde_json::Deserializer::from_str(inside).into_iter::<Value>();
+            index = values.next().and_then(Result::ok).as_ref().and_then(parse_instance_key);
+            rest = inside.get(values.byte_offset() + 1..).unwrap_or_default();
+        }
+        steps.push(ModulePathSegment { name: name.to_owned(), index });
+        address = rest.strip_prefix('.').unwrap_or_default();
+    }
+    (steps, address)
+}
+
 fn contains_true(flags: &Value) -> bool {
     match flags {
         Value::Array(items) => items.iter().any(contains_true),

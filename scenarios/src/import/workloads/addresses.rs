@@ -25,8 +25,8 @@ pub(super) const DATA_STORE_PORTS: [u16; 12] =
 type NamespacedName = (String, String);
 
 /// A host name that appears in a workload's environment variables, arguments or mounted ConfigMaps.
-#[derive(Debug)]
-pub(super) struct Address {
+#[derive(Clone, Debug)]
+pub(in crate::import) struct Address {
     /// The lowercase host name. An ExternalName Service is replaced with its external name.
     ///
     /// This value may be a secret, because any word after a key such as `DB_HOST` counts as a host name. Print the
@@ -34,6 +34,10 @@ pub(super) struct Address {
     pub host: String,
     /// The namespace and name of the Service that the host resolves to, if that Service is in the input.
     pub service: Option<NamespacedName>,
+    /// The ExternalName Service that leads to `host`, after the host name that the configuration has for it.
+    pub external_name_service: Option<(String, NamespacedName)>,
+    /// The port in the address, or the default port of HTTP or HTTPS.
+    pub port: Option<u16>,
     /// Whether the address is a gRPC DNS target, such as `dns:///cart:7070`.
     pub is_grpc_dns_target: bool,
     pub is_headless: bool,
@@ -108,6 +112,8 @@ impl AddressResolver {
     fn resolve(&self, found: host_names::Host, namespace: &str, line: Line) -> Address {
         let mut host = found.name;
         let mut service = self.find_service(&host, namespace);
+        let alias = service.filter(|(_, service)| service.external_name.is_some());
+        let external_name_service = alias.map(|(name, _)| (host.clone(), name.clone()));
         for _ in 0..EXTERNAL_NAME_CHAIN_MAX {
             let Some(name) = service.and_then(|(_, service)| service.external_name.as_ref()) else { break };
             host.clone_from(name);
@@ -118,6 +124,8 @@ impl AddressResolver {
         Address {
             host,
             service: service.map(|(name, _)| name.clone()),
+            external_name_service,
+            port: found.port,
             is_grpc_dns_target: found.is_grpc_dns_target,
             is_headless: service.is_some_and(|(_, service)| service.is_headless),
             is_data_store: service.is_some_and(|(_, service)| service.is_data_store),

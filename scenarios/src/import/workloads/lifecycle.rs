@@ -85,7 +85,7 @@ fn default_pull_policy(image: &str) -> &'static str {
 }
 
 /// Strips the tag and digest from an image reference.
-pub(super) fn strip_image_tag(image: &str) -> &str {
+pub(in crate::import) fn strip_image_tag(image: &str) -> &str {
     let path = image.rfind('/').map_or(0, |slash| slash + 1);
     image[path..].find([':', '@']).map_or(image, |end| &image[..path + end])
 }

@@ -85,6 +85,11 @@ const PER_POD_LABELS: [&str; 8] = [
     "batch.kubernetes.io/cronjob-scheduled-timestamp",
 ];
 
+/// Returns whether a controller adds this label to pods.
+pub(super) fn is_generated_label(key: &str) -> bool {
+    REVISION_LABELS.iter().chain(&JOB_LABELS).chain(&PER_POD_LABELS).any(|generated| *generated == key)
+}
+
 impl Pod {
     /// Reads a pod, or a template with `metadata` and `spec`.
     pub fn read(pod: FieldCursor<'_>, namespace: &str, remarks: BufferedDiagnostics) -> Pod {
@@ -100,9 +105,7 @@ impl Pod {
         mut remarks: BufferedDiagnostics,
     ) -> Pod {
         let mut labels = pod.string_map("metadata.labels");
-        labels.retain(|key, _| {
-            !REVISION_LABELS.iter().chain(&JOB_LABELS).chain(&PER_POD_LABELS).any(|generated| generated == key)
-        });
+        labels.retain(|key, _| !is_generated_label(key));
         let mut table = Table::new(pod.line());
         let is_pod = pod.text("kind") == Some("Pod");
         let owner = controller_reference(pod).map(|(kind, _)| kind);

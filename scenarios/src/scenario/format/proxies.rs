@@ -242,5 +242,11 @@ static UNSUPPORTED_ENTRY_POINT: TableSchema = TableSchema {
         NAMESPACE,
         key("entry", Text, Required, "A description, such as \"Ingress class traefik\"."),
         key("place", Text, Derived("none"), "The file and line that define the entry point."),
+        key(
+            "broken",
+            Text,
+            Derived("none"),
+            "Why the entry point leads to no pod. Traffic from outside to the workload is then an error.",
+        ),
     ],
 };

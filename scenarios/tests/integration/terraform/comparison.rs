@@ -1,6 +1,7 @@
 //! Compares the cluster before and after a Terraform plan.
 
 mod non_terraform_inputs;
+mod references;
 mod transitions;
 
 use super::plan_builder::{
@@ -357,7 +358,7 @@ fn partly_simulated_change_is_listed_as_unsimulated() {
         .with_single_nat_gateway()
         .create("aws_iam_role.aws_lb_controller", json!({ "name": "a" }));
     for (plan, address, reason) in [
-        (base.clone().delete(database), database, "is deleted, and nothing is assumed to need it"),
+        (base.clone().delete(database), database, "is deleted, and only the references to it"),
         (base.clone().replace(database, ["delete", "create"]), database, "is replaced, and the time without it"),
         (base.clone().delete(rule), rule, "is deleted, and security groups are simulated only"),
         (base.delete(route), route, "is deleted, and such resources are not simulated"),

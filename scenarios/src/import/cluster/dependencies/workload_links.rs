@@ -52,6 +52,17 @@ impl DependencyCandidates {
         DependencyCandidates { all, vpc }
     }
 
+    /// Returns the name for messages of the database or cache behind each endpoint.
+    pub fn names_by_host(&self) -> SortedMap<&str, String> {
+        let mut names = SortedMap::new();
+        for candidate in &self.all {
+            let is_cache = matches!(candidate.kind, DependencyKind::Elasticache | DependencyKind::Regional);
+            let name = format!("{} {}", if is_cache { "cache" } else { "database" }, candidate.name);
+            names.extend(candidate.hosts.iter().map(|host| (host.as_str(), name.clone())));
+        }
+        names
+    }
+
     /// Returns the `dependencies` and `calls` tables. New entries get names that are not yet used in `scenario`.
     pub fn into_tables(self, hosts: &[ExternalHost], scenario: &Item, diagnostics: &mut Diagnostics) -> Table {
         let mut by_host: SortedMap<&str, Vec<usize>> = SortedMap::new();

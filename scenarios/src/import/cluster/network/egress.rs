@@ -33,7 +33,8 @@ pub(super) fn default_routes_by_subnet(resources: &Resources) -> SortedMap<Strin
     let egress = |id: &String| {
         let Some((_, table)) = resources.route_table_of(id) else {
             let is_in_subnet = |nat: &NatGateway| nat.subnet.as_ref() == Some(id) && !nat.public_addresses.is_empty();
-            let is_public = resources.subnets[id].maps_public_ip || resources.nat_gateways.values().any(is_in_subnet);
+            let is_public =
+                resources.subnets[id].maps_public_ip == Some(true) || resources.nat_gateways.values().any(is_in_subnet);
             return if is_public { DefaultRoute::InternetGateway } else { DefaultRoute::Unknown };
         };
         match &table.default_route_target {
@@ -194,8 +195,7 @@ impl NatGateways {
 /// Warns about node subnets that have neither a working default route nor a VPC endpoint for ECR. This happens, for
 /// example, after a NAT gateway is deleted.
 fn warn_of_isolated_subnets(network: &Network, used: &SortedSet<&String>, diagnostics: &mut Diagnostics) {
-    let mut endpoints = network.resources.endpoints.iter().flat_map(SortedMap::values);
-    if endpoints.any(|endpoint| endpoint.is_usable && endpoint.service == "ecr.dkr") {
+    if network.resources.has_ecr_endpoint() {
         return;
     }
     let isolated: Vec<&String> =

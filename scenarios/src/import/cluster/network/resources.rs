@@ -33,7 +33,7 @@ pub(super) struct Subnet {
     pub zone: String,
     /// The IPv4 CIDR block, or `None` for an IPv6-only subnet.
     pub cidr: Option<Ipv4Net>,
-    pub maps_public_ip: bool,
+    pub maps_public_ip: Option<bool>,
     pub available_addresses: Option<u64>,
     pub tags: SortedMap<String, String>,
     /// Whether the input may lack some tags of this subnet, or other subnets of the same VPC. This can happen if the
@@ -137,6 +137,12 @@ impl Resources {
         owners.flatten().chain(self.cidrs_by_vpc.keys()).cloned().collect()
     }
 
+    /// Returns whether nodes can pull images from ECR without a default route.
+    pub fn has_ecr_endpoint(&self) -> bool {
+        let mut endpoints = self.endpoints.iter().flat_map(SortedMap::values);
+        endpoints.any(|endpoint| endpoint.is_usable && endpoint.service == "ecr.dkr")
+    }
+
     /// Drops the resources of other VPCs.
     pub fn retain_vpc(&mut self, id: &str) {
         let is_in_vpc = |vpc: &Option<String>| vpc.as_deref().is_none_or(|vpc| vpc == id);
@@ -173,7 +179,7 @@ impl Subnet {
             vpc: non_empty_string(item, "VpcId"),
             zone: non_empty_string(item, "AvailabilityZone")?,
             cidr: parse_cidr_block(item),
-            maps_public_ip: item.boolean(&["MapPublicIpOnLaunch"]) == Some(true),
+            maps_public_ip: item.boolean(&["MapPublicIpOnLaunch"]),
             available_addresses: item.unsigned_integer(&["AvailableIpAddressCount"]),
             tags: item.items(&["Tags"]).filter_map(tag).collect(),
             may_be_incomplete: item.boolean(&["MayHaveOtherTags"]) == Some(true),

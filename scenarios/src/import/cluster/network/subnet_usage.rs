@@ -65,6 +65,7 @@ pub(super) struct NodeNetworkInfo {
 struct NodeClass {
     subnet_selector: SubnetSelector,
     security_groups: Vec<String>,
+    associates_public_ip: bool,
 }
 
 impl SubnetUsage {
@@ -174,6 +175,19 @@ impl SubnetUsage {
         self.node_class_by_pool.keys().filter_map(selection).collect()
     }
 
+    /// Returns the node groups and NodePools whose nodes get a public IP address only if their subnet assigns one. Each
+    /// has its name for messages and its line.
+    pub fn sources_with_default_addressing(&self, eks: &EksResponses) -> Vec<(NodeSource, String, Line)> {
+        let groups = eks.node_groups.iter().filter(|(_, group)| !group.may_associate_public_ip);
+        let groups =
+            groups.map(|(name, group)| (NodeSource::NodeGroup(name.clone()), format!("node group {name}"), group.line));
+        let pools = self.node_class_by_pool.keys().filter_map(|name| {
+            let class = self.node_class_of(name).filter(|class| !class.associates_public_ip)?;
+            Some((NodeSource::NodePool(name.clone()), format!("NodePool {name}"), class.subnet_selector.line))
+        });
+        groups.chain(pools).collect()
+    }
+
     fn node_class_of(&self, pool: &str) -> Option<&NodeClass> {
         self.node_classes.get(self.node_class_by_pool.get(pool)?)
     }
@@ -223,6 +237,7 @@ impl NodeClass {
     fn read(class: Object<'_>) -> NodeClass {
         let security_groups =
             class.items(&["status", "securityGroups"]).filter_map(|it| non_empty_string(it, "id")).collect();
-        NodeClass { subnet_selector: SubnetSelector::read(class), security_groups }
+        let associates_public_ip = class.boolean(&["spec", "associatePublicIPAddress"]) == Some(true);
+        NodeClass { subnet_selector: SubnetSelector::read(class), security_groups, associates_public_ip }
     }
 }

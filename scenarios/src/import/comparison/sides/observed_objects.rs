@@ -48,6 +48,18 @@ pub(super) fn addon_workload((kind, name): &ObjectIdentity) -> Option<ObjectIden
     Some((kind.to_owned(), name.to_owned()))
 }
 
+/// Returns the other workloads that EKS removes when it deletes an add-on.
+pub(super) fn workloads_of_deleted_addon((kind, name): &ObjectIdentity) -> Vec<ObjectIdentity> {
+    let workloads: &[(&str, &str)] = match (kind.as_str(), name.as_str()) {
+        ("addon", "kube-proxy") => &[("DaemonSet", "kube-proxy")],
+        ("addon", "metrics-server") => &[("Deployment", "metrics-server")],
+        ("addon", "aws-ebs-csi-driver") => &[("Deployment", "ebs-csi-controller"), ("DaemonSet", "ebs-csi-node")],
+        ("addon", "aws-efs-csi-driver") => &[("Deployment", "efs-csi-controller"), ("DaemonSet", "efs-csi-node")],
+        _ => &[],
+    };
+    workloads.iter().map(|(kind, name)| ((*kind).to_owned(), format!("kube-system/{name}"))).collect()
+}
+
 /// Removes the `chosen` objects from `objects`, and returns them. An item of an AWS CLI response is returned as a
 /// response with only that item.
 pub(super) fn take_objects(

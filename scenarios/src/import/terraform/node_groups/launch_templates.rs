@@ -80,6 +80,16 @@ impl<'i> GroupLaunchTemplate<'i> {
         })
     }
 
+    /// Whether the template may give the nodes public IP addresses. The provider stores that setting as a string.
+    pub fn may_associate_public_ip(&self) -> bool {
+        const PATH: &str = "network_interfaces.associate_public_ip_address";
+        self.resource.map_or(self.is_missing_from_input, |it| {
+            it.type_name != "aws_launch_template"
+                || it.is_unknown(PATH)
+                || it.get(PATH).is_some_and(|value| *value == true || *value == "true")
+        })
+    }
+
     pub fn user_data(&self) -> UserData {
         let given = self.resource.and_then(|it| it.text("user_data_base64").or(it.text("user_data")));
         given.map(UserData::read).unwrap_or_default()

@@ -4,7 +4,7 @@
 use super::super::allow_list::{self, AttributeSchema};
 use super::super::digest;
 use super::super::prior_state::Action;
-use super::super::resources::{InstanceKey, ModulePathSegment, Resource, ResourceMode};
+use super::super::resources::{Resource, ResourceMode, parse_instance_key, split_module_path};
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
 use std::fmt;
@@ -119,7 +119,7 @@ impl ResourceBlock {
         allowed
             .retain_allowed(&mut attributes, &mut discarded_digest)
             .map_err(|(path, problem)| (format!("{address}: {path}"), problem))?;
-        let (module_path, index) = (parse_module_path(&address), index.and_then(parse_instance_key));
+        let (module_path, index) = (split_module_path(&address).0, index.and_then(parse_instance_key));
         Ok(Resource {
             address,
             module_path,
@@ -168,27 +168,6 @@ fn contains_true(value: &Value) -> bool {
         Value::Object(map) => map.values().any(contains_true),
         value => value.as_bool() == Some(true),
     }
-}
-
-fn parse_instance_key(index: &Value) -> Option<InstanceKey> {
-    index.as_u64().map(InstanceKey::Count).or_else(|| index.as_str().map(|key| InstanceKey::ForEach(key.to_owned())))
-}
-
-/// Parses the module path at the start of an address. An instance key may contain dots and brackets.
-fn parse_module_path(mut address: &str) -> Vec<ModulePathSegment> {
-    let mut steps = Vec::new();
-    while let Some(rest) = address.strip_prefix("module.") {
-        let (name, mut rest) = rest.split_at(rest.find(['.', '[']).unwrap_or(rest.len()));
-        let mut index = None;
-        if let Some(inside) = rest.strip_prefix('[') {
-            let mut values = serde_json::Deserializer::from_str(inside).into_iter::<Value>();
-            index = values.next().and_then(Result::ok).as_ref().and_then(parse_instance_key);
-            rest = inside.get(values.byte_offset() + 1..).unwrap_or_default();
-        }
-        steps.push(ModulePathSegment { name: name.to_owned(), index });
-        address = rest.strip_prefix('.').unwrap_or_default();
-    }
-    steps
 }
 
 pub(super) struct ResourceBlockDeserializer;

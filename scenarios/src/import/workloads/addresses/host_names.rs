@@ -21,6 +21,8 @@ const GRPC_SCHEMES: [&str; 4] = ["dns", "xds", "kubernetes", "passthrough"];
 #[derive(Debug, PartialEq)]
 pub(super) struct Host {
     pub name: String,
+    /// The port in the address, or the default port of HTTP or HTTPS.
+    pub port: Option<u16>,
     /// Whether the host is a gRPC DNS target, such as `dns:///cart:7070`.
     pub is_grpc_dns_target: bool,
 }
@@ -57,8 +59,17 @@ fn parse_host(word: &str, is_address: bool) -> Option<Host> {
         .or_else(|| split_host_and_port(rest.rsplit_once('@')?.1.split(['/', '?']).next()?))?;
     let name = name.trim_end_matches('.').to_ascii_lowercase();
     let is_fully_qualified = name.ends_with(".svc") || name.contains(".svc.") || name.ends_with(".amazonaws.com");
-    (scheme.is_some() || port.is_some() || is_fully_qualified || is_address)
-        .then(|| Host { name, is_grpc_dns_target: scheme == Some("dns") })
+    let number = match (port, scheme) {
+        (Some(port), _) => port.parse().ok(),
+        (None, Some("http")) => Some(80),
+        (None, Some("https")) => Some(443),
+        (None, _) => None,
+    };
+    (scheme.is_some() || port.is_some() || is_fully_qualified || is_address).then(|| Host {
+        name,
+        port: number,
+        is_grpc_dns_target: scheme == Some("dns"),
+    })
 }
 
 fn split_host_and_port(authority: &str) -> Option<(&str, Option<&str>)> {

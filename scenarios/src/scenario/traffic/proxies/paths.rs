@@ -103,6 +103,7 @@ impl<'a, 'f> PathResolver<'a, 'f> {
         }
         let index = self.find_or_add_load_balancer(&path, model);
         if via != "direct" {
+            self.reject_broken_entry_point(name, &path, errors);
             self.warn_about_entry_point(name, &path, route, model, errors);
         }
         Some((path.first_hop, Some(index)))
@@ -215,6 +216,21 @@ impl<'a, 'f> PathResolver<'a, 'f> {
             used.push(balancer.clone());
             used.len() - 1
         })
+    }
+
+    /// Rejects traffic to a workload whose only entry point is broken. In the real cluster, all of it would fail.
+    fn reject_broken_entry_point(&self, source: &str, path: &RequestPath<'_>, errors: &mut Errors) {
+        for (target, fields) in &self.unsupported_entry_points {
+            let is_on_path =
+                || [path.first_hop, path.target].iter().any(|hop| has_common_workload(*target, *hop, self.directory));
+            if let Some((entry, reason)) = fields.text("entry").zip(fields.text("broken")).filter(|_| is_on_path()) {
+                let problem = format!(
+                    "no request reaches {}, because {reason}. Fix that, or bypass it with --set traffic.{source}.via=direct",
+                    self.directory.name(*target)
+                );
+                errors.add(fields.line, entry, problem);
+            }
+        }
     }
 
     /// Warns if requests may enter the real cluster through a different load balancer or ingress than the simulated

@@ -1,0 +1,133 @@
+//! Finds the references that a change breaks: those that worked before it, and lead nowhere after it.
+
+use super::UnsimulatedChange;
+use super::unsimulated_changes::unsimulated_change;
+use crate::object_references::{Problem, Reference, ReferenceKind, References, with_sources};
+use crate::problem::nearest;
+use sim_kernel::internal::{SortedMap, SortedSet};
+
+/// An object that is still needed, and that is gone or no longer works after a change.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct BrokenReference {
+    /// The object, such as `Service shop/cart`.
+    pub subject: String,
+    /// The rest of the sentence, such as `selects no pods in the input, but Ingress shop/cart needs it`.
+    pub problem: String,
+}
+
+/// What a change does to a reference that has a problem afterwards.
+enum Outcome<'r> {
+    /// The target worked before under this name.
+    Removed(&'r str),
+    Broken,
+    /// The reference has a new target, which may exist outside the input.
+    Unverified,
+    Harmless,
+}
+
+/// The references of one side, by their source and kind.
+type BySource<'r> = SortedMap<(&'r str, ReferenceKind), Vec<&'r Reference>>;
+
+struct Sides<'r> {
+    after: &'r References,
+    old_by_source: BySource<'r>,
+    new_by_source: BySource<'r>,
+    /// The name of each target that worked before, by its key.
+    working_targets: SortedMap<(ReferenceKind, &'r str), &'r str>,
+    old_problems: SortedSet<(&'r str, Problem)>,
+}
+
+/// Returns the references that the change breaks, and those whose new target cannot be checked.
+pub(super) fn compare(before: &References, after: &References) -> (Vec<BrokenReference>, Vec<UnsimulatedChange>) {
+    let working = before.all.iter().filter(|it| it.problem.is_none());
+    let sides = Sides {
+        after,
+        old_by_source: group_by_source(before),
+        new_by_source: group_by_source(after),
+        working_targets: working.map(|it| ((it.kind, it.key.as_str()), it.target.as_str())).collect(),
+        old_problems: before.all.iter().filter_map(|it| Some((it.target.as_str(), it.problem?))).collect(),
+    };
+    let mut sources_by_problem: SortedMap<(&str, &str), SortedSet<&str>> = SortedMap::new();
+    let mut unverified = Vec::new();
+    for reference in &after.all {
+        let (Reference { source, target, .. }, Some(problem)) = (reference, reference.problem) else { continue };
+        let finding = match sides.outcome(reference, problem) {
+            Outcome::Removed(name) => (name, "no longer exists"),
+            Outcome::Broken => (target.as_str(), problem.predicate()),
+            Outcome::Unverified => {
+                unverified.push(unsimulated_change(target, "is needed after the change, but is not in the input"));
+                continue;
+            }
+            Outcome::Harmless => continue,
+        };
+        // The message about an address already names its workload.
+        let is_named = finding.0.ends_with(source.as_str());
+        sources_by_problem.entry(finding).or_default().extend((!is_named).then_some(source.as_str()));
+    }
+    let broken = sources_by_problem.into_iter().map(|((subject, predicate), sources)| BrokenReference {
+        subject: subject.to_owned(),
+        problem: with_sources(predicate, &sources),
+    });
+    (broken.chain(lost_entry_points(before, after)).collect(), unverified)
+}
+
+fn group_by_source(references: &References) -> BySource<'_> {
+    let mut groups = BySource::new();
+    references.all.iter().for_each(|it| groups.entry((it.source.as_str(), it.kind)).or_default().push(it));
+    groups
+}
+
+impl<'r> Sides<'r> {
+    fn outcome(&self, reference: &'r Reference, problem: Problem) -> Outcome<'r> {
+        let group = (reference.source.as_str(), reference.kind);
+        let (old, new) = (self.old_by_source.get(&group).map_or(&[][..], Vec::as_slice), &self.new_by_source[&group]);
+        if reference.kind == ReferenceKind::Selection {
+            let still_exists = |it: &&Reference| self.after.is_reached_by_workload.contains_key(&it.target);
+            let loses_workload = old.iter().any(|it| it.problem.is_none() && still_exists(it));
+            return if loses_workload { Outcome::Broken } else { Outcome::Harmless };
+        }
+        if old.iter().any(|it| it.key == reference.key && it.problem.is_some()) {
+            return Outcome::Harmless;
+        }
+        if let Some(&name) = self.working_targets.get(&(reference.kind, reference.key.as_str())) {
+            return if problem.is_absence() { Outcome::Removed(name) } else { Outcome::Broken };
+        }
+        // The reference is new. It probably takes the place of one that the source no longer has.
+        let dropped: Vec<&Reference> =
+            old.iter().copied().filter(|it| new.iter().all(|new| new.key != it.key)).collect();
+        let replaced: Vec<&str> = dropped.iter().filter(|it| it.problem.is_none()).map(|it| bare_name(it)).collect();
+        let is_object = matches!(reference.kind, ReferenceKind::Object(_));
+        let is_misspelled = is_object && nearest(bare_name(reference), replaced.iter().copied()).is_some();
+        match (problem, replaced.is_empty()) {
+            (Problem::NotInInput, false) if !is_misspelled => Outcome::Unverified,
+            (_, false) => Outcome::Broken,
+            (Problem::NotInInput, true) if is_object && !dropped.is_empty() => Outcome::Unverified,
+            _ if problem.is_certain() && self.is_new_problem(reference, problem) => Outcome::Broken,
+            _ => Outcome::Harmless,
+        }
+    }
+
+    /// The port of a call is only a guess, so a new call to a port that does not exist is no proof.
+    fn is_new_problem(&self, reference: &'r Reference, problem: Problem) -> bool {
+        reference.kind != ReferenceKind::CallPort && !self.old_problems.contains(&(reference.target.as_str(), problem))
+    }
+}
+
+/// Returns the name of a reference's target without its kind and namespace.
+fn bare_name(reference: &Reference) -> &str {
+    reference.target.rsplit([' ', '/']).next().unwrap_or_default()
+}
+
+/// Returns the deleted Ingresses, routes and load balancers whose workload remains, with nothing else that leads to it.
+fn lost_entry_points(before: &References, after: &References) -> Vec<BrokenReference> {
+    let mut lost = Vec::new();
+    for (entry_point, workloads) in &before.workloads_by_entry_point {
+        let unreached = workloads.iter().find(|workload| after.is_reached_by_workload.get(*workload) == Some(&false));
+        if let Some(workload) = unreached.filter(|_| !after.workloads_by_entry_point.contains_key(entry_point)) {
+            let problem = format!("is removed, and no other route or call leads to {workload}");
+            lost.push(BrokenReference { subject: entry_point.clone(), problem });
+        }
+    }
+    lost
+}

@@ -1,0 +1,416 @@
+//! Reads what a Kubernetes object needs from other objects, and what it provides to them.
+//!
+//! All fields are peeked at, so that the other importers still report the fields that they do not simulate.
+
+use super::components::Component;
+use crate::import::fields::json_to_node;
+use crate::import::workloads::{is_template_label, strip_image_tag};
+use crate::scenario::tree::Line;
+use crate::yaml::{Node, Value};
+use std::fmt;
+
+/// The kinds without a namespace that can be the source or the target of a reference.
+const CLUSTER_SCOPED_KINDS: &str = "ClusterRole ClusterRoleBinding CustomResourceDefinition EC2NodeClass GatewayClass \
+    IngressClass MutatingWebhookConfiguration Namespace NodeClass NodePool PriorityClass RuntimeClass StorageClass \
+    ValidatingWebhookConfiguration";
+
+/// The objects that a pod spec needs: the kind, the path of the reference, and the field with the name.
+const POD_SPEC_REFERENCES: [(&str, &str, &str); 8] = [
+    ("ServiceAccount", "", "serviceAccountName"),
+    ("PriorityClass", "", "priorityClassName"),
+    ("RuntimeClass", "", "runtimeClassName"),
+    ("ConfigMap", "volumes.configMap", "name"),
+    ("Secret", "volumes.secret", "secretName"),
+    ("Secret", "imagePullSecrets", "name"),
+    ("PersistentVolumeClaim", "volumes.persistentVolumeClaim", "claimName"),
+    ("StorageClass", "volumes.ephemeral.volumeClaimTemplate.spec", "storageClassName"),
+];
+const CONTAINER_REFERENCES: [(&str, &str, &str); 4] = [
+    ("ConfigMap", "envFrom.configMapRef", "name"),
+    ("ConfigMap", "env.valueFrom.configMapKeyRef", "name"),
+    ("Secret", "envFrom.secretRef", "name"),
+    ("Secret", "env.valueFrom.secretKeyRef", "name"),
+];
+/// The objects that Kubernetes or EKS creates, by kind and name.
+const BUILT_IN_OBJECTS: [(&str, &str); 7] = [
+    ("Namespace", "default"),
+    ("Namespace", "kube-system"),
+    ("ServiceAccount", "default"),
+    ("ConfigMap", "kube-root-ca.crt"),
+    ("PriorityClass", "system-cluster-critical"),
+    ("PriorityClass", "system-node-critical"),
+    ("StorageClass", "gp2"),
+];
+
+/// The identity of an object. The namespace is empty for a cluster-scoped kind.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct ObjectName {
+    pub kind: String,
+    pub namespace: String,
+    pub name: String,
+}
+
+/// What one object needs and provides.
+#[derive(Debug, Default)]
+pub(super) struct Declaration {
+    pub line: Line,
+    pub needs: Vec<Need>,
+    /// The other objects that exist because of this one, such as the Secret of a Certificate.
+    pub provides: Vec<ObjectName>,
+    /// The name and the images of a workload that has replicas.
+    pub software: Vec<String>,
+    /// The labels that a Service or a PodDisruptionBudget selects.
+    pub selector: Vec<(String, String)>,
+    pub service_ports: Vec<ServicePort>,
+    /// The names and numbers of a workload's container ports. `None` for other objects.
+    pub container_ports: Option<Vec<String>>,
+}
+
+#[derive(Debug)]
+pub(super) enum Need {
+    /// An object of this kind.
+    Object(&'static str, ObjectName),
+    ConfigMapKey {
+        config_map: ObjectName,
+        key: ObjectName,
+    },
+    /// The workload that an autoscaler scales.
+    Workload(ObjectName),
+    Backend {
+        service: ObjectName,
+        port: Option<String>,
+        /// Whether the requests come from outside the cluster.
+        is_entry_point: bool,
+    },
+    /// The pods behind a Service of the type LoadBalancer.
+    LoadBalancer,
+    Component(Component),
+}
+
+#[derive(Debug)]
+pub(super) struct ServicePort {
+    pub name: Option<String>,
+    pub number: String,
+    pub target: String,
+}
+
+pub(in crate::import) fn is_cluster_scoped(kind: &str) -> bool {
+    CLUSTER_SCOPED_KINDS.split_whitespace().any(|known| known == kind)
+}
+
+impl ObjectName {
+    pub fn new(kind: &str, namespace: &str, name: &str) -> ObjectName {
+        let namespace = if is_cluster_scoped(kind) { "" } else { namespace };
+        ObjectName { kind: kind.to_owned(), namespace: namespace.to_owned(), name: name.to_owned() }
+    }
+
+    fn of_config_map_key(key: &str, namespace: &str, name: &str) -> ObjectName {
+        ObjectName::new(&format!("key {key} of ConfigMap"), namespace, name)
+    }
+}
+
+impl fmt::Display for ObjectName {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let separator = if self.namespace.is_empty() { "" } else { "/" };
+        write!(formatter, "{} {}{separator}{}", self.kind, self.namespace, self.name)
+    }
+}
+
+/// Returns the values at a dotted path. A list on the path stands for each of its items.
+pub(super) fn nodes_at<'n>(node: &'n Node, path: &str) -> Vec<&'n Node> {
+    let items = |node: &'n Node| match &node.value {
+        Value::List(items) => items.as_slice(),
+        _ => std::slice::from_ref(node),
+    };
+    path.split_terminator('.')
+        .fold(vec![node], |nodes, key| nodes.into_iter().filter_map(|node| node.peek(key)).flat_map(items).collect())
+}
+
+/// Returns the first scalar at a dotted path, unless it is empty.
+pub(super) fn text_at<'n>(node: &'n Node, path: &str) -> Option<&'n str> {
+    nodes_at(node, path).first().copied()?.text().filter(|text| !text.is_empty())
+}
+
+fn string_map<'n>(node: &'n Node, path: &str) -> Vec<(&'n String, &'n str)> {
+    let entries = nodes_at(node, path).into_iter().flat_map(Node::peek_entries);
+    entries.map(|entry| (&entry.key, entry.node.text().unwrap_or_default())).collect()
+}
+
+fn namespace_of(object: &Node) -> &str {
+    text_at(object, "metadata.namespace").unwrap_or("default")
+}
+
+pub(super) fn eksctl_service_accounts(config: &Node) -> Vec<ObjectName> {
+    let name =
+        |account| Some(ObjectName::new("ServiceAccount", namespace_of(account), text_at(account, "metadata.name")?));
+    nodes_at(config, "iam.serviceAccounts").into_iter().filter_map(name).collect()
+}
+
+impl Declaration {
+    /// Reads a Kubernetes object. Returns `None` for other input, and for the pods and Jobs that a controller creates,
+    /// because they still follow an earlier template.
+    pub fn read(file: u32, object: &Node) -> Option<(ObjectName, Declaration)> {
+        let (kind, name) = (text_at(object, "kind")?, text_at(object, "metadata.name")?);
+        let is_owned = || !nodes_at(object, "metadata.ownerReferences").is_empty();
+        if ["Node", "NodeClaim", "Event"].contains(&kind) || ["Pod", "ReplicaSet", "Job"].contains(&kind) && is_owned()
+        {
+            return None;
+        }
+        // Knative has a kind Service too.
+        if kind == "Service" && text_at(object, "apiVersion").is_some_and(|version| version.contains('/')) {
+            return None;
+        }
+        let declaration = Declaration { line: Line { file, ..Line::from(object.line) }, ..Declaration::default() };
+        let mut reader = Reader { object, namespace: namespace_of(object), name, declaration };
+        reader.read(kind);
+        Some((ObjectName::new(kind, reader.namespace, name), reader.declaration))
+    }
+}
+
+struct Reader<'n> {
+    object: &'n Node,
+    namespace: &'n str,
+    name: &'n str,
+    declaration: Declaration,
+}
+
+impl Reader<'_> {
+    fn read(&mut self, kind: &str) {
+        let object = self.object;
+        match kind {
+            "Deployment" | "StatefulSet" | "DaemonSet" | "ReplicaSet" | "Rollout" => {
+                self.read_pod_spec("spec.template.spec");
+                self.need_all(object, &[("StorageClass", "spec.volumeClaimTemplates.spec", "storageClassName")]);
+                if text_at(object, "spec.replicas") != Some("0") {
+                    let images = nodes_at(object, "spec.template.spec.containers.image").into_iter();
+                    let names = images.filter_map(Node::text).map(strip_image_tag).chain([self.name]);
+                    self.declaration.software = names.map(str::to_owned).collect();
+                }
+            }
+            "Job" => self.read_pod_spec("spec.template.spec"),
+            "CronJob" => self.read_pod_spec("spec.jobTemplate.spec.template.spec"),
+            "Pod" => self.read_pod_spec("spec"),
+            "Service" => self.read_service(),
+            "PodDisruptionBudget" => self.read_selector("spec.selector.matchLabels"),
+            "HorizontalPodAutoscaler" | "ScaledObject" => self.read_autoscaler(),
+            "Ingress" => self.read_ingress(),
+            "HTTPRoute" | "GRPCRoute" | "TCPRoute" | "TLSRoute" | "UDPRoute" => self.read_gateway_route(),
+            "VirtualService" => self.read_virtual_service(),
+            // The routes of Traefik and of Contour.
+            "IngressRoute" | "HTTPProxy" => self.need_services(object, "spec.routes.services", true),
+            "Gateway" => self.need_all(object, &[("GatewayClass", "spec", "gatewayClassName")]),
+            "TargetGroupBinding" => {
+                self.need_services(object, "spec.serviceRef", true);
+                self.need_component(Component::LoadBalancerController);
+            }
+            "MutatingWebhookConfiguration" | "ValidatingWebhookConfiguration" => {
+                for webhook in nodes_at(object, "webhooks") {
+                    if text_at(webhook, "failurePolicy") != Some("Ignore") {
+                        self.need_services(webhook, "clientConfig.service", false);
+                    }
+                }
+            }
+            // A bound claim no longer needs its StorageClass.
+            "PersistentVolumeClaim" if text_at(object, "spec.volumeName").is_none() => {
+                self.need_all(object, &[("StorageClass", "spec", "storageClassName")]);
+            }
+            "StorageClass" => match text_at(object, "provisioner") {
+                Some("ebs.csi.aws.com" | "kubernetes.io/aws-ebs") => self.need_component(Component::EbsDriver),
+                Some("efs.csi.aws.com") => self.need_component(Component::EfsDriver),
+                _ => {}
+            },
+            "NodePool" => self.read_node_pool(),
+            "ConfigMap" => {
+                let keys = string_map(object, "data").into_iter();
+                self.declaration.provides =
+                    keys.map(|(key, _)| ObjectName::of_config_map_key(key, self.namespace, self.name)).collect();
+            }
+            "ExternalSecret" | "SealedSecret" | "Certificate" => {
+                let name = text_at(object, "spec.target.name").or(text_at(object, "spec.secretName"));
+                self.declaration.provides.push(ObjectName::new("Secret", self.namespace, name.unwrap_or(self.name)));
+            }
+            _ => {}
+        }
+    }
+
+    fn need_object(&mut self, kind: &'static str, namespace: &str, name: &str) {
+        if !BUILT_IN_OBJECTS.contains(&(kind, name)) {
+            self.declaration.needs.push(Need::Object(kind, ObjectName::new(kind, namespace, name)));
+        }
+    }
+
+    fn need_all(&mut self, parent: &Node, references: &[(&'static str, &str, &str)]) {
+        for &(kind, path, field) in references {
+            for name in required_references(parent, path).filter_map(|reference| text_at(reference, field)) {
+                self.need_object(kind, self.namespace, name);
+            }
+        }
+    }
+
+    fn need_component(&mut self, component: Component) {
+        self.declaration.needs.push(Need::Component(component));
+    }
+
+    fn need_service(&mut self, namespace: &str, name: &str, port: Option<&str>, is_entry_point: bool) {
+        let service = ObjectName::new("Service", namespace, name);
+        self.declaration.needs.push(Need::Backend { service, port: port.map(str::to_owned), is_entry_point });
+    }
+
+    /// Reads backends that have a `name`, and may have a `namespace`, `port`, `kind` and `weight`.
+    fn need_services(&mut self, parent: &Node, path: &str, is_entry_point: bool) {
+        for backend in nodes_at(parent, path).into_iter().filter(|backend| has_weight(backend)) {
+            let is_service = text_at(backend, "kind").is_none_or(|kind| kind == "Service");
+            if let Some(name) = text_at(backend, "name").filter(|_| is_service) {
+                let namespace = text_at(backend, "namespace").unwrap_or(self.namespace);
+                self.need_service(namespace, name, text_at(backend, "port"), is_entry_point);
+            }
+        }
+    }
+
+    fn read_pod_spec(&mut self, path: &str) {
+        let Some(&spec) = nodes_at(self.object, path).first() else { return };
+        self.need_object("Namespace", "", self.namespace);
+        self.need_all(spec, &POD_SPEC_REFERENCES);
+        let mut ports = Vec::new();
+        for container in [nodes_at(spec, "containers"), nodes_at(spec, "initContainers")].concat() {
+            self.need_all(container, &CONTAINER_REFERENCES);
+            for reference in required_references(container, "env.valueFrom.configMapKeyRef") {
+                let Some((key, name)) = text_at(reference, "key").zip(text_at(reference, "name")) else { continue };
+                let key = ObjectName::of_config_map_key(key, self.namespace, name);
+                let config_map = ObjectName::new("ConfigMap", self.namespace, name);
+                self.declaration.needs.push(Need::ConfigMapKey { config_map, key });
+            }
+            let declared = [nodes_at(container, "ports.name"), nodes_at(container, "ports.containerPort")].concat();
+            ports.extend(declared.into_iter().filter_map(Node::text).map(str::to_owned));
+        }
+        self.declaration.container_ports = Some(ports);
+    }
+
+    fn read_selector(&mut self, path: &str) {
+        let labels = string_map(self.object, path);
+        let of_template = labels.iter().filter(|(key, _)| is_template_label(key, labels.iter().map(|(key, _)| *key)));
+        self.declaration.selector = of_template.map(|&(key, value)| (key.clone(), value.to_owned())).collect();
+    }
+
+    fn read_service(&mut self) {
+        let object = self.object;
+        if text_at(object, "spec.externalName").is_some() {
+            return;
+        }
+        self.read_selector("spec.selector");
+        let read_port = |port| {
+            let number = text_at(port, "port")?;
+            let target = text_at(port, "targetPort").unwrap_or(number).to_owned();
+            Some(ServicePort { name: text_at(port, "name").map(str::to_owned), number: number.to_owned(), target })
+        };
+        self.declaration.service_ports = nodes_at(object, "spec.ports").into_iter().filter_map(read_port).collect();
+        if text_at(object, "spec.type") == Some("LoadBalancer") {
+            self.declaration.needs.push(Need::LoadBalancer);
+            let balancer_type = self.annotation("service.beta.kubernetes.io/aws-load-balancer-type");
+            if matches!(balancer_type, Some("external" | "nlb-ip"))
+                || text_at(object, "spec.loadBalancerClass") == Some("service.k8s.aws/nlb")
+            {
+                self.need_component(Component::LoadBalancerController);
+            }
+        }
+    }
+
+    fn annotation(&self, key: &str) -> Option<&str> {
+        self.object.peek("metadata")?.peek("annotations")?.peek(key)?.text()
+    }
+
+    fn read_autoscaler(&mut self) {
+        let Some(name) = text_at(self.object, "spec.scaleTargetRef.name") else { return };
+        // The importer treats every workload without ordinals as a Deployment.
+        let kind = match text_at(self.object, "spec.scaleTargetRef.kind") {
+            None | Some("Rollout" | "ReplicaSet") => "Deployment",
+            Some(kind) => kind,
+        };
+        self.declaration.needs.push(Need::Workload(ObjectName::new(kind, self.namespace, name)));
+        let paths = ["spec.metrics.resource", "spec.metrics.containerResource", "spec.targetCPUUtilizationPercentage"];
+        if paths.into_iter().any(|path| !nodes_at(self.object, path).is_empty()) {
+            self.need_component(Component::MetricsServer);
+        }
+    }
+
+    fn read_ingress(&mut self) {
+        let object = self.object;
+        let paths = ["spec.rules.http.paths.backend", "spec.defaultBackend", "spec.backend"];
+        for backend in paths.into_iter().flat_map(|path| nodes_at(object, path)) {
+            let Some(name) = text_at(backend, "service.name").or(text_at(backend, "serviceName")) else { continue };
+            let ports = ["service.port.name", "service.port.number", "servicePort"];
+            match ports.into_iter().find_map(|path| text_at(backend, path)) {
+                Some("use-annotation") => self.read_alb_action(name),
+                port => self.need_service(self.namespace, name, port, true),
+            }
+        }
+        self.need_all(object, &[("IngressClass", "spec", "ingressClassName")]);
+        let class = text_at(object, "spec.ingressClassName").or(self.annotation("kubernetes.io/ingress.class"));
+        let controller = class.and_then(Component::of_ingress_class);
+        self.declaration.needs.extend(controller.map(Need::Component));
+    }
+
+    fn read_alb_action(&mut self, action: &str) {
+        let text = self.annotation(&format!("alb.ingress.kubernetes.io/actions.{action}")).unwrap_or_default();
+        // The controller ignores the case of the keys, and the names of Services and ports are in lower case.
+        let Ok(action) = serde_json::from_str(&text.to_ascii_lowercase()) else { return };
+        let action = json_to_node(&action);
+        for group in nodes_at(&action, "forwardconfig.targetgroups").into_iter().filter(|group| has_weight(group)) {
+            if let Some(name) = text_at(group, "servicename") {
+                self.need_service(self.namespace, name, text_at(group, "serviceport"), true);
+            }
+        }
+    }
+
+    fn read_gateway_route(&mut self) {
+        let mut has_gateway = false;
+        for parent in nodes_at(self.object, "spec.parentRefs") {
+            let is_gateway = text_at(parent, "kind").is_none_or(|kind| kind == "Gateway");
+            if let Some(name) = text_at(parent, "name").filter(|_| is_gateway) {
+                self.need_object("Gateway", text_at(parent, "namespace").unwrap_or(self.namespace), name);
+                has_gateway = true;
+            }
+        }
+        self.need_services(self.object, "spec.rules.backendRefs", has_gateway);
+    }
+
+    fn read_virtual_service(&mut self) {
+        let object = self.object;
+        let mut has_gateway = false;
+        for gateway in nodes_at(object, "spec.gateways").into_iter().filter_map(Node::text).filter(|it| *it != "mesh") {
+            let (namespace, name) = gateway.split_once('/').unwrap_or((self.namespace, gateway));
+            self.need_object("Gateway", namespace, name);
+            has_gateway = true;
+        }
+        let routes =
+            ["spec.http.route", "spec.tcp.route", "spec.tls.route"].map(|path| nodes_at(object, path)).concat();
+        for route in routes.into_iter().filter(|route| has_weight(route)) {
+            let labels: Vec<&str> =
+                text_at(route, "destination.host").into_iter().flat_map(|it| it.split('.')).collect();
+            let port = text_at(route, "destination.port.number");
+            match labels[..] {
+                [name] => self.need_service(self.namespace, name, port, has_gateway),
+                [name, namespace, "svc", ..] => self.need_service(namespace, name, port, has_gateway),
+                _ => {}
+            }
+        }
+    }
+
+    fn read_node_pool(&mut self) {
+        const CLASS: &str = "spec.template.spec.nodeClassRef";
+        if text_at(self.object, &format!("{CLASS}.kind")) == Some("NodeClass") {
+            self.need_all(self.object, &[("NodeClass", CLASS, "name")]);
+        } else {
+            self.need_all(self.object, &[("EC2NodeClass", CLASS, "name")]);
+            self.need_component(Component::Karpenter);
+        }
+    }
+}
+
+fn required_references<'n>(parent: &'n Node, path: &str) -> impl Iterator<Item = &'n Node> + use<'n> {
+    nodes_at(parent, path).into_iter().filter(|reference| text_at(reference, "optional") != Some("true"))
+}
+
+fn has_weight(backend: &Node) -> bool {
+    text_at(backend, "weight") != Some("0")
+}

@@ -1,0 +1,72 @@
+//! Reports the references that are broken as far as one input can show.
+
+use super::declarations::ObjectName;
+use super::services::Services;
+use crate::diagnostics::{Diagnostic, Diagnostics};
+use crate::object_references::{Problem, Reference, ReferenceKind, References, with_sources};
+use crate::problem::nearest;
+use crate::scenario::table_builder::Table;
+use crate::scenario::tree::Line;
+use sim_kernel::internal::{SortedMap, SortedSet};
+
+/// Adds one warning for each broken target. Missing ConfigMaps, classes and controllers get none, because most inputs
+/// leave out some of them. Autoscalers and NodePools have their own warnings.
+pub(in crate::import) fn warn_of_broken_references(references: &References, diagnostics: &mut Diagnostics) {
+    let mut by_target: SortedMap<(&str, Problem), (Line, SortedSet<&str>)> = SortedMap::new();
+    for Reference { source, line, kind, target, problem, .. } in &references.all {
+        let Some(problem) = *problem else { continue };
+        if matches!(
+            (kind, problem),
+            (ReferenceKind::Backend, Problem::Missing | Problem::NoPods)
+                | (ReferenceKind::BackendPort, Problem::NoSuchPort | Problem::NoNamedPort)
+                | (ReferenceKind::Call, Problem::NoPods)
+                | (ReferenceKind::CallPort, Problem::NoNamedPort)
+                | (ReferenceKind::Subnets, Problem::NoPublicAddress)
+        ) {
+            let (_, sources) = by_target.entry((target, problem)).or_insert((*line, SortedSet::new()));
+            sources.extend((source != target).then_some(source.as_str()));
+        }
+    }
+    let warnings = by_target.into_iter().map(|((target, problem), (line, sources))| Diagnostic {
+        line,
+        subject: target.to_owned(),
+        text: with_sources(problem.predicate(), &sources),
+    });
+    // Reports show only the first few warnings.
+    diagnostics.warnings.splice(..0, warnings);
+}
+
+/// Returns an `unknown_entries` table for each workload that a broken route is probably meant for, unless a working
+/// route leads to it. Without the table, traffic would reach the workload through an assumed load balancer.
+pub(super) fn broken_entry_tables(
+    broken_routes: &[(&ObjectName, Reference)],
+    services: &Services<'_>,
+    references: &References,
+) -> Vec<Table> {
+    let routed: SortedSet<&String> = references.workloads_by_entry_point.values().flatten().collect();
+    let mut tables = SortedMap::new();
+    for (service, Reference { source, line, target, problem, .. }) in broken_routes {
+        let neighbors = || services.pod_sets.iter().filter(|pods| pods.namespace == service.namespace);
+        let (problem, intended) = match *problem {
+            Some(problem @ (Problem::NoSuchPort | Problem::NoNamedPort)) => (problem, services.selected_by(service)),
+            Some(Problem::NoPods) => (Problem::NoPods, neighbors().filter(|pods| pods.name == service.name).collect()),
+            Some(Problem::Missing) => {
+                let name = nearest(&service.name, neighbors().map(|pods| pods.name.as_str()));
+                (Problem::Missing, neighbors().filter(|pods| Some(pods.name.as_str()) == name).collect())
+            }
+            _ => continue,
+        };
+        for pods in intended.into_iter().filter(|pods| !routed.contains(&&pods.display_name())) {
+            let Some(name) = &pods.name_in_deployments else { continue };
+            let mut table = Table::new(*line);
+            table.set_text("name", *line, name).set_text("namespace", *line, &pods.namespace);
+            table.set_text("entry", *line, source).set_text(
+                "broken",
+                *line,
+                format!("{target} {}", problem.predicate()),
+            );
+            tables.entry((&pods.namespace, name)).or_insert(table);
+        }
+    }
+    tables.into_values().collect()
+}

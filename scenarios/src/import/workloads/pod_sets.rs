@@ -1,0 +1,64 @@
+//! Summarizes each workload for the check of references.
+
+pub(in crate::import) use super::addresses::Address as WorkloadAddress;
+use super::pod::is_generated_label;
+use super::registry::{WorkloadKey, WorkloadKind, WorkloadRegistry};
+use super::selectors::{Labels, is_database_role_label};
+use sim_kernel::internal::SortedMap;
+
+/// The pods of one workload.
+#[derive(Debug)]
+pub(in crate::import) struct PodSet {
+    pub kind: &'static str,
+    pub namespace: String,
+    pub name: String,
+    /// The workload's name in the scenario's `deployments`, if that list has it.
+    pub name_in_deployments: Option<String>,
+    pub labels: Labels,
+    pub has_replicas: bool,
+    pub addresses: Vec<WorkloadAddress>,
+}
+
+impl PodSet {
+    /// Returns the workload's name for messages, such as `Deployment shop/web`.
+    pub fn display_name(&self) -> String {
+        format!("{} {}/{}", self.kind, self.namespace, self.name)
+    }
+}
+
+/// Summarizes the workloads. Call this while `registry` still has the node autoscalers.
+pub(super) fn summarize(registry: &WorkloadRegistry) -> SortedMap<WorkloadKey, PodSet> {
+    let mut pod_sets = SortedMap::new();
+    for (key, workload) in &registry.workloads {
+        let pods = PodSet {
+            kind: key.kind.name(),
+            namespace: key.namespace.clone(),
+            name: key.name.clone(),
+            name_in_deployments: None,
+            labels: workload.pod.labels.clone(),
+            has_replicas: workload.replicas != Some(0),
+            addresses: workload.pod.traffic_settings.backend_addresses.clone(),
+        };
+        pod_sets.insert(key.clone(), pods);
+    }
+    pod_sets
+}
+
+/// Adds the scenario names of the Deployments and StatefulSets that remain in `registry`.
+pub(super) fn with_scenario_names(
+    pod_sets: SortedMap<WorkloadKey, PodSet>,
+    registry: &WorkloadRegistry,
+) -> Vec<PodSet> {
+    let with_name = |(key, pods): (WorkloadKey, PodSet)| {
+        let is_listed = matches!(key.kind, WorkloadKind::Deployment | WorkloadKind::StatefulSet)
+            && registry.workloads.contains_key(&key);
+        PodSet { name_in_deployments: is_listed.then(|| registry.name_in_scenario(&key).to_owned()), ..pods }
+    };
+    pod_sets.into_iter().map(with_name).collect()
+}
+
+/// Returns whether a selector's label comes from a pod template, as opposed to a controller or an operator.
+/// `selector_keys` are all keys of the selector.
+pub(in crate::import) fn is_template_label<'a>(key: &str, selector_keys: impl Iterator<Item = &'a String>) -> bool {
+    !is_generated_label(key) && !is_database_role_label(key, selector_keys)
+}

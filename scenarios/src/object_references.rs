@@ -1,0 +1,114 @@
+//! The references between the objects of an input, such as that of an Ingress to its Service, and whether they work.
+//!
+//! An input rarely has all objects of a cluster, so a missing target proves little. It proves much if the same
+//! reference worked before a change, which is what `ekssim diff` looks for.
+
+use crate::scenario::tree::Line;
+use sim_eks::internal::{ListStyle, short_list};
+use sim_kernel::internal::{SortedMap, SortedSet};
+
+/// The maximum number of objects that a message names as needing a broken target.
+const LISTED_SOURCES_MAX: usize = 3;
+
+/// All references of one input. Objects have their names for messages, such as `Service shop/cart`.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct References {
+    pub all: Vec<Reference>,
+    /// Each workload, and whether a working route or call leads to it.
+    pub is_reached_by_workload: SortedMap<String, bool>,
+    /// The workloads that each Ingress, route or load balancer leads to.
+    pub workloads_by_entry_point: SortedMap<String, SortedSet<String>>,
+}
+
+/// One object's need for another.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Reference {
+    pub source: String,
+    pub line: Line,
+    pub kind: ReferenceKind,
+    pub target: String,
+    /// Identifies the target as the source names it. For an address this is a digest, because a word that looks like a
+    /// host name may be a secret.
+    pub key: String,
+    /// `None` if the reference works.
+    pub problem: Option<Problem>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum ReferenceKind {
+    /// From a route, a load balancer or a webhook to a Service.
+    Backend,
+    BackendPort,
+    /// From a workload to a Service or a database whose address is in its configuration.
+    Call,
+    CallPort,
+    /// From a Service, a PodDisruptionBudget or an autoscaler to its workload. Such an object is harmless once the
+    /// workload is gone.
+    Selection,
+    /// To an object of this kind, by name.
+    Object(&'static str),
+    /// To a controller or an add-on.
+    Component,
+    /// From a node group or a NodePool to its subnets.
+    Subnets,
+}
+
+/// The reason why a reference does not work, or may not work.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Problem {
+    /// The target may be defined elsewhere.
+    NotInInput,
+    /// The target is not in the input, although the input describes its namespace.
+    Missing,
+    NoPods,
+    NoReplicas,
+    NoSuchPort,
+    /// A `targetPort` names none of the containers' ports.
+    NoNamedPort,
+    /// No container declares the `targetPort`. A container may still listen on it.
+    UndeclaredPort,
+    NoSubnets,
+    NoPublicAddress,
+}
+
+impl Reference {
+    pub fn new(source: &str, line: Line, kind: ReferenceKind, target: String, problem: Option<Problem>) -> Reference {
+        Reference { source: source.to_owned(), line, kind, key: target.clone(), target, problem }
+    }
+}
+
+impl Problem {
+    /// Whether the reference fails whatever the input leaves out.
+    pub fn is_certain(self) -> bool {
+        matches!(self, Problem::NoSuchPort | Problem::NoNamedPort | Problem::NoSubnets | Problem::NoPublicAddress)
+    }
+
+    pub fn is_absence(self) -> bool {
+        matches!(self, Problem::NotInInput | Problem::Missing)
+    }
+
+    /// Returns the predicate of a sentence whose subject is the target.
+    pub fn predicate(self) -> &'static str {
+        match self {
+            Problem::NotInInput | Problem::Missing => "is not in the input",
+            Problem::NoPods => "selects no pods in the input",
+            Problem::NoReplicas => "selects only workloads with 0 replicas",
+            Problem::NoSuchPort => "does not exist",
+            Problem::NoNamedPort | Problem::UndeclaredPort => "has a targetPort that no container declares",
+            Problem::NoSubnets => "has a node class that selects no subnet, so it launches no nodes",
+            Problem::NoPublicAddress => {
+                "uses a public subnet that assigns no public IP addresses, so its nodes cannot join the cluster"
+            }
+        }
+    }
+}
+
+/// Appends the objects that need a target to `predicate`: `selects no pods, but Ingress shop/web needs it`.
+pub(crate) fn with_sources(predicate: &str, sources: &SortedSet<&str>) -> String {
+    let names = short_list(sources.iter().copied(), LISTED_SOURCES_MAX, ListStyle::AndAllowingOneExtra);
+    match sources.len() {
+        0 => predicate.to_owned(),
+        1 => format!("{predicate}, but {names} needs it"),
+        _ => format!("{predicate}, but {names} need it"),
+    }
+}

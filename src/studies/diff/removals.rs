@@ -1,0 +1,34 @@
+//! What a change takes away: the references that it breaks, and the deletions whose effect is not simulated.
+
+use super::Diff;
+use super::caveats::truncate_and_note_remainder;
+use reports::Sentence;
+use reports::internal::Label;
+use scenarios::UnsimulatedChange;
+
+impl Diff<'_> {
+    pub(super) fn broken_references(&self) -> Vec<String> {
+        self.comparison.broken_references().iter().map(|it| format!("{} {}", it.subject, it.problem)).collect()
+    }
+
+    /// Returns the deletions and replacements that are not simulated.
+    pub(super) fn deletions(&self) -> impl Iterator<Item = &UnsimulatedChange> {
+        self.comparison.unsimulated().iter().filter(|change| change.is_removal)
+    }
+
+    pub(super) fn fails_for_removals(&self) -> bool {
+        !self.comparison.broken_references().is_empty()
+            || self.limits.fails_on_deletion && self.deletions().next().is_some()
+    }
+
+    /// Returns the sentences that follow the headline.
+    pub(super) fn removal_sentences(&self) -> Vec<Sentence> {
+        let broken = truncate_and_note_remainder(self.broken_references(), "broken reference", "broken references");
+        let is_broken = |subject: &String| self.comparison.broken_references().iter().any(|it| it.subject == *subject);
+        let deletions =
+            self.deletions().filter(|it| !is_broken(&it.subject)).map(|it| format!("{} {}", it.subject, it.reason));
+        let deletions = truncate_and_note_remainder(deletions.collect(), "deletion", "deletions");
+        let broken = broken.into_iter().map(|text| Label::Broken.sentence(text));
+        broken.chain(deletions.into_iter().map(|text| Label::Unchecked.sentence(text))).collect()
+    }
+}

@@ -1,0 +1,86 @@
+//! Broken references and deletions in the manifests of the example shop, as `diff`, `check` and `run` report them.
+
+use super::{assert_has_regression, run_diff, summary_text};
+use crate::support::TestDir;
+
+const ONE_RUN: &str = "--scenario suite-2/spot-wave --replications 1";
+const STOREFRONT: &str = include_str!("../../../examples/shop/manifests/storefront.yaml");
+const CART: &str = include_str!("../../../examples/shop/manifests/cart.yaml");
+
+/// Returns a directory with `old.yaml`, `cluster.yaml`, and `new.yaml`, in which `from` is replaced with `to`.
+fn shop_with_edit(from: &str, to: &str) -> TestDir {
+    let (dir, old) = (TestDir::new(), format!("{STOREFRONT}---\n{CART}"));
+    assert!(old.contains(from), "{from}");
+    dir.write("old.yaml", &old);
+    dir.write("new.yaml", &old.replace(from, to));
+    dir.write("cluster.yaml", include_str!("../../../examples/shop/cluster.yaml"));
+    dir
+}
+
+#[test]
+fn broken_selector_fails_the_diff_unless_accepted_and_check_warns_of_it() {
+    let dir = shop_with_edit("selector:\n    app: cart", "selector:\n    app: crat");
+    let problem = "selects no pods in the input, but Deployment shop/storefront needs it";
+    let (code, comment, _) = dir.run("diff old.yaml new.yaml -f cluster.yaml --format markdown");
+    let start = "**✗ This change breaks 1 reference that worked before, so nothing was simulated.**";
+    assert!(
+        code == 99 && comment.contains(&format!("{start}\n\n- Broken: Service shop/cart {problem}\n")),
+        "{comment}"
+    );
+    assert!(!comment.contains("saves"), "{comment}");
+
+    let mut accepted = dir.ekssim(&format!("diff old.yaml new.yaml -f cluster.yaml {ONE_RUN} --format markdown"));
+    accepted.args(["--accept", "Service shop/cart"]);
+    let (code, comment, _) = crate::support::capture_output(accepted);
+    assert!(code == 0 && comment.contains("Accepted: Service shop/cart selects no pods"), "{comment}");
+
+    let (_, out, err) = dir.run("check -f new.yaml -f cluster.yaml");
+    assert!(format!("{out}{err}").split_whitespace().collect::<Vec<_>>().join(" ").contains(problem), "{out}{err}");
+}
+
+#[test]
+fn traffic_does_not_bypass_a_broken_ingress_through_an_assumed_load_balancer() {
+    for (from, to, reason) in [
+        (
+            "service:\n                name: storefront",
+            "service:\n                name: storefrnt",
+            "shop/storefrnt is not",
+        ),
+        ("selector:\n    app: storefront", "selector:\n    app: front", "Service shop/storefront selects no pods"),
+        ("port:\n                  name: http", "port:\n                  name: web", "port web of Service"),
+    ] {
+        let dir = shop_with_edit(from, to);
+        let check = "check steady-state -f new.yaml -f cluster.yaml --traffic storefront=1/s";
+        let (code, _, err) = dir.run(check);
+        assert!(code == 2 && err.contains("no request reaches") && err.contains(reason), "{err}");
+        assert_eq!(dir.run(&format!("{check} --set traffic.storefront.via=direct")).0, 0);
+    }
+}
+
+#[test]
+fn deletion_leads_the_result_and_fails_on_request() {
+    let dir = shop_with_edit("# Renders", "apiVersion: v1\nkind: Secret\nmetadata: {name: token}\n---\n# Renders");
+    let result = run_diff(&dir, "new.yaml old.yaml -f cluster.yaml");
+    let start = "This change removes 1 resource whose loss is not checked, and nothing was simulated\n\
+        not checked: Secret default/token is deleted";
+    assert!(result["verdict"] == "open" && summary_text(&result).starts_with(start), "{result}");
+    let result = run_diff(&dir, "new.yaml old.yaml -f cluster.yaml --fail-on-deletion");
+    assert!(result["verdict"] == "missed" && result["deletions"].as_array().unwrap().len() == 1, "{result}");
+}
+
+#[test]
+fn new_image_tag_and_document_order_are_not_simulated() {
+    let dir = shop_with_edit("1.4.2", "1.4.3");
+    dir.write("reordered.yaml", &format!("{CART}---\n{STOREFRONT}"));
+    for new in ["new.yaml", "reordered.yaml"] {
+        let result = run_diff(&dir, &format!("old.yaml {new} -f cluster.yaml"));
+        assert!(result["verdict"] == "met" && result["runs"] == 0, "{result}");
+    }
+}
+
+#[test]
+fn changed_update_strategy_adds_a_rollout_to_the_suite() {
+    let dir = shop_with_edit("  replicas: 3\n", "  replicas: 3\n  strategy: {type: Recreate}\n");
+    let result = run_diff(&dir, "old.yaml new.yaml -f cluster.yaml --replications 1 --traffic storefront=1/s");
+    assert_has_regression(&result, &["a release is rolled out", "cart"]);
+}
