@@ -33,6 +33,8 @@ pub(crate) struct Incident {
     pub reach: Reach,
     /// The `--set` arguments. [`Reach::Node`] and [`Reach::Rollout`] need one more, which names their target.
     pub sets: Vec<String>,
+    /// The workload, as `namespace/name`, that the incident keeps down by definition. Its outage is no finding.
+    pub disabled_workload: Option<String>,
 }
 
 /// The role of an incident, in descending order of its assumed frequency.
@@ -71,7 +73,7 @@ pub(crate) enum Reach {
 impl Incident {
     fn new(name: impl Into<String>, title: impl Into<String>, kind: Kind, reach: Reach, sets: &[&str]) -> Incident {
         let sets = sets.iter().map(|set| (*set).to_owned()).collect();
-        Incident { name: name.into(), title: title.into(), kind, reach, sets }
+        Incident { name: name.into(), title: title.into(), kind, reach, sets, disabled_workload: None }
     }
 
     /// Returns whether the two can do more harm together than apart. `other` is a [`Kind::Aggravation`].
@@ -220,7 +222,8 @@ fn aggravations(model: &Model) -> Vec<Incident> {
     let mut all = vec![aggravation("no-new-nodes", "no new nodes", "faults+=capacity.shortage,duration=30m")];
     for name in autoscaler_workloads(model).map(|index| model.workload_full_name(index)) {
         let set = format!("faults+=pod.crash_loop,deployment={name},duration=30m");
-        all.push(aggravation(&format!("controller-outage:{name}"), &format!("an outage of {name}"), &set));
+        let outage = aggravation(&format!("controller-outage:{name}"), &format!("an outage of {name}"), &set);
+        all.push(Incident { disabled_workload: Some(name), ..outage });
     }
     if !model.objects.measured.workloads.is_empty() {
         all.push(aggravation(PEAK_LOAD, "peak load", scenarios::measured::AT_PEAK));

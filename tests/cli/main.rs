@@ -7,6 +7,7 @@ mod advise;
 mod advise_patch;
 mod advise_safety;
 mod aliases;
+mod audit;
 mod autoscaler_advice;
 mod aws_network;
 mod benchmark;

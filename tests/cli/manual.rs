@@ -71,12 +71,24 @@ fn recommended_size(dir: &TestDir, folder: &str) -> serde_json::Value {
 }
 
 #[test]
-fn readme_shows_the_summary_of_its_first_command() {
+fn readme_shows_the_output_of_its_commands() {
     let written = fs::read_to_string(project_root().join("README.md")).expect("the README exists");
-    let (before, rest) = written.split_once("```text\n").expect("a block of output");
-    let (_, after) = rest.split_once("```").expect("the end of the block");
-    let printed = output_of(&TestDir::new(), "ekssim run az-failure");
-    assert_page_is_up_to_date("README.md", &written, &format!("{before}```text\n{printed}```{after}"));
+    let dir = TestDir::new();
+    copy_folder(&project_root().join("examples/shop"), dir.path());
+    let mut commands =
+        ["ekssim run az-failure", "ekssim audit -f cluster.yaml -f manifests/ --out ekssim-out/audit"].iter();
+    let mut parts: Vec<String> = written.split("```").map(str::to_owned).collect();
+    for block in parts.iter_mut().skip(1).step_by(2).filter(|block| block.starts_with("text\n")) {
+        *block = format!("text\n{}", output_of(&dir, commands.next().expect("a command for each block")));
+    }
+    assert_page_is_up_to_date("README.md", &written, &parts.join("```"));
+}
+
+#[test]
+fn audit_tutorial_finds_reproduces_and_fixes_the_outage_of_payments() {
+    let (dir, outputs) = run_tutorial("audit");
+    assert!(outputs.iter().all(|out| out.starts_with("MISSED") && out.contains("shop/payments")), "{outputs:?}");
+    assert!(dir.read("ekssim-out/fix/README.md").contains("ekssim audit"));
 }
 
 #[test]

@@ -63,7 +63,8 @@ pub(super) fn search(
         };
         let after = Survey::run(&cluster, simulator)?;
         let remaining = weaknesses::group(&after, pairs_decide);
-        if harm_score(&after, &remaining) >= harm_score(survey, &fixes.remaining) {
+        let removes_any = fixes.remaining.iter().any(|it| it.decides && is_removed(it, survey, &after));
+        if !removes_any || harm_score(&after, &remaining) >= harm_score(survey, &fixes.remaining) {
             break;
         }
         fixes.changes.extend(found);
@@ -97,19 +98,24 @@ fn harm_score(survey: &Survey, weaknesses: &[Weakness]) -> f64 {
     deciding.flat_map(|weakness| weakness.leading_findings(survey)).map(|finding| finding.chance).sum()
 }
 
+/// Returns whether `after` has none of the leading findings of a weakness. A service that still fails in the same
+/// incident for a reason of its own keeps its weakness, whatever that reason is now.
+fn is_removed(weakness: &Weakness, before: &Survey, after: &Survey) -> bool {
+    let remains = |old: &Finding| {
+        after.findings.iter().any(|new| {
+            (&new.injury.root, new.injury.harm) == (&old.injury.root, old.injury.harm)
+                && after.case_of(new).title() == before.case_of(old).title()
+                && (new.injury.cause.name() == weakness.name
+                    || old.injury.cause.object.as_ref() == Some(&old.injury.root))
+        })
+    };
+    !weakness.leading_findings(before).any(remains)
+}
+
 impl Fixes {
-    /// Returns whether the cluster with all changes has none of the leading findings of a weakness.
+    /// Returns whether the changes remove a weakness of the survey `before`.
     pub fn removes(&self, weakness: &Weakness, before: &Survey) -> bool {
-        let Some(after) = &self.after else { return false };
-        let remains = |old: &Finding| {
-            after.findings.iter().any(|new| {
-                (&new.injury.root, new.injury.harm) == (&old.injury.root, old.injury.harm)
-                    && after.case_of(new).title() == before.case_of(old).title()
-                    && (new.injury.cause.name() == weakness.name
-                        || old.injury.cause.object.as_ref() == Some(&old.injury.root))
-            })
-        };
-        !weakness.leading_findings(before).any(remains)
+        self.after.as_ref().is_some_and(|after| is_removed(weakness, before, after))
     }
 
     /// Returns the changes to the weakness's own workloads, and the other changes that were found for its incidents.

@@ -111,6 +111,9 @@ fn outage_injury(model: &Model, graph: &ServiceGraph, outage: &OutageDiagnosis<'
         (_, Some(DownReason::PrimaryLost), _) => {
             own("fixed-primary", format!("nothing replaces the primary of {root}"))
         }
+        (_, _, Some(first)) if matches!(first.cause, Cause::Fault | Cause::Other) => {
+            own("unavailable", first.text.clone())
+        }
         (_, _, Some(first)) => RootCause { object: Some(root.clone()), ..RootCause::of(first) },
         _ => own("unavailable", format!("{root} can go down")),
     };

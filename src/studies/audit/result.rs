@@ -139,7 +139,6 @@ fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, fixes: &Fixes) -> Ve
     let mut sentences = Vec::new();
     if !changes.is_empty() {
         let removed = match deciding.iter().filter(|weakness| weakness.is_fixed).count() {
-            0 => "lessen the harm".to_owned(),
             count if count == deciding.len() => "remove every weakness".to_owned(),
             count => format!("remove {count} of the {}", count_weaknesses(deciding.len())),
         };
@@ -152,7 +151,10 @@ fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, fixes: &Fixes) -> Ve
         )));
     }
     let cautions: SortedSet<&str> = changes.iter().flat_map(|change| &change.check_first).map(String::as_str).collect();
-    sentences.extend(cautions.iter().map(|caution| Label::InputToVerify.sentence(*caution)));
+    let cautions = cautions.iter().copied().collect::<Vec<_>>().join("; ");
+    sentences.extend(
+        (!cautions.is_empty()).then(|| Label::InputToVerify.sentence(format!("Before the changes, {cautions}"))),
+    );
     let unfixed: Vec<&&data::Weakness> = deciding.iter().filter(|weakness| !weakness.is_fixed).collect();
     sentences.extend(unfixed.first().map(|first| {
         let reason = first.fix.trim_start_matches("none: ");
@@ -162,7 +164,14 @@ fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, fixes: &Fixes) -> Ve
             first.name
         ))
     }));
-    let is_new = |weakness: &&Weakness| weakness.decides && weaknesses.iter().all(|old| old.name != weakness.name);
+    let is_new = |weakness: &&Weakness| {
+        weakness.decides && {
+            let object = &weakness.main().injury.cause.object;
+            weaknesses
+                .iter()
+                .all(|old| old.name != weakness.name && (object.is_none() || old.main().injury.cause.object != *object))
+        }
+    };
     let new: Vec<&str> = fixes.remaining.iter().filter(is_new).map(|weakness| weakness.name.as_str()).collect();
     sentences.extend(
         (!new.is_empty()).then(|| Label::Caveat.sentence(format!("With the changes, an audit finds {}", list(new)))),

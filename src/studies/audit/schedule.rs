@@ -15,7 +15,7 @@ use sim_eks::plan::ZoneId;
 use sim_kernel::internal::SortedMap;
 
 /// The number of placements in which every case is simulated.
-pub(super) const FIRST_PLACEMENTS: u32 = 2;
+pub(super) const FIRST_PLACEMENTS: u32 = 3;
 /// The number of runs that expose a service, after which further runs that expose it are left out.
 const EXPOSURES_PER_SERVICE: u32 = 2;
 

@@ -240,7 +240,10 @@ impl Survey {
     fn smallest_findings(&self) -> Vec<Finding> {
         let mut hits: SortedMap<FindingKey<'_>, Vec<(&PlannedRun, &Injury)>> = SortedMap::new();
         for (run, outcome) in &self.runs {
-            for injury in &outcome.injuries {
+            let incidents = || self.cluster.cases[run.case].incidents();
+            let is_by_definition =
+                |injury: &&Injury| incidents().any(|it| it.disabled_workload.as_ref() == Some(&injury.service));
+            for injury in outcome.injuries.iter().filter(|injury| !is_by_definition(injury)) {
                 hits.entry((run.case, &injury.service, injury.harm, &injury.root)).or_default().push((run, injury));
             }
         }

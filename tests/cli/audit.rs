@@ -1,0 +1,116 @@
+//! Tests of `ekssim audit`.
+
+mod planted;
+
+use crate::support::TestDir;
+use serde_json::Value;
+use std::collections::BTreeSet;
+
+const ONE_PUBLIC_REPLICA: &str = "[network]\nnat = \"HighlyAvailable\"\n[cluster]\nregion = \"eu-west-1\"\n\
+    [[cluster.node_groups]]\nname = \"general\"\ndesired = 3\n\
+    [[deployments]]\nname = \"web\"\nreplicas = 1\n[[load_balancers]]\nname = \"web\"\n";
+
+/// Returns the exit code and the `result.json` of an audit.
+fn audit(dir: &TestDir, arguments: &str) -> (i32, Value) {
+    let (code, out, err) = dir.run(&format!("audit {arguments} --format json --quiet"));
+    (code, serde_json::from_str(&out).unwrap_or_else(|_| panic!("exit code {code}: {err}")))
+}
+
+/// Returns the service and the incidents of each finding.
+fn findings_of(result: &Value) -> BTreeSet<(String, String)> {
+    let findings = result["audit"]["findings"].as_array().expect("a list of findings").iter();
+    findings.map(|it| (it["service"].as_str().expect("a name").to_owned(), it["incidents"].to_string())).collect()
+}
+
+fn with_one_public_replica() -> TestDir {
+    let dir = TestDir::new();
+    dir.write("cluster.toml", ONE_PUBLIC_REPLICA);
+    dir
+}
+
+#[test]
+fn weakness_has_its_source_and_a_fix_that_a_new_audit_confirms() {
+    let dir = with_one_public_replica();
+    let (code, result) = audit(&dir, "-f cluster.toml");
+    let weakness = &result["audit"]["weaknesses"][0];
+    assert_eq!(
+        (code, &weakness["name"], &weakness["is_fixed"]),
+        (99, &"single-replica:default/web".into(), &true.into())
+    );
+    assert!(weakness["source"].as_str().is_some_and(|source| source.starts_with("cluster.toml")), "{weakness}");
+    let finding = &result["audit"]["findings"][0];
+    assert!(finding["downtime_s"].as_f64().is_some_and(|seconds| seconds > 60.0), "{finding}");
+    assert!(findings_of(&result).iter().all(|(_, incidents)| !incidents.contains(',')), "a half is enough: {result}");
+
+    let sets =
+        result["remedies"].as_array().expect("a list").iter().flat_map(|it| it["set"].as_array().expect("a list"));
+    let sets: String = sets.map(|set| format!(" --set '{}'", set.as_str().expect("a setting"))).collect();
+    let (code, fixed) = audit(&dir, &format!("-f cluster.toml{sets}"));
+    assert_eq!((code, findings_of(&fixed).len()), (0, result["remaining"].as_array().expect("a list").len()));
+}
+
+#[test]
+fn accepted_weakness_is_listed_but_does_not_fail() {
+    let dir = with_one_public_replica();
+    let accepted = "\"single-replica:default/web\" = \"a demo\"\n\"single-replica:default/old\" = \"gone\"\n";
+    dir.write("limits.toml", &format!("[service_limits.accepted]\n{accepted}"));
+    let (code, result) = audit(&dir, "-f cluster.toml -f limits.toml");
+    assert_eq!((code, &result["audit"]["weaknesses"][0]["accepted"]), (0, &"a demo".into()), "{}", result["answer"]);
+    assert!(result["answer"].to_string().contains("single-replica:default/old"), "{}", result["answer"]);
+
+    dir.write("limits.toml", "[service_limits.accepted]\n\"single-replica:default/web\" = \"\"\n");
+    let (_, _, err) = dir.run("audit -f cluster.toml -f limits.toml");
+    assert!(err.contains("limits.toml:2") && err.contains("expected a reason"), "{err}");
+}
+
+#[test]
+fn pairs_decide_only_on_request() {
+    let dir = TestDir::new();
+    let spot = ONE_PUBLIC_REPLICA
+        .replace("desired = 3", "desired = 3\nspot = true")
+        .replace("replicas = 1", "replicas = 3\nzone_skew = 1");
+    dir.write("cluster.toml", &format!("{spot}[service_limits]\npublic = \"10m\"\n"));
+    let (code, result) = audit(&dir, "-f cluster.toml --replications 3");
+    let pair = ("default/web".to_owned(), r#"["spot-wave","no-new-nodes"]"#.to_owned());
+    assert!(code == 0 && findings_of(&result).contains(&pair), "{}", result["answer"]);
+    assert_eq!(audit(&dir, "-f cluster.toml --replications 3 --fail-on-pairs").0, 99);
+}
+
+#[test]
+fn threads_and_shards_do_not_change_the_result() {
+    let dir = with_one_public_replica();
+    let arguments = "-f cluster.toml --replications 2";
+    for shard in ["1/2", "2/2"] {
+        assert_eq!(dir.run(&format!("audit {arguments} --shard {shard} --out shards")).0, 0);
+    }
+    let merged: Value = serde_json::from_str(&dir.run("merge shards --format json").1).expect("JSON");
+    assert_eq!(merged, audit(&dir, &format!("{arguments} --threads 1")).1);
+}
+
+#[test]
+fn audit_refuses_missing_files_and_added_faults() {
+    let dir = with_one_public_replica();
+    for (arguments, expected) in [("", "add them with -f"), ("-f cluster.toml --fault node.stop", "its own incidents")]
+    {
+        let (code, _, err) = dir.run(&format!("audit {arguments}"));
+        assert!(code == 2 && err.contains(expected), "{err}");
+    }
+}
+
+#[test]
+fn node_stop_with_a_workload_always_hits_it() {
+    let dir = with_one_public_replica();
+    let run = "run incidents/audit -f cluster.toml --sensitivity off --replications 6 --brief --fault node.stop,deployment=web";
+    let (code, out, _) = dir.run(run);
+    assert!(code == 99 && out.contains("always"), "{out}");
+    assert!(dir.run(&format!("{run},count=2")).2.contains("cannot be set together with deployment"));
+}
+
+#[test]
+fn subnet_cut_can_spare_databases() {
+    let dir = with_one_public_replica();
+    dir.write("db.toml", "[[dependencies]]\nname = \"ledger\"\ntype = \"rds\"\nzone = \"a\"\n");
+    let run = "run incidents/audit -f cluster.toml -f db.toml --sensitivity off --replications 1 --fault subnet.disrupt,zone=a,duration=15m";
+    assert!(dir.run(run).1.contains("ledger"));
+    assert!(!dir.run(&format!("{run},dependencies=false")).1.contains("ledger"));
+}

@@ -1,0 +1,222 @@
+//! Plants weaknesses in healthy random clusters, and checks that `audit` finds them without being told the incident.
+//!
+//! `EKSSIM_AUDIT_CLUSTERS=200` tests that many clusters. `EKSSIM_AUDIT_EXHAUSTIVE=50` compares that many with
+//! `--exhaustive`, and `EKSSIM_AUDIT_COMMANDS=50` repeats the findings of that many with another seed.
+
+use super::{audit, findings_of};
+use crate::support::TestDir;
+use serde_json::Value;
+use std::collections::BTreeSet;
+
+const PUBLIC: &str = "[[load_balancers]]\nname = \"NAME\"\n";
+const SPREAD: &str = "replicas = 3\nzone_skew = 1\n";
+const ON_OWN_NODES: &str = "node_selector = { team = \"NAME\" }\ntolerations = [\"team=NAME:NoSchedule\"]\n";
+const OWN_GROUP: &str =
+    "[[cluster.node_groups]]\nname = \"NAME\"\nlabels = { team = \"NAME\" }\ntaints = [\"team=NAME:NoSchedule\"]\n";
+const OWN_POOL: &str =
+    "[[node_pools]]\nname = \"NAME\"\nlabels = { team = \"NAME\" }\ntaints = [\"team=NAME:NoSchedule\"]\n";
+const KARPENTER: &str = "[autoscaler]\nkind = \"karpenter\"\n";
+
+/// A kind of weakness, as the keys of a workload called `NAME` and the tables that follow it.
+struct Plant {
+    kind: &'static str,
+    toml: &'static [&'static str],
+    /// The start of the name of an incident that must be reported.
+    incident: &'static str,
+}
+
+const fn plant(kind: &'static str, incident: &'static str, toml: &'static [&'static str]) -> Plant {
+    Plant { kind, toml, incident }
+}
+
+const PLANTS: [Plant; 24] = [
+    plant("public with one replica", "node-failure", &["replicas = 1\n", PUBLIC]),
+    plant(
+        "public in one zone",
+        "zone-outage",
+        &["replicas = 3\nnode_selector = { \"topology.kubernetes.io/zone\" = \"eu-west-1b\" }\n", PUBLIC],
+    ),
+    plant("one volume", "zone-outage", &["replicas = 1\nkind = \"StatefulSet\"\nvolume = \"10Gi\"\n"]),
+    plant("Recreate", "rollout", &[SPREAD, "strategy = \"Recreate\"\nreadiness_initial_delay = \"90s\"\n", PUBLIC]),
+    plant(
+        "all unavailable",
+        "rollout",
+        &[SPREAD, "max_unavailable = \"100%\"\nreadiness_initial_delay = \"2m\"\n", PUBLIC],
+    ),
+    plant("budget blocks drains", "node-upgrade", &[SPREAD, "pdb_min_available = \"100%\"\n"]),
+    plant(
+        "quota blocks surge",
+        "rollout",
+        &[SPREAD, "namespace = \"NAME\"\n[[resource_quotas]]\nname = \"NAME\"\nnamespace = \"NAME\"\npods = 3\n"],
+    ),
+    plant(
+        "database in one zone",
+        "zone-outage",
+        &[
+            SPREAD,
+            "[[dependencies]]\nname = \"NAME-db\"\ntype = \"rds\"\nzone = \"c\"\n[[calls]]\nfrom = \"NAME\"\nto = \"NAME-db\"\n",
+        ],
+    ),
+    plant(
+        "quorum of two",
+        "zone-outage",
+        &["replicas = 2\nkind = \"StatefulSet\"\nvolume = \"1Gi\"\navailability = \"quorum\"\n"],
+    ),
+    plant(
+        "fixed primary",
+        "zone-outage",
+        &[SPREAD, "kind = \"StatefulSet\"\nvolume = \"1Gi\"\navailability = \"fixed-primary\"\n"],
+    ),
+    plant("slow failover", "zone-outage", &[SPREAD, "availability = \"failover\"\nfailover_time = \"4m\"\n", PUBLIC]),
+    plant(
+        "calls one replica",
+        "node-failure",
+        &[
+            SPREAD,
+            PUBLIC,
+            "[[deployments]]\nname = \"NAME-backend\"\nreplicas = 1\n[[calls]]\nfrom = \"NAME\"\nto = \"NAME-backend\"\n",
+        ],
+    ),
+    plant(
+        "node group in one zone",
+        "zone-outage",
+        &["replicas = 2\n", ON_OWN_NODES, OWN_GROUP, "desired = 2\nzones = [\"a\"]\n"],
+    ),
+    plant("only Spot", "no-new-nodes", &[SPREAD, ON_OWN_NODES, OWN_GROUP, "desired = 3\nspot = true\n"]),
+    plant("long toleration", "subnet-cut", &["replicas = 1\ntoleration_seconds = 3600\n"]),
+    plant("slow start", "node-failure", &["replicas = 1\nreadiness_initial_delay = \"9m\"\n"]),
+    plant("anti-affinity blocks surge", "rollout", &["replicas = 3\npod_anti_affinity = [\"NAME per zone\"]\n"]),
+    plant(
+        "budget blocks drift",
+        "node-upgrade",
+        &[SPREAD, "pdb_max_unavailable = \"0\"\n", ON_OWN_NODES, OWN_POOL, KARPENTER],
+    ),
+    plant("fits no node", "steady-state", &["replicas = 2\ncpu = \"64\"\n"]),
+    plant("no spare node", "no-new-nodes", &["replicas = 1\n", ON_OWN_NODES, OWN_POOL, KARPENTER]),
+    plant(
+        "no preStop",
+        "rollout",
+        &[SPREAD, "on_sigterm = \"exit\"\n", PUBLIC, "[[traffic]]\nname = \"NAME\"\nrate = \"5/s\"\n"],
+    ),
+    plant("needs the autoscaler", "controller-outage", &["replicas = 1\n", ON_OWN_NODES, OWN_POOL, KARPENTER]),
+    plant("one node group", "group-loss", &[SPREAD, ON_OWN_NODES, PUBLIC, OWN_GROUP, "desired = 3\n"]),
+    plant(
+        "one proxy",
+        "node-failure",
+        &[
+            SPREAD,
+            "[[deployments]]\nname = \"NAME-proxy\"\nreplicas = 1\n[[load_balancers]]\nname = \"NAME-proxy\"\n[[calls]]\nfrom = \"NAME-proxy\"\nto = \"NAME\"\n",
+        ],
+    ),
+];
+
+/// Returns a number below `bound` that depends only on `cluster` and `purpose`.
+fn draw(cluster: usize, purpose: &str, bound: usize) -> usize {
+    let digest = sim_kernel::Digest::of_bytes(format!("{cluster}/{purpose}").as_bytes()).to_string();
+    usize::from_str_radix(&digest[..7], 16).expect("hexadecimal digits") % bound
+}
+
+fn healthy_cluster(cluster: usize) -> String {
+    let nodes = 6 + 3 * draw(cluster, "nodes", 2);
+    let mut toml = format!(
+        "[network]\nnat = \"HighlyAvailable\"\n[cluster]\nregion = \"eu-west-1\"\nzones = [\"a\", \"b\", \"c\"]\n\
+         [[cluster.node_groups]]\nname = \"general\"\ninstance_type = \"m5.xlarge\"\ndesired = {nodes}\nmax = 20\n"
+    );
+    for index in 0..2 + draw(cluster, "services", 4) {
+        let [replicas, cpu] = ["replicas", "cpu"].map(|purpose| draw(cluster, &format!("{purpose}{index}"), 4));
+        toml += &format!(
+            "[[deployments]]\nname = \"app{index}\"\nreplicas = {}\ncpu = \"{}m\"\nzone_skew = 1\npdb_max_unavailable = \"1\"\n",
+            3 + replicas,
+            100 + 50 * cpu
+        );
+    }
+    toml + &PUBLIC.replace("NAME", "app0")
+}
+
+/// Returns the one or two plants of a cluster. The first dozen clusters have every kind between them.
+fn plants_of(cluster: usize) -> Vec<&'static Plant> {
+    let half = PLANTS.len() / 2;
+    let [first, second] = match cluster < half {
+        true => [cluster, cluster + half],
+        false => {
+            [draw(cluster, "first", PLANTS.len()), draw(cluster, "second", 2 * half + half) % (PLANTS.len() + half)]
+        }
+    };
+    let has_autoscaler = |index: usize| PLANTS[index].toml.contains(&KARPENTER);
+    let fits = second < PLANTS.len() && second != first && !(has_autoscaler(first) && has_autoscaler(second));
+    [first].into_iter().chain(fits.then_some(second)).map(|index| &PLANTS[index]).collect()
+}
+
+fn planted_cluster(cluster: usize) -> String {
+    let tables = plants_of(cluster).into_iter().enumerate().map(|(index, plant)| {
+        format!("[[deployments]]\nname = \"NAME\"\n{}", plant.toml.concat()).replace("NAME", &format!("weak{index}"))
+    });
+    healthy_cluster(cluster) + &tables.collect::<String>()
+}
+
+fn cluster_count(variable: &str, default: usize) -> usize {
+    std::env::var(variable).map_or(default, |count| count.parse().expect("a number of clusters"))
+}
+
+fn audit_of(toml: &str, options: &str) -> (TestDir, Value) {
+    let dir = TestDir::new();
+    dir.write("cluster.toml", toml);
+    let (_, result) = audit(&dir, &format!("-f cluster.toml {options}"));
+    (dir, result)
+}
+
+#[test]
+fn audit_finds_planted_weaknesses() {
+    let (mut planted, mut missed) = (0, Vec::new());
+    for cluster in 0..cluster_count("EKSSIM_AUDIT_CLUSTERS", PLANTS.len() / 2) {
+        let (_, result) = audit_of(&planted_cluster(cluster), "");
+        for (index, plant) in plants_of(cluster).into_iter().enumerate() {
+            let is_planted = |(service, incidents): &(String, String)| {
+                service.contains(&format!("weak{index}")) && incidents.contains(plant.incident)
+            };
+            planted += 1;
+            missed.extend((!findings_of(&result).iter().any(is_planted)).then_some((cluster, plant.kind)));
+        }
+    }
+    println!("{} of {planted} found; missed: {missed:?}", planted - missed.len());
+    assert!(
+        missed.len() * 20 <= planted && missed.iter().all(|(cluster, _)| *cluster >= PLANTS.len() / 2),
+        "{missed:?}"
+    );
+}
+
+#[test]
+fn healthy_twins_have_no_finding() {
+    for cluster in 0..cluster_count("EKSSIM_AUDIT_CLUSTERS", 3) {
+        let (_, result) = audit_of(&healthy_cluster(cluster), "");
+        assert_eq!(findings_of(&result), BTreeSet::new(), "cluster {cluster}: {}", result["answer"]);
+        assert_ne!(result["verdict"], "missed");
+    }
+}
+
+#[test]
+fn shortcuts_lose_no_outage() {
+    let mut lost = Vec::new();
+    for cluster in 0..cluster_count("EKSSIM_AUDIT_EXHAUSTIVE", 1) {
+        let [quick, all] =
+            ["", "--exhaustive"].map(|options| findings_of(&audit_of(&planted_cluster(cluster), options).1));
+        assert!(!all.is_empty());
+        lost.extend(all.difference(&quick).map(|finding| (cluster, finding.clone())));
+    }
+    assert_eq!(lost, []);
+}
+
+#[test]
+fn commands_reproduce_their_findings_with_another_seed() {
+    for cluster in 0..cluster_count("EKSSIM_AUDIT_COMMANDS", 1) {
+        let (dir, result) = audit_of(&planted_cluster(cluster), "");
+        let findings = result["audit"]["findings"].as_array().expect("a list");
+        let commands: BTreeSet<&str> = findings.iter().filter_map(|finding| finding["command"].as_str()).collect();
+        assert!(!commands.is_empty());
+        for command in commands {
+            let arguments = command.strip_prefix("ekssim ").expect("a command");
+            let (code, out, err) = dir.run(&format!("{arguments} --seed 7 --sensitivity off --brief"));
+            assert_eq!(code, 99, "cluster {cluster}: {command}\n{out}{err}");
+        }
+    }
+}
