@@ -3,6 +3,7 @@
 
 use crate::manifest_helpers::{load, metric, run};
 use sim_eks::{Model, Record};
+use sim_kernel::{Draw, RunKey, StreamId};
 use std::sync::Arc;
 
 /// Returns a scenario with four web pods and 200 requests per second. The traffic uses half of the CPU that the pods
@@ -76,4 +77,98 @@ fn busiest_pod_objective_disables_aggregation() {
 #[test]
 fn short_run_is_not_aggregated() {
     assert!(have_identical_p99_latency(&run_aggregated_and_exact(&scenario("", "").replace("30m", "5m"))));
+}
+
+fn pick<'a>(draw: &mut Draw, choices: &[&'a str]) -> &'a str {
+    choices[draw.below(choices.len() as u64) as usize]
+}
+
+/// Returns a scenario in which `web` calls `store`, and one of them has heavy-tailed service times. It has just enough
+/// requests to be aggregated.
+fn heavy_tailed_scenario(seed: u64) -> String {
+    let draw = &mut RunKey::new(seed, 0).draw(StreamId::new("test/heavy-tails"), 0, 0);
+    let tails = [
+        "mixture(0.99999: 3ms, 0.00001: 4s)",
+        "mixture(0.99997: 2ms, 0.00003: 8s)",
+        "mixture(0.9998: 2ms, 0.0002: 600ms)",
+        "mixture(0.991: 1ms, 0.009: 150ms)",
+        "lognormal(median 500us, p95 8ms)",
+        "lognormal(median 1ms, p95 6ms)",
+    ];
+    let mut service_times = [pick(draw, &tails), "1ms"];
+    service_times.rotate_left(draw.below(2) as usize);
+    let deployments = ["web", "store"].into_iter().zip(service_times).map(|(name, service_time)| {
+        format!(
+            r#"
+            [[deployments]]
+            name = "{name}"
+            replicas = 3
+            workers = {}
+            service_time = "{service_time}"
+            {} = {{ timeout = "1s", period = "1s", failures = {} }}
+            "#,
+            pick(draw, &["1", "1", "2", "16"]),
+            pick(draw, &["liveness_probe", "liveness_probe", "readiness_probe"]),
+            pick(draw, &["1", "2"]),
+        )
+    });
+    let deployments: String = deployments.collect();
+    format!(
+        r#"
+        duration = "10m"
+        warm_up = "1m"
+        cluster = {{ node_groups = [{{ name = "main", instance_type = "m5.xlarge", desired = 3 }}] }}
+        {deployments}
+        [[calls]]
+        from = "web"
+        to = "store"
+        [[load_balancers]]
+        name = "web"
+        check_protocol = "HTTP"
+        check_interval = "{}"
+        check_timeout = "1s"
+        unhealthy_threshold = 2
+        [[traffic]]
+        name = "web"
+        rate = "260/s"
+        [objectives]
+        {}
+        "#,
+        pick(draw, &["2s", "15s"]),
+        pick(
+            draw,
+            &[
+                r#""traffic.availability" = ">= 99.9%""#,
+                r#""traffic.availability" = ">= 99.99%""#,
+                r#""traffic.latency.p99" = "<= 100ms""#,
+            ]
+        ),
+    )
+}
+
+/// Returns whether the model's only objective is met, or `None` if its replications disagree. This is the rule for a
+/// verdict from fewer than six replications.
+fn verdict(model: &Arc<Model>) -> Option<bool> {
+    let objective = &model.objectives[0];
+    let mut results = (0..3).map(|replication| {
+        let value = metric(&run(model, replication), &objective.measure);
+        if objective.text.starts_with('>') { value >= objective.threshold } else { value <= objective.threshold }
+    });
+    let first = results.next()?;
+    results.all(|is_met| is_met == first).then_some(first)
+}
+
+/// `EKSSIM_HEAVY_TAIL_SCENARIOS` sets the number of scenarios.
+#[test]
+fn heavy_tails_never_give_opposite_verdicts_with_and_without_aggregation() {
+    let count = std::env::var("EKSSIM_HEAVY_TAIL_SCENARIOS").map_or(4, |it| it.parse().expect("a number"));
+    for seed in 0..count {
+        let text = heavy_tailed_scenario(seed);
+        let model = load(&[], &text);
+        let mut exact = Model::clone(&model);
+        exact.objects.exact = true;
+        let verdicts = [verdict(&model), verdict(&Arc::new(exact))];
+        println!("seed {seed}: {verdicts:?}");
+        assert!(!matches!(verdicts, [Some(fast), Some(exact)] if fast != exact), "seed {seed}: {verdicts:?}\n{text}");
+    }
 }

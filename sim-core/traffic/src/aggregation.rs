@@ -11,9 +11,10 @@
 //! paused requests resume at the next cluster change, so changes need not be known in advance. Health checks and
 //! controllers are always simulated.
 //!
-//! A sample without failures cannot rule out a rare failure. Extrapolation therefore has two more conditions. No route
-//! or connection may be able to fail (see `routes`), and the load must be far from timeouts and overload (see
-//! `margins`). If failures are frequent enough for the sample to measure their rate, only overload is checked.
+//! A sample without failures cannot rule out a rare failure. Extrapolation therefore has more conditions. No route or
+//! connection may be able to fail (see `routes`), the load must be far from timeouts and overload (see `margins`), and
+//! the distributions must rule out long waits (see `stalls`). If failures are frequent enough for the sample to measure
+//! their rate, only overload and waits are checked.
 //!
 //! The state machine advances only at whole seconds, so its state does not depend on when the caller reads the results.
 
@@ -22,6 +23,8 @@ mod margins;
 mod resumption;
 mod routes;
 mod sample;
+mod stalls;
+mod tail;
 mod timing;
 
 pub(crate) use resumption::TimeShift;
@@ -57,6 +60,9 @@ pub struct Aggregation {
     /// Whether to keep simulating every request while some requests fail, instead of extrapolating the failure rate.
     /// Failure counts then vary randomly, as in a full simulation.
     pub simulates_failures: bool,
+    /// Whether a verdict depends on latency percentiles. Traffic is then extrapolated only if its distributions let a
+    /// sample measure them well.
+    pub watches_latency: bool,
 }
 
 #[derive(Clone, Debug, Default)]

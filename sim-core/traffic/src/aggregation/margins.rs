@@ -1,14 +1,15 @@
 //! Checks that sampled traffic is far from timeouts and overload. Only then is it safe to assume that the requests that
 //! are not simulated would also succeed.
 //!
-//! Waiting times have exponential tails, so a multiple of the longest sampled wait is a safe upper bound. Service times
-//! can have heavy tails, so their upper bound is a high quantile of the configured distribution.
+//! The upper bound of a service time is a high quantile of the configured distribution. That of a waiting time is the
+//! prediction of `stalls`, or a multiple of the longest sampled latency if that is longer.
 
 use std::collections::BTreeMap;
 
 use sim_kernel::{SimDuration, SimTime};
 
 use super::sample::{SampledPod, TrafficSample};
+use super::stalls::QueueModel;
 use crate::change::Process;
 use crate::components::server::Server;
 use crate::ids::NodeId;
@@ -18,7 +19,7 @@ use crate::traffic::Traffic;
 
 /// The fraction of service times that are ignored because they are too rare. The remaining service times must be short
 /// enough not to cause a timeout or fill a queue.
-const IGNORED_TAIL_PROBABILITY: f64 = 1e-8;
+pub(super) const IGNORED_TAIL_PROBABILITY: f64 = 1e-8;
 /// The maximum utilization of workers, CPU limits and nodes at which traffic is extrapolated. At higher utilization,
 /// latency fluctuates too slowly for a sampling period to capture.
 const MAX_UTILIZATION: f64 = 0.75;
@@ -33,7 +34,7 @@ const SPARE_REQUEST_CAPACITY: f64 = 32.0;
 const MAX_LOAD_IMBALANCE: f64 = 2.5;
 /// A pod counts as backlogged if a probe would wait in its queue for longer than this. The value is well below 1 s,
 /// which is the minimum timeout of probes and health checks.
-const BACKLOG_WAIT_THRESHOLD: SimDuration = SimDuration::from_millis(250);
+pub(super) const BACKLOG_WAIT_THRESHOLD: SimDuration = SimDuration::from_millis(250);
 
 /// The worst-case durations of a request in seconds, indexed by Service. The worst case is the duration that is
 /// exceeded with probability `IGNORED_TAIL_PROBABILITY`.
@@ -85,7 +86,7 @@ impl Traffic {
     }
 
     /// Returns the maximum number of cores that a pod's requests can use.
-    fn usable_cores(&self, server: &Server) -> f64 {
+    pub(super) fn usable_cores(&self, server: &Server) -> f64 {
         let limits = [
             server.cpu_quota.map(|quota| quota.limit_in_cores()),
             server.cpu_share.as_ref().and_then(|share| share.limit_in_cores()),
@@ -98,21 +99,29 @@ impl Traffic {
         Some(self.cores_by_node.get(node.index())?.as_ref()?.fractional_count())
     }
 
-    pub(super) fn is_far_from_timeouts(&self, counts: &[Counts], worst_case: &WorstCaseDurations) -> bool {
+    pub(super) fn is_far_from_timeouts(
+        &self,
+        counts: &[Counts],
+        worst_case: &WorstCaseDurations,
+        queues: &QueueModel,
+    ) -> bool {
+        let waits = queues.waits(IGNORED_TAIL_PROBABILITY);
         self.senders.iter().zip(counts).all(|(sender, counts)| {
             let longest = counts.latencies.quantile(1.0).unwrap_or_default().as_secs_f64();
             let tail = worst_case.service_time[sender.service.index()] + self.dns_latency.as_secs_f64();
-            tail + LATENCY_SAFETY_FACTOR * longest <= sender.timeout_and_symptom.0.as_secs_f64()
+            let members = self.services_with_endpoints_in(sender.service);
+            let wait = members.map(|member| waits[member].0 + waits[member].1).fold(0.0, f64::max);
+            tail + wait.max(LATENCY_SAFETY_FACTOR * longest) <= sender.timeout_and_symptom.0.as_secs_f64()
         })
     }
 
     pub(super) fn is_far_from_overload(
         &self,
         sample: &TrafficSample,
-        counts: &[Counts],
+        imbalances: &[f64],
         worst_case: &WorstCaseDurations,
     ) -> bool {
-        let (imbalances, seconds) = (self.load_imbalance_factors(sample, counts), sample.seconds.len() as f64);
+        let seconds = sample.seconds.len() as f64;
         let mut by_node: BTreeMap<NodeId, f64> = BTreeMap::new();
         for pod in &sample.pods {
             let (server, usage) = (&self.servers[pod.server_index], pod.latest_usage.since(pod.initial_usage));
@@ -159,7 +168,7 @@ impl Traffic {
     /// Connections go to random pods, so the factor assumes a pod whose connection count is five standard deviations
     /// above the average. The fewer connections were opened in the sampling period, the larger that deviation is
     /// relative to the average, and the larger the factor.
-    fn load_imbalance_factors(&self, sample: &TrafficSample, counts: &[Counts]) -> Vec<f64> {
+    pub(super) fn load_imbalance_factors(&self, sample: &TrafficSample, counts: &[Counts]) -> Vec<f64> {
         let mut pods = vec![0.0_f64; self.services.len()];
         sample.pods.iter().for_each(|pod| pods[self.servers[pod.server_index].service.index()] += 1.0);
         let mut factors = vec![1.0_f64; self.services.len()];

@@ -259,13 +259,19 @@ impl Traffic {
         if !self.is_sample_large_enough(now, sample, counts) || !is_representative() {
             return SampleVerdict::KeepSampling;
         }
-        let worst_case = self.worst_case_durations();
+        let (worst_case, imbalances) = (self.worst_case_durations(), self.load_imbalance_factors(sample, counts));
+        let queues = self.queue_model(sample, &imbalances);
+        if !self.is_far_from_stalls(&queues)
+            || self.aggregator.settings.watches_latency && !self.has_stable_percentiles(&queues)
+        {
+            return SampleVerdict::Reject;
+        }
         let are_outcomes_stable = if has_failed_attempts {
             sample.has_steady_failure_rate()
         } else {
-            self.is_far_from_timeouts(counts, &worst_case)
+            self.is_far_from_timeouts(counts, &worst_case, &queues)
         };
-        if are_outcomes_stable && self.is_far_from_overload(sample, counts, &worst_case) {
+        if are_outcomes_stable && self.is_far_from_overload(sample, &imbalances, &worst_case) {
             SampleVerdict::Accept
         } else {
             SampleVerdict::Reject

@@ -121,14 +121,26 @@ impl HandlerSettings {
         }
     }
 
+    fn costs(&self) -> impl Iterator<Item = &RequestCost> {
+        self.cost_by_source.iter().chain(self.cost_by_operation.iter().flatten()).chain([&self.default_cost])
+    }
+
+    /// Returns whether all requests have the same distribution of service times and make the same calls.
+    pub fn has_one_kind_of_request(&self) -> bool {
+        self.cost_by_operation.is_empty() && self.costs().all(|cost| *cost == self.default_cost)
+    }
+
+    /// Returns the `p`-quantile of the service time in seconds, as the maximum over all kinds of request.
+    pub fn service_time_quantile(&self, p: f64) -> f64 {
+        self.costs().map(|cost| cost.service_time.quantile(p)).fold(0.0, f64::max)
+    }
+
     /// Returns the `p`-quantiles of the service time and the CPU time, in seconds. Each value is the maximum over all
     /// kinds of request.
     pub fn service_and_cpu_time_quantiles(&self, p: f64) -> (f64, f64) {
-        let costs =
-            self.cost_by_source.iter().chain(self.cost_by_operation.iter().flatten()).chain([&self.default_cost]);
         let independent =
             1e-9 * self.extra_cpu_factor_distribution.as_ref().unwrap_or(&Distribution::exponential(1.0)).quantile(p);
-        costs.fold((0.0, 0.0), |(time, cpu), cost| {
+        self.costs().fold((0.0, 0.0), |(time, cpu), cost| {
             let service_time = cost.service_time.quantile(p);
             (service_time.max(time), (service_time * cost.cpu_fraction + independent * cost.mean_extra_cpu_ns).max(cpu))
         })

@@ -247,6 +247,42 @@ fn traffic_with_rare_failures_is_not_aggregated() {
     );
 }
 
+fn fast_or_slow(slow_probability: f64, slow_seconds: f64) -> Distribution {
+    Distribution::mixture(vec![
+        (1.0 - slow_probability, Distribution::constant(0.003)),
+        (slow_probability, Distribution::constant(slow_seconds)),
+    ])
+}
+
+#[test]
+fn rare_stall_prevents_aggregation_only_if_it_can_block_a_pod() {
+    // The slow Service, the workers of both Services, and whether the traffic is aggregated.
+    let cases =
+        [(0, [1, 50], false), (1, [50, 1], false), (1, [1, 50], false), (0, [50, 50], true), (1, [50, 50], true)];
+    for (slow, workers, is_aggregated) in cases {
+        let mut layout = two_tier_layout(200.0);
+        for (service, workers) in layout.services.iter_mut().zip(workers) {
+            (service.workers, service.queue, service.holds_worker) = (workers, 5000, true);
+            service.service_time = Distribution::constant(0.003);
+        }
+        layout.services[slow].service_time = fast_or_slow(1e-6, 4.0);
+        let fraction = AggregatedAndFullRun::new(layout, PODS_PER_SERVICE).extrapolated_fraction(200);
+        assert_eq!(fraction > 0.0, is_aggregated, "service {slow} stalls, with {workers:?} workers");
+    }
+}
+
+#[test]
+fn latency_objective_prevents_aggregation_only_if_a_percentile_is_unstable() {
+    for (service_time, is_aggregated) in
+        [(fast_or_slow(0.0098, 0.5), false), (Distribution::lognormal(0.01, 0.04), true)]
+    {
+        let (mut layout, mut settings) = (two_tier_layout(200.0), Aggregation::default());
+        (layout.services[0].service_time, settings.watches_latency) = (service_time, true);
+        let mut traffic = start_traffic(layout, PODS_PER_SERVICE).aggregating(settings);
+        assert_eq!(traffic.at(at(200)).aggregated() > 0, is_aggregated);
+    }
+}
+
 #[test]
 fn traffic_whose_retries_hide_most_failures_is_not_aggregated() {
     let mut layout = two_tier_layout(200.0);

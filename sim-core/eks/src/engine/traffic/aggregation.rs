@@ -14,6 +14,8 @@ const SAMPLING_SENSITIVE_METRICS: [&str; 6] =
     [".busiest_pod", ".queued", ".throttled", ".starved", ".node.peak", "dns.utilization.peak"];
 /// The name suffixes of the metrics that depend on how failures vary over time.
 const FAILURE_TIMING_METRICS: [&str; 2] = [".worst_minute", ".error_burst"];
+/// The name prefixes of the metrics of application requests.
+const REQUEST_METRIC_PREFIXES: [&str; 3] = ["traffic.", "service.", "call."];
 
 /// The minimum number of requests and calls that a run needs before its traffic is extrapolated from a sample. A run
 /// with fewer takes under 0.1 s to simulate in full.
@@ -44,6 +46,8 @@ pub(super) fn aggregation_settings(model: &Model) -> Option<Aggregation> {
     settings.simulates_failures = metrics()
         .any(|metric| FAILURE_TIMING_METRICS.iter().any(|suffix| metric.ends_with(suffix)))
         || model.stop_conditions.iter().any(|condition| matches!(condition.metric, StopMetric::Requests));
+    settings.watches_latency = metrics()
+        .any(|metric| metric.contains(".latency.") && REQUEST_METRIC_PREFIXES.iter().any(|it| metric.starts_with(it)));
     Some(settings)
 }
 

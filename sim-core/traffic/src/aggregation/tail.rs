@@ -1,0 +1,107 @@
+//! The tail of a distribution of work, and the queueing times that it causes.
+//!
+//! Requests wait in two ways. Several slow requests can block the spare workers at once, which dominates for heavy
+//! tails. Or many ordinary requests arrive close together, which dominates for light tails. The estimate is the sum of
+//! both, for Poisson arrivals.
+
+/// The ratio between the tail probabilities of two consecutive points.
+const PROBABILITY_STEP: f64 = 0.75;
+/// The number of points, which reach a tail probability of 10⁻⁸.
+const POINT_COUNT: i32 = 64;
+/// Blocked workers cause no stall while the utilization of the others is at most this value.
+const MAX_HARMLESS_UTILIZATION: f64 = 0.6;
+const BISECTION_STEPS: u32 = 24;
+
+/// The work of one request, as pairs of an expected count and a duration in seconds. The counts add up to more than 1
+/// if the request also waits for calls.
+#[derive(Clone, Debug, Default)]
+pub struct Tail(Vec<(f64, f64)>);
+
+impl Tail {
+    pub fn from_quantiles(quantile: impl Fn(f64) -> f64) -> Self {
+        let mut remaining = 1.0;
+        let points = (0..POINT_COUNT).map(|_| {
+            let probability = remaining * (1.0 - PROBABILITY_STEP);
+            remaining -= probability;
+            (probability, quantile(1.0 - remaining - probability / 2.0).max(0.0))
+        });
+        Self(points.collect())
+    }
+
+    /// Adds the work of `count` calls per request.
+    pub fn add_calls(&mut self, called: &Self, count: f64) {
+        self.0.extend(called.0.iter().map(|(probability, seconds)| (probability * count, *seconds)));
+    }
+
+    /// Returns the mean time that a request's work lasts beyond `seconds`.
+    fn mean_excess(&self, seconds: f64) -> f64 {
+        self.0.iter().map(|(count, duration)| count * (duration - seconds).max(0.0)).sum()
+    }
+
+    /// Returns the time, in seconds, for which slow requests block at least half of the spare workers and leave the
+    /// others highly loaded. It is exceeded for a fraction `probability` of the time. `rate` is per second.
+    pub fn stall(&self, rate: f64, workers: f64, probability: f64) -> f64 {
+        let busy = rate * self.mean_excess(0.0);
+        let half_of_spare = ((workers - busy) / 2.0).ceil();
+        let harmless = (workers - busy / MAX_HARMLESS_UTILIZATION).floor();
+        let blocked = half_of_spare.max(harmless + 1.0).min(workers).max(1.0);
+        let (mut low, mut high) = (0.0, self.0.iter().map(|(_, seconds)| *seconds).fold(0.0, f64::max));
+        for _ in 0..BISECTION_STEPS {
+            let age = (low + high) / 2.0;
+            // The number of running requests that are older than `age` has a Poisson distribution.
+            match poisson_tail_bound(rate * self.mean_excess(age), blocked) <= probability {
+                true => high = age,
+                false => low = age,
+            }
+        }
+        high
+    }
+
+    /// Returns the queueing time, in seconds, that is exceeded with `probability`. It is infinite under overload.
+    pub fn wait(&self, rate: f64, workers: f64, probability: f64) -> f64 {
+        let mean = self.mean_excess(0.0);
+        let busy = rate * mean;
+        if poisson_tail_bound(busy, workers) <= probability {
+            return 0.0;
+        }
+        if busy >= workers {
+            return f64::INFINITY;
+        }
+        let mean_residual = self.0.iter().map(|(count, seconds)| count * seconds * seconds).sum::<f64>() / (2.0 * mean);
+        // Kingman's approximation: the wait has an exponential tail. Consecutive calls lengthen the residual work.
+        let steps: f64 = self.0.iter().map(|(count, _)| count).sum();
+        let residual = mean_residual + mean * (1.0 - 1.0 / steps).max(0.0) / 2.0;
+        self.stall(rate, workers, probability) - libm::log(probability) * residual / (workers - busy)
+    }
+}
+
+/// Returns Chernoff's upper bound on the probability that a Poisson variable is at least `count`.
+fn poisson_tail_bound(mean: f64, count: f64) -> f64 {
+    match () {
+        () if mean <= 0.0 => 0.0,
+        () if mean >= count => 1.0,
+        () => libm::exp(count - mean + count * libm::log(mean / count)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sim_kernel::Distribution;
+
+    #[test]
+    fn wait_bounds_the_quantile_of_an_m_m_1_queue() {
+        let tail = Tail::from_quantiles(|p| Distribution::exponential(0.01).quantile(p));
+        for load in [0.1, 0.5, 0.75] {
+            let exact = libm::log(load / 1e-6) * 0.01 / (1.0 - load);
+            assert!((1.0..2.5).contains(&(tail.wait(load / 0.01, 1.0, 1e-6) / exact)), "load {load}");
+        }
+    }
+
+    #[test]
+    fn rare_stall_blocks_one_worker_but_not_a_pool() {
+        let tail = Tail::from_quantiles(|p| if p > 0.99999 { 4.0 } else { 0.003 });
+        assert!(tail.wait(100.0, 1.0, 1e-8) > 3.9);
+        assert_eq!(tail.wait(100.0, 32.0, 1e-8), 0.0);
+    }
+}
