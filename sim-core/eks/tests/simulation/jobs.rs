@@ -43,6 +43,17 @@ fn job_duration_seconds(record: &Record) -> f64 {
     (event.first - at_minute(6)).as_secs_f64()
 }
 
+#[test]
+fn completed_pods_do_not_hold_up_a_drain() {
+    let update = Change::UpdateNodeGroup { node_group: 0, max_unavailable: 9, force: false };
+    for change in [update, Change::DrainNodes { node_group: 0, nodes: 3 }] {
+        let drained =
+            |scenario: TestScenario| metric_value(&scenario.at(10, change.clone()).run_to_end(), "nodes.drained");
+        let without_job = drained(with_job_spec(job_scenario(18, 18), |job| job.created = at_minute(29)));
+        assert!(without_job >= 3.0 && drained(job_scenario(18, 18)) == without_job, "{change:?}");
+    }
+}
+
 /// Twelve one-minute pods run in three rounds with a parallelism of 4, and in one round with 12. Each round takes a
 /// minute plus the pod startup time.
 #[test]

@@ -182,6 +182,7 @@ impl World {
             (PodChange::Finished, Some(node)) => {
                 self.cluster.placement.mark_terminating(key, node);
                 self.release_pod_resources(now, pod, node);
+                self.continue_node_drain(now, node, calendar);
             }
             (PodChange::Gone(previous), _) => self.remove_pod_from_node(now, pod, previous, calendar),
             _ => {}

@@ -125,15 +125,14 @@ impl World {
         }
     }
 
-    /// Continues the drain of a node after a pod was removed from the node. Every component that drains nodes checks
-    /// whether it is waiting for this node to become empty.
+    /// Continues the drain of a node after one of its pods has finished or was removed. Every component that drains nodes
+    /// checks whether it is waiting for this node to become empty.
     pub(crate) fn continue_node_drain(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         self.terminate_unneeded_node_if_drained(now, node, calendar);
         self.terminate_old_node_if_drained(now, node, calendar);
         self.terminate_karpenter_node_if_drained(now, node, calendar);
         self.terminate_cordoned_node_if_drained(now, node, calendar);
-        let pods = self.cluster.nodes[node.index()].pods().iter();
-        let is_empty = { pods }.all(|pod| self.cluster.pods[pod.index()].is_daemon());
+        let is_empty = self.cluster_view().is_node_empty(&self.cluster.nodes[node.index()]);
         if !is_empty || !self.cluster.kubectl_drain.is_empty_now(node) {
             return;
         }

@@ -309,10 +309,9 @@ impl World {
         state.is_cordoned() && state.instance() != Instance::Terminated
     }
 
-    /// Schedules the termination of a node that is cordoned for removal, if only DaemonSet pods remain on the node.
+    /// Schedules the termination of a node that is cordoned for removal, if only DaemonSet and finished pods remain.
     pub(crate) fn terminate_cordoned_node_if_drained(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let mut pods = self.cluster.nodes[node.index()].pods().iter();
-        if self.is_awaiting_termination(node) && pods.all(|pod| self.cluster.pods[pod.index()].is_daemon()) {
+        if self.is_awaiting_termination(node) && self.cluster_view().is_node_empty(&self.cluster.nodes[node.index()]) {
             let distribution = self.model.parameters.node_group.terminate_time.clone();
             self.schedule_instance_step(
                 now,

@@ -204,13 +204,12 @@ impl World {
         self.cluster.node_group_updates.iter().any(|update| update.drains(node))
     }
 
-    /// Schedules the termination of a node that an update is draining, if only DaemonSet pods remain on it.
+    /// Schedules the termination of a node that an update is draining, if only DaemonSet and finished pods remain.
     pub(crate) fn terminate_old_node_if_drained(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let Some(update) = self.cluster.node_group_updates.iter().position(|update| update.drains(node)) else {
             return;
         };
-        let pods = self.cluster.nodes[node.index()].pods().iter();
-        let is_empty = { pods }.all(|pod| self.cluster.pods[pod.index()].is_daemon());
+        let is_empty = self.cluster_view().is_node_empty(&self.cluster.nodes[node.index()]);
         if !is_empty || !self.cluster.node_group_updates[update].is_empty_now(node) {
             return;
         }
