@@ -211,6 +211,14 @@ pub(crate) enum Effect {
     TaintOutOfService,
 }
 
+impl FaultOrChange {
+    /// Returns whether the step is a fault that can make the launch of an instance fail.
+    pub fn restricts_launches(&self) -> bool {
+        let Action::Fault(fault) = &self.action else { return false };
+        matches!(fault.target, Target::InstanceLaunches(_) | Target::VcpuQuota { .. } | Target::AwsApi(AwsService::Ec2))
+    }
+}
+
 impl Fault {
     /// Returns whether the fault stays active for some time, rather than being instantaneous.
     pub fn lasts(&self) -> bool {

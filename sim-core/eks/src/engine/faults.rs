@@ -4,7 +4,7 @@
 //! its targets are selected, a timeline event is recorded and its effect is applied. While the fault is active, the
 //! affected components query `Faults`. A component derives its state from all active faults. Faults may therefore
 //! overlap, and ending one fault leaves the others in effect. If one fault ends at the same instant as another begins,
-//! the end is handled first.
+//! the end is handled first. Of the faults that begin together, those that restrict instance launches come first.
 //!
 //! A change is a planned operation, such as a rollout or an upgrade. Some changes and faults write to the Kubernetes
 //! API. They are retried for as long as the API server rejects writes. A stop condition cancels all reversible faults,

@@ -29,6 +29,14 @@ fn managed_group_drains_and_replaces_interrupted_instances_immediately() {
 }
 
 #[test]
+fn replacements_do_not_outrun_a_shortage_that_is_listed_after_the_reclaim() {
+    let shortage =
+        Change::CapacityShortage { zone: None, node_group: None, instance_type: None, spot: false, lasts: None };
+    let record = spot_interruption_scenario(true).at(10, shortage).run_to_end();
+    assert_eq!(metric_value(&record, "nodes.launched"), 0.0);
+}
+
+#[test]
 fn self_managed_group_ignores_the_interruption_notice() {
     let record = spot_interruption_scenario(false).run_to_end();
     let shutdown = minutes_from_interruption_to_event(&record, "node/shuts-down");
