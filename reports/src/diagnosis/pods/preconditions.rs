@@ -238,6 +238,7 @@ fn find_preconditions(run: &IndexedRun<'_>, loss: &MissingReplicas<'_>, at: SimT
     };
     let is_cut_off = matches!(first.phase, WaitPhase::TaintQueue | WaitPhase::Toleration) && lost_api().is_some();
     let scale_in = scale_in_termination_cause(run, loss).filter(|_| !is_deleted);
+    let is_in_failed_zone = loss.latest_wait.lost_on.is_some_and(|(_, zone)| run.has_zone_failed(zone, (at, at)));
     let mut parts = match trigger.map(|(trigger, _)| trigger) {
         Some(PodRemovalReason::Rollout) if is_deleted || loss.latest_wait.lost_on.is_none() => {
             let part = rollout_strategy_cause(run, loss.workload_waits.workload);
@@ -269,7 +270,7 @@ fn find_preconditions(run: &IndexedRun<'_>, loss: &MissingReplicas<'_>, at: SimT
         Some(PodRemovalReason::SpotInterruption | PodRemovalReason::ZoneRebalancing | PodRemovalReason::Drain) => {
             placement_precondition(run, loss, at).into_iter().collect()
         }
-        Some(PodRemovalReason::InjectedFault) if first.phase == WaitPhase::Stopping => {
+        Some(PodRemovalReason::InjectedFault) if first.phase == WaitPhase::Stopping || is_in_failed_zone => {
             placement_precondition(run, loss, at).into_iter().collect()
         }
         Some(PodRemovalReason::InjectedFault) if loss.desired == 1 => vec![single_replica_cause(run, loss, "")],

@@ -11,7 +11,8 @@ fn has_scheduled_change(model: &Model, predicate: impl Fn(&Change) -> bool) -> b
 
 /// Returns whether the scenario has a fault that affects a zone or its nodes, or has a zonal shift of the cluster.
 pub(super) fn affects_a_zone(model: &Model) -> bool {
-    has_scheduled_change(model, |change| change.zone().is_some() || matches!(change, Change::ShiftCluster { .. }))
+    Spec::of(model).steps().any(|step| step.zone_of_zonal_step().is_some())
+        || has_scheduled_change(model, |change| matches!(change, Change::ShiftCluster { .. }))
 }
 
 /// Returns the number of zones that have cluster subnets.
