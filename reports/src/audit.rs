@@ -38,7 +38,7 @@ pub struct AuditedService {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AuditedIncident {
-    /// The name, such as `zone-outage` or `node-group-upgrade:general`.
+    /// The name, such as `zone-outage` or `node-upgrade:general`.
     pub name: String,
     /// A noun phrase, such as `a zone outage`.
     pub title: String,
@@ -98,6 +98,9 @@ pub struct AuditFinding {
     pub command: String,
     /// The [`Weakness::name`] of the root cause.
     pub weakness: String,
+    /// The harm that the same incidents do to the same service through other root causes. It is no longer than this one.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub other_causes: Vec<AuditFinding>,
 }
 
 /// A kind of harm.
@@ -132,5 +135,10 @@ impl AuditData {
     /// Returns the data of a result, or `None` if the result is not an audit's.
     pub fn of(result: &StudyResult) -> Option<AuditData> {
         AuditData::deserialize(result.named.get(Self::KEY)?).ok()
+    }
+
+    /// Returns each finding, followed by its other causes.
+    pub fn findings_by_cause(&self) -> impl Iterator<Item = &AuditFinding> {
+        self.findings.iter().flat_map(|finding| std::iter::once(finding).chain(&finding.other_causes))
     }
 }

@@ -1,5 +1,5 @@
-//! Finds the lines in the user's files that set a node group's size and instance type. Reports use them to tell the
-//! user what to edit.
+//! Finds the lines in the user's files that set a node group's size and instance type, or the NAT gateways. Reports use
+//! them to tell the user what to edit.
 
 use crate::library::find_built_in;
 use crate::load::{Extras, Request};
@@ -57,10 +57,27 @@ pub fn size_of_group(request: &Request<'_>, extras: Extras<'_>, group: &str) -> 
 
 /// Returns the file and line of a NodePool key, such as `cpu_limit`, if one of the user's files sets it.
 pub fn place_of_pool_key(request: &Request<'_>, extras: Extras<'_>, pool: &str, key: &str) -> Option<String> {
-    let line_in = |tables: &Item| {
-        let found = tables.list("node_pools")?.iter().find(|found| found.text("name") == Some(pool))?;
-        found.entry(key).map(|entry| entry.line).filter(|line| line.number > 0)
+    place_of_entry(request, extras, &|tables| {
+        tables.list("node_pools")?.iter().find(|found| found.text("name") == Some(pool))?.entry(key)
+    })
+}
+
+/// Returns the file and line that choose the NAT gateways, if one of the user's files does.
+pub fn place_of_nat_gateways(request: &Request<'_>, extras: Extras<'_>) -> Option<String> {
+    let Some(file) = extras.imported.and_then(|imported| imported.eksctl_source()) else {
+        return place_of_entry(request, extras, &|tables| tables.get("network")?.entry("nat"));
     };
+    let line_in = |root: &Node| Some(root.get("vpc")?.node.get("nat")?.node.get("gateway")?.line);
+    let line = parse_documents(&file.path, &file.text).ok()?.roots.iter().find_map(line_in)?;
+    Some(format!("{}:{line}", file.path.display()))
+}
+
+fn place_of_entry(
+    request: &Request<'_>,
+    extras: Extras<'_>,
+    find: &dyn Fn(&Item) -> Option<&tree::Entry>,
+) -> Option<String> {
+    let line_in = |tables: &Item| find(tables).map(|entry| entry.line).filter(|line| line.number > 0);
     if let Some((imported, line)) = extras.imported.and_then(|imported| Some((imported, line_in(imported.tables())?))) {
         let file = imported.files().get((line.file as usize).checked_sub(1)?)?;
         return Some(imported.addresses().format_position(&file.display().to_string(), line));

@@ -5,12 +5,13 @@
 //!                    placements -----^
 //! ```
 //!
-//! `schedule` chooses the runs, `harm` reads one run, and `survey` simulates all of them and reduces them to findings.
+//! `schedule` chooses the runs, `harm` and `roots` read one run, and `survey` simulates them and reduces them to findings.
 //! `weaknesses` groups and ranks the findings, `fixes` searches for changes, and `wording` and `result` write the output.
 
 mod fixes;
 mod harm;
 mod result;
+mod roots;
 mod schedule;
 mod survey;
 mod weaknesses;
@@ -21,7 +22,9 @@ use super::{Recommendation, Runner, Source, StudyDefinition, StudyResult};
 use crate::trial::Task;
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use harm::RootCause;
-use scenarios::InputErrors;
+use reports::diagnosis::Cause;
+use scenarios::internal::place_of_nat_gateways;
+use scenarios::{InputErrors, Request, place_of_pool_key};
 use sim_eks::Model;
 use sim_study::StudyError;
 use std::sync::Arc;
@@ -114,7 +117,11 @@ impl<'a> Audit<'a> {
         let line_of_group = || of_group(cause.object.as_ref()?).map(|it| format!("{}:{}", it.file.display(), it.line));
         let cluster_file =
             || Some(of_group(&self.cluster.model.cluster.node_groups.first()?.name)?.file.display().to_string());
-        cause.source.clone().or_else(line_of_group).or_else(cluster_file)
+        let request = Request { scenario: SCENARIO, cluster: self.source.cluster, sets: &[], still: false };
+        let line_of_pool = || place_of_pool_key(&request, self.source.extras, cause.object.as_ref()?, "name");
+        let is_about_nat = cause.kind == Cause::SingleNatGateway.name();
+        let line_of_nat = || place_of_nat_gateways(&request, self.source.extras).filter(|_| is_about_nat);
+        cause.source.clone().or_else(line_of_nat).or_else(line_of_group).or_else(line_of_pool).or_else(cluster_file)
     }
 }
 

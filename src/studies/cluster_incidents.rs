@@ -174,7 +174,7 @@ fn infrastructure_failures(model: &Model) -> Vec<Incident> {
     all.push(failure("zone-outage", "a zone outage", Reach::Zone, &[ZONE_OUTAGE]));
     // RDS does not fail over behind a network ACL, so no cluster with a database could pass if the cut included it.
     let cut = "faults+=subnet.disrupt,zone=every,dependencies=false,duration=30m";
-    all.push(failure("subnet-cut", "a zone's subnet cut", Reach::Zone, &[cut]));
+    all.push(failure("subnet-cut", "a subnet cut", Reach::Zone, &[cut]));
     if !model.cluster.network.nat_gateways.is_empty() {
         let sets = ["faults+=nat.loss,zone=every,duration=30m"];
         all.push(failure("nat-outage", "a NAT gateway outage", Reach::NatGateway, &sets));

@@ -64,6 +64,24 @@ fn accepted_weakness_is_listed_but_does_not_fail() {
 }
 
 #[test]
+fn accepted_weakness_hides_no_other_cause_of_the_same_outage() {
+    let dir = TestDir::new();
+    let backend = |name: &str| {
+        format!("[[deployments]]\nname = \"{name}\"\nreplicas = 1\n[[calls]]\nfrom = \"web\"\nto = \"{name}\"\n")
+    };
+    let web = ONE_PUBLIC_REPLICA.replace("replicas = 1", "replicas = 3\nzone_skew = 1");
+    let pinned = "replicas = 1\nnode_selector = { \"topology.kubernetes.io/zone\" = \"eu-west-1b\" }";
+    let backends = ["cart", "stock"].map(|name| backend(name).replace("replicas = 1", pinned)).concat();
+    dir.write("cluster.toml", &format!("{web}{backends}[service_limits]\nother = \"none\"\n"));
+    let (_, result) = audit(&dir, "-f cluster.toml --replications 2");
+    let findings = result["audit"]["findings"].as_array().expect("a list");
+    assert_eq!(findings.len(), findings_of(&result).len(), "one entry for each service and set of incidents");
+    let in_outage = findings.iter().find(|it| it["incidents"][0] == "zone-outage").expect("a finding");
+    let names = [&in_outage["weakness"], &in_outage["other_causes"][0]["weakness"]].map(ToString::to_string).concat();
+    assert!(names.contains("default/cart") && names.contains("default/stock"), "{in_outage}");
+}
+
+#[test]
 fn pairs_decide_only_on_request() {
     let dir = TestDir::new();
     let spot = ONE_PUBLIC_REPLICA

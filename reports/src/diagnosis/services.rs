@@ -58,11 +58,11 @@ pub struct OutageDiagnosis<'r> {
     pub explanation: String,
 }
 
-/// Diagnoses the outages of one run that `is_included` accepts.
+/// Diagnoses some outages of one run.
 pub fn diagnose_outages<'r>(
     model: &Model,
     record: &'r DetailedRecord,
-    is_included: &dyn Fn(&ServiceDowntime) -> bool,
+    outages: &'r [ServiceDowntime],
 ) -> Vec<OutageDiagnosis<'r>> {
     let mut by_root: BTreeMap<&str, Diagnosis> = BTreeMap::new();
     let diagnose = |downtime: &'r ServiceDowntime| {
@@ -78,7 +78,7 @@ pub fn diagnose_outages<'r>(
         let causes = main_outage_causes(diagnosis).iter().map(|ranked| ranked.parts[0].clone()).collect();
         OutageDiagnosis { downtime, root, causes, explanation: explain_with(model, downtime, root, diagnosis) }
     };
-    record.details.service_downtimes.iter().filter(|downtime| is_included(downtime)).map(diagnose).collect()
+    outages.iter().map(diagnose).collect()
 }
 
 fn own_failure_causes(model: &Model, record: &DetailedRecord, downtime: &ServiceDowntime) -> Vec<Part> {

@@ -39,7 +39,7 @@ struct WeaknessEntry {
 
 #[derive(Serialize)]
 struct FindingEntry {
-    /// The index in [`AuditData::findings`], by which the matrix links to the finding.
+    /// The index in [`AuditData::findings_by_cause`], by which the matrix links to the finding.
     index: usize,
     service: String,
     incidents: String,
@@ -53,7 +53,7 @@ pub(super) fn render_audit_section(audit: &AuditData) -> String {
     let titles: BTreeMap<&str, &str> =
         audit.incidents.iter().map(|incident| (incident.name.as_str(), incident.title.as_str())).collect();
     let mut findings: BTreeMap<&str, Vec<FindingEntry>> = BTreeMap::new();
-    for (index, finding) in audit.findings.iter().enumerate() {
+    for (index, finding) in audit.findings_by_cause().enumerate() {
         findings.entry(&finding.weakness).or_default().push(finding_entry(index, finding, &titles));
     }
     let (mut weaknesses, mut runs) = (Vec::new(), Vec::new());

@@ -81,6 +81,9 @@ impl StudyResult {
         let pictures = charts.iter().map(|picture| (harmless(picture.title()), picture.inline_svg()));
         let timeline =
             drill_timeline::chart(self).map(|chart| (chart.title.clone(), render_inline_gantt(&chart, false)));
+        let audit = AuditData::of(self);
+        // The section of an audit lists what its notes say.
+        let notes = self.notes.iter().filter(|_| audit.is_none()).cloned();
         let page = StudyPage {
             style: STYLESHEET,
             script: concat!(include_str!("../../templates/columns.js"), include_str!("../../templates/study.js")),
@@ -90,11 +93,11 @@ impl StudyResult {
             command: harmless(&self.command),
             seed: self.seed.to_string(),
             answer: super::overview::render_overview(&view),
-            audit: AuditData::of(self).as_ref().map(super::audit::render_audit_section).unwrap_or_default(),
+            audit: audit.as_ref().map(super::audit::render_audit_section).unwrap_or_default(),
             charts: pictures.chain(timeline).collect(),
             tables: self.for_display().tables().map(|table_ref| build_table(table_ref, &setting_controls)).collect(),
             controls: setting_controls,
-            notes: self.omitted_warnings().chain(self.notes.iter().cloned()).map(|note| harmless(&note)).collect(),
+            notes: self.omitted_warnings().chain(notes).map(|note| harmless(&note)).collect(),
         };
         render_template("study.html", include_str!("../../templates/study.html"), &page)
     }

@@ -8,8 +8,9 @@ use super::weaknesses::{self, Weakness};
 use crate::studies::Recommendation;
 use crate::studies::advice::changes_for_objectives;
 use crate::studies::cluster_incidents::{Reach, SCENARIO};
-use sim_kernel::internal::CompactSort;
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 use sim_study::StudyError;
+use std::cmp::Reverse;
 
 /// The maximum number of rounds. Each round searches for changes, and then audits the cluster with them.
 const ROUNDS_MAX: usize = 2;
@@ -74,14 +75,22 @@ pub(super) fn search(
 }
 
 /// Returns one run for each incident with a finding to fix. Zonal incidents come first, because what keeps a service
-/// up through them usually does so through a node failure too.
+/// up through them usually does so through a node failure too. Among equals, the one with the most findings is first.
 fn runs_to_fix(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> Vec<PlannedRun> {
     let deciding = weaknesses.iter().filter(|weakness| weakness.decides).flat_map(|weakness| &weakness.findings);
     let mut findings: Vec<&Finding> =
         deciding.filter(|it| pairs_decide || !survey.case_of(it).is_secondary()).collect();
+    let mut counts: SortedMap<&[String], usize> = SortedMap::new();
+    findings.iter().for_each(|finding| *counts.entry(&finding.run.sets).or_default() += 1);
     findings.compact_sort_by_key(|finding| {
-        let case = survey.case_of(finding);
-        (finding.run.case > 0, case.is_secondary(), case.first.reach != Reach::Zone, case.needs_target())
+        let (case, count) = (survey.case_of(finding), counts[&finding.run.sets[..]]);
+        (
+            finding.run.case > 0,
+            case.is_secondary(),
+            case.first.reach != Reach::Zone,
+            case.needs_target(),
+            Reverse(count),
+        )
     });
     let mut runs: Vec<PlannedRun> = Vec::new();
     for finding in findings {
@@ -118,11 +127,13 @@ impl Fixes {
         self.after.as_ref().is_some_and(|after| is_removed(weakness, before, after))
     }
 
-    /// Returns the changes to the weakness's own workloads, and the other changes that were found for its incidents.
+    /// Returns the changes to the workloads that fail through the weakness, and the other changes that were found for its incidents.
     pub fn changes_for(&self, weakness: &Weakness, before: &Survey) -> Vec<&Recommendation> {
         let Cluster { model, graph, .. } = &before.cluster;
         let object = weakness.main().injury.cause.object.as_deref();
-        let members = object.and_then(|name| graph.find(name)).map_or(&[][..], |it| &graph.services()[it].members);
+        let roots: SortedSet<&str> = weakness.findings.iter().map(|finding| finding.injury.root.as_str()).collect();
+        let services = roots.iter().copied().chain(object).filter_map(|name| graph.find(name));
+        let members: Vec<usize> = services.flat_map(|index| graph.services()[index].members.clone()).collect();
         let workloads = || members.iter().filter(|member| **member < model.deployments.len());
         let names = |index: usize| [model.workload_name(index).to_owned(), model.workload_full_name(index)];
         let is_own = |name: &String| workloads().any(|index| names(*index).contains(name)) || object == Some(name);

@@ -1,14 +1,11 @@
 //! Reads the harm that one run does to the services.
 
+use super::roots::{exceeds_limit, outages_by_root};
 use crate::studies::cluster_incidents::FAILED_REQUESTS;
 use reports::diagnosis::{Cause, Diagnosis, OutageDiagnosis, Part, Subject, diagnose_outages};
 use reports::internal::Harm;
 use sim_eks::Model;
-use sim_eks::objects::ServiceLimits;
-use sim_eks::record::{
-    DEADLOCKED_ROLLOUTS, DRIFT_BLOCKERS, DetailedRecord, DownReason, FAILED_NODE_GROUP_UPDATES, LimitStatus,
-    ServiceDowntime,
-};
+use sim_eks::record::{DEADLOCKED_ROLLOUTS, DRIFT_BLOCKERS, DetailedRecord, DownReason, FAILED_NODE_GROUP_UPDATES};
 use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
 
 /// The metrics that judge a routine operation, if the model has an objective on them.
@@ -58,7 +55,8 @@ pub(super) struct Outcome {
 
 impl Outcome {
     pub fn of(model: &Model, graph: &ServiceGraph, record: &DetailedRecord) -> Outcome {
-        let outages = diagnose_outages(model, record, &exceeds_limit);
+        let downtimes = outages_by_root(&record.details.service_downtimes, graph, model.end());
+        let outages = diagnose_outages(model, record, &downtimes);
         let mut injuries: Vec<Injury> = outages.iter().map(|outage| outage_injury(model, graph, outage)).collect();
         for (metric, harm) in OPERATION_METRICS {
             if model.objectives.iter().any(|objective| objective.measure == metric) && is_positive(record, metric) {
@@ -79,12 +77,6 @@ impl Outcome {
                 && !is_positive(record, FAILED_NODE_GROUP_UPDATES),
         }
     }
-}
-
-/// Returns whether a service is over its limit. A long outage that outlasts the run counts too, whatever the limit.
-fn exceeds_limit(downtime: &ServiceDowntime) -> bool {
-    downtime.status == LimitStatus::Over
-        || downtime.limit.is_some() && downtime.is_down_at_end && downtime.down >= ServiceLimits::DEFAULT_OTHER
 }
 
 fn is_positive(record: &DetailedRecord, metric: &str) -> bool {

@@ -67,7 +67,10 @@ pub(super) fn build(
     result.named.insert("remedies".to_owned(), changes.collect());
     result.named.insert("remaining".to_owned(), remaining.collect());
     result.named.insert(AuditData::KEY.to_owned(), json!(data));
-    Ok(result.with_warnings(&[&survey.cluster.model.plan]))
+    // The warnings about single replicas predict what the findings show.
+    let mut plan = survey.cluster.model.plan.clone();
+    plan.notes.retain(|note| note.field != "deployments" || !note.place.is_empty());
+    Ok(result.with_warnings(&[&plan]))
 }
 
 /// Harm that is too rare for a finding, or an incident that could not run, leaves the verdict inconclusive.
@@ -121,9 +124,11 @@ fn count_weaknesses(count: usize) -> String {
 }
 
 fn explanations(weaknesses: &[Weakness], data: &AuditData) -> Vec<Sentence> {
-    let first = weaknesses.iter().zip(&data.weaknesses).find(|(weakness, _)| weakness.decides);
-    let why =
-        first.map(|(weakness, it)| Sentence::why(format!("{}. {}", weakness.main().injury.explanation, it.effect)));
+    let why = data.weaknesses.iter().find(|weakness| weakness.decides).map(|first| {
+        let source = first.source.as_ref().map_or_else(String::new, |source| format!(" [{source}]"));
+        let effect = first.effect.trim_start_matches("In ");
+        Sentence::why(format!("{}{source}; in {effect}", first.title))
+    });
     let pairs = weaknesses.iter().zip(&data.weaknesses).filter(|(it, _)| !it.decides && it.accepted.is_none());
     let pairs: Vec<&data::Weakness> = pairs.map(|(_, described)| described).collect();
     let also = pairs.first().map(|first| {
@@ -157,12 +162,9 @@ fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, fixes: &Fixes) -> Ve
     );
     let unfixed: Vec<&&data::Weakness> = deciding.iter().filter(|weakness| !weakness.is_fixed).collect();
     sentences.extend(unfixed.first().map(|first| {
-        let reason = first.fix.trim_start_matches("none: ");
-        Label::RemainingProblem.sentence(format!(
-            "{} without a fix. For {}: {reason}",
-            count_weaknesses(unfixed.len()),
-            first.name
-        ))
+        let (count, reason) = (count_weaknesses(unfixed.len()), first.fix.trim_start_matches("none: "));
+        let which = if unfixed.len() == 1 { "," } else { ", such as" };
+        Label::RemainingProblem.sentence(format!("{count} without a fix{which} {}: {reason}", first.name))
     }));
     let is_new = |weakness: &&Weakness| {
         weakness.decides && {
@@ -205,12 +207,15 @@ fn caveats(survey: &Survey, weaknesses: &[Weakness]) -> Vec<Sentence> {
 }
 
 fn columns() -> Vec<Column> {
-    ["services", "harm", "incident", "source"].map(|name| Column::new(name, name)).into()
+    ["services", "harm", "source", "incident"].map(|name| Column::new(name, name)).into()
 }
 
 fn row(weakness: &Weakness, described: &data::Weakness, survey: &Survey) -> Row {
     let services = weakness.services(survey).len();
     let titles = wording::case_titles(survey, weakness.leading_findings(survey));
+    let findings = weakness.leading_findings(survey);
+    let longest = findings.reduce(|a, b| if b.injury.downtime_s > a.injury.downtime_s { b } else { a });
+    let incident = survey.case_of(longest.unwrap_or(weakness.main())).title();
     let more = if titles.len() > 1 { format!(" (+{})", titles.len() - 1) } else { String::new() };
     let source = described.source.as_deref().unwrap_or_default();
     let accepted = described.accepted.as_ref().map_or_else(String::new, |reason| format!(" Accepted: {reason}."));
@@ -221,8 +226,8 @@ fn row(weakness: &Weakness, described: &data::Weakness, survey: &Survey) -> Row 
         cells: vec![
             Cell::figure(Unit::Count, services as f64, services.to_string()),
             Cell::words(wording::worst_harm(weakness.leading_findings(survey))),
-            Cell::words(format!("{}{more}", titles[0].trim_start_matches("a ").trim_start_matches("an "))),
             Cell::words(source.rsplit('/').next().unwrap_or_default()),
+            Cell::words(format!("{}{more}", incident.trim_start_matches("a ").trim_start_matches("an "))),
         ],
         why: Some(format!(
             "{}. {effect}.{accepted} Fix: {fix}. Reproduce: {command}",
@@ -249,6 +254,7 @@ fn describe_weakness(audit: &Audit<'_>, weakness: &Weakness, survey: &Survey, fi
     }
 }
 
+/// Returns one entry for each service and case. It is that of the root cause with the longest downtime.
 fn describe_findings(audit: &Audit<'_>, weaknesses: &[Weakness], survey: &Survey) -> Vec<AuditFinding> {
     let describe = |weakness: &Weakness, finding: &Finding| AuditFinding {
         service: finding.injury.service.clone(),
@@ -260,8 +266,24 @@ fn describe_findings(audit: &Audit<'_>, weaknesses: &[Weakness], survey: &Survey
         explanation: finding.injury.explanation.clone(),
         command: (audit.format_command)(&finding.run.sets),
         weakness: weakness.name.clone(),
+        other_causes: Vec::new(),
     };
-    weaknesses.iter().flat_map(|weakness| weakness.findings.iter().map(move |it| describe(weakness, it))).collect()
+    let mut findings: Vec<AuditFinding> = Vec::new();
+    let mut indices: SortedMap<(&str, usize), usize> = SortedMap::new();
+    for (weakness, finding) in weaknesses.iter().flat_map(|it| it.findings.iter().map(move |finding| (it, finding))) {
+        let mut described = describe(weakness, finding);
+        let index = *indices.entry((&finding.injury.service, finding.run.case)).or_insert(findings.len());
+        let Some(longest) = findings.get_mut(index) else {
+            findings.push(described);
+            continue;
+        };
+        if described.downtime_s > longest.downtime_s {
+            described.other_causes = std::mem::take(&mut longest.other_causes);
+            std::mem::swap(longest, &mut described);
+        }
+        longest.other_causes.push(described);
+    }
+    findings
 }
 
 fn services(survey: &Survey) -> Vec<AuditedService> {

@@ -281,7 +281,9 @@ impl Survey {
         let chances = unexposed.iter().map(|hit| fraction_hit(&|run| is_same_incident(run, hit)));
         let mut run = worst.clone();
         let case = &self.cluster.cases[run.case];
-        if let Some(workload) = exposing(worst).filter(|_| case.first.reach == Reach::Node) {
+        // A random node may have been the root's by chance. With another seed, only naming the root finds that node.
+        let exposed_root = root.filter(|_| exposure > 0.0).map(|root| self.cluster.graph.services()[root].members[0]);
+        if let Some(workload) = exposing(worst).or(exposed_root).filter(|_| case.first.reach == Reach::Node) {
             run.sets = case.sets_with(node_failure_of(&self.cluster.model, workload));
         }
         let chance = chances.fold(chance_if_exposed, f64::max).min(1.0);

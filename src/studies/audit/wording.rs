@@ -11,6 +11,8 @@ use sim_eks::objects::MoreReplicas;
 use sim_eks::spec::Spec;
 use sim_study::Unit;
 
+const LISTED_INCIDENTS_MAX: usize = 3;
+
 /// Formats names as `a, b and c`, or `a, b and 9 more`.
 pub(super) fn list<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
     short_list(names, 2, ListStyle::AndAllowingOneExtra)
@@ -39,7 +41,14 @@ pub(super) fn case_titles<'f>(survey: &Survey, findings: impl Iterator<Item = &'
 pub(super) fn effect(weakness: &Weakness, survey: &Survey) -> String {
     let harm = weakness.main().injury.harm;
     let findings = weakness.leading_findings(survey).filter(|finding| finding.injury.harm == harm);
-    let (incidents, services) = (list(case_titles(survey, findings.clone())), list(weakness.services(survey).iter()));
+    let mut titles = case_titles(survey, findings.clone());
+    if titles.len() > LISTED_INCIDENTS_MAX {
+        let others = titles.split_off(LISTED_INCIDENTS_MAX - 1).len();
+        titles.push(format!("{others} other incidents"));
+    }
+    let last = titles.pop().unwrap_or_default();
+    let incidents = if titles.is_empty() { last } else { format!("{} or {last}", titles.join(", ")) };
+    let services = list(weakness.services(survey).iter());
     let longest = findings.clone().map(|finding| finding.injury.downtime_s).fold(0.0, f64::max);
     let chance = findings.clone().map(|finding| finding.chance).fold(0.0, f64::max);
     let harm = match harm {

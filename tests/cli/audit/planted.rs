@@ -85,7 +85,7 @@ const PLANTS: [Plant; 24] = [
     plant("only Spot", "no-new-nodes", &[SPREAD, ON_OWN_NODES, OWN_GROUP, "desired = 3\nspot = true\n"]),
     plant("long toleration", "subnet-cut", &["replicas = 1\ntoleration_seconds = 3600\n"]),
     plant("slow start", "node-failure", &["replicas = 1\nreadiness_initial_delay = \"9m\"\n"]),
-    plant("anti-affinity blocks surge", "rollout", &["replicas = 3\npod_anti_affinity = [\"NAME per zone\"]\n"]),
+    plant("anti-affinity blocks surge", "rollout", &["replicas = 3\npod_anti_affinity = [\"NAME zone\"]\n"]),
     plant(
         "budget blocks drift",
         "node-upgrade",

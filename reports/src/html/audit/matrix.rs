@@ -41,7 +41,7 @@ struct Row {
 struct Cell {
     severity: Severity,
     text: String,
-    /// The index in [`AuditData::findings`].
+    /// The index in [`AuditData::findings_by_cause`].
     finding: Option<usize>,
     #[serde(skip)]
     downtime_s: f64,
@@ -67,7 +67,7 @@ pub(super) fn build_matrix(audit: &AuditData) -> Matrix {
         let cell = Cell { severity: Severity::WithinLimit, text, finding: None, downtime_s: pause.downtime_s };
         (&pause.service, std::slice::from_ref(&pause.incident), cell)
     });
-    let findings = audit.findings.iter().enumerate().map(|(index, finding)| {
+    let findings = audit.findings_by_cause().enumerate().map(|(index, finding)| {
         let severity = if deciding.contains(finding.weakness.as_str()) { Severity::Decides } else { Severity::Listed };
         let cell = Cell { severity, text: cell_text(finding), finding: Some(index), downtime_s: finding.downtime_s };
         (&finding.service, finding.incidents.as_slice(), cell)

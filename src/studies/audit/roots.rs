@@ -1,0 +1,63 @@
+//! Finds every root cause that is enough to take a service over its limit.
+//!
+//! A record has one reason for each moment of an outage. If two things that a service needs fail together, it names
+//! only one. An audit must report both, or accepting the first would hide the second.
+
+use sim_eks::objects::ServiceLimits;
+use sim_eks::record::{DownPeriod, DownReason, LimitStatus, NeedKind, ServiceDowntime};
+use sim_eks::spec::ServiceGraph;
+use sim_kernel::internal::SortedMap;
+use sim_kernel::{SimDuration, SimTime};
+
+/// Returns whether a service is over its limit. A long outage that outlasts the run counts too, whatever the limit.
+pub(super) fn exceeds_limit(downtime: &ServiceDowntime) -> bool {
+    downtime.status == LimitStatus::Over
+        || downtime.limit.is_some() && downtime.is_down_at_end && downtime.down >= ServiceLimits::DEFAULT_OTHER
+}
+
+/// Returns the downtimes that exceed their limit. They are followed by the downtimes that each other root would have
+/// caused alone, if those exceed the limit too. `end` is the end of the run.
+pub(super) fn outages_by_root(
+    downtimes: &[ServiceDowntime],
+    graph: &ServiceGraph,
+    end: SimTime,
+) -> Vec<ServiceDowntime> {
+    let over_limit: SortedMap<&str, &ServiceDowntime> =
+        downtimes.iter().filter(|it| exceeds_limit(it)).map(|it| (it.service.as_str(), it)).collect();
+    let mut outages: Vec<ServiceDowntime> = downtimes.iter().filter(|it| exceeds_limit(it)).cloned().collect();
+    let Some(lowest_limit) = outages.iter().filter_map(|outage| outage.limit).min() else { return outages };
+    for root in downtimes {
+        let own = root.periods.iter().filter(|period| !matches!(period.reason, DownReason::Needs { .. }));
+        let duration = |period: &DownPeriod| period.until.unwrap_or(end).saturating_since(period.from);
+        let down = own.clone().map(duration).fold(SimDuration::ZERO, |sum, it| sum + it);
+        let exceeds = |limit: SimDuration| down > limit + root.excused;
+        let Some(index) = exceeds(lowest_limit).then(|| graph.find(&root.service)).flatten() else { continue };
+        for service in graph.dependents(index).into_iter().chain([index]) {
+            let Some(whole) = over_limit.get(graph.services()[service].name.as_str()) else { continue };
+            if whole.limit.is_some_and(exceeds) && recorded_root(whole, end) != root.service {
+                let mut part = (*whole).clone();
+                part.periods = own.clone().map(|period| period_for(whole, root, period)).collect();
+                (part.down, part.is_down_at_end) = (down, own.clone().any(|period| period.until.is_none()));
+                outages.push(part);
+            }
+        }
+    }
+    outages
+}
+
+fn recorded_root(downtime: &ServiceDowntime, end: SimTime) -> &str {
+    match downtime.longest_period(end).map(|period| &period.reason) {
+        Some(DownReason::Needs { root, .. }) => root,
+        _ => &downtime.service,
+    }
+}
+
+/// Returns a period of the root's own failure, as `service` experiences it.
+fn period_for(service: &ServiceDowntime, root: &ServiceDowntime, period: &DownPeriod) -> DownPeriod {
+    let mut period = period.clone();
+    if service.service != root.service {
+        let root = root.service.clone();
+        period.reason = DownReason::Needs { service: root.clone(), kind: NeedKind::Call, root };
+    }
+    period
+}
