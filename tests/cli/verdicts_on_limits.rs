@@ -113,6 +113,19 @@ fn deadlocked_rollout_is_missed() {
 }
 
 #[test]
+fn rollout_whose_surge_pod_exceeds_a_quota_is_deadlocked() {
+    let verdict_with_quota = |pods: &str| {
+        let quota = json!({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "pods"},
+            "spec": {"hard": {"pods": pods}}});
+        let command = "incidents/audit --change deployment.update,deployment=web --replications 1";
+        run(command, &[workload("Deployment", "web", "web:1", 3), quota])
+    };
+    let (code, screen, _) = verdict_with_quota("3");
+    assert!(code == 99 && screen.contains("deadlocked") && screen.contains("ResourceQuota"), "{screen}");
+    assert_eq!(verdict_with_quota("4").0, 0);
+}
+
+#[test]
 fn run_that_ends_during_an_outage_leaves_the_limit_undecided() {
     let command = "az-failure --replications 1 --set duration=13m";
     let (_, screen, result) = run(command, &[workload("Deployment", "web", "web:1", 1)]);

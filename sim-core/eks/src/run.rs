@@ -300,6 +300,7 @@ impl Run {
             reduced_redundancy: graph.reduced_redundancy,
             slowest_to_recover: graph.slowest_to_recover,
             drift_blockers,
+            unfinished_rollouts: world.cluster.unfinished_rollouts().collect(),
         };
         let record = Record {
             replication: self.replication,

@@ -470,6 +470,13 @@ impl ClusterState {
         self.deployments[self.replica_sets[set.index()].deployment.index()].story
     }
 
+    /// Returns the index of each workload whose rollout is in progress, with the start of the rollout.
+    pub(crate) fn unfinished_rollouts(&self) -> impl Iterator<Item = (usize, SimTime)> {
+        let stateful = self.stateful_sets.iter().map(|set| (set.deployment.index(), set.rollout_start_time()));
+        let deployments = self.deployments.iter().map(Deployment::rollout_requested_at).enumerate();
+        deployments.chain(stateful).filter_map(|(workload, start)| Some((workload, start?)))
+    }
+
     /// Returns the metrics, time series and conservation checks of nodes, pods and controllers at the end of a run.
     /// `control_plane_update_start` is the start time of a control plane update that is still in progress, if any.
     pub(crate) fn final_metrics(
@@ -478,8 +485,7 @@ impl ClusterState {
         end: SimTime,
         control_plane_update_start: Option<SimTime>,
     ) -> (Vec<Metric>, Vec<Series>, Vec<Balance>) {
-        let stateful = self.stateful_sets.iter().filter_map(StatefulSet::rollout_start_time);
-        let rollout = self.deployments.iter().filter_map(Deployment::rollout_requested_at).chain(stateful).min();
+        let rollout = self.unfinished_rollouts().map(|(_, start)| start).min();
         self.metrics.close_unfinished_updates(end, rollout, control_plane_update_start);
         let mut metrics = self.metrics.finish_metrics(end, &self.pods);
         metrics.extend(self.pod_latency.finish_metrics());

@@ -84,6 +84,9 @@ pub struct Details {
     /// The workloads, as `namespace/name`, whose pods keep Karpenter from ever replacing a drifted node.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub drift_blockers: Vec<String>,
+    /// The index of each workload whose rollout was in progress at the end of the run, with the start of the rollout.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unfinished_rollouts: Vec<(usize, SimTime)>,
 }
 
 /// A snapshot of the pods of Deployments and StatefulSets just before the first fault or planned change. In a run

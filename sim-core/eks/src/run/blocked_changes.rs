@@ -2,11 +2,13 @@
 
 use crate::measures::count_metric;
 use crate::model::Model;
+use crate::objects::pod_wait_thresholds::PROGRESS_DEADLINE;
+use crate::objects::{Rollout, UpdateStrategy};
 use crate::record::{
     ClientReachability, DEADLOCKED_ROLLOUTS, DRIFT_BLOCKERS, DetailedRecord, EventKind, FAILED_NODE_GROUP_UPDATES,
-    LOCKED_OUT_CLIENTS,
+    LOCKED_OUT_CLIENTS, WorkloadWaits,
 };
-use crate::spec::{Spec, StepSpec};
+use crate::spec::Spec;
 use sim_kernel::SimTime;
 
 /// Adds the metrics of blocked changes on which the model has an objective. `end` is the end of the run.
@@ -25,12 +27,24 @@ pub(super) fn add_metrics(model: &Model, record: &mut DetailedRecord, end: SimTi
 }
 
 fn deadlocked_rollouts(model: &Model, record: &DetailedRecord, end: SimTime) -> usize {
-    if !record.unfinished.iter().any(|metric| metric == "deployments.rollout") {
-        return 0;
-    }
-    let updated: Vec<usize> = Spec::of(model).steps().filter_map(StepSpec::updated_workload).collect();
-    let waits = record.details.pod_waits.iter().flatten();
-    waits.filter(|waits| updated.contains(&waits.workload) && waits.is_stalled(end)).count()
+    let Some(all_waits) = &record.details.pod_waits else { return 0 };
+    let is_deadlocked = |&&(workload, start): &&(usize, SimTime)| {
+        let waits = all_waits.iter().find(|waits| waits.workload == workload);
+        waits.is_some_and(|waits| waits.is_stalled(end))
+            || is_idle(&Spec::of(model).workload(workload).rollout_settings(), waits, start, end)
+    };
+    record.details.unfinished_rollouts.iter().filter(is_deadlocked).count()
+}
+
+/// Returns whether a rollout that should be replacing pods has not started one within the progress deadline. This
+/// happens if a quota or webhook rejects its surge pod while all old pods still serve.
+fn is_idle(rollout: &Rollout, waits: Option<&WorkloadWaits>, start: SimTime, end: SimTime) -> bool {
+    let is_automatic = matches!(rollout.strategy, UpdateStrategy::RollingUpdate | UpdateStrategy::Recreate);
+    let last_progress = waits.iter().flat_map(|waits| &waits.waits).map(|wait| wait.until).fold(start, SimTime::max);
+    is_automatic
+        && !rollout.paused
+        && waits.is_none_or(|waits| waits.unlisted == 0)
+        && end.saturating_since(last_progress) >= PROGRESS_DEADLINE + rollout.min_ready
 }
 
 /// Returns whether a declared client could reach the API at the start of the run, but not at the end.
