@@ -1,5 +1,5 @@
-//! Finds the lines in the user's files that set a node group's size and instance type, or the NAT gateways. Reports use
-//! them to tell the user what to edit.
+//! Finds the lines in the user's files that define a node group, a workload or the NAT gateways. Reports use them to
+//! tell the user what to edit.
 
 use crate::library::find_built_in;
 use crate::load::{Extras, Request};
@@ -70,6 +70,27 @@ pub fn place_of_nat_gateways(request: &Request<'_>, extras: Extras<'_>) -> Optio
     let line_in = |root: &Node| Some(root.get("vpc")?.node.get("nat")?.node.get("gateway")?.line);
     let line = parse_documents(&file.path, &file.text).ok()?.roots.iter().find_map(line_in)?;
     Some(format!("{}:{line}", file.path.display()))
+}
+
+/// Returns the file and line of the Deployment or StatefulSet `namespace/name`.
+pub fn place_of_workload(request: &Request<'_>, extras: Extras<'_>, full_name: &str) -> Option<String> {
+    let (namespace, name) = full_name.split_once('/')?;
+    let is_named = |table: &&Item| {
+        let written = table.text("name");
+        written == Some(full_name) || written == Some(name) && table.text("namespace").unwrap_or("default") == namespace
+    };
+    place_of_entry(request, extras, &|tables| tables.list("deployments")?.iter().find(is_named)?.entry("name"))
+}
+
+/// Adds the directory to a place in a model, which has only the name of its file. Of several input files with that
+/// name, this takes the one in the directory of the place `near`.
+pub fn place_with_directory(extras: Extras<'_>, place: &str, near: Option<&str>) -> String {
+    let (name, position) = place.split_at(place.find(':').unwrap_or(place.len()));
+    let files = extras.imported.iter().flat_map(|imported| imported.files());
+    let mut matching = files.filter(|file| file.file_name().is_some_and(|it| it == name));
+    let directory = near.and_then(|near| Path::new(near.split(':').next()?).parent());
+    let file = matching.clone().find(|file| file.parent() == directory).or_else(|| matching.next());
+    file.map_or_else(|| place.to_owned(), |file| format!("{}{position}", file.display()))
 }
 
 fn place_of_entry(

@@ -6,10 +6,12 @@
 //! ```
 //!
 //! `schedule` chooses the runs, `harm` and `roots` read one run, and `survey` simulates them and reduces them to findings.
-//! `weaknesses` groups and ranks the findings, `fixes` searches for changes, and `wording` and `result` write the output.
+//! `weaknesses` groups and ranks the findings, `fixes` searches for changes, and `location`, `wording` and `result`
+//! write the output.
 
 mod fixes;
 mod harm;
+mod location;
 mod result;
 mod roots;
 mod schedule;
@@ -21,10 +23,7 @@ use super::cluster_incidents::SCENARIO;
 use super::{Recommendation, Runner, Source, StudyDefinition, StudyResult};
 use crate::trial::Task;
 use crate::{PlannedRuns, RunOptions, StoppingRule};
-use harm::RootCause;
-use reports::diagnosis::Cause;
-use scenarios::internal::place_of_nat_gateways;
-use scenarios::{InputErrors, Request, place_of_pool_key};
+use scenarios::InputErrors;
 use sim_eks::Model;
 use sim_study::StudyError;
 use std::sync::Arc;
@@ -107,21 +106,7 @@ impl<'a> Audit<'a> {
         let fixes = fixes::search(&survey, &weaknesses, &simulator, self.pairs_decide)?;
         let result = result::build(self, &survey, &weaknesses, &fixes, options)?;
         let changed_model = Arc::clone(&fixes.after.as_ref().unwrap_or(&survey).cluster.model);
-        let changes = fixes.changes.into_iter().map(|change| change.recommendation).collect();
-        Ok(AuditReport { result, changes, changed_model })
-    }
-
-    /// Returns the file and line of a cause. For a setting of the cluster, only the file may be known.
-    fn locate(&self, cause: &RootCause) -> Option<String> {
-        let of_group = |name: &str| self.source.size_of_group(SCENARIO, name).into_iter().next();
-        let line_of_group = || of_group(cause.object.as_ref()?).map(|it| format!("{}:{}", it.file.display(), it.line));
-        let cluster_file =
-            || Some(of_group(&self.cluster.model.cluster.node_groups.first()?.name)?.file.display().to_string());
-        let request = Request { scenario: SCENARIO, cluster: self.source.cluster, sets: &[], still: false };
-        let line_of_pool = || place_of_pool_key(&request, self.source.extras, cause.object.as_ref()?, "name");
-        let is_about_nat = cause.kind == Cause::SingleNatGateway.name();
-        let line_of_nat = || place_of_nat_gateways(&request, self.source.extras).filter(|_| is_about_nat);
-        cause.source.clone().or_else(line_of_nat).or_else(line_of_group).or_else(line_of_pool).or_else(cluster_file)
+        Ok(AuditReport { result, changes: fixes.changes, changed_model })
     }
 }
 

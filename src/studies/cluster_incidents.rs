@@ -33,8 +33,8 @@ pub(crate) struct Incident {
     pub reach: Reach,
     /// The `--set` arguments. [`Reach::Node`] and [`Reach::Rollout`] need one more, which names their target.
     pub sets: Vec<String>,
-    /// The workload, as `namespace/name`, that the incident keeps down by definition. Its outage is no finding.
-    pub disabled_workload: Option<String>,
+    /// The workloads, as `namespace/name`, that the incident keeps down by definition. Their outage is no finding.
+    pub disabled_workloads: Vec<String>,
 }
 
 /// The role of an incident, in descending order of its assumed frequency.
@@ -73,7 +73,7 @@ pub(crate) enum Reach {
 impl Incident {
     fn new(name: impl Into<String>, title: impl Into<String>, kind: Kind, reach: Reach, sets: &[&str]) -> Incident {
         let sets = sets.iter().map(|set| (*set).to_owned()).collect();
-        Incident { name: name.into(), title: title.into(), kind, reach, sets, disabled_workload: None }
+        Incident { name: name.into(), title: title.into(), kind, reach, sets, disabled_workloads: Vec::new() }
     }
 
     /// Returns whether the two can do more harm together than apart. `other` is a [`Kind::Aggravation`].
@@ -187,7 +187,9 @@ fn infrastructure_failures(model: &Model) -> Vec<Incident> {
         "placement.api_server_zones=first,second",
         "control_plane.repair=false",
     ];
-    all.push(failure("api-outage", "an API outage", Reach::Cluster, &api_servers));
+    // A node autoscaler exits when it cannot renew its Lease, and has nothing to do without the API anyway.
+    let disabled_workloads = autoscaler_workloads(model).map(|index| model.workload_full_name(index)).collect();
+    all.push(Incident { disabled_workloads, ..failure("api-outage", "an API outage", Reach::Cluster, &api_servers) });
     all
 }
 
@@ -223,7 +225,7 @@ fn aggravations(model: &Model) -> Vec<Incident> {
     for name in autoscaler_workloads(model).map(|index| model.workload_full_name(index)) {
         let set = format!("faults+=pod.crash_loop,deployment={name},duration=30m");
         let outage = aggravation(&format!("controller-outage:{name}"), &format!("an outage of {name}"), &set);
-        all.push(Incident { disabled_workload: Some(name), ..outage });
+        all.push(Incident { disabled_workloads: vec![name], ..outage });
     }
     if !model.objects.measured.workloads.is_empty() {
         all.push(aggravation(PEAK_LOAD, "peak load", scenarios::measured::AT_PEAK));
@@ -242,6 +244,7 @@ fn node_group_losses(model: &Model) -> Vec<Incident> {
     groups_with_nodes(model).filter(|_| has_others).map(loss).collect()
 }
 
-fn autoscaler_workloads(model: &Model) -> impl Iterator<Item = usize> {
+/// Returns the workloads that run the Cluster Autoscaler or Karpenter.
+pub(crate) fn autoscaler_workloads(model: &Model) -> impl Iterator<Item = usize> {
     model.autoscaler.iter().chain(&model.objects.node_autoscaling.second).filter_map(|autoscaler| autoscaler.deployment)
 }

@@ -50,6 +50,30 @@ fn weakness_has_its_source_and_a_fix_that_a_new_audit_confirms() {
 }
 
 #[test]
+fn sarif_has_the_path_and_line_of_a_manifest_among_files_of_the_same_name() {
+    let dir = TestDir::new();
+    dir.write("cluster.toml", ONE_PUBLIC_REPLICA.split("[[deployments]]").next().expect("the cluster"));
+    for (name, strategy) in [("cart", "RollingUpdate"), ("mail", "Recreate")] {
+        let manifest = format!(
+            "apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: {name}}}\nspec:\n  strategy: {{type: {strategy}}}\n  \
+             selector: {{matchLabels: {{app: {name}}}}}\n  template:\n    metadata: {{labels: {{app: {name}}}}}\n    \
+             spec: {{containers: [{{name: app, image: {name}}}]}}\n"
+        );
+        std::fs::create_dir(dir.path().join(name)).expect("the test directory is writable");
+        dir.write(&format!("{name}/deployment.yaml"), &manifest);
+    }
+    let arguments = "audit -f cluster.toml -f cart -f mail --set service_limits.other=1m --replications 2";
+    let log: Value = serde_json::from_str(&dir.run(&format!("{arguments} --format sarif")).1).expect("JSON");
+    let results = log["runs"][0]["results"].as_array().expect("a list");
+    for name in ["cart", "mail"] {
+        let weakness = format!("single-replica:default/{name}");
+        let result = results.iter().find(|it| it["properties"]["weakness"] == weakness).expect("a result");
+        let location = &result["locations"][0]["physicalLocation"];
+        assert_eq!(location["artifactLocation"]["uri"], format!("{name}/deployment.yaml"), "{result}");
+    }
+}
+
+#[test]
 fn accepted_weakness_is_listed_but_does_not_fail() {
     let dir = with_one_public_replica();
     let accepted = "\"single-replica:default/web\" = \"a demo\"\n\"single-replica:default/old\" = \"gone\"\n";

@@ -3,8 +3,8 @@
 
 use super::modified_cluster::{ModifiedCluster, names_of_down_services};
 use super::paired::{Comparison, Effect};
-use super::remedies::quorums_in_too_few_zones;
-use super::search::{FullRunResults, ModelLoader, Search};
+use super::remedies::{Proposal, quorums_in_too_few_zones};
+use super::search::{FullRunResults, MarginalEffect, ModelLoader, Search};
 use crate::studies::{Runner, StudyDefinition, StudyResult};
 use crate::trial::Task;
 use crate::{PlannedRuns, RunOptions, StoppingRule};
@@ -231,21 +231,22 @@ fn evaluate_changes(
 }
 
 pub(super) fn recommendations(search: &Search<'_>) -> Vec<Recommendation> {
-    let recommend = |change: &super::remedies::Proposal| {
-        let effect = search.effects_by_kind.get(change.kind.title);
-        Recommendation {
-            name: change.description(),
-            sets: change.sets(),
-            cause: change.cause,
-            usd_a_month: effect.map_or(0.0, |effect| effect.added_monthly_cost_usd),
-            has_other_costs: change.kind.has_unsimulated_costs(),
-            drawback: change.drawback(),
-            objects: change.object_names(),
-            check_first: change.cautions(|names| names.join(", ")),
-            serves_objectives: effect.is_none_or(|effect| effect.is_required_by_objective),
-        }
-    };
-    search.current_version.changes.iter().map(recommend).collect()
+    let changes = search.current_version.changes.iter();
+    changes.map(|change| recommendation(change, search.effects_by_kind.get(change.kind.title))).collect()
+}
+
+pub(super) fn recommendation(change: &Proposal, effect: Option<&MarginalEffect>) -> Recommendation {
+    Recommendation {
+        name: change.description(),
+        sets: change.sets(),
+        cause: change.cause,
+        usd_a_month: effect.map_or(0.0, |effect| effect.added_monthly_cost_usd),
+        has_other_costs: change.kind.has_unsimulated_costs(),
+        drawback: change.drawback(),
+        objects: change.object_names(),
+        check_first: change.cautions(|names| names.join(", ")),
+        serves_objectives: effect.is_none_or(|effect| effect.is_required_by_objective),
+    }
 }
 
 impl StudyDefinition for Advisor<'_> {

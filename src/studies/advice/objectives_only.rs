@@ -1,33 +1,62 @@
-//! A short search for the changes that meet a model's objectives, for `ekssim audit`. The caller confirms them.
+//! A short search for the changes that meet the objectives of one incident after another, for `ekssim audit`.
 
-use super::advisor::recommendations;
-use super::modified_cluster::services_over_limit;
-use super::search::{FullRunResults, ModelLoader, Search};
+use super::advisor::recommendation;
+use super::modified_cluster::{ModifiedCluster, services_over_limit, set_arguments_of};
+use super::remedies::Proposal;
+use super::search::{FullRunResults, MarginalEffect, ModelLoader, Search};
 use super::{Assessment, Recommendation};
 use crate::studies::Runner;
 use crate::trial::Task;
+use sim_kernel::internal::SortedMap;
 use sim_study::StudyError;
 use std::sync::Arc;
 
-/// The number of runs that the search may spend on testing changes.
+/// The number of runs that the search may spend on testing changes for one incident.
 const RUN_BUDGET: u32 = 120;
+/// The number of placements in which a change that costs money must prove itself. Any change to the nodes moves the
+/// pods, so it can help by luck in the few placements of the search.
+const PLACEMENTS_FOR_COSTLY_CHANGES: u32 = 12;
 
-/// Runs the model that `load` returns without settings in `placements` replications, and searches for changes if it
-/// misses an objective. Outages within their limits get no advice.
-pub(in crate::studies) fn changes_for_objectives(
-    load: ModelLoader<'_>,
-    placements: u32,
-    runner: &Runner<'_>,
-) -> Result<Vec<Recommendation>, StudyError> {
-    let Some(model) = load(&[]).map(Arc::new) else { return Ok(Vec::new()) };
-    let before = Assessment::of_task(&Task::new(&model, runner.options).with_exact_runs(placements), runner)?;
-    let evidence = FullRunResults {
-        findings: &before.findings,
-        diagnoses: before.diagnoses.iter().chain(&before.other_zone_diagnoses).collect(),
-        services_down: services_over_limit(&before.blast_radius).map(|service| service.name.clone()).collect(),
-    };
-    let mut search = Search::new(&model, load, runner, RUN_BUDGET);
-    search.fixes_all_outages = false;
-    search.find_fixes(&evidence, before.seed)?;
-    Ok(recommendations(&search))
+/// The changes that were found so far. Each kind of remedy occurs once.
+#[derive(Clone, Default)]
+pub(in crate::studies) struct AccumulatedChanges {
+    proposals: Vec<Proposal>,
+    effects_by_kind: SortedMap<&'static str, MarginalEffect>,
+}
+
+impl AccumulatedChanges {
+    /// Returns the `--set` arguments of all changes.
+    pub fn sets(&self) -> Vec<String> {
+        set_arguments_of(&self.proposals)
+    }
+
+    pub fn recommendations(&self) -> Vec<Recommendation> {
+        self.proposals
+            .iter()
+            .map(|change| recommendation(change, self.effects_by_kind.get(change.kind.title)))
+            .collect()
+    }
+
+    /// Runs the model that `load` returns for the changes so far in `placements` replications, and searches for more
+    /// changes if it misses an objective. Outages within their limits get no advice.
+    pub fn extend(&mut self, load: ModelLoader<'_>, placements: u32, runner: &Runner<'_>) -> Result<(), StudyError> {
+        let Some((original, changed)) = load(&[]).map(Arc::new).zip(load(&self.sets()).map(Arc::new)) else {
+            return Ok(());
+        };
+        let before = Assessment::of_task(&Task::new(&changed, runner.options).with_exact_runs(placements), runner)?;
+        let evidence = FullRunResults {
+            findings: &before.findings,
+            diagnoses: before.diagnoses.iter().chain(&before.other_zone_diagnoses).collect(),
+            services_down: services_over_limit(&before.blast_radius).map(|service| service.name.clone()).collect(),
+        };
+        let mut search = Search::new(&original, load, runner, RUN_BUDGET);
+        search.fixes_all_outages = false;
+        search.current_version = ModifiedCluster { changes: self.proposals.clone(), model: changed };
+        search.effects_by_kind = self.effects_by_kind.clone();
+        if search.find_fixes(&evidence, before.seed)? {
+            search.prune_costly_changes(&self.proposals, &self.effects_by_kind, PLACEMENTS_FOR_COSTLY_CHANGES)?;
+            (self.proposals, self.effects_by_kind) = (search.current_version.changes, search.effects_by_kind);
+        }
+        Ok(())
+    }
 }

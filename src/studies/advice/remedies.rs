@@ -23,7 +23,8 @@ mod zone_spread;
 
 pub(super) use demand::PeakDemand;
 pub(super) use proposal::{Effort, MAX_LISTED_NAMES, Proposal, format_names};
-pub(super) use replicas::{is_known_singleton, is_stateful, looks_like_singleton};
+pub(in crate::studies) use replicas::looks_like_singleton;
+pub(super) use replicas::{is_known_singleton, is_stateful};
 pub(super) use scenario_queries::possible_causes;
 pub(super) use target::Target;
 pub(super) use zone_redundancy::{ZONE_FOUNDATIONS, ZONE_SPREADS, propose, quorums_in_too_few_zones};

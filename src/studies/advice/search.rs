@@ -8,6 +8,8 @@ mod change_impact;
 mod combinations;
 mod pruning;
 
+pub(super) use pruning::MarginalEffect;
+
 use super::goals::Goal;
 use super::hypotheses::{Hypotheses, Hypothesis, ProposalBatch, Urgency};
 use super::modified_cluster::{ClusterRunResults, ModifiedCluster, set_arguments_of};
@@ -73,7 +75,7 @@ pub(super) struct Search<'a> {
     pub last_tested_by_kind: SortedMap<&'static str, String>,
     tested_change_count: usize,
     /// The effect of each change that [`Search::prune`] has kept, keyed by `RemedyKind::title`.
-    pub effects_by_kind: SortedMap<&'static str, pruning::MarginalEffect>,
+    pub effects_by_kind: SortedMap<&'static str, MarginalEffect>,
     /// The services that went down in the original cluster.
     pub services_down_before: SortedSet<String>,
     /// The services that still go down with the current changes.
@@ -189,7 +191,7 @@ impl<'a> Search<'a> {
                 let added_cost_usd = step.results.monthly_cost_usd() - sample.monthly_cost_usd();
                 self.effects_by_kind.insert(
                     title,
-                    pruning::MarginalEffect { added_monthly_cost_usd: added_cost_usd, is_required_by_objective: false },
+                    MarginalEffect { added_monthly_cost_usd: added_cost_usd, is_required_by_objective: false },
                 );
                 (self.current_version, sample) = (step.version, step.results);
             }

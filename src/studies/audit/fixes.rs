@@ -6,7 +6,7 @@ use super::schedule::PlannedRun;
 use super::survey::{Cluster, Finding, Simulator, Survey};
 use super::weaknesses::{self, Weakness};
 use crate::studies::Recommendation;
-use crate::studies::advice::changes_for_objectives;
+use crate::studies::advice::AccumulatedChanges;
 use crate::studies::cluster_incidents::{Reach, SCENARIO};
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 use sim_study::StudyError;
@@ -19,17 +19,11 @@ const SEARCHES_PER_ROUND_MAX: usize = 12;
 /// The minimum number of placements on which a search starts.
 const SEARCH_PLACEMENTS_MIN: u32 = 2;
 
-/// A recommended change, with the `--set` arguments of the incident for which it was found.
-pub(super) struct Change {
-    pub recommendation: Recommendation,
-    pub incident: Vec<String>,
-}
-
 #[derive(Default)]
 pub(super) struct Fixes {
-    pub changes: Vec<Change>,
-    /// The `--set` arguments of each incident for which changes were searched.
-    pub searched: Vec<Vec<String>>,
+    pub changes: Vec<Recommendation>,
+    /// The `--set` arguments of each incident for which changes were searched, and those that the search added.
+    pub searched: SortedMap<Vec<String>, Vec<String>>,
     /// The audit of the cluster with all changes; `None` if there are none.
     pub after: Option<Survey>,
     /// The weaknesses of `after`.
@@ -44,31 +38,26 @@ pub(super) fn search(
     pairs_decide: bool,
 ) -> Result<Fixes, StudyError> {
     let mut fixes = Fixes { remaining: weaknesses.to_vec(), ..Fixes::default() };
+    let mut changes = AccumulatedChanges::default();
     for _ in 0..ROUNDS_MAX {
         let survey = fixes.after.as_ref().unwrap_or(before);
-        let mut sets = survey.cluster.changes.clone();
-        let mut found = Vec::new();
         for run in runs_to_fix(survey, &fixes.remaining, pairs_decide) {
-            let load =
-                |more: &[String]| simulator.source.model_variation(SCENARIO, &[&sets, more, &run.sets].concat()).ok();
+            let load = |sets: &[String]| simulator.source.model_variation(SCENARIO, &[sets, &run.sets].concat()).ok();
             let placements = (run.replication + 1).max(SEARCH_PLACEMENTS_MIN).min(simulator.placements);
-            let recommended = changes_for_objectives(&load, placements, simulator.runner)?;
-            sets.extend(recommended.iter().flat_map(|change| change.sets.clone()));
-            found.extend(
-                recommended.into_iter().map(|recommendation| Change { recommendation, incident: run.sets.clone() }),
-            );
-            fixes.searched.push(run.sets);
+            let earlier = changes.sets();
+            changes.extend(&load, placements, simulator.runner)?;
+            let added = changes.sets().into_iter().filter(|set| !earlier.contains(set));
+            fixes.searched.entry(run.sets).or_default().extend(added);
         }
-        let Some(cluster) = (!found.is_empty()).then(|| Cluster::load(&simulator.source, sets).ok()).flatten() else {
-            break;
-        };
+        let sets = Some(changes.sets()).filter(|sets| *sets != survey.cluster.changes);
+        let Some(cluster) = sets.and_then(|sets| Cluster::load(&simulator.source, sets).ok()) else { break };
         let after = Survey::run(&cluster, simulator)?;
         let remaining = weaknesses::group(&after, pairs_decide);
         let removes_any = fixes.remaining.iter().any(|it| it.decides && is_removed(it, survey, &after));
         if !removes_any || harm_score(&after, &remaining) >= harm_score(survey, &fixes.remaining) {
             break;
         }
-        fixes.changes.extend(found);
+        fixes.changes = changes.recommendations();
         (fixes.after, fixes.remaining) = (Some(after), remaining);
     }
     Ok(fixes)
@@ -138,11 +127,11 @@ impl Fixes {
         let names = |index: usize| [model.workload_name(index).to_owned(), model.workload_full_name(index)];
         let is_own = |name: &String| workloads().any(|index| names(*index).contains(name)) || object == Some(name);
         let is_workload = |name: &String| (0..model.deployments.len()).any(|index| names(index).contains(name));
-        let is_relevant = |change: &&Change| {
-            let objects = &change.recommendation.objects;
-            objects.iter().any(is_own)
-                || !objects.iter().any(is_workload) && weakness.findings.iter().any(|it| it.run.sets == change.incident)
+        let found = || weakness.findings.iter().filter_map(|finding| self.searched.get(&finding.run.sets)).flatten();
+        let is_relevant = |change: &&Recommendation| {
+            change.objects.iter().any(is_own)
+                || !change.objects.iter().any(is_workload) && found().any(|set| change.sets.contains(set))
         };
-        self.changes.iter().filter(is_relevant).map(|change| &change.recommendation).collect()
+        self.changes.iter().filter(is_relevant).collect()
     }
 }

@@ -46,8 +46,8 @@ pub(super) struct Outcome {
     pub injuries: Vec<Injury>,
     /// The services that went down within their limit, each with its downtime in seconds.
     pub pauses: Vec<(String, f64)>,
-    /// The workloads that lacked a replica at the end of the run.
-    pub incomplete_workloads: Vec<usize>,
+    /// The workloads whose rollout was in progress at the end of the run.
+    pub unfinished_rollouts: Vec<usize>,
     pub has_failed_requests: bool,
     /// Whether a node upgrade was still in progress at the end of the run.
     pub has_unfinished_upgrade: bool,
@@ -64,14 +64,10 @@ impl Outcome {
             }
         }
         let pauses = record.details.service_downtimes.iter().filter(|it| it.limit.is_some() && !exceeds_limit(it));
-        let waiting = record.details.pod_waits.iter().flatten();
         Outcome {
             injuries,
             pauses: pauses.map(|downtime| (downtime.service.clone(), downtime.down.as_secs_f64())).collect(),
-            incomplete_workloads: waiting
-                .filter(|waits| waits.waits.iter().any(|wait| wait.is_unfinished))
-                .map(|waits| waits.workload)
-                .collect(),
+            unfinished_rollouts: record.details.unfinished_rollouts.iter().map(|(workload, _)| *workload).collect(),
             has_failed_requests: is_positive(record, FAILED_REQUESTS),
             has_unfinished_upgrade: record.unfinished.iter().any(|metric| metric == "node_groups.update")
                 && !is_positive(record, FAILED_NODE_GROUP_UPDATES),

@@ -2,6 +2,7 @@
 
 use super::Audit;
 use super::fixes::Fixes;
+use super::location::locate;
 use super::survey::{Finding, Survey};
 use super::weaknesses::Weakness;
 use super::wording::{self, list};
@@ -59,8 +60,7 @@ pub(super) fn build(
     result.sentences.extend(fix_sentences(weaknesses, &data, fixes));
     result.sentences.extend(caveats(survey, weaknesses));
     result.notes.push(format!("Not covered: {}.", data.not_covered.join("; ")));
-    let changes = fixes.changes.iter().map(|change| &change.recommendation);
-    let changes = changes.map(|it| json!({ "name": it.name, "set": it.sets, "drawback": it.drawback }));
+    let changes = fixes.changes.iter().map(|it| json!({ "name": it.name, "set": it.sets, "drawback": it.drawback }));
     let remaining = describe_findings(audit, &fixes.remaining, fixes.after.as_ref().unwrap_or(survey));
     let remaining =
         remaining.iter().map(|it| json!({ "service": it.service, "incidents": it.incidents, "weakness": it.weakness }));
@@ -124,11 +124,11 @@ fn count_weaknesses(count: usize) -> String {
 }
 
 fn explanations(weaknesses: &[Weakness], data: &AuditData) -> Vec<Sentence> {
-    let why = data.weaknesses.iter().find(|weakness| weakness.decides).map(|first| {
-        let source = first.source.as_ref().map_or_else(String::new, |source| format!(" [{source}]"));
-        let effect = first.effect.trim_start_matches("In ");
-        Sentence::why(format!("{}{source}; in {effect}", first.title))
-    });
+    let why = data
+        .weaknesses
+        .iter()
+        .find(|weakness| weakness.decides)
+        .map(|first| Sentence::why(format!("{}; in {}", first.title, first.effect.trim_start_matches("In "))));
     let pairs = weaknesses.iter().zip(&data.weaknesses).filter(|(it, _)| !it.decides && it.accepted.is_none());
     let pairs: Vec<&data::Weakness> = pairs.map(|(_, described)| described).collect();
     let also = pairs.first().map(|first| {
@@ -140,26 +140,26 @@ fn explanations(weaknesses: &[Weakness], data: &AuditData) -> Vec<Sentence> {
 
 fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, fixes: &Fixes) -> Vec<Sentence> {
     let deciding: Vec<&data::Weakness> = data.weaknesses.iter().filter(|weakness| weakness.decides).collect();
-    let changes: Vec<_> = fixes.changes.iter().map(|change| &change.recommendation).collect();
+    let changes = &fixes.changes;
     let mut sentences = Vec::new();
     if !changes.is_empty() {
         let removed = match deciding.iter().filter(|weakness| weakness.is_fixed).count() {
-            count if count == deciding.len() => "remove every weakness".to_owned(),
-            count => format!("remove {count} of the {}", count_weaknesses(deciding.len())),
+            1 if deciding.len() == 1 => "it".to_owned(),
+            count if count == deciding.len() => "all of them".to_owned(),
+            count => format!("{count} of the {}", count_weaknesses(deciding.len())),
         };
         let usd: f64 = changes.iter().map(|change| change.usd_a_month).sum();
         let cost = crate::studies::advice::format_cost(usd, changes.iter().any(|change| change.has_other_costs));
         let names = changes.iter().map(|change| change.name.as_str()).collect::<Vec<_>>().join("; ");
-        let count = counted(changes.len(), "change");
-        sentences.push(Sentence::fix(format!(
-            "Add --patch DIR to write {count} that can {removed}, {cost}. To do: {names}"
-        )));
+        let subject = match changes.len() {
+            1 => "1 change removes".to_owned(),
+            count => format!("{count} changes remove"),
+        };
+        sentences.push(Sentence::fix(format!("{subject} {removed}, {cost} (add --patch DIR). To do: {names}")));
     }
     let cautions: SortedSet<&str> = changes.iter().flat_map(|change| &change.check_first).map(String::as_str).collect();
     let cautions = cautions.iter().copied().collect::<Vec<_>>().join("; ");
-    sentences.extend(
-        (!cautions.is_empty()).then(|| Label::InputToVerify.sentence(format!("Before the changes, {cautions}"))),
-    );
+    sentences.extend((!cautions.is_empty()).then(|| Label::InputToVerify.sentence(cautions)));
     let unfixed: Vec<&&data::Weakness> = deciding.iter().filter(|weakness| !weakness.is_fixed).collect();
     sentences.extend(unfixed.first().map(|first| {
         let (count, reason) = (count_weaknesses(unfixed.len()), first.fix.trim_start_matches("none: "));
@@ -244,7 +244,7 @@ fn describe_weakness(audit: &Audit<'_>, weakness: &Weakness, survey: &Survey, fi
         cause: injury.cause.kind.clone(),
         title: injury.cause.text.clone(),
         effect: wording::effect(weakness, survey),
-        source: audit.locate(&injury.cause),
+        source: locate(&injury.cause, &survey.cluster, &audit.source),
         command: (audit.format_command)(&run.sets),
         fix: wording::fix(weakness, survey, fixes),
         is_fixed: fixes.removes(weakness, survey),

@@ -204,7 +204,7 @@ impl Survey {
         for (_, outcome) in self.runs.iter_mut().filter(|(run, _)| run.case == case) {
             let roots = outcome.injuries.drain(..).filter_map(|injury| graph.find(&injury.root));
             suspects.extend(roots.flat_map(|root| graph.services()[root].members.clone()));
-            suspects.extend(outcome.incomplete_workloads.iter().copied());
+            suspects.extend(outcome.unfinished_rollouts.drain(..));
             let servers = model.traffic.servers.iter().map(|server| server.deployment);
             suspects.extend(servers.filter(|_| outcome.has_failed_requests && judges_requests));
         }
@@ -242,7 +242,7 @@ impl Survey {
         for (run, outcome) in &self.runs {
             let incidents = || self.cluster.cases[run.case].incidents();
             let is_by_definition =
-                |injury: &&Injury| incidents().any(|it| it.disabled_workload.as_ref() == Some(&injury.service));
+                |injury: &&Injury| incidents().any(|it| it.disabled_workloads.contains(&injury.service));
             for injury in outcome.injuries.iter().filter(|injury| !is_by_definition(injury)) {
                 hits.entry((run.case, &injury.service, injury.harm, &injury.root)).or_default().push((run, injury));
             }

@@ -3,12 +3,14 @@
 use super::fixes::Fixes;
 use super::survey::{Cluster, Finding, Survey};
 use super::weaknesses::Weakness;
+use crate::studies::advice::looks_like_singleton;
 use crate::studies::cluster_incidents::{Kind, groups_with_nodes};
 use reports::internal::Harm;
 use reports::show_value;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::objects::MoreReplicas;
 use sim_eks::spec::Spec;
+use sim_kernel::internal::SortedSet;
 use sim_study::Unit;
 
 const LISTED_INCIDENTS_MAX: usize = 3;
@@ -91,10 +93,13 @@ fn why_not_fixed(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String 
             let reason = &workload.software().more_replicas_reason;
             format!("more replicas of {root} are not safe{}{reason}", if reason.is_empty() { "" } else { ", because " })
         }
+        Some(_) if looks_like_singleton(model, root) => {
+            format!("the name or update strategy of {root} suggests that it must not run twice")
+        }
         Some(workload) if workload.has_zonal_volume() => {
             format!("{root} keeps its data on an EBS volume in one zone, so the application itself must replicate it")
         }
-        _ if weakness.findings.iter().any(|finding| fixes.searched.contains(&finding.run.sets)) => {
+        _ if weakness.findings.iter().any(|finding| fixes.searched.contains_key(&finding.run.sets)) => {
             "no tested change removes it".to_owned()
         }
         _ => "the search reached its limit; run `ekssim advise` with the arguments of the command".to_owned(),
@@ -110,6 +115,10 @@ pub(super) fn not_covered(survey: &Survey) -> Vec<String> {
     let mut unfinished: Vec<String> = unfinished.map(|(run, _)| cases[run.case].title()).collect();
     unfinished.dedup();
     gaps.extend(unfinished.iter().map(|title| format!("{title} after its first 90 minutes")));
+    let harmless = survey.runs.iter().map(|(_, outcome)| outcome).filter(|outcome| outcome.injuries.is_empty());
+    let slow: SortedSet<usize> = harmless.flat_map(|outcome| outcome.unfinished_rollouts.iter().copied()).collect();
+    let slow = list(slow.iter().map(|workload| model.workload_full_name(*workload)));
+    gaps.extend((!slow.is_empty()).then(|| format!("the rollout of {slow} after its first 20 minutes")));
     let has_self_managed = groups_with_nodes(model).any(|(_, group)| !group.managed && group.pool.is_none());
     let conditional = [
         (!model.has_traffic(), "requests lost in routine operations, because no traffic is stated or measured"),

@@ -141,7 +141,7 @@ pub(in crate::studies::advice) fn is_known_singleton(model: &Model, name: &str) 
 ///
 /// `Recreate` and `maxSurge: 0` suggest a singleton, because they keep two pods from running at once. The strategy is
 /// ignored if the scenario tests a rollout of this workload.
-pub(in crate::studies::advice) fn looks_like_singleton(model: &Model, name: &str) -> bool {
+pub(in crate::studies) fn looks_like_singleton(model: &Model, name: &str) -> bool {
     let Some(index) = (0..model.deployments.len()).find(|index| model.workload_full_name(*index) == name) else {
         return false;
     };

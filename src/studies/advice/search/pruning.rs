@@ -6,7 +6,7 @@ use crate::studies::advice::modified_cluster::{ClusterRunResults, ModifiedCluste
 use crate::studies::advice::paired::Comparison;
 use crate::studies::advice::remedies::Proposal;
 use sim_eks::record::SERVICES_OVER_LIMIT;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::internal::{CompactSort, SortedMap};
 use sim_study::StudyError;
 
 /// A safety margin for dropping a change. The change is kept if the cluster would otherwise use more than this fraction
@@ -15,6 +15,9 @@ const SAFE_ERROR_BUDGET_FRACTION: f64 = 0.9;
 /// If an objective stays missed, a change is kept only if it reduces the objective's gap (its distance from being met)
 /// by at least this much.
 const MIN_GAP_REDUCTION: f64 = 0.15;
+
+/// A change of the monthly cost below this many US dollars is noise from the simulated traffic and node hours.
+const NEGLIGIBLE_MONTHLY_COST_USD: f64 = 5.0;
 
 /// The effect of one change, given that all other changes are applied.
 #[derive(Clone, Copy, Debug, Default)]
@@ -71,6 +74,30 @@ impl Search<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Repeats [`Search::prune`] with `placements` placements for the changes that cost more than in `settled`, whose
+    /// effects were `settled_effects`.
+    pub(in crate::studies::advice) fn prune_costly_changes(
+        &mut self,
+        settled: &[Proposal],
+        settled_effects: &SortedMap<&'static str, MarginalEffect>,
+        placements: u32,
+    ) -> Result<(), StudyError> {
+        let mut kept = Vec::new();
+        for change in &self.current_version.changes {
+            let title = change.kind.title;
+            let [now, earlier] =
+                [&self.effects_by_kind, settled_effects].map(|it| it.get(title).copied().unwrap_or_default());
+            if now.added_monthly_cost_usd - earlier.added_monthly_cost_usd < NEGLIGIBLE_MONTHLY_COST_USD {
+                kept.push(change.clone());
+            } else {
+                kept.extend(settled.iter().find(|old| old.kind.title == title).cloned());
+                self.effects_by_kind.insert(title, earlier);
+            }
+        }
+        self.runs_per_zone = self.runs_per_zone.max(placements);
+        self.prune(&kept)
     }
 
     fn is_needed_for_objectives(
