@@ -47,8 +47,8 @@ use crate::Verdict;
 use crate::verdict::limits::RECOVERY;
 use serde::{Deserialize, Serialize};
 use sim_eks::record::{
-    DEADLOCKED_ROLLOUTS, DOWNTIME, DRIFT_BLOCKERS, DetailedRecord, FAILED_NODE_GROUP_UPDATES, LOCKED_OUT_CLIENTS,
-    SERVICE_DOWNTIME, SERVICE_RECOVERY, is_about_service_graph,
+    DEADLOCKED_ROLLOUTS, DOWNTIME, DetailedRecord, FAILED_NODE_GROUP_UPDATES, LOCKED_OUT_CLIENTS, SERVICE_DOWNTIME,
+    SERVICE_RECOVERY, is_about_service_graph,
 };
 use sim_eks::spec::Spec;
 use sim_eks::{Model, Plan};
@@ -177,7 +177,6 @@ fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &str) -> Vec<
         }
         DEADLOCKED_ROLLOUTS => return diagnose_metric(model, record, "deployments.rollout"),
         FAILED_NODE_GROUP_UPDATES => return diagnose_metric(model, record, "node_groups.update"),
-        DRIFT_BLOCKERS => return diagnose_blocked_drift(record),
         LOCKED_OUT_CLIENTS => return diagnose_lockout(model, record),
         SERVICE_RECOVERY if metrics::metric_value(record, metric) == metrics::metric_value(record, RECOVERY) => {
             return diagnose_metric(model, record, RECOVERY);
@@ -189,14 +188,6 @@ fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &str) -> Vec<
     }
     let pod_parts = pods::diagnose_metric(model, record, metric);
     if pod_parts.is_empty() { metrics::diagnose_metric(model, record, metric) } else { pod_parts }
-}
-
-fn diagnose_blocked_drift(record: &DetailedRecord) -> Vec<Part> {
-    let part = |name: &String| {
-        let text = format!("a PodDisruptionBudget or do-not-disrupt lets Karpenter evict no pod of {name}");
-        Part::new(Stage::Precondition, Cause::DisruptionBudget, Subject::Workload(name.clone()), 1.0, text)
-    };
-    record.details.drift_blockers.iter().map(part).collect()
 }
 
 /// Returns the causes of the outage of each API client that is locked out at the end of the run.

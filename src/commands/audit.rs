@@ -33,6 +33,11 @@ pub fn audit(arguments: &arguments::Audit) -> Result<Completion, Failure> {
     let audit = Audit::new(loader.source(), &format_command)?
         .with_deciding_pairs(arguments.fail_on_pairs)
         .with_all_runs(arguments.exhaustive);
+    if !audit.has_limits() {
+        return Err(Failure::Usage(
+            "audit judges services by their downtime limits, but your settings remove them all".to_owned(),
+        ));
+    }
     let is_sharded = common.shard.is_some() || common.merged_shards.is_some();
     let mut report = None;
     let completion = execute_custom_study(

@@ -64,6 +64,11 @@ impl<'a> Audit<'a> {
         Ok(Audit { source, cluster, pairs_decide: false, is_exhaustive: false, format_command })
     }
 
+    /// Returns whether any service has a downtime limit. Without one, an audit can find no outage.
+    pub fn has_limits(&self) -> bool {
+        self.cluster.judged_services().any(|(_, service)| service.limit.is_some())
+    }
+
     /// Sets whether a weakness that needs two failures makes the verdict MISSED.
     #[must_use]
     pub fn with_deciding_pairs(self, pairs_decide: bool) -> Self {

@@ -12,7 +12,7 @@ use scenarios::is_application;
 use sim_eks::Model;
 use sim_eks::objects::DependencyKind;
 use sim_eks::plan::NodeGroup;
-use sim_eks::record::DRIFT_BLOCKERS;
+use sim_eks::record::DRAIN_BLOCKERS;
 use sim_eks::spec::{ServiceGraph, Spec};
 
 /// The built-in scenario to which incidents are added. It has service limits, and nothing happens in it.
@@ -138,14 +138,12 @@ fn operations(model: &Model) -> Vec<Incident> {
     let mut all = vec![operation("rollout".into(), "a rollout".into(), Reach::Rollout, &[])];
     for (index, group) in groups_with_nodes(model) {
         let name = &group.name;
-        let sets = match (&group.pool, group.managed) {
-            (Some(_), _) => {
-                vec![format!("changes+=node_pool.new_ami,node_pool={name}"), format!("objectives+={DRIFT_BLOCKERS}<=0")]
-            }
-            (None, true) => vec![format!("changes+=node_group.update,node_group={name}")],
-            (None, false) => vec![format!("changes+=node.drain,node_group={name}")],
+        let change = match (&group.pool, group.managed) {
+            (Some(_), _) => format!("changes+=node_pool.new_ami,node_pool={name}"),
+            (None, true) => format!("changes+=node_group.update,node_group={name}"),
+            (None, false) => format!("changes+=node.drain,node_group={name}"),
         };
-        let sets: Vec<&str> = sets.iter().map(String::as_str).collect();
+        let sets = [&change[..], &format!("objectives+={DRAIN_BLOCKERS}<=0")];
         all.push(operation(
             format!("node-upgrade:{name}"),
             format!("a node upgrade of {name}"),

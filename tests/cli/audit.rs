@@ -106,6 +106,28 @@ fn accepted_weakness_hides_no_other_cause_of_the_same_outage() {
 }
 
 #[test]
+fn accepted_budget_hides_no_other_blocker_and_is_not_changed() {
+    let budgeted = |name: &str| {
+        format!("[[deployments]]\nname = \"{name}\"\nreplicas = 3\nzone_skew = 1\npdb_max_unavailable = \"0\"\n")
+    };
+    let cluster = ONE_PUBLIC_REPLICA.split("[[deployments]]").next().expect("the cluster");
+    let accepted = "[service_limits.accepted]\n\"disruption-budget:default/api\" = \"drained by hand\"\n";
+    for group in ["", "managed = false\n"] {
+        let dir = TestDir::new();
+        dir.write("cluster.toml", &format!("{cluster}{group}{}{}{accepted}", budgeted("api"), budgeted("db")));
+        let (code, result) = audit(&dir, "-f cluster.toml --replications 1");
+        assert_eq!((code, &result["audit"]["weaknesses"][0]["name"]), (99, &"disruption-budget:default/db".into()));
+        assert!(!result["remedies"].to_string().contains(".api."), "{}", result["remedies"]);
+    }
+}
+
+#[test]
+fn run_that_ends_during_an_outage_is_not_met() {
+    let (code, result) = audit(&with_one_public_replica(), "-f cluster.toml --set duration=5m30s --replications 1");
+    assert!(result["verdict"] != "met" && [0, 99].contains(&code), "{}", result["answer"]);
+}
+
+#[test]
 fn pairs_decide_only_on_request() {
     let dir = TestDir::new();
     let spot = ONE_PUBLIC_REPLICA
@@ -132,8 +154,11 @@ fn threads_and_shards_do_not_change_the_result() {
 #[test]
 fn audit_refuses_missing_files_and_added_faults() {
     let dir = with_one_public_replica();
-    for (arguments, expected) in [("", "add them with -f"), ("-f cluster.toml --fault node.stop", "its own incidents")]
-    {
+    for (arguments, expected) in [
+        ("", "add them with -f"),
+        ("-f cluster.toml --fault node.stop", "its own incidents"),
+        ("-f cluster.toml --set service_limits=false", "downtime limits"),
+    ] {
         let (code, _, err) = dir.run(&format!("audit {arguments}"));
         assert!(code == 2 && err.contains(expected), "{err}");
     }

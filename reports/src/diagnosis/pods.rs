@@ -25,8 +25,8 @@ use super::{Cause, Part, Stage, Subject, events};
 use indexed_run::{IndexedRun, TimeWindow};
 use sim_eks::Model;
 use sim_eks::record::{
-    DEGRADED, DOWNTIME, DetailedRecord, DownReason, LastPod, PodWait, REPLICATED_DOWNTIME, SERVICE_RECOVERY,
-    SERVICES_DOWN, ServiceDowntime, ServiceImpact, WaitPhase, WorkloadWaits, service_metric,
+    DEGRADED, DOWNTIME, DRAIN_BLOCKERS, DetailedRecord, DownReason, LastPod, PodWait, REPLICATED_DOWNTIME,
+    SERVICE_RECOVERY, SERVICES_DOWN, ServiceDowntime, ServiceImpact, WaitPhase, WorkloadWaits, service_metric,
 };
 use sim_kernel::internal::CompactSort;
 use sim_kernel::{SimDuration, SimTime};
@@ -66,6 +66,7 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
         "pods.restarts.max" => phases::diagnose_restarts(&run, value),
         "deployments.rollout" => updates::diagnose_rollout_duration(&run, value),
         "node_groups.update" => updates::diagnose_node_group_update(&run, value),
+        DRAIN_BLOCKERS => updates::diagnose_drain_blockers(&run, &record.details.drain_blockers),
         "evictions.refused" => updates::diagnose_refused_evictions(&run),
         "memory.killed" | "memory.evicted" => memory::diagnose_metric(&run, metric),
         _ if metric.ends_with(".replicas.peak") => Vec::from_iter(hpa_maximum_cause(&run, metric, value)),

@@ -380,7 +380,7 @@ pub const EXPECTED: &[MetricDefinition] = rows! {
 pub const BLOCKED_CHANGES: &[MetricDefinition] = rows! {
     "deployments.deadlocked" => Count, Down, List, "deadlocked rollouts", "Rollouts that are unfinished at the end of the run and make no progress: a new pod has waited 3 minutes to be created, scheduled or attached, or none has become Ready for 10 minutes.";
     "node_groups.failed_updates" => Count, Down, List, "failed node group updates", "Managed node group updates that fail, for example because a PodDisruptionBudget blocks a drain.";
-    "node_pools.drift_blockers" => Count, Down, List, "workloads that block drift", "Workloads whose PodDisruptionBudget or do-not-disrupt annotation keeps Karpenter from ever replacing a drifted node.";
+    "nodes.drain_blockers" => Count, Down, List, "workloads that block drains", "Workloads that can never be evicted from a node group that is drained or updated, or from a drifted Karpenter node, because of a PodDisruptionBudget or a do-not-disrupt annotation.";
     "api.locked_out" => Count, Down, List, "clients locked out", "Declared API clients that can reach the API endpoint at the start of the run, but not at the end. Assumed clients do not count.";
 };
 

@@ -24,7 +24,7 @@ use crate::plan::workload_names::{
     long_running_workloads, workload_names_in_metrics, workloads_without_trace_templates,
 };
 use crate::plan::{Client, Plan, PlannedWorkload, WorkloadClient};
-pub use blocked_changes::{DEADLOCKED_ROLLOUTS, DRIFT_BLOCKERS, FAILED_NODE_GROUP_UPDATES, LOCKED_OUT_CLIENTS};
+pub use blocked_changes::{DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, FAILED_NODE_GROUP_UPDATES, LOCKED_OUT_CLIENTS};
 pub use conservation::Balance;
 pub use cpu::{CpuRecord, CpuUser, NodeLoad, PodLoad, WorkloadLoad, cpu_measures};
 pub use creation::{CreationRecord, DaemonSetLine, Listing, NodeLine, PhaseRecord, PodLine, ServiceLine, TaskRecord};

@@ -273,7 +273,7 @@ impl Run {
         let (client_reachability, blocked_paths) = (world.external_client_records(), world.blocked_paths());
         let network = world.take_network_snapshots(now);
         let creation = world.creation_record();
-        let drift_blockers = world.karpenter.drift_blockers(world.cluster_view(), &world.controllers, now);
+        let drain_blockers = world.drain_blockers(now);
         let events = world.metrics.timeline.details(&world.model);
         let (timeline, dropped_event_count) = std::mem::take(&mut world.metrics.timeline).into_facts();
         let lacked_capacity = timeline.iter().any(|event| event.is(EventKind::GroupNoCapacity));
@@ -299,7 +299,7 @@ impl Run {
             service_downtimes: graph.downtimes,
             reduced_redundancy: graph.reduced_redundancy,
             slowest_to_recover: graph.slowest_to_recover,
-            drift_blockers,
+            drain_blockers,
             unfinished_rollouts: world.cluster.unfinished_rollouts().collect(),
         };
         let record = Record {

@@ -7,6 +7,7 @@ use super::search::{FullRunResults, MarginalEffect, ModelLoader, Search};
 use super::{Assessment, Recommendation};
 use crate::studies::Runner;
 use crate::trial::Task;
+use reports::diagnosis::Cause;
 use sim_kernel::internal::SortedMap;
 use sim_study::StudyError;
 use std::sync::Arc;
@@ -38,8 +39,15 @@ impl AccumulatedChanges {
     }
 
     /// Runs the model that `load` returns for the changes so far in `placements` replications, and searches for more
-    /// changes if it misses an objective. Outages within their limits get no advice.
-    pub fn extend(&mut self, load: ModelLoader<'_>, placements: u32, runner: &Runner<'_>) -> Result<(), StudyError> {
+    /// changes if it misses an objective. Outages within their limits get no advice, and neither do the causes
+    /// and objects that `is_exempt` selects.
+    pub fn extend(
+        &mut self,
+        load: ModelLoader<'_>,
+        is_exempt: &dyn Fn(Cause, &str) -> bool,
+        placements: u32,
+        runner: &Runner<'_>,
+    ) -> Result<(), StudyError> {
         let Some((original, changed)) = load(&[]).map(Arc::new).zip(load(&self.sets()).map(Arc::new)) else {
             return Ok(());
         };
@@ -50,7 +58,7 @@ impl AccumulatedChanges {
             services_down: services_over_limit(&before.blast_radius).map(|service| service.name.clone()).collect(),
         };
         let mut search = Search::new(&original, load, runner, RUN_BUDGET);
-        search.fixes_all_outages = false;
+        (search.fixes_all_outages, search.is_exempt) = (false, is_exempt);
         search.current_version = ModifiedCluster { changes: self.proposals.clone(), model: changed };
         search.effects_by_kind = self.effects_by_kind.clone();
         if search.find_fixes(&evidence, before.seed)? {

@@ -60,6 +60,8 @@ pub(super) struct Search<'a> {
     pub goals: Vec<Goal>,
     /// Whether an outage gets a fix even if it misses no objective.
     pub fixes_all_outages: bool,
+    /// Selects the objects that must not be changed for a cause. An empty name stands for the cluster's own settings.
+    pub is_exempt: &'a dyn Fn(Cause, &str) -> bool,
     /// The cluster with all changes that the search has accepted so far.
     pub current_version: ModifiedCluster,
     seed: u64,
@@ -100,6 +102,7 @@ impl<'a> Search<'a> {
             runner,
             goals: Goal::for_objectives(model),
             fixes_all_outages: true,
+            is_exempt: &|_, _| false,
             current_version: ModifiedCluster { changes: Vec::new(), model: Arc::clone(model) },
             seed: runner.options.seed,
             runs_per_zone: 1,
@@ -336,6 +339,7 @@ impl<'a> Search<'a> {
     /// Returns the version `from` with `proposal` applied. If the user's files reject some of the proposal's settings,
     /// applies only the others. Returns `None` if the model stays the same.
     fn apply_proposal(&self, from: &ModifiedCluster, proposal: &Proposal) -> Option<ModifiedCluster> {
+        let proposal = &proposal.without_exempt(self.is_exempt)?;
         let version = self.load_version(with_proposal_merged(&from.changes, proposal)).or_else(|| {
             let accepts = |sets: &[String]| (self.load_model)(&[&from.sets(), sets].concat()).is_some();
             self.load_version(with_proposal_merged(&from.changes, &proposal.filter_accepted(accepts)?))

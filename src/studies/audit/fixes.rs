@@ -8,6 +8,8 @@ use super::weaknesses::{self, Weakness};
 use crate::studies::Recommendation;
 use crate::studies::advice::AccumulatedChanges;
 use crate::studies::cluster_incidents::{Reach, SCENARIO};
+use reports::diagnosis::Cause;
+use sim_eks::spec::Spec;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 use sim_study::StudyError;
 use std::cmp::Reverse;
@@ -39,13 +41,14 @@ pub(super) fn search(
 ) -> Result<Fixes, StudyError> {
     let mut fixes = Fixes { remaining: weaknesses.to_vec(), ..Fixes::default() };
     let mut changes = AccumulatedChanges::default();
+    let is_exempt = |cause: Cause, object: &str| is_accepted(cause, object, weaknesses, &before.cluster);
     for _ in 0..ROUNDS_MAX {
         let survey = fixes.after.as_ref().unwrap_or(before);
         for run in runs_to_fix(survey, &fixes.remaining, pairs_decide) {
             let load = |sets: &[String]| simulator.source.model_variation(SCENARIO, &[sets, &run.sets].concat()).ok();
             let placements = (run.replication + 1).max(SEARCH_PLACEMENTS_MIN).min(simulator.placements);
             let earlier = changes.sets();
-            changes.extend(&load, placements, simulator.runner)?;
+            changes.extend(&load, &is_exempt, placements, simulator.runner)?;
             let added = changes.sets().into_iter().filter(|set| !earlier.contains(set));
             fixes.searched.entry(run.sets).or_default().extend(added);
         }
@@ -61,6 +64,33 @@ pub(super) fn search(
         (fixes.after, fixes.remaining) = (Some(after), remaining);
     }
     Ok(fixes)
+}
+
+/// Returns whether a change for `cause` would undo what the team has accepted. `object` is the display name of what the
+/// change edits. An object with an accepted weakness is changed only for a weakness of another kind.
+fn is_accepted(cause: Cause, object: &str, weaknesses: &[Weakness], cluster: &Cluster) -> bool {
+    let is_about_object = |weakness: &Weakness| {
+        let name = weakness.main().injury.cause.object.as_deref();
+        name.is_some_and(|name| display_names(name, cluster).iter().any(|it| it == object))
+    };
+    let needs_fix = weaknesses.iter().any(|weakness| weakness.decides && is_about_object(weakness));
+    weaknesses.iter().filter(|weakness| weakness.accepted.is_some()).any(|weakness| {
+        let accepted = &weakness.main().injury.cause;
+        let is_same_kind = accepted.kind == cause.name();
+        if accepted.object.is_some() { is_about_object(weakness) && (is_same_kind || !needs_fix) } else { is_same_kind }
+    })
+}
+
+/// Returns the names by which a change can refer to an object, or to the workloads and budgets of a service.
+fn display_names(name: &str, Cluster { model, graph, .. }: &Cluster) -> Vec<String> {
+    let members = graph.find(name).map_or(&[][..], |index| &graph.services()[index].members);
+    let mut names = vec![name.to_owned()];
+    for &index in members.iter().filter(|member| **member < model.deployments.len()) {
+        names.extend([model.workload_name(index).to_owned(), model.workload_full_name(index)]);
+        let budgets = Spec::of(model).disruption_budgets_of(index).filter_map(|budget| budget.pdb_object());
+        names.extend(budgets.map(|budget| format!("{}/{}", model.namespace_of(index), budget.name)));
+    }
+    names
 }
 
 /// Returns one run for each incident with a finding to fix. Zonal incidents come first, because what keeps a service
@@ -118,15 +148,15 @@ impl Fixes {
 
     /// Returns the changes to the workloads that fail through the weakness, and the other changes that were found for its incidents.
     pub fn changes_for(&self, weakness: &Weakness, before: &Survey) -> Vec<&Recommendation> {
-        let Cluster { model, graph, .. } = &before.cluster;
-        let object = weakness.main().injury.cause.object.as_deref();
-        let roots: SortedSet<&str> = weakness.findings.iter().map(|finding| finding.injury.root.as_str()).collect();
-        let services = roots.iter().copied().chain(object).filter_map(|name| graph.find(name));
-        let members: Vec<usize> = services.flat_map(|index| graph.services()[index].members.clone()).collect();
-        let workloads = || members.iter().filter(|member| **member < model.deployments.len());
-        let names = |index: usize| [model.workload_name(index).to_owned(), model.workload_full_name(index)];
-        let is_own = |name: &String| workloads().any(|index| names(*index).contains(name)) || object == Some(name);
-        let is_workload = |name: &String| (0..model.deployments.len()).any(|index| names(index).contains(name));
+        let model = &before.cluster.model;
+        let roots = weakness.findings.iter().map(|finding| &finding.injury.root);
+        let objects: SortedSet<&String> = roots.chain(&weakness.main().injury.cause.object).collect();
+        let own: Vec<String> = objects.iter().flat_map(|name| display_names(name, &before.cluster)).collect();
+        let is_own = |name: &String| own.contains(name);
+        let is_workload = |name: &String| {
+            (0..model.deployments.len())
+                .any(|it| model.workload_name(it) == name || model.workload_full_name(it) == *name)
+        };
         let found = || weakness.findings.iter().filter_map(|finding| self.searched.get(&finding.run.sets)).flatten();
         let is_relevant = |change: &&Recommendation| {
             change.objects.iter().any(is_own)

@@ -5,14 +5,14 @@ use crate::studies::cluster_incidents::FAILED_REQUESTS;
 use reports::diagnosis::{Cause, Diagnosis, OutageDiagnosis, Part, Subject, diagnose_outages};
 use reports::internal::Harm;
 use sim_eks::Model;
-use sim_eks::record::{DEADLOCKED_ROLLOUTS, DRIFT_BLOCKERS, DetailedRecord, DownReason, FAILED_NODE_GROUP_UPDATES};
+use sim_eks::record::{DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, DetailedRecord, DownReason, FAILED_NODE_GROUP_UPDATES};
 use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
 
 /// The metrics that judge a routine operation, if the model has an objective on them.
 const OPERATION_METRICS: [(&str, Harm); 4] = [
     (DEADLOCKED_ROLLOUTS, Harm::BlockedOperation),
     (FAILED_NODE_GROUP_UPDATES, Harm::BlockedOperation),
-    (DRIFT_BLOCKERS, Harm::BlockedOperation),
+    (DRAIN_BLOCKERS, Harm::BlockedOperation),
     (FAILED_REQUESTS, Harm::LostRequests),
 ];
 
@@ -49,6 +49,8 @@ pub(super) struct Outcome {
     /// The workloads whose rollout was in progress at the end of the run.
     pub unfinished_rollouts: Vec<usize>,
     pub has_failed_requests: bool,
+    /// A service that was still down, but not yet over its limit, at the end of the run.
+    pub undecided_service: Option<String>,
     /// Whether a node upgrade was still in progress at the end of the run.
     pub has_unfinished_upgrade: bool,
 }
@@ -66,8 +68,9 @@ impl Outcome {
         let pauses = record.details.service_downtimes.iter().filter(|it| it.limit.is_some() && !exceeds_limit(it));
         Outcome {
             injuries,
-            pauses: pauses.map(|downtime| (downtime.service.clone(), downtime.down.as_secs_f64())).collect(),
+            pauses: pauses.clone().map(|downtime| (downtime.service.clone(), downtime.down.as_secs_f64())).collect(),
             unfinished_rollouts: record.details.unfinished_rollouts.iter().map(|(workload, _)| *workload).collect(),
+            undecided_service: pauses.clone().find(|it| it.is_down_at_end).map(|it| it.service.clone()),
             has_failed_requests: is_positive(record, FAILED_REQUESTS),
             has_unfinished_upgrade: record.unfinished.iter().any(|metric| metric == "node_groups.update")
                 && !is_positive(record, FAILED_NODE_GROUP_UPDATES),

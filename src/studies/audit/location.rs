@@ -19,7 +19,8 @@ pub(super) fn locate(cause: &RootCause, cluster: &Cluster, source: &Source<'_>) 
     let member = service.filter(|service| !service.is_dependency).map(|service| service.members[0]);
     let autoscaler =
         || autoscaler_workloads(model).next().filter(|_| cause.kind == Cause::AutoscalerUnavailable.name());
-    let workload = member.or_else(autoscaler).map(|index| model.workload_full_name(index));
+    let of_webhook = || model.webhooks.iter().find(|webhook| Some(&webhook.name[..]) == object)?.deployment;
+    let workload = member.or_else(autoscaler).or_else(of_webhook).map(|index| model.workload_full_name(index));
     let of_workload = workload.as_deref().or(object).and_then(|name| place_of_workload(&request, extras, name));
     if let Some(place) = &cause.source {
         return Some(place_with_directory(extras, place, of_workload.as_deref()));

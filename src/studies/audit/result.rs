@@ -3,6 +3,7 @@
 use super::Audit;
 use super::fixes::Fixes;
 use super::location::locate;
+use super::schedule::Case;
 use super::survey::{Finding, Survey};
 use super::weaknesses::Weakness;
 use super::wording::{self, list};
@@ -41,7 +42,7 @@ pub(super) fn build(
             described.replay = Some(record_for_audit(&Arc::new(model), options.seed, run.replication, options)?);
         }
     }
-    let verdict = verdict(survey, weaknesses);
+    let verdict = verdict(survey, weaknesses, audit.pairs_decide);
     let mut result = StudyResult {
         title: "What can take each service down".to_owned(),
         verdict: Some(verdict),
@@ -58,7 +59,7 @@ pub(super) fn build(
     result.details.extend((!others.rows.is_empty()).then_some(others));
     result.sentences.extend(explanations(weaknesses, &data));
     result.sentences.extend(fix_sentences(weaknesses, &data, fixes));
-    result.sentences.extend(caveats(survey, weaknesses));
+    result.sentences.extend(caveats(survey, weaknesses, audit.pairs_decide));
     result.notes.push(format!("Not covered: {}.", data.not_covered.join("; ")));
     let changes = fixes.changes.iter().map(|it| json!({ "name": it.name, "set": it.sets, "drawback": it.drawback }));
     let remaining = describe_findings(audit, &fixes.remaining, fixes.after.as_ref().unwrap_or(survey));
@@ -73,21 +74,31 @@ pub(super) fn build(
     Ok(result.with_warnings(&[&plan]))
 }
 
-/// Harm that is too rare for a finding, or an incident that could not run, leaves the verdict inconclusive.
-fn verdict(survey: &Survey, weaknesses: &[Weakness]) -> VerdictStatus {
+/// Harm that is too rare for a finding, a run that ends during an outage, or an incident that could not run, leaves the
+/// verdict inconclusive.
+fn verdict(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> VerdictStatus {
+    let is_inconclusive = rare_findings(survey, pairs_decide).next().is_some()
+        || undecided_outage(survey, pairs_decide).is_some()
+        || !survey.impossible.is_empty();
     match () {
         () if weaknesses.iter().any(|weakness| weakness.decides) => VerdictStatus::Missed,
-        () if rare_findings(survey).next().is_some() || !survey.impossible.is_empty() => VerdictStatus::Open,
+        () if is_inconclusive => VerdictStatus::Open,
         () => VerdictStatus::Met,
     }
 }
 
-/// Returns the rare harm of single incidents that the team has not accepted.
-fn rare_findings(survey: &Survey) -> impl Iterator<Item = &Finding> {
-    let limits = survey.cluster.model.objects.service_limits.as_ref();
-    let is_accepted =
-        move |finding: &Finding| limits.is_some_and(|it| it.accepted.contains_key(&finding.injury.cause.name()));
-    survey.rare.iter().filter(move |finding| !survey.case_of(finding).is_secondary() && !is_accepted(finding))
+/// Returns the rare harm of the deciding incidents that the team has not accepted.
+fn rare_findings(survey: &Survey, pairs_decide: bool) -> impl Iterator<Item = &Finding> {
+    let decides = move |finding: &&Finding| pairs_decide || !survey.case_of(finding).is_secondary();
+    survey.rare.iter().filter(decides).filter(|finding| !survey.is_accepted(finding))
+}
+
+/// Returns a deciding case whose run ended while a service was down within its limit, and that service.
+fn undecided_outage(survey: &Survey, pairs_decide: bool) -> Option<(&Case, &str)> {
+    survey.runs.iter().find_map(|(run, outcome)| {
+        let case = Some(&survey.cluster.cases[run.case]).filter(|case| pairs_decide || !case.is_secondary())?;
+        Some((case, outcome.undecided_service.as_deref()?))
+    })
 }
 
 fn headline(verdict: VerdictStatus, survey: &Survey, weaknesses: &[Weakness], service_count: usize) -> String {
@@ -181,15 +192,20 @@ fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, fixes: &Fixes) -> Ve
     sentences
 }
 
-fn caveats(survey: &Survey, weaknesses: &[Weakness]) -> Vec<Sentence> {
+fn caveats(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> Vec<Sentence> {
     let mut sentences = Vec::new();
     let is_unlisted = |finding: &&Finding| weaknesses.iter().all(|it| it.name != finding.injury.cause.name());
-    let rare: Vec<&Finding> = rare_findings(survey).filter(is_unlisted).collect();
+    let rare: Vec<&Finding> = rare_findings(survey, pairs_decide).filter(is_unlisted).collect();
     if let Some(first) = rare.first() {
         let services: SortedSet<&str> = rare.iter().map(|finding| finding.injury.service.as_str()).collect();
         let (services, incident) = (list(services.iter()), survey.case_of(first).title());
         let text =
             format!("At most 1 placement in 10 also harms {services}. In {incident}, {}", first.injury.explanation);
+        sentences.push(Label::Caveat.sentence(text));
+    }
+    let is_missed = weaknesses.iter().any(|weakness| weakness.decides);
+    if let Some((case, service)) = undecided_outage(survey, pairs_decide).filter(|_| !is_missed) {
+        let text = format!("A run of {} ends while {service} is down, so it may yet exceed its limit", case.title());
         sentences.push(Label::Caveat.sentence(text));
     }
     for (case, problem) in survey.impossible.iter() {

@@ -81,6 +81,12 @@ pub(super) struct Finding {
     is_isolated: bool,
 }
 
+impl Finding {
+    fn is_likely(&self) -> bool {
+        self.chance > RARE_CHANCE + f64::EPSILON
+    }
+}
+
 impl Cluster {
     pub fn load(source: &Source<'_>, changes: Vec<String>) -> Result<Cluster, InputErrors> {
         let model = source.model_variation(SCENARIO, &changes)?;
@@ -164,13 +170,18 @@ impl Survey {
         for placements in [FOLLOW_UP_PLACEMENTS.min(simulator.placements), simulator.placements] {
             survey.simulate(&survey.follow_up_runs(placements), simulator)?;
         }
-        let is_likely = |finding: &Finding| finding.chance > RARE_CHANCE + f64::EPSILON;
-        (survey.findings, survey.rare) = survey.smallest_findings().into_iter().partition(is_likely);
+        (survey.findings, survey.rare) = survey.smallest_findings().into_iter().partition(Finding::is_likely);
         Ok(survey)
     }
 
     pub fn case_of(&self, finding: &Finding) -> &Case {
         &self.cluster.cases[finding.run.case]
+    }
+
+    /// Returns whether the team's limits file accepts the root cause of a finding.
+    pub fn is_accepted(&self, finding: &Finding) -> bool {
+        let limits = self.cluster.model.objects.service_limits.as_ref();
+        limits.is_some_and(|limits| limits.accepted.contains_key(&finding.injury.cause.name()))
     }
 
     /// Returns whether requests fail without any incident. Failed requests then say nothing about an operation.
@@ -248,17 +259,25 @@ impl Survey {
             }
         }
         let cases = &self.cluster.cases;
-        let singles = hits.keys().filter(|(case, ..)| cases[*case].second.is_none());
-        let harmed_alone: SortedSet<(&str, &str, Harm)> =
-            singles.map(|(case, service, harm, _)| (cases[*case].first.name.as_str(), *service, *harm)).collect();
         let ignores_requests = self.loses_requests_at_rest();
-        let is_smallest = |&(case, service, harm, _): &FindingKey<'_>| {
-            let halves = cases[case].incidents().filter(|_| cases[case].second.is_some());
-            let mut smaller = halves.chain((case > 0).then(|| &cases[0].first));
-            !(harm == Harm::LostRequests && ignores_requests
-                || smaller.any(|incident| harmed_alone.contains(&(incident.name.as_str(), service, harm))))
+        let counted = hits.iter().filter(|((_, _, harm, _), _)| !(*harm == Harm::LostRequests && ignores_requests));
+        let findings: Vec<Finding> = counted.filter_map(|(_, hits)| self.summarize(hits)).collect();
+        // A rare or accepted finding stands only for its own root. Any other makes each further root redundant.
+        let mut harmed_alone: SortedSet<(&str, &str, Harm, Option<&str>)> = SortedSet::new();
+        for finding in findings.iter().filter(|finding| self.case_of(finding).second.is_none()) {
+            let Injury { service, harm, root, .. } = &finding.injury;
+            let root = (!finding.is_likely() || self.is_accepted(finding)).then_some(root.as_str());
+            harmed_alone.insert((&self.case_of(finding).first.name, service, *harm, root));
+        }
+        let is_smallest = |finding: &&Finding| {
+            let (case, Injury { service, harm, root, .. }) = (self.case_of(finding), &finding.injury);
+            let halves = case.incidents().filter(|_| case.second.is_some());
+            let smaller = halves.chain((finding.run.case > 0).then(|| &cases[0].first));
+            let mut keys =
+                smaller.flat_map(|it| [None, Some(&root[..])].map(|root| (&it.name[..], &service[..], *harm, root)));
+            !keys.any(|key| harmed_alone.contains(&key))
         };
-        hits.iter().filter(|(key, _)| is_smallest(key)).filter_map(|(_, hits)| self.summarize(hits)).collect()
+        findings.iter().filter(is_smallest).cloned().collect()
     }
 
     /// Reduces the runs in which one case does the same harm to a finding.

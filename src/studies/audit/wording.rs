@@ -4,7 +4,7 @@ use super::fixes::Fixes;
 use super::survey::{Cluster, Finding, Survey};
 use super::weaknesses::Weakness;
 use crate::studies::advice::looks_like_singleton;
-use crate::studies::cluster_incidents::{Kind, groups_with_nodes};
+use crate::studies::cluster_incidents::{Kind, Reach, groups_with_nodes};
 use reports::internal::Harm;
 use reports::show_value;
 use sim_eks::internal::{ListStyle, short_list};
@@ -119,13 +119,17 @@ pub(super) fn not_covered(survey: &Survey) -> Vec<String> {
     let slow: SortedSet<usize> = harmless.flat_map(|outcome| outcome.unfinished_rollouts.iter().copied()).collect();
     let slow = list(slow.iter().map(|workload| model.workload_full_name(*workload)));
     gaps.extend((!slow.is_empty()).then(|| format!("the rollout of {slow} after its first 20 minutes")));
+    let is_upgrade_blocked = survey.findings.iter().any(|finding| {
+        finding.injury.harm == Harm::BlockedOperation && matches!(survey.case_of(finding).first.reach, Reach::Drain(_))
+    });
     let has_self_managed = groups_with_nodes(model).any(|(_, group)| !group.managed && group.pool.is_none());
     let conditional = [
         (!model.has_traffic(), "requests lost in routine operations, because no traffic is stated or measured"),
         (survey.loses_requests_at_rest(), "requests lost in routine operations, because some fail even without one"),
         (model.objects.measured.workloads.is_empty(), "peak load, because none is measured"),
         (!model.objects.dependencies.is_empty(), "a cut of the databases' own subnets"),
-        (has_self_managed, "more than one drain in a self-managed node group, and whether that drain finishes"),
+        (is_upgrade_blocked, "the rest of a node upgrade after the drain that is blocked"),
+        (has_self_managed, "more than one drain in a self-managed node group"),
         (cases.iter().all(|case| case.first.kind != Kind::Unlikely), "the loss of all nodes at once"),
         (true, "overload, slow or partial failures, bad releases, DaemonSet rollouts and the loss of two zones"),
     ];

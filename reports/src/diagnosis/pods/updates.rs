@@ -4,7 +4,7 @@ use super::indexed_run::{IndexedRun, TimeWindow, overlap, window_seconds};
 use super::time_attribution::{self, BlameRule};
 use super::{blockers, scale_amounts_to_total};
 use crate::diagnosis::{Cause, Part, Stage, Subject};
-use sim_eks::internal::disruptions_allowed;
+use sim_eks::internal::{ListStyle, disruptions_allowed, short_list};
 use sim_eks::objects::UpdateStrategy;
 use sim_eks::plan::{Amount, DisruptionBudget};
 use sim_eks::quantity::{counted, show_duration};
@@ -155,7 +155,7 @@ fn blocked_drain_causes(run: &IndexedRun<'_>, window: TimeWindow, failure: Optio
         let is_ordinary =
             !is_fatal && time <= NORMAL_DRAIN_DELAY_PER_REPLICA_S * f64::from(replicas) && event.last < window.1;
         let part = stuck_replacement_cause(run, workload, event)
-            .unwrap_or_else(|| Part { is_ordinary, ..disruption_budget_cause(run, workload, event) });
+            .unwrap_or_else(|| Part { is_ordinary, ..disruption_budget_cause(run, workload, Some(event.id)) });
         parts.push(Part { stage: Stage::Eviction, ..part.scaled(time) });
     }
     parts
@@ -184,15 +184,27 @@ pub(super) fn diagnose_refused_evictions(run: &IndexedRun<'_>) -> Vec<Part> {
     let to_part = |event: &&TimelineEvent| {
         let workload = run.workload_of_event(event)?;
         let part = stuck_replacement_cause(run, workload, event)
-            .unwrap_or_else(|| disruption_budget_cause(run, workload, event));
+            .unwrap_or_else(|| disruption_budget_cause(run, workload, Some(event.id)));
         Some(Part { stage: Stage::Eviction, ..part.scaled(event.count as f64) })
     };
     run.events_of_kind(EventKind::PodRefused).iter().filter_map(to_part).collect()
 }
 
+/// Returns the setting of each workload in `blockers` that allows no eviction.
+pub(super) fn diagnose_drain_blockers(run: &IndexedRun<'_>, blockers: &[String]) -> Vec<Part> {
+    let part = |workload: usize| {
+        if run.spec().disruption_budgets_of(workload).count() > 1 || allows_no_eviction(run, workload) {
+            return disruption_budget_cause(run, workload, None);
+        }
+        let text = format!("Karpenter may not evict {} pods (do-not-disrupt)", run.workload_display_name(workload));
+        run.workload_part(workload, Stage::Eviction, Cause::DisruptionBudget, text)
+    };
+    blockers.iter().filter_map(|name| run.find_workload_index(name)).map(part).collect()
+}
+
 /// Returns a `Part` that blames the PodDisruptionBudget that refused an eviction. The `Part` includes the budget's
 /// `minAvailable` or `maxUnavailable`, and the file and line that define the budget.
-fn disruption_budget_cause(run: &IndexedRun<'_>, workload: usize, refusal: &TimelineEvent) -> Part {
+fn disruption_budget_cause(run: &IndexedRun<'_>, workload: usize, refusal: Option<u32>) -> Part {
     let budgets = || run.spec().disruption_budgets_of(workload);
     let object = budgets().find_map(|budget| budget.pdb_object());
     let amount = |amount: Amount| match amount {
@@ -207,13 +219,18 @@ fn disruption_budget_cause(run: &IndexedRun<'_>, workload: usize, refusal: &Time
         None => String::new(),
     };
     let name = run.workload_display_name(workload);
+    let overlapping: Vec<&str> = budgets().filter_map(|budget| Some(budget.pdb_object()?.name.as_str())).collect();
     let text = match object {
+        _ if overlapping.len() > 1 => format!(
+            "the PodDisruptionBudgets {} select the same {name} pods, so Kubernetes refuses every eviction until only one does",
+            short_list(&overlapping, 3, ListStyle::And)
+        ),
         Some(budget) => format!("the PodDisruptionBudget {}{limit} blocks the eviction of {name} pods", budget.name),
         None => format!("the PodDisruptionBudget of {name}{limit} blocks evictions"),
     };
     let mut part = run
         .workload_part(workload, Stage::Eviction, Cause::DisruptionBudget, text)
-        .with_events(run.causal_chain_ids(Some(refusal.id)));
+        .with_events(run.causal_chain_ids(refusal));
     part.source = object.map(|budget| budget.source.clone()).filter(|source| !source.is_empty()).or(part.source);
     if allows_no_eviction(run, workload) {
         part.detail =

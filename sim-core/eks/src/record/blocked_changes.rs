@@ -8,8 +8,8 @@ use sim_kernel::{SimDuration, SimTime};
 pub const DEADLOCKED_ROLLOUTS: &str = "deployments.deadlocked";
 /// The name of the metric for the number of node group updates that fail.
 pub const FAILED_NODE_GROUP_UPDATES: &str = "node_groups.failed_updates";
-/// The name of the metric for the number of workloads that keep Karpenter from replacing a drifted node.
-pub const DRIFT_BLOCKERS: &str = "node_pools.drift_blockers";
+/// The name of the metric for the number of workloads that keep node maintenance from ever finishing.
+pub const DRAIN_BLOCKERS: &str = "nodes.drain_blockers";
 /// The name of the metric for the number of declared API clients that are locked out at the end of the run.
 pub const LOCKED_OUT_CLIENTS: &str = "api.locked_out";
 

@@ -81,9 +81,9 @@ pub struct Details {
     /// The workload that determined `service.recovery`, as `namespace/name`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub slowest_to_recover: Option<String>,
-    /// The workloads, as `namespace/name`, whose pods keep Karpenter from ever replacing a drifted node.
+    /// The workloads, as `namespace/name`, whose pods keep node maintenance from ever finishing.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub drift_blockers: Vec<String>,
+    pub drain_blockers: Vec<String>,
     /// The index of each workload whose rollout was in progress at the end of the run, with the start of the rollout.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unfinished_rollouts: Vec<(usize, SimTime)>,

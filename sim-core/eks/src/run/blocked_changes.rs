@@ -5,7 +5,7 @@ use crate::model::Model;
 use crate::objects::pod_wait_thresholds::PROGRESS_DEADLINE;
 use crate::objects::{Rollout, UpdateStrategy};
 use crate::record::{
-    ClientReachability, DEADLOCKED_ROLLOUTS, DRIFT_BLOCKERS, DetailedRecord, EventKind, FAILED_NODE_GROUP_UPDATES,
+    ClientReachability, DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, DetailedRecord, EventKind, FAILED_NODE_GROUP_UPDATES,
     LOCKED_OUT_CLIENTS, WorkloadWaits,
 };
 use crate::spec::Spec;
@@ -16,7 +16,7 @@ pub(super) fn add_metrics(model: &Model, record: &mut DetailedRecord, end: SimTi
     let counts = [
         (DEADLOCKED_ROLLOUTS, deadlocked_rollouts(model, record, end)),
         (FAILED_NODE_GROUP_UPDATES, record.timeline.iter().filter(|event| event.is(EventKind::UpdateFails)).count()),
-        (DRIFT_BLOCKERS, record.details.drift_blockers.len()),
+        (DRAIN_BLOCKERS, record.details.drain_blockers.len()),
         (LOCKED_OUT_CLIENTS, record.places.iter().filter(|client| is_locked_out(model, client)).count()),
     ];
     for (name, count) in counts {

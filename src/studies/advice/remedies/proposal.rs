@@ -180,6 +180,12 @@ impl Proposal {
         Remedy { name: self.description() + &suffix, sets: self.sets() }
     }
 
+    /// Returns the proposal without the edits whose cause and object `is_exempt` selects, or `None` if none is left.
+    pub fn without_exempt(&self, is_exempt: &dyn Fn(Cause, &str) -> bool) -> Option<Proposal> {
+        let edits = self.edits.iter().filter(|edit| !is_exempt(self.cause, &edit.object_name));
+        Proposal::new(self.kind, self.cause, edits.cloned().collect())
+    }
+
     /// Returns the proposal with only the edits whose `--set` arguments pass `accepts`, or `None` if no edit is left.
     /// If an edit's own arguments fail but its fallback arguments pass, the edit is kept with the fallback arguments.
     pub fn filter_accepted(&self, accepts: impl Fn(&[String]) -> bool) -> Option<Proposal> {

@@ -14,8 +14,11 @@ use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::InvolvedObjects;
 use crate::engine::world::World;
 use crate::ids::{GroupId, NodeId, PodId};
+use crate::plan::Change;
 use crate::quantity::counted;
 use crate::record::{EventKind, Weight};
+use crate::spec::{Spec, StepSpec};
+use sim_kernel::internal::SortedSet;
 use sim_kernel::{SimTime, StreamId};
 
 const RETRY_JITTER_STREAM: StreamId = StreamId::new("drain/retry");
@@ -82,6 +85,29 @@ impl World {
             || self.karpenter.is_evicting_from(node)
             || self.is_awaiting_termination(node)
             || self.cluster.fargate_patching.evicts(node)
+    }
+
+    /// Returns the workloads that keep the node maintenance of this run from ever finishing. A drain stops at the first
+    /// of them, so this looks at all nodes of the groups under maintenance.
+    pub(crate) fn drain_blockers(&self, now: SimTime) -> Vec<String> {
+        let is_maintained = |group: usize| {
+            Spec::of(&self.model).steps().filter_map(StepSpec::as_change).any(|change| match *change {
+                Change::DrainNodes { node_group, .. } | Change::UpdateNodeGroup { node_group, force: false, .. } => {
+                    node_group == group
+                }
+                _ => false,
+            })
+        };
+        let nodes = self.cluster.nodes.iter().filter(|node| is_maintained(node.group.index()));
+        let pods = nodes.flat_map(|node| node.pods()).map(|pod| &self.cluster.pods[pod.index()]);
+        let workloads: SortedSet<_> =
+            pods.filter(|pod| pod.is_served() && pod.is_active()).map(|pod| pod.deployment).collect();
+        let blocking = workloads.iter().filter(|workload| self.budget_view().is_never_evictable(**workload));
+        let mut names = self.karpenter.drift_blockers(self.cluster_view(), &self.controllers, now);
+        for name in blocking.map(|workload| self.model.workload_full_name(workload.index())) {
+            names.extend((!names.contains(&name)).then_some(name));
+        }
+        names
     }
 
     /// Requests the eviction of a pod. Does nothing if the pod has finished or is terminating, or if its node is no
