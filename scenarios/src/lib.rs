@@ -96,7 +96,7 @@ pub mod internal {
     pub use crate::import::import_experiment;
     pub use crate::redact::{Redactor, redact_config_map};
     pub use crate::scenario::import_notes::SKIPPED_FILE_PLACE;
-    pub use crate::scenario::own_cluster::clients::ANY_INTERNET_CLIENT;
+    pub use crate::scenario::own_cluster::clients::is_stand_in_client;
     pub use crate::source_values::{place_of_nat_gateways, place_of_workload, place_with_directory};
 }
 

@@ -120,24 +120,34 @@ fn small_quorum_gets_three_voters_unless_that_is_unsafe() {
     }
 }
 
-#[test]
-fn clients_that_the_files_imply_move_into_the_vpc() {
+/// Returns the advice on a switch to the private endpoint. `vpc` has further keys of the eksctl file's `vpc`.
+fn advise_on_endpoint_switch(vpc: &str) -> Value {
     let dir = TestDir::new();
-    for (vpc, client) in [("", "every administrator"), (", publicAccessCIDRs: [203.0.113.0/24]", "203.0.113.0/24")] {
-        dir.write(
-            "cluster.yaml",
-            &format!(
-                "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: {{name: shop, region: eu-west-1}}
+    dir.write(
+        "cluster.yaml",
+        &format!(
+            "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: {{name: shop, region: eu-west-1}}
 managedNodeGroups: [{{name: general}}]\nvpc: {{clusterEndpoints: {{publicAccess: true, privateAccess: true}}{vpc}}}\n"
-            ),
-        );
-        let (_, out, err) = dir.run("advise private-endpoint-switch -f cluster.yaml --replications 2 --format json");
-        let result: Value = serde_json::from_str(&out).expect(&err);
-        let change = result["remedies"][0].to_string();
-        assert!(change.contains(&format!("move {client}")), "{}", result["answer"]);
-        assert!(change.contains("network.extra_cidrs=192.168.") && !change.contains("access="), "{change}");
-        assert_eq!(result["advised"]["verdict"], "met");
-    }
+        ),
+    );
+    let (_, out, err) = dir.run("advise private-endpoint-switch -f cluster.yaml --replications 2 --format json");
+    serde_json::from_str(&out).expect(&err)
+}
+
+#[test]
+fn clients_in_the_public_access_cidrs_move_into_the_vpc() {
+    let result = advise_on_endpoint_switch(", publicAccessCIDRs: [203.0.113.0/24]");
+    let change = result["remedies"][0].to_string();
+    assert!(change.contains("move 203.0.113.0/24"), "{}", result["answer"]);
+    assert!(change.contains("network.extra_cidrs=192.168.") && !change.contains("access="), "{change}");
+    assert_eq!(result["advised"]["verdict"], "met");
+}
+
+#[test]
+fn client_that_stands_in_for_unknown_users_gets_no_rule() {
+    let result = advise_on_endpoint_switch("");
+    assert_eq!(result["remedies"].as_array().map(Vec::len), Some(0), "{}", result["remedies"]);
+    assert!(result["answer"].to_string().contains("Check first who connects"), "{}", result["answer"]);
 }
 
 #[test]

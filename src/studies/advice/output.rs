@@ -31,7 +31,7 @@ pub(super) fn build_result(advice: &Advice) -> StudyResult {
     "as it is".clone_into(&mut result.rows[0].name);
     result.rows.extend(advice.after.as_ref().map(|after| changed_cluster_row(advice, after, &result.rows[0])));
     result.sentences = vec![Sentence::answer(advice.verdict(), verdict_summary(advice))];
-    result.sentences.extend(advice.changes.iter().map(change_sentence));
+    result.sentences.extend(changes_by_need(advice).map(change_sentence));
     result.sentences.extend(set_flags_sentence(advice));
     result.sentences.extend(describe_exposed_quorums(&advice.result().model));
     result.sentences.extend(describe_remaining_misses(advice.result()));
@@ -151,6 +151,12 @@ fn no_change_summary(advice: &Advice) -> String {
     }
 }
 
+/// Returns the changes that an objective needs, followed by the others, because the short summary may omit the last ones.
+fn changes_by_need(advice: &Advice) -> impl Iterator<Item = &Recommendation> {
+    let with = |is_needed: bool| advice.changes.iter().filter(move |change| change.serves_objectives == is_needed);
+    with(true).chain(with(false))
+}
+
 fn change_sentence(change: &Recommendation) -> Sentence {
     let purpose = if change.serves_objectives { "" } else { " (keeps services up, but no objective requires it)" };
     Sentence::fix(format!(
@@ -265,8 +271,8 @@ fn explain_unfixable(cause: Cause) -> Option<&'static str> {
         }
         Cause::VolumeAttachment => "A ReadWriteOnce volume attaches to one node at a time",
         Cause::EndpointAccess | Cause::SecurityGroup => {
-            "Each client needs a route to the endpoint and a rule that allows it. List your real clients, with their \
-             addresses, under [[clients]]"
+            "Check first who connects: each client needs a route, such as a VPN or a bastion host, and a rule that allows \
+             it. List your real clients, with their addresses, under [[clients]]"
         }
         Cause::ControlPlaneFailover => "AWS manages the control plane, and you cannot change how it fails over",
         Cause::AwsQuota => "Request a quota increase in Service Quotas",
@@ -329,7 +335,7 @@ fn notes(advice: &Advice) -> Vec<String> {
         (!advice.rejected.is_empty()).then(|| format!("Tested but not recommended: {}.", advice.rejected.join("; ")));
     let patch =
         advice.after.as_ref().map(|_| "Add --patch DIR to write the changes as patches for your files.".to_owned());
-    let changes = (1..).zip(&advice.changes).filter_map(|(number, change)| full_lists_note(number, change));
+    let changes = (1..).zip(changes_by_need(advice)).filter_map(|(number, change)| full_lists_note(number, change));
     std::iter::once(basis).chain(changes).chain(rejected).chain(patch).collect()
 }
 

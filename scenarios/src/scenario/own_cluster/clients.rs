@@ -15,7 +15,9 @@ use sim_eks::spec::Spec;
 use std::net::{IpAddr, Ipv4Addr};
 
 /// The name of the client that stands for all users of an open endpoint, while the files name none.
-pub const ANY_INTERNET_CLIENT: &str = "anyone on the internet";
+const ANY_INTERNET_CLIENT: &str = "anyone on the internet";
+/// The name of the client that stands for all users of an endpoint that allows only the NAT gateways.
+const ANY_VPC_CLIENT: &str = "a host in the VPC";
 /// The position of a client that the user's files imply: the first of those files as a whole.
 const USER_FILE: Line = Line { file: 1, number: 0 };
 /// The number of ranges or networks that a sentence names.
@@ -24,6 +26,12 @@ const LISTED_MAX: usize = 4;
 const ASSUMED_NETWORK: &str = "assumed private access";
 /// The range of that network. RFC 2544 reserves it for tests, so no VPC uses it.
 const ASSUMED_RANGE: Ipv4Net = Ipv4Net::new_assert(Ipv4Addr::new(198, 18, 0, 0), 24);
+
+/// Returns whether a client only stands for the users of an endpoint, because the user's files name none. Its lockout is a
+/// miss, but its location is assumed.
+pub fn is_stand_in_client(client: &Client) -> bool {
+    [ANY_INTERNET_CLIENT, ANY_VPC_CLIENT].contains(&client.name.as_str())
+}
 
 /// Returns the names of the clients that a built-in scenario assumes, and moves those without a location to where they
 /// can reach the API server. The administrators of a private or restricted endpoint must have such a location.
@@ -158,7 +166,7 @@ fn is_in_vpc(peer: &Peer, network: &Network) -> bool {
 
 /// Returns the client of an endpoint whose `publicAccessCidrs` lists only the NAT gateways.
 fn host_behind_nat_gateway() -> Table {
-    let mut table = admin("a host in the VPC");
+    let mut table = admin(ANY_VPC_CLIENT);
     table.set_text("place", USER_FILE, "vpc");
     table
 }

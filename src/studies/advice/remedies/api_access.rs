@@ -6,7 +6,7 @@
 use super::scenario_queries::endpoint_access_changes;
 use super::{Cause, Edit, Effort, RemedyKind, Target, format_names, quote_path_segment};
 use reports::diagnosis::Subject;
-use scenarios::internal::ANY_INTERNET_CLIENT;
+use scenarios::internal::is_stand_in_client;
 use sim_eks::Model;
 use sim_eks::plan::{Client, ClientLocation, EndpointAccess, Network, Peer, Rule, Subnet};
 use sim_eks::spec::Spec;
@@ -51,7 +51,7 @@ pub(super) const PRIVATE_ACCESS: RemedyKind = RemedyKind {
 };
 
 fn declared_clients(model: &Model) -> impl Iterator<Item = &Client> {
-    model.clients.iter().filter(move |client| !Spec::of(model).is_assumed_client(client))
+    model.clients.iter().filter(move |client| !Spec::of(model).is_assumed_client(client) && !is_stand_in_client(client))
 }
 
 fn host_cidr(address: IpAddr) -> String {
@@ -116,11 +116,6 @@ fn move_clients_into_vpc(model: &Model) -> Option<Edit> {
     let subnet = network.subnets.iter().min_by_key(|subnet| subnet.public).filter(|_| is_private)?;
     let (mut names, mut sets) = (Vec::new(), Vec::new());
     for client in declared_clients(model).filter(|client| matches!(client.place, ClientLocation::Internet(_))) {
-        // This client has no entry to edit. Once a rule exists, the scenario tests a host in the rule's range instead.
-        if client.name == ANY_INTERNET_CLIENT {
-            names.push("every administrator and CI system that connects over the internet".to_owned());
-            continue;
-        }
         let path = format!("clients.{}", quote_path_segment(&client.name));
         sets.extend((client.place != ClientLocation::default()).then(|| format!("{path}.address=null")));
         sets.push(format!("{path}.place={}", subnet.name));

@@ -176,7 +176,11 @@ fn add_voters(workload: Workload<'_>) -> Option<Edit> {
     (more_replicas != MoreReplicas::Unsafe && !shares_volume).then(|| {
         let replicas = replica_count_settings(voter, voter.replicas + MIN_VOTERS - quorum.members);
         let edit = voter.edit([replicas, failure_domain_spread_settings(voter)].concat());
-        edit.with_caution_if(more_replicas != MoreReplicas::Safe, Caution::NewMembers, voter)
+        edit.with_caution_if(more_replicas != MoreReplicas::Safe, Caution::NewMembers, voter).with_caution_if(
+            voter.replicas > 1 && voter.spec().has_zonal_volume(),
+            Caution::VolumesStay,
+            voter,
+        )
     })
 }
 
