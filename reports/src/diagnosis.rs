@@ -178,7 +178,10 @@ fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &str) -> Vec<
         DEADLOCKED_ROLLOUTS => return diagnose_metric(model, record, "deployments.rollout"),
         FAILED_NODE_GROUP_UPDATES => return diagnose_metric(model, record, "node_groups.update"),
         LOCKED_OUT_CLIENTS => return diagnose_lockout(model, record),
-        SERVICE_RECOVERY if metrics::metric_value(record, metric) == metrics::metric_value(record, RECOVERY) => {
+        SERVICE_RECOVERY
+            if record.details.reduced_redundancy.is_empty()
+                && metrics::metric_value(record, metric) == metrics::metric_value(record, RECOVERY) =>
+        {
             return diagnose_metric(model, record, RECOVERY);
         }
         _ if metric != SERVICE_RECOVERY && is_about_service_graph(metric) => {

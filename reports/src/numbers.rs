@@ -4,6 +4,8 @@ use sim_study::{Estimate, Unit};
 
 /// The placeholder for a missing value.
 pub const MISSING_VALUE: &str = "–";
+/// An interval that is narrower than this comes from floating-point error.
+const ROUNDING_ERROR_MAX: f64 = 1e-9;
 
 /// Formats a value with its unit: `99.93 %`, `5.1 ms`, `8m12s`, `1,667`.
 pub fn show(unit: Unit, value: f64) -> String {
@@ -129,13 +131,23 @@ pub(crate) fn without_range(shown: &str) -> String {
 /// interval gets more digits. For a duration, the interval is `None` if both of its ends round to the same text.
 pub fn format_with_interval(unit: Unit, value: f64, [low, high]: [f64; 2]) -> (String, Option<String>) {
     let (scale, suffix) = match unit {
-        _ if show(unit, low) == show(unit, high) && unit == Unit::Seconds => return (show(unit, value), None),
+        _ if show(unit, low) == show(unit, high) && (unit == Unit::Seconds || high - low < ROUNDING_ERROR_MAX) => {
+            return (show(unit, value), None);
+        }
         Unit::Seconds if high >= 120.0 => {
             return (format_duration(value), Some(format!("({} to {})", format_duration(low), format_duration(high))));
         }
         _ => display_scale(unit, high),
     };
-    let decimals = half_width_decimal_places((high - low) / 2.0 * scale).min(6);
+    let mut decimals = half_width_decimal_places((high - low) / 2.0 * scale).min(6);
+    // A success rate below 100 % must not look perfect.
+    while unit == Unit::Share
+        && value < 1.0
+        && decimals < 6
+        && format_with_decimals(value * scale, decimals).starts_with("100")
+    {
+        decimals += 1;
+    }
     let [value, low, high] = [value, low, high].map(|number| format_with_decimals(number * scale, decimals));
     (format!("{value}{suffix}"), Some(format!("({low} to {high}{suffix})")))
 }
@@ -407,6 +419,7 @@ mod tests {
         assert_eq!((show_estimate(&waits(0)), describe_unfinished_runs(&waits(0))), ("8m12s ±31s".to_owned(), None));
         for (unit, value, ends, shown) in [
             (Unit::Share, 0.999_831, [0.999_729, 0.999_892], "99.983 % (99.973 to 99.989 %)"),
+            (Unit::Share, 0.999_7, [0.995_9, 1.0], "99.97 % (99.59 to 100.00 %)"),
             (Unit::Seconds, 324.5, [290.27, 360.94], "5m25s (4m50s to 6m01s)"),
             (Unit::Seconds, 0.81, [0.25, 1.71], "0.8 s (0.2 to 1.7 s)"),
             (Unit::Count, 3.0, [0.0, 12.4], "3 (0 to 12)"),
@@ -414,6 +427,10 @@ mod tests {
             let (value, interval) = format_with_interval(unit, value, ends);
             assert_eq!(format!("{value} {}", interval.expect("the interval bounds differ")), shown);
         }
+        assert_eq!(
+            format_with_interval(Unit::Share, 0.934_1, [0.934_1, 0.934_1 + 1e-15]),
+            ("93.41 %".to_owned(), None)
+        );
         assert_eq!(missing_interval_note(1).as_deref(), Some("n=1: no interval"));
         assert_eq!(missing_interval_note(2), None);
     }

@@ -456,7 +456,7 @@ pub fn validity_warnings(results: &RunResults) -> Vec<String> {
     let covered_probability: f64 = results.findings.cases.iter().map(|case| case.case.probability).sum();
     if covered_probability < 0.999 {
         let rest = numbers::format_probability(1.0 - covered_probability);
-        warnings.push(format!("no replication covers some cases, which have a total probability of {rest}"));
+        warnings.push(format!("the runs omit some control plane placements, with a total probability of {rest}"));
     }
     warnings
 }

@@ -191,3 +191,31 @@ fn first_screen_counts_the_warnings_that_play_no_part() {
     let screen = output(RUN, &[NODES, NODE_POOL, taint, WEB, "replicas = 1", zone_loss, &target]);
     assert!(screen.contains("startup taint") && !screen.contains("play no part"), "{screen}");
 }
+
+/// Runs a built-in scenario on a cluster with a NodePool for web, and returns the short summary on one line.
+fn run_on_node_pool(scenario: &str, pool: &str, web: &str) -> String {
+    let dir = TestDir::new();
+    let cluster = &CLUSTER[CLUSTER.find("[cluster]").expect("the table")..];
+    dir.write("mine.toml", &format!("{cluster}{NODES}{NODE_POOL}{pool}\n[[deployments]]\nname = 'web'\n{web}"));
+    let (code, screen, errors) =
+        dir.run(&format!("run {scenario} -f mine.toml --replications 1 --sensitivity off --brief"));
+    assert!([0, 99].contains(&code), "{errors}");
+    screen.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn drift_replaces_the_nodes_of_a_pool_with_a_pinned_ami_or_says_that_none_drifts() {
+    let on_pool = "replicas = 1\nnode_selector = { 'karpenter.sh/nodepool' = 'apps' }";
+    let text = run_on_node_pool("karpenter-drift", "custom_ami = true", on_pool);
+    assert!(text.contains("The AMI of apps is pinned") && text.contains("default/web pauses"), "{text}");
+    let text = run_on_node_pool("karpenter-drift", "", "replicas = 1");
+    assert!(text.contains("no node follows the latest AMI"), "{text}");
+}
+
+#[test]
+fn scale_out_names_the_node_group_that_no_autoscaler_manages() {
+    let web = "replicas = 2\ncpu = '1'\nnode_selector = { 'eks.amazonaws.com/nodegroup' = 'general' }";
+    let text = run_on_node_pool("scale-out-10x", "", web);
+    assert!(text.contains("it fits only node group general, which Karpenter does not manage"), "{text}");
+    assert!(text.contains("missed longest wait for the autoscaler >") && !text.contains("no value"), "{text}");
+}

@@ -178,3 +178,50 @@ fn long_fix_leaves_space_for_the_latency_and_a_warning() {
     let parts = ["Fix ", "Before you apply this", "admin requests succeed; p99 latency", "unknown field"];
     assert!(parts.iter().all(|part| screen.contains(part)), "{screen}");
 }
+
+#[test]
+fn public_service_is_down_while_a_fault_fails_half_of_the_dns_lookups() {
+    let objects = [workload("Deployment", "web", "web:1", 3), public_service()];
+    for (fault, is_down) in [
+        ("dns.error", true),
+        ("dns.error,share=50%", true),
+        ("dns.error,share=90%,answer=silent", true),
+        ("dns.slow,by=1m", true),
+        ("dns.error,share=10%", false),
+        ("dns.error,share=50%,answer=silent", false),
+        ("dns.slow,by=100ms", false),
+    ] {
+        let command = format!("steady-state --fault {fault},at=6m,duration=2m --set duration=9m --replications 1");
+        let (code, screen, _) = run(&command, &objects);
+        let parts = ["MISSED Public service default/web goes down for 2m,", "coredns, which is unusable: "];
+        assert_eq!(
+            (code == 99, parts.iter().all(|part| screen.contains(part))),
+            (is_down, is_down),
+            "{fault}: {screen}"
+        );
+    }
+}
+
+#[test]
+fn recovery_is_blamed_on_the_store_that_is_down_and_not_on_one_that_works() {
+    let mut slow = stateful_set("etcd", "quay.io/coreos/etcd:v3.6.0", 3);
+    slow["spec"]["template"]["spec"]["containers"][0]["readinessProbe"] =
+        json!({"tcpSocket": {"port": 2379}, "initialDelaySeconds": 120});
+    let objects = [slow, stateful_set("minio", "quay.io/minio/minio:latest", 4)];
+    let (_, _, result) = run("az-failure --replications 1", &objects);
+    let mut diagnoses = result["diagnosis"].as_array().expect("a list").iter();
+    let recovery = diagnoses.find(|it| it["metric"].as_str().is_some_and(|name| name.ends_with(".recovery")));
+    let cause = recovery.expect("a diagnosis of the recovery")["causes"][0].to_string();
+    assert!(cause.contains("minio") && !cause.contains("etcd"), "{cause}");
+}
+
+#[test]
+fn zonal_shift_drill_is_missed_only_if_the_other_zones_lack_capacity() {
+    for (cpu, expected) in [("10m", 0), ("400m", 99)] {
+        let mut web = workload("Deployment", "web", "web:1", 6);
+        web["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({"requests": {"cpu": cpu}});
+        let (code, screen, _) = run("zonal-shift-drill --replications 1", &[web]);
+        assert_eq!(code, expected, "{screen}");
+        assert!(!screen.contains("pods in the shifted zone"), "{screen}");
+    }
+}

@@ -48,14 +48,16 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
     match metric {
         _ if super::metrics::has_best_value(record, metric) => Vec::new(),
         "workload.recovery" => diagnose_recovery_time(&run, record.last_pod.as_ref(), value, &run.all_pod_waits()),
-        SERVICE_RECOVERY => {
-            let slowest = record.details.slowest_to_recover.as_ref().and_then(|name| run.find_workload_index(name));
-            diagnose_recovery_time(&run, None, value, &Vec::from_iter(slowest.and_then(|it| run.pod_waits_of(it))))
-        }
+        SERVICE_RECOVERY => diagnose_service_recovery(&run, value),
         "workload.growth" => {
             let last = record.last_pods.get(metric);
             let scaled = last.and_then(|pod| run.pod_waits_of(run.find_workload_index(&pod.workload)?));
-            diagnose_recovery_time(&run, last, value, &scaled.map_or_else(|| run.all_pod_waits(), |waits| vec![waits]))
+            // A scale-out does not wait for the pods in a shifted zone.
+            let mut scaled = scaled.cloned();
+            let is_shifted = |wait: &PodWait| wait.steps.iter().any(|step| step.phase == WaitPhase::ShiftedAway);
+            scaled.iter_mut().for_each(|scaled| scaled.waits.retain(|wait| !is_shifted(wait)));
+            let workloads = scaled.as_ref().map_or_else(|| run.all_pod_waits(), |waits| vec![waits]);
+            diagnose_recovery_time(&run, last, value, &workloads)
         }
         "workload.availability" => diagnose_missing_replicas(&run, &run.all_pod_waits()),
         DOWNTIME | REPLICATED_DOWNTIME | SERVICES_DOWN | DEGRADED => diagnose_service_metric(&run, metric),
@@ -178,6 +180,21 @@ fn diagnose_recovery_time(
             )
         };
         parts.extend(select_informational_parts(workloads.iter().copied().map(workload_waits).collect()));
+    }
+    parts
+}
+
+/// Splits `service.recovery`, which is `value` seconds, by cause.
+fn diagnose_service_recovery(run: &IndexedRun<'_>, value: f64) -> Vec<Part> {
+    let details = &run.record.details;
+    let slowest = details.slowest_to_recover.as_ref().and_then(|name| run.pod_waits_of(run.find_workload_index(name)?));
+    let Some(slowest) = slowest else { return Vec::new() };
+    let lengths = slowest.shortages.iter().map(|it| indexed_run::window_seconds((it.from, it.until)));
+    let own = if details.reduced_redundancy.is_empty() { value } else { lengths.fold(0.0, f64::max).min(value) };
+    let mut parts = diagnose_recovery_time(run, None, own, &[slowest]);
+    if value - own >= 1.0 && !parts.is_empty() {
+        let text = "replicas that waited for their volumes start once the zone is back";
+        parts.push(Part::new(Stage::Readiness, Cause::Fault, Subject::Cluster, value - own, text).into_ordinary());
     }
     parts
 }

@@ -3,7 +3,7 @@
 
 use super::metrics::workload_part;
 use super::rendering::describe_cause_with_location;
-use super::{Cause, Diagnosis, Part, Stage, Subject, averaging, dependencies, main_outage_causes, pods};
+use super::{Cause, Diagnosis, Part, Stage, Subject, averaging, dependencies, faults, main_outage_causes, pods};
 use crate::view::sentence_format::format_sentence;
 use sim_eks::Model;
 use sim_eks::record::{
@@ -84,9 +84,18 @@ pub fn diagnose_outages<'r>(
 fn own_failure_causes(model: &Model, record: &DetailedRecord, downtime: &ServiceDowntime) -> Vec<Part> {
     match downtime.is_dependency {
         true => dependencies::diagnose_metric(model, record, &format!("dependency.{}.downtime", downtime.service)),
-        false => scaled_to_zero_cause(model, downtime)
+        false => dns_fault_cause(model, record, downtime)
+            .or_else(|| scaled_to_zero_cause(model, downtime))
             .map_or_else(|| pods::diagnose_service_downtime(model, record, downtime), |part| vec![part]),
     }
+}
+
+/// Blames the faults that made the lookups of cluster DNS fail.
+fn dns_fault_cause(model: &Model, record: &DetailedRecord, downtime: &ServiceDowntime) -> Option<Part> {
+    let period = downtime.longest_period(model.end()).filter(|period| period.reason == DownReason::LookupsFail)?;
+    let window = (period.from, period.until.unwrap_or(model.end()));
+    let part = faults::active_faults_cause(model, record, window, Stage::Other, faults::impairs_dns)?;
+    Some(Part { workload: Some(downtime.service.clone()), ..part.scaled(downtime.down.as_secs_f64()) })
 }
 
 /// Blames the scenario's change if a service went down while it was scaled to zero. Only cluster DNS is down then.
@@ -124,6 +133,7 @@ pub(crate) fn label_service_downtime(
         DownReason::QuorumLost { left, needed } => return format!("quorum lost ({left} left, {needed} needed)"),
         DownReason::PrimaryFailover => return "failover of its primary".to_owned(),
         DownReason::PrimaryLost => "primary lost".to_owned(),
+        DownReason::LookupsFail => return "lookups fail".to_owned(),
         _ if downtime.never_ran => "not running even before the fault".to_owned(),
         _ => return setting().unwrap_or_else(|| "unavailable".to_owned()),
     };
@@ -156,6 +166,7 @@ fn explain_with(model: &Model, downtime: &ServiceDowntime, root: &ServiceDowntim
         DownReason::QuorumLost { left, needed } => format!("loses its quorum ({left} left, {needed} needed)"),
         DownReason::PrimaryFailover => "fails over to another primary".to_owned(),
         DownReason::PrimaryLost => "loses its primary, and nothing promotes a replica".to_owned(),
+        DownReason::LookupsFail => "is unusable".to_owned(),
         _ if root.never_ran => "does not run even before the fault".to_owned(),
         _ => "goes down".to_owned(),
     };

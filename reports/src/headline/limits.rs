@@ -169,6 +169,11 @@ fn describe_services_within_limits(report: &Report, limits: &LimitResults) -> Op
     let listed = names.iter().filter(|name| name.contains('/')).count();
     let up = (report.blast_radius.services as usize).saturating_sub(listed);
     let degraded = report.blast_radius.degraded.iter().filter(|service| !is_listed(&service.name)).count();
+    // The service graph does not see overload or stale load balancer targets, so a service that is up may fail requests.
+    let success_rate = find_estimate(&report.findings.total, "traffic.availability").and_then(|it| it.mean);
+    let fails_requests = success_rate.is_some_and(|it| it < WORKING_SUCCESS_RATE_MIN);
+    let is_understated = fails_requests && paused.iter().any(|service| service.is_public);
+    let remark = if is_understated { "apart from failed requests, " } else { "" };
     // The headline leaves out brief outages, so they are counted separately here.
     let (brief, lasting): (Vec<&ServiceResult>, Vec<_>) =
         paused.iter().copied().partition(|service| service.is_brief());
@@ -190,12 +195,10 @@ fn describe_services_within_limits(report: &Report, limits: &LimitResults) -> Op
             some => format!(", {some} with fewer replicas"),
         };
         let noun = if paused.is_some() { "other" } else { "service" };
-        // The service graph does not see overload or failed lookups, so a service that is up may still fail requests.
-        let success_rate = find_estimate(&report.findings.total, "traffic.availability").and_then(|it| it.mean);
-        let state = if success_rate.is_some_and(|it| it < WORKING_SUCCESS_RATE_MIN) { "running" } else { "working" };
+        let state = if fails_requests { "running" } else { "working" };
         format!("{} {verb} {state}{fewer}", count_with_noun(up as u64, noun))
     });
-    paused.into_iter().chain(up).reduce(|paused, up| format!("{paused}; {up}"))
+    paused.into_iter().chain(up).reduce(|paused, up| format!("{paused}; {up}")).map(|text| format!("{remark}{text}"))
 }
 
 fn describe_reduced_redundancy(limits: &LimitResults) -> Option<String> {

@@ -4,12 +4,14 @@ use crate::text::{truncate, width};
 
 /// The maximum width of a name within a sentence, in columns.
 const NAME_WIDTH_MAX: usize = 40;
+/// The minimum width of a shortened namespace, including the ellipsis.
+const NAMESPACE_WIDTH_MIN: usize = 4;
 
 /// Words that are capitalized at the start of a sentence. Any other word may be a name, whose case must not change.
 const CAPITALIZABLE_WORDS: &str = "a add after all already also an another application as at because before both calls \
     change clients containers control controllers create delete detection disk drop each enable every exclude fewer \
     for from give healthy if images in instance it its keep larger latency load longest lower monthly more most new \
-    no node nodes none nothing on one only over peak pod pods public pull raise recovery remove replica replicas \
+    no node nodes none nothing on one only over peak pod pods private public pull raise recovery remove replica replicas \
     request requests restoring retries retry run running scheduling set some spread subnet suspend the there these \
     this time to two under until use what when while with without your zone";
 
@@ -50,10 +52,15 @@ pub(crate) fn shorten_name(name: &str) -> String {
 }
 
 /// Shortens `text` to `columns` by replacing its middle with an ellipsis. The end is kept, because generated names
-/// often differ only in their last characters.
+/// often differ only in their last characters. In `namespace/name`, the namespace is shortened first.
 pub(crate) fn elide_middle(text: &str, columns: usize) -> String {
     if width(text) <= columns {
         return text.to_owned();
+    }
+    if let Some((namespace, name)) = text.split_once('/').filter(|_| !text.contains(' '))
+        && let Some(left) = columns.checked_sub(width(name) + 1).filter(|left| *left >= NAMESPACE_WIDTH_MIN)
+    {
+        return format!("{}/{name}", truncate(namespace, left));
     }
     let end = suffix_within_width(text, columns / 3);
     truncate(text, columns - width(end)) + end
@@ -113,6 +120,8 @@ mod tests {
     #[test]
     fn long_names_keep_both_ends() {
         assert_eq!(elide_middle("payments-gateway-canary-7", 12), "payment…ry-7");
+        assert_eq!(elide_middle("notification/email-send", 16), "noti…/email-send");
+        assert_eq!(elide_middle("notification/email-send", 12), "notific…send");
         assert_eq!(elide_middle("東京東京東京東京", 9), "東京東…京");
     }
 }

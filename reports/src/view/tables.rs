@@ -8,7 +8,8 @@ use crate::numbers::{MISSING_VALUE, format_chance, show_estimate, without_interv
 use crate::study_result::label::Label;
 use crate::verdict::limits::{RECOVERY, is_limit};
 use crate::{Cell, Judgement, Report, Row, Verdict, VerdictStatus, summary, variants};
-use sim_eks::record::LimitStatus;
+use sim_eks::plan::ClientLocation;
+use sim_eks::record::{DOWNTIME, LimitStatus};
 use sim_kernel::internal::CompactSort;
 use sim_study::{Estimate, Findings};
 
@@ -87,6 +88,7 @@ pub(super) fn api_clients_table(report: &Report) -> Option<ViewTable> {
     let client_row = |(name, outage): (&str, &Estimate)| {
         let metric = |suffix: &str| match outage.name.strip_prefix("api.outage.") {
             Some(class) => format!("api.{suffix}.{class}"),
+            None if is_whole_class(report, name) => format!("api.{suffix}.{name}"),
             None => format!("client.{name}.{suffix}"),
         };
         let value = |suffix| format_mean(summary::find_estimate(&report.findings.total, &metric(suffix)));
@@ -116,6 +118,17 @@ pub(super) fn api_clients_table(report: &Report) -> Option<ViewTable> {
         columns,
         longest_outage_per_client(&report.findings).into_iter().map(client_row).collect(),
     )
+}
+
+/// Returns whether a client on the internet is the only one of its class, and is named after it. The metrics of the class
+/// are then the same quantities, and their estimates are the more precise ones that the objectives use.
+fn is_whole_class(report: &Report, name: &str) -> bool {
+    let clients = &report.plan.clients;
+    clients.iter().find(|client| client.name == name).is_some_and(|client| {
+        matches!(client.place, ClientLocation::Internet(_))
+            && clients.iter().filter(|other| other.class == client.class).count() == 1
+            && summary::find_estimate(&report.findings.total, &format!("api.availability.{name}")).is_some()
+    })
 }
 
 /// Returns the table of metrics that show the effects of the faults and changes.
@@ -165,7 +178,10 @@ fn objective_remark(report: &Report, judgement: &Judgement) -> String {
     let (missed, runs) = judgement.missed_runs;
     let results = report.blast_radius.limits.as_ref().filter(|_| judgement.objective.measure == RECOVERY);
     let mean = judgement.decision.value.unwrap_or(f64::INFINITY);
+    let is_understated = judgement.objective.measure == DOWNTIME
+        && report.blast_radius.limits.as_ref().is_some_and(|limits| mean == 0.0 && limits.has_outage_longer_than(mean));
     match results {
+        _ if is_understated => "counts only a lack of pods".to_owned(),
         Some(results) if !results.reduced_redundancy.is_empty() => "without waits for a volume".to_owned(),
         Some(results) if results.has_outage_longer_than(mean) => "on average".to_owned(),
         _ if (1..runs).contains(&missed) => {
@@ -203,8 +219,8 @@ pub(super) fn objectives_table(report: &Report, verdict: &Verdict) -> Option<Vie
     let is_shown = |judgement: &&Judgement| !is_limit(&judgement.objective) || judgement.outcome != VerdictStatus::Met;
     let mut rows: Vec<ViewRow> = verdict.objectives.iter().filter(is_shown).map(objective_row).collect();
     rows.compact_sort_by_key(|row| row.drop_priority);
-    // A verdict is open because its interval includes the target, so the interval then matters more than the remark.
-    let is_open = verdict.outcome() == Some(VerdictStatus::Open);
+    // An objective is open because its interval includes the target, so the interval then matters more than the remark.
+    let is_open = verdict.objectives.iter().any(|it| it.outcome == VerdictStatus::Open && !is_limit(&it.objective));
     let columns = vec![
         ViewColumn::new_text("objective", 0),
         ViewColumn::new_numeric("result", 1),

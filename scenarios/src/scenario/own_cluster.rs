@@ -3,13 +3,14 @@
 //! ```text
 //!   scenario --examples--> without its examples --requirements--> does not apply
 //!                                                      |
-//!                                                      +--scaling, clients--> the adapted scenario
+//!                                                      +--scaling, AMIs, clients--> the adapted scenario
 //! ```
 //!
 //! The later stages read a model of the cluster at rest, because an eksctl file is not part of the scenario's tables.
 
 pub(crate) mod clients;
 pub(super) mod examples;
+mod pinned_amis;
 pub(super) mod requirements;
 mod scaling;
 
@@ -94,6 +95,7 @@ impl Builder<'_> {
             }
             scaling::apply_factor(&mut adapted, &at_rest, &self.overrides.scenario_keys);
             scaling::remove_unmeasured_objectives(&mut adapted, &at_rest);
+            pinned_amis::select_new_amis(&mut adapted, &at_rest);
             clients::derive_from_network(&mut adapted, &at_rest);
         }
         let mut model = build_from_tree(self.source, adapted.scenario, self.overrides.clone(), self.hooks)?;

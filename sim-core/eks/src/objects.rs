@@ -116,6 +116,7 @@ pub struct Objects {
     pub assumed_clients: Vec<String>,
     /// Whether the waits for the node autoscaler are zero, instead of having no value, if no pod needs a new node. A
     /// scenario that is adapted to the user's cluster cannot know whether its new pods fit on the existing nodes.
+    /// The longest wait also has a value if the autoscaler never requests a node for the waiting pods.
     #[serde(skip_serializing_if = "is_default")]
     pub reports_zero_autoscaler_waits: bool,
     /// The grace periods of `pod.kill` faults.

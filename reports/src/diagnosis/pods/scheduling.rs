@@ -218,9 +218,13 @@ fn no_scale_up_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>, failure: &Sched
         };
     }
     let unusable = failure.groups.iter().find_map(|group| explain_unscalable_node_group(run, span.workload(), *group));
-    let autoscaler = unusable.unwrap_or_else(|| match &run.model.autoscaler {
-        Some(autoscaler) => format!("{} manages no node group that fits it", autoscaler.name()),
-        None => "the cluster has no autoscaler".to_owned(),
+    let fitting: Vec<_> = failure.groups.iter().filter_map(|group| run.model.cluster.node_groups.get(*group)).collect();
+    let autoscaler = unusable.unwrap_or_else(|| match (&run.model.autoscaler, &fitting[..]) {
+        (Some(autoscaler), [only]) if only.pool.is_none() => {
+            format!("it fits only node group {}, which {} does not manage", only.name, autoscaler.name())
+        }
+        (Some(autoscaler), _) => format!("{} manages no node group that fits it", autoscaler.name()),
+        (None, _) => "the cluster has no autoscaler".to_owned(),
     });
     let text = format!("{lacking} for {name}, and {autoscaler}");
     Part { is_ordinary: is_brief, ..part_blaming_workload(run, span, Cause::NoSpareCapacity, text) }

@@ -118,6 +118,8 @@ pub enum DownReason {
         /// `service`.
         root: String,
     },
+    /// The service is cluster DNS, and a fault made at least half of its lookups fail.
+    LookupsFail,
 }
 
 /// The role in which one service needs another.

@@ -119,6 +119,7 @@ impl World {
             replica_loss::on_pod_serving_changed(&mut self.cluster, now, pod, after.serving);
         }
         if after.serving && !before.serving {
+            self.finish_scale_up_during_zonal_shift(now, deployment);
             self.save_startup_times_if_slowest(now, pod);
         }
     }

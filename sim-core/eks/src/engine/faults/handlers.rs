@@ -152,6 +152,8 @@ impl World {
             // `vpc_change_cause` as the cause, so that field must refer to this fault.
             (Target::UpstreamDns, _) | (Target::AwsApi(_), ErrorRate(1.0..)) => self.network.vpc_change_cause = cause,
 
+            (Target::ClusterDns, _) => self.on_dns_fault_changed(now),
+
             (Target::Nodes(_), InterruptSpot) => self.start_spot_reclaim(now, fault, calendar),
             (Target::Nodes(_) | Target::Kubelets(_), _) => self.apply_node_fault(now, fault, calendar),
             (Target::Pods(_) | Target::Volumes(_), _) => self.apply_pod_fault(now, fault, calendar),
@@ -167,7 +169,6 @@ impl World {
                 | Target::CurrentAndFutureNodes(_)
                 | Target::Workload(_)
                 | Target::ExternalClient(_)
-                | Target::ClusterDns
                 | Target::AwsApi(_)
                 | Target::ImageRegistries
                 | Target::Ebs(_)
@@ -220,6 +221,7 @@ impl World {
                 self.end_vpc_fault(now, &fault.target, fault.cause, calendar);
             }
             (Target::Subnets(_), _) => self.end_subnet_disruption(now, step, fault.cause, calendar),
+            (Target::ClusterDns, _) => self.on_dns_fault_changed(now),
 
             (Target::Nodes(_), InterruptSpot) => self.interrupt_at_risk_spot_instances(now, step, calendar),
             (Target::Nodes(_) | Target::Kubelets(_), _) => self.revert_node_fault(now, fault, cause, calendar),
@@ -231,7 +233,6 @@ impl World {
                 | Target::CurrentAndFutureNodes(_)
                 | Target::Workload(_)
                 | Target::ExternalClient(_)
-                | Target::ClusterDns
                 | Target::AwsApi(_)
                 | Target::ImageRegistries
                 | Target::Ebs(_)

@@ -339,7 +339,13 @@ impl ClusterMetrics {
         metrics
     }
 
-    fn finish_scale_up(&mut self, now: SimTime, workload: WorkloadId) {
+    /// Returns whether a workload has been scaled up, and still waits for its new replicas.
+    pub(crate) fn is_scaling_up(&self, workload: WorkloadId) -> bool {
+        self.scale_up_start_times.contains_key(&workload)
+    }
+
+    /// Records the duration of a workload's scale-up, if one is in progress.
+    pub(crate) fn finish_scale_up(&mut self, now: SimTime, workload: WorkloadId) {
         let Some(since) = self.scale_up_start_times.remove(&workload) else { return };
         let duration = Some(now.saturating_since(since));
         if duration > self.longest_scale_up {

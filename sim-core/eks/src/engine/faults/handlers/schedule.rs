@@ -137,7 +137,12 @@ impl World {
             Change::DrainNodes { node_group, nodes } => {
                 self.drain_nodes(now, index, group(node_group), nodes, calendar)
             }
-            Change::NewAmi { node_pool } => self.on_new_ami(now, node_pool.map(group), None),
+            Change::NewAmi { node_pool } => {
+                self.on_new_ami(now, node_pool.map(group), None);
+                if node_pool.is_none() && self.karpenter.drifted.is_empty() {
+                    self.record_step_without_effect(now, index, "change has no effect: no node follows the latest AMI");
+                }
+            }
             Change::PatchFargate => self.start_fargate_patching(now, index, calendar),
             _ => unreachable!("every other change is compiled into a fault"),
         }

@@ -123,10 +123,10 @@ impl World {
             ("autoscaler.latency.mean", mean_since),
             (
                 "autoscaler.latency.max",
-                awaiting_scale_up
-                    .into_iter()
-                    .min()
-                    .filter(|_| self.cluster.node_scaling_metrics.has_requested_scale_up()),
+                awaiting_scale_up.into_iter().min().filter(|_| {
+                    self.cluster.node_scaling_metrics.has_requested_scale_up()
+                        || self.model.objects.reports_zero_autoscaler_waits
+                }),
             ),
         ]
     }

@@ -19,6 +19,7 @@ pub(super) enum OwnFailure {
     QuorumLost { left: u32, needed: u32 },
     PrimaryFailover,
     PrimaryLost,
+    LookupsFail,
     DependencyUnavailable,
 }
 
@@ -63,6 +64,8 @@ pub(super) struct Conditions {
     installations: Vec<Installation>,
     /// The changes of each workload, in time order. The last change is in the future during a failover.
     histories: Vec<Vec<(SimTime, Condition)>>,
+    /// Whether faults make the lookups of cluster DNS fail.
+    pub is_dns_failing: bool,
 }
 
 impl Conditions {
@@ -73,7 +76,8 @@ impl Conditions {
             dns.is_cluster_dns = true;
         }
         let histories = vec![Vec::new(); model.deployments.len()];
-        let mut conditions = Conditions { requirements: requirements.into(), installations, histories };
+        let mut conditions =
+            Conditions { requirements: requirements.into(), installations, histories, is_dns_failing: false };
         conditions.add_initial_pods(workloads, key);
         let tracked = (0..model.deployments.len()).filter(|workload| !graph.services_of(*workload).is_empty());
         tracked.for_each(|workload| conditions.record(SimTime::ZERO, workload, workloads, false));
@@ -163,12 +167,15 @@ impl Conditions {
         Some(&self.installations[self.requirements.get(workload)?.installation?])
     }
 
-    /// Returns the failure of a workload that only a change of its pods can end.
+    /// Returns the failure of a workload that does not end by itself, as a failover does.
     fn lasting_failure(&self, workload: usize, workloads: Workloads<'_>) -> Option<OwnFailure> {
         if workloads.deployments[workload].serving == 0 {
             return Some(OwnFailure::NoServingPod);
         }
         let needs = &self.requirements[workload];
+        if needs.is_cluster_dns && self.is_dns_failing {
+            return Some(OwnFailure::LookupsFail);
+        }
         let lost_primary = || {
             let set = workloads.stateful_set(workload).filter(|_| needs.has_fixed_primary)?;
             (!set.pod_at(0).is_some_and(|pod| workloads.is_serving(pod))).then_some(OwnFailure::PrimaryLost)

@@ -215,6 +215,7 @@ impl Reason {
             Reason::Own(OwnFailure::QuorumLost { left, needed }) => DownReason::QuorumLost { left, needed },
             Reason::Own(OwnFailure::PrimaryFailover) => DownReason::PrimaryFailover,
             Reason::Own(OwnFailure::PrimaryLost) => DownReason::PrimaryLost,
+            Reason::Own(OwnFailure::LookupsFail) => DownReason::LookupsFail,
             Reason::Own(OwnFailure::DependencyUnavailable) => DownReason::DependencyUnavailable,
             Reason::Needs { service, kind, root } => {
                 DownReason::Needs { service: name(service), kind, root: name(root) }

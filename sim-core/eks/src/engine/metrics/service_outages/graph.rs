@@ -67,10 +67,20 @@ impl ServiceGraphMetrics {
         (0..workloads.deployments.len()).for_each(|workload| self.update_recovery(now, workload, workloads, false));
     }
 
+    /// Records whether faults make cluster DNS fail, although its pods may be serving.
+    pub fn set_dns_failing(&mut self, now: SimTime, is_failing: bool, workloads: Workloads<'_>) {
+        self.conditions.is_dns_failing = is_failing;
+        if let Some(dns) = self.graph.cluster_dns() {
+            self.conditions.update(now, dns, workloads, false);
+        }
+    }
+
     /// Returns whether the serving pods of a workload fail their requests, because they have no quorum or primary.
     pub fn lacks_quorum_or_primary(&self, now: SimTime, workload: usize) -> bool {
         match self.conditions.condition_at(now, workload) {
-            Condition::Starting(failure) | Condition::Down(failure) => failure != OwnFailure::NoServingPod,
+            Condition::Starting(failure) | Condition::Down(failure) => {
+                !matches!(failure, OwnFailure::NoServingPod | OwnFailure::LookupsFail)
+            }
             Condition::Idle | Condition::Works => false,
         }
     }

@@ -36,7 +36,11 @@ pub(super) struct ReplicaRecovery {
     missing: Vec<u32>,
     total_missing: u64,
     waits: BTreeMap<usize, Waits>,
-    /// The workload whose replica completed the longest recovery.
+    /// The time from which each workload has had missing replicas.
+    missing_since: Vec<SimTime>,
+    /// The longest time for which a workload has had missing replicas in the current recovery, and that workload.
+    longest_missing: (SimDuration, usize),
+    /// The workload that is responsible for the longest recovery.
     slowest: Option<usize>,
 }
 
@@ -52,7 +56,8 @@ impl ReplicaRecovery {
     pub fn new(workloads: Workloads<'_>) -> ReplicaRecovery {
         let missing: Vec<u32> = workloads.deployments.iter().map(|it| it.wanted().saturating_sub(it.serving)).collect();
         let total_missing = missing.iter().copied().map(u64::from).sum();
-        let mut recovery = ReplicaRecovery { missing, total_missing, ..ReplicaRecovery::default() };
+        let missing_since = vec![SimTime::ZERO; missing.len()];
+        let mut recovery = ReplicaRecovery { missing, missing_since, total_missing, ..ReplicaRecovery::default() };
         if total_missing == 0 {
             recovery.timer.on_all_replicas_serving(SimTime::ZERO);
         }
@@ -73,13 +78,22 @@ impl ReplicaRecovery {
         let missing = deployment.wanted().saturating_sub(deployment.serving + waits);
         let before = std::mem::replace(&mut self.missing[workload], missing);
         self.total_missing = self.total_missing + u64::from(missing) - u64::from(before);
+        match (before, missing) {
+            (0, _) => self.missing_since[workload] = now,
+            (_, 0) => self.longest_missing = self.longest_missing.max((now - self.missing_since[workload], workload)),
+            _ => {}
+        }
         if missing > before && (is_lost || waits < waited) {
             self.timer.begin(workloads.fault_times.last_start_or_end(now));
         }
         let longest = self.timer.longest_duration().unwrap_or(SimDuration::ZERO);
         let is_complete = self.total_missing == 0 && self.timer.on_all_replicas_serving(now);
         if is_complete && self.timer.longest_duration() > Some(longest) {
-            self.slowest = Some(workload);
+            // A replica that waited for its volume can be the last to serve, although little of its wait counts.
+            self.slowest = Some(if self.waits.contains_key(&workload) { self.longest_missing.1 } else { workload });
+        }
+        if self.total_missing == 0 {
+            self.longest_missing = (SimDuration::ZERO, 0);
         }
     }
 
@@ -111,7 +125,11 @@ impl ReplicaRecovery {
         let mut timer = self.timer;
         let is_unfinished = timer.finish(end, faults, oldest);
         let is_longest_ongoing = is_unfinished && timer.longest_duration() > self.timer.longest_duration();
-        let slowest = if is_longest_ongoing { incomplete().next() } else { self.slowest };
+        let slowest = if is_longest_ongoing {
+            incomplete().min_by_key(|workload| self.missing_since[*workload])
+        } else {
+            self.slowest
+        };
         let to_record = |(workload, waits): (&usize, &Waits)| ReducedRedundancy {
             workload: model.workload_full_name(*workload),
             waiting: waits.largest.count,

@@ -20,7 +20,7 @@ use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::state::ActiveFault;
 use crate::engine::world::World;
 use crate::fault::{Effect, Target};
-use crate::ids::{NodeId, PodId};
+use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::plan::ZoneId;
 use crate::record::{EventKind, Weight};
 use crate::spec::Spec;
@@ -151,6 +151,26 @@ impl World {
             {
                 self.on_endpoint_changed(now, pod, calendar);
             }
+        }
+    }
+
+    /// Ends a workload's scale-up if every replica serves, apart from the Ready pods that a zonal shift keeps from serving.
+    /// No scale-up can bring those back.
+    pub(crate) fn finish_scale_up_during_zonal_shift(&mut self, now: SimTime, workload: WorkloadId) {
+        let Some(avoided_zone) = self.cluster.zonal_shift.away() else { return };
+        if !self.cluster.metrics.is_scaling_up(workload) {
+            return;
+        }
+        let is_shifted_away = |pod: &&Pod| {
+            pod.deployment == workload
+                && pod.is_ready()
+                && !pod.standing().listed
+                && pod.node.is_some_and(|node| self.cluster.zone_of(node) == avoided_zone)
+        };
+        let shifted_away = self.cluster.pods.iter().filter(is_shifted_away).count() as u32;
+        let deployment = &self.cluster.deployments[workload.index()];
+        if deployment.serving + shifted_away >= deployment.wanted() {
+            self.cluster.metrics.finish_scale_up(now, workload);
         }
     }
 
