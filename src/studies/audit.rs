@@ -5,13 +5,14 @@
 //!                    placements -----^
 //! ```
 //!
-//! `schedule` chooses the runs, `harm` and `roots` read one run, and `survey` simulates them and reduces them to findings.
-//! `weaknesses` groups and ranks the findings, `fixes` searches for changes, and `location`, `wording` and `result`
-//! write the output.
+//! `schedule` and `node_batches` choose the runs, `harm` and `roots` read one run, and `survey` simulates them and
+//! reduces them to findings. `weaknesses` groups and ranks the findings, `fixes` searches for changes, and `location`,
+//! `wording` and `result` write the output.
 
 mod fixes;
 mod harm;
 mod location;
+mod node_batches;
 mod result;
 mod roots;
 mod schedule;

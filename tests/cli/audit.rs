@@ -3,7 +3,7 @@
 mod planted;
 
 use crate::support::TestDir;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
 const ONE_PUBLIC_REPLICA: &str = "[network]\nnat = \"HighlyAvailable\"\n[cluster]\nregion = \"eu-west-1\"\n\
@@ -138,6 +138,18 @@ fn pairs_decide_only_on_request() {
     let pair = ("default/web".to_owned(), r#"["spot-wave","no-new-nodes"]"#.to_owned());
     assert!(code == 0 && findings_of(&result).contains(&pair), "{}", result["answer"]);
     assert_eq!(audit(&dir, "-f cluster.toml --replications 3 --fail-on-pairs").0, 99);
+}
+
+#[test]
+fn node_failures_that_run_together_are_reported_one_by_one() {
+    let dir = TestDir::new();
+    let workers: String = (0..4).map(|it| format!("[[deployments]]\nname = \"worker{it}\"\nreplicas = 1\n")).collect();
+    dir.write("cluster.toml", &(ONE_PUBLIC_REPLICA.replace("desired = 3", "desired = 60") + &workers));
+    let (_, result) = audit(&dir, "-f cluster.toml --replications 1");
+    let findings = result["audit"]["findings"].as_array().expect("a list").iter();
+    let commands: Vec<&Value> =
+        findings.filter(|it| it["incidents"] == json!(["node-failure"])).map(|it| &it["command"]).collect();
+    assert_eq!(commands, ["ekssim run incidents/audit -f cluster.toml --fault node.stop,deployment=default/web"]);
 }
 
 #[test]

@@ -134,8 +134,8 @@ impl Instructions<'_> {
         } else {
             self.run_command.clone()
         };
-        let manual = if self.patches.manual_steps.is_empty() { "" } else { ", and with --set for the manual steps" };
-        let mut items = vec![(format!("Simulate the patched files with another seed{manual}:"), vec![command])];
+        let manual = if self.patches.manual_steps.is_empty() { "" } else { ", with --set for the manual steps" };
+        let mut items = vec![(format!("Simulate the patched files{manual}:"), vec![command])];
         if has_copy {
             let text = "The output of kustomize has only the simulated fields. Do not apply it to a cluster.";
             items.push((text.to_owned(), Vec::new()));

@@ -7,7 +7,7 @@ use super::survey::{Cluster, Finding, Simulator, Survey};
 use super::weaknesses::{self, Weakness};
 use crate::studies::Recommendation;
 use crate::studies::advice::AccumulatedChanges;
-use crate::studies::cluster_incidents::{Reach, SCENARIO};
+use crate::studies::cluster_incidents::{Kind, Reach, SCENARIO};
 use reports::diagnosis::Cause;
 use sim_eks::spec::Spec;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
@@ -42,9 +42,18 @@ pub(super) fn search(
     let mut fixes = Fixes { remaining: weaknesses.to_vec(), ..Fixes::default() };
     let mut changes = AccumulatedChanges::default();
     let is_exempt = |cause: Cause, object: &str| is_accepted(cause, object, weaknesses, &before.cluster);
-    for _ in 0..ROUNDS_MAX {
+    for round in 0..ROUNDS_MAX {
         let survey = fixes.after.as_ref().unwrap_or(before);
         for run in runs_to_fix(survey, &fixes.remaining, pairs_decide) {
+            // A change to a workload usually helps in other failures too. If not, the next round searches those.
+            let changed: SortedSet<String> = changes.recommendations().into_iter().flat_map(|it| it.objects).collect();
+            let is_addressed = |finding: &Finding| {
+                survey.case_of(finding).first.kind == Kind::Failure
+                    && display_names(&finding.injury.root, &survey.cluster).iter().any(|name| changed.contains(name))
+            };
+            if round == 0 && survey.findings.iter().filter(|it| it.run.sets == run.sets).all(is_addressed) {
+                continue;
+            }
             let load = |sets: &[String]| simulator.source.model_variation(SCENARIO, &[sets, &run.sets].concat()).ok();
             let placements = (run.replication + 1).max(SEARCH_PLACEMENTS_MIN).min(simulator.placements);
             let earlier = changes.sets();

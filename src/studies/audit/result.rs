@@ -170,7 +170,10 @@ fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, fixes: &Fixes) -> Ve
     }
     let cautions: SortedSet<&str> = changes.iter().flat_map(|change| &change.check_first).map(String::as_str).collect();
     let cautions = cautions.iter().copied().collect::<Vec<_>>().join("; ");
-    sentences.extend((!cautions.is_empty()).then(|| Label::InputToVerify.sentence(cautions)));
+    sentences.extend(
+        (!cautions.is_empty())
+            .then(|| Label::InputToVerify.sentence(cautions.replacen("check first", "Check first", 1))),
+    );
     let unfixed: Vec<&&data::Weakness> = deciding.iter().filter(|weakness| !weakness.is_fixed).collect();
     sentences.extend(unfixed.first().map(|first| {
         let (count, reason) = (count_weaknesses(unfixed.len()), first.fix.trim_start_matches("none: "));

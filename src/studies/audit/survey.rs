@@ -1,6 +1,7 @@
 //! Simulates the incidents of one version of a cluster, and reduces the runs to findings.
 
 use super::harm::{Injury, Outcome};
+use super::node_batches;
 use super::schedule::{Case, FIRST_PLACEMENTS, PlannedRun, Schedule};
 use crate::run_source::with_metric_collection;
 use crate::studies::cluster_incidents::{
@@ -164,9 +165,19 @@ impl Survey {
             planned.extend(schedule.runs);
             survey.exposure.insert(index, schedule.exposure);
         }
+        let (batches, mut planned) = match simulator.is_exhaustive {
+            true => (Vec::new(), planned),
+            false => node_batches::combine(planned, cluster),
+        };
+        planned.extend(batches.iter().map(|batch| batch.combined.clone()));
         survey.simulate(&planned, simulator)?;
-        let rollouts = survey.separate_rollouts(simulator);
-        survey.simulate(&rollouts, simulator)?;
+        let mut suspects = survey.separate_rollouts(simulator);
+        for batch in batches {
+            if let Some((_, outcome)) = survey.runs.iter_mut().find(|(run, _)| *run == batch.combined) {
+                suspects.extend(batch.take_suspects(outcome, cluster));
+            }
+        }
+        survey.simulate(&suspects, simulator)?;
         for placements in [FOLLOW_UP_PLACEMENTS.min(simulator.placements), simulator.placements] {
             survey.simulate(&survey.follow_up_runs(placements), simulator)?;
         }

@@ -1,0 +1,57 @@
+//! Tests the failures of several nodes of a large cluster in one run.
+//!
+//! Both the number of nodes that expose a service and the cost of a run grow with the cluster. Losing a few of those
+//! nodes together is at least as harmful as losing one, so only the failures that show harm need a run of their own.
+
+use super::harm::Outcome;
+use super::schedule::PlannedRun;
+use super::survey::Cluster;
+use crate::studies::cluster_incidents::Reach;
+
+/// One run stops at most one node in this many.
+const NODES_PER_FAILURE: u32 = 20;
+/// The maximum number of nodes that one run stops. Each delays the eviction from the next by 10 s.
+const BATCH_SIZE_MAX: u32 = 10;
+
+/// Node failures that are first simulated together.
+pub(super) struct Batch {
+    pub combined: PlannedRun,
+    parts: Vec<PlannedRun>,
+}
+
+/// Splits `runs` into the batches of node failures, and the runs that are simulated as they are.
+pub(super) fn combine(runs: Vec<PlannedRun>, cluster: &Cluster) -> (Vec<Batch>, Vec<PlannedRun>) {
+    let nodes: u32 = cluster.model.cluster.node_groups.iter().map(|group| group.desired).sum();
+    let size = (nodes / NODES_PER_FAILURE).min(BATCH_SIZE_MAX) as usize;
+    let is_targeted = |run: &PlannedRun| cluster.cases[run.case].first.reach == Reach::Node && !run.exposed.is_empty();
+    let (targeted, mut single): (Vec<_>, Vec<_>) = runs.into_iter().partition(|run| size > 1 && is_targeted(run));
+    let mut batches = Vec::new();
+    for same_placement in targeted.chunk_by(|a, b| (a.case, a.replication) == (b.case, b.replication)) {
+        for parts in same_placement.chunks(size) {
+            match parts {
+                [only] => single.push(only.clone()),
+                _ => batches.push(Batch::of(parts, cluster)),
+            }
+        }
+    }
+    (batches, single)
+}
+
+impl Batch {
+    fn of(parts: &[PlannedRun], cluster: &Cluster) -> Batch {
+        // The first argument of a run names its target.
+        let targets = parts.iter().map(|part| part.sets[0].clone());
+        let sets = targets.chain(cluster.cases[parts[0].case].sets()).collect();
+        let exposed = parts.iter().flat_map(|part| part.exposed.iter().copied()).collect();
+        Batch { combined: PlannedRun { sets, exposed, ..parts[0].clone() }, parts: parts.to_vec() }
+    }
+
+    /// Clears the harm from the outcome of the combined run, and returns the parts that may have caused it.
+    pub fn take_suspects(self, outcome: &mut Outcome, cluster: &Cluster) -> Vec<PlannedRun> {
+        let roots: Vec<Option<usize>> = outcome.injuries.drain(..).map(|it| cluster.graph.find(&it.root)).collect();
+        let exposes =
+            |run: &PlannedRun, root: &Option<usize>| root.and_then(|it| run.workload_of_exposed(it)).is_some();
+        let is_unexplained = roots.iter().any(|root| !exposes(&self.combined, root));
+        self.parts.into_iter().filter(|part| is_unexplained || roots.iter().any(|root| exposes(part, root))).collect()
+    }
+}
