@@ -112,6 +112,8 @@ fn more_replicas_depends_on_state_and_leader_election() {
     for (image, settings, expected) in cases {
         assert_eq!(recognize("Deployment", image, settings).more_replicas, expected, "{image} {settings:?}");
     }
+    let broker = |settings: &[&str]| recognize("StatefulSet", "rabbitmq:4", settings).more_replicas;
+    assert_eq!((broker(&[":5672"]), broker(&[":5672", ":25672"])), (MoreReplicas::Unsafe, MoreReplicas::Unknown));
     assert!(recognize("Deployment", "example/db:1", &[":5432"]).more_replicas_reason.contains("port"));
     let behind_nginx = json!([{"name": "web", "image": "nginx:1"}, {"name": "php", "image": "example/shop:1"}]);
     let model = load_with(&[workload("Deployment", "web", 1, behind_nginx)], "");
