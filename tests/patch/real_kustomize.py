@@ -13,12 +13,12 @@ from typing import Any
 
 FIXTURE = Path(__file__).resolve().parents[2] / "scenarios/tests/patch"
 MISSED = 99
-# With CRLF, a comment and flow style, all of which the diff has to match.
+# With CRLF and flow style, both of which the diff has to match.
 SMALL_CLUSTER = """apiVersion: eksctl.io/v1alpha5
 kind: ClusterConfig
 metadata: {name: shop, region: eu-west-1}
 managedNodeGroups:
-- {name: general, desiredCapacity: 3} # one in each zone
+- {name: general, desiredCapacity: 3}
 """.replace("\n", "\r\n")
 # Its pods fill the three nodes, and tolerate a lost one for too long.
 WEB = """apiVersion: apps/v1

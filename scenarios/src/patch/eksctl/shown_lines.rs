@@ -3,7 +3,7 @@
 
 use super::yaml_rewrite::{SyntaxKind, SyntaxNode, parse_config_syntax, strip_bom};
 use crate::redact::is_boolean_or_numeric;
-use similar::{ChangeTag, TextDiff};
+use similar::TextDiff;
 use std::ops::Range;
 
 /// The usual number of context lines in a unified diff.
@@ -47,7 +47,7 @@ const SHOWN_KEYS: [&str; 33] = [
 ];
 
 /// Returns the largest number of context lines with which the diff from `original` to `edited` shows only allowed
-/// values. Returns `None` if a changed line has any other value. Only a changed line may show its comment.
+/// values. Returns `None` if a changed line has any other value, or a comment.
 pub(super) fn context_line_count(original: &str, edited: &str) -> Option<usize> {
     let (old, new) = (classify_lines(original)?, classify_lines(edited)?);
     let diff = TextDiff::from_lines(original, edited);
@@ -55,7 +55,7 @@ pub(super) fn context_line_count(original: &str, edited: &str) -> Option<usize> 
         let groups = diff.grouped_ops(*context);
         groups.iter().flatten().flat_map(|operation| diff.iter_changes(operation)).all(|change| {
             let line = change.old_index().map_or_else(|| new.get(change.new_index()?), |index| old.get(index));
-            line == Some(&true) && (change.tag() != ChangeTag::Equal || !change.value().contains('#'))
+            line == Some(&true) && !change.value().contains('#')
         })
     };
     (0..=CONTEXT_LINES_MAX).rev().find(is_allowed)
@@ -104,7 +104,7 @@ mod tests {
     fn context_ends_before_the_first_line_that_may_hold_a_secret() {
         for (rest, expected) in [
             ("\n  spot: true\n", Some(3)),
-            (" # three\n", Some(3)),
+            (" # secret\n", None),
             ("\n  preBootstrapCommands:\n  - login secret\n", Some(1)),
             ("\n  overrideBootstrapCommand: |\n    true\n    login secret\n", Some(1)),
             ("\n  spot: true\n  minSize: 1\n  tags: {a: secret}\n", Some(2)),
