@@ -132,6 +132,8 @@ fn secrets_in_unneeded_fields_reach_no_output_of_any_command() {
         format!("run {study} --traffic web=1/s --verbose --out run"),
         "report run --format markdown".to_owned(),
         format!("advise {study} --patch fix --out advise"),
+        format!("audit {files} --replications 1 --set service_limits.other=1m --patch audit-fix --out audit"),
+        "report audit --format sarif".to_owned(),
         format!("size {study} cluster.node_groups.general.desired=3,4 --out size"),
         format!("sweep {study} deployments.web.replicas=2 --out sweep"),
         format!("compare {study} --try deployments.web.replicas=2 --out compare"),
@@ -144,6 +146,7 @@ fn secrets_in_unneeded_fields_reach_no_output_of_any_command() {
         outputs.push((command, out + &err));
     }
     assert!(dir.read("fix/eksctl.diff").contains("gateway") && dir.path().join("fix/changes").is_dir());
+    assert!(dir.path().join("audit-fix/changes").is_dir());
     let mut leaks = Vec::new();
     for (name, text) in outputs.into_iter().chain(files_below(dir.path())) {
         let secret = |(at, _)| text[at..].chars().take_while(|it| it.is_alphabetic() || *it == '-').collect::<String>();
@@ -176,6 +179,10 @@ fn traffic_rate_is_rejected_if_its_queued_requests_would_exceed_memory() {
         let (code, _, err) = dir.run(&format!("run hand.toml --traffic {options}"));
         assert!(code == 2 && err.contains(problem), "{err}");
     }
+    let cluster = &ZONE_LOSS_SCENARIO[..ZONE_LOSS_SCENARIO.find("[[faults]]").expect("the scenario has faults")];
+    dir.write("kill.toml", &format!("{cluster}[[faults]]\nkind = \"pod.kill\"\ndeployment = \"web\"\nat = \"3m\"\n"));
+    let (code, _, err) = dir.run("check kill.toml --traffic web=2100000/s");
+    assert_eq!(code, 0, "{err}");
 }
 
 #[test]

@@ -26,8 +26,9 @@ use crate::problem::{did_you_mean, quoted, truncated_input};
 use operations::Operations;
 use proxies::{PathResolver, Proxies};
 use sim_eks::plan::traffic::{Demand, Source};
-use sim_eks::plan::{Note, NoteKind};
+use sim_eks::plan::{Change, ChaosFault, Note, NoteKind};
 use sim_eks::record::{is_about_requests, request_measures, traffic_measures};
+use sim_eks::spec::{Spec, StepSpec};
 use sim_eks::{Model, Plan};
 use std::path::Path;
 use target_directory::TargetDirectory;
@@ -172,10 +173,20 @@ pub(super) fn check_simulator_limits(file: &Fields, plan: &Model, errors: &mut E
     }
 }
 
+/// Returns whether a step can leave requests without a response for long. A killed pod or container resets its
+/// connections, and leaves its endpoints within seconds.
+fn can_stall_requests(step: StepSpec<'_>) -> bool {
+    let is_kill = matches!(
+        step.as_change(),
+        Some(Change::Disturbance { what: ChaosFault::PodKill(_) | ChaosFault::ContainerKill(_), .. })
+    );
+    step.is_fault() && !is_kill
+}
+
 /// Returns an error message if the simulator could run out of memory. The estimate assumes that a fault stalls every
 /// request until it times out.
 fn memory_limit_error(plan: &Model) -> Option<String> {
-    plan.objects.schedule(plan).iter().find(|step| step.is_fault)?;
+    Spec::of(plan).steps().find(|step| can_stall_requests(*step))?;
     let defaults = &plan.parameters.app_client;
     let (mut rate, mut waiting) = (0.0, 0.0);
     for source in &plan.traffic.sources {
