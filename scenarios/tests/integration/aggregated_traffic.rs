@@ -158,11 +158,13 @@ fn verdict(model: &Arc<Model>) -> Option<bool> {
     results.all(|is_met| is_met == first).then_some(first)
 }
 
-/// `EKSSIM_HEAVY_TAIL_SCENARIOS` sets the number of scenarios.
+/// `EKSSIM_HEAVY_TAIL_SCENARIOS` sets the number of scenarios. Few scenarios miss their objective, so the default
+/// selection has some that do not meet it.
 #[test]
 fn heavy_tails_never_give_opposite_verdicts_with_and_without_aggregation() {
-    let count = std::env::var("EKSSIM_HEAVY_TAIL_SCENARIOS").map_or(4, |it| it.parse().expect("a number"));
-    for seed in 0..count {
+    let count = std::env::var("EKSSIM_HEAVY_TAIL_SCENARIOS").ok().map(|it| it.parse().expect("a number"));
+    let mut has_miss = false;
+    for seed in count.map_or(vec![0, 1, 77, 81], |count: u64| (0..count).collect()) {
         let text = heavy_tailed_scenario(seed);
         let model = load(&[], &text);
         let mut exact = Model::clone(&model);
@@ -170,5 +172,7 @@ fn heavy_tails_never_give_opposite_verdicts_with_and_without_aggregation() {
         let verdicts = [verdict(&model), verdict(&Arc::new(exact))];
         println!("seed {seed}: {verdicts:?}");
         assert!(!matches!(verdicts, [Some(fast), Some(exact)] if fast != exact), "seed {seed}: {verdicts:?}\n{text}");
+        has_miss |= verdicts[1] != Some(true);
     }
+    assert!(has_miss || count.is_some());
 }
