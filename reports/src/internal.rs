@@ -7,10 +7,16 @@ pub use crate::html::replay_to_store;
 pub use crate::study_result::label::Label;
 pub use crate::verdict::limits::{decide, is_judged_by_placement, judged_metric, reported_metric};
 
-use crate::Judgement;
+use crate::{Difference, Judgement};
+use sim_study::Estimate;
 
 /// Formats the value on which an objective's verdict is based. Unlike [`Judgement::figure`], it omits the confidence
 /// interval.
 pub fn format_verdict_value(judgement: &Judgement) -> String {
     judgement.value_and_interval().0
+}
+
+/// Converts the estimate of a paired difference to a table cell's difference.
+pub fn difference_of(estimate: &Estimate) -> Option<Difference> {
+    Difference::of(estimate)
 }

@@ -7,6 +7,7 @@
 mod command_line;
 mod library;
 mod names;
+mod outputs;
 mod records;
 mod scenario_format;
 #[allow(dead_code)] // the tests of the command line use all of it

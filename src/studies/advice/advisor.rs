@@ -4,7 +4,7 @@
 use super::modified_cluster::{ModifiedCluster, names_of_down_services};
 use super::paired::{Comparison, Effect};
 use super::remedies::{Proposal, quorums_in_too_few_zones};
-use super::search::{FullRunResults, MarginalEffect, ModelLoader, Search};
+use super::search::{Alternative, FullRunResults, MarginalEffect, ModelLoader, Search};
 use crate::studies::{Runner, StudyDefinition, StudyResult};
 use crate::trial::Task;
 use crate::{PlannedRuns, RunOptions, StoppingRule};
@@ -14,7 +14,7 @@ use reports::{VerdictStatus, judge_all};
 use sim_eks::Model;
 use sim_eks::record::DetailedRecord;
 use sim_kernel::internal::CompactSort;
-use sim_study::{Findings, StudyError};
+use sim_study::{Estimate, Findings, StudyError};
 use std::sync::Arc;
 
 /// The maximum number of rounds. Each round searches for changes and then confirms them.
@@ -49,6 +49,9 @@ pub struct Advice {
     pub rejected: Vec<String>,
     /// The significant effect of the changes on each objective. Empty if there are no changes.
     pub(super) effects: Vec<Option<Effect>>,
+    /// The paired difference in each objective's metric. Empty if there are no changes.
+    pub(super) differences: Vec<Option<Estimate>>,
+    pub(super) alternatives: Vec<Alternative>,
     /// The services that still go down with the changes, but no longer exceed their limit.
     pub(super) brought_within_limit: Vec<String>,
     study_result: StudyResult,
@@ -149,9 +152,11 @@ impl<'a> Advisor<'a> {
         }
         let is_applied = |title: &str| search.current_version.changes.iter().any(|change| change.kind.title == title);
         let (mut effects, mut kept_up, mut brought_within_limit) = (Vec::new(), Vec::new(), Vec::new());
+        let mut differences = Vec::new();
         if let (Some(unchanged), Some(changed)) = (&unchanged, &after) {
             let comparison = Comparison { unchanged, changed };
             effects = self.model.objectives.iter().map(|objective| comparison.effect_on(objective)).collect();
+            differences = self.model.objectives.iter().map(|objective| comparison.difference_in(objective)).collect();
             // An outage that only one of the two seeds shows may be absent with the changes by chance.
             let was_down = |name: &String| {
                 search.services_down_before.contains(name)
@@ -168,6 +173,8 @@ impl<'a> Advisor<'a> {
             usd_a_month: search.added_monthly_cost_usd,
             kept_up,
             effects,
+            differences,
+            alternatives: search.alternatives.clone(),
             brought_within_limit,
             rejected: search
                 .last_tested_by_kind

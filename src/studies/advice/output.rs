@@ -9,7 +9,7 @@ use super::remedies::{
 use super::{Advice, Assessment, Recommendation};
 use crate::{PROGRAM, Report};
 use reports::diagnosis::{Cause, Diagnosis, Subject};
-use reports::internal::{Label, format_verdict_value};
+use reports::internal::{Label, difference_of, format_verdict_value};
 use reports::{
     Cell, Column, Difference, Fix, Judgement, Row, RunWarning, Sentence, StudyResult, VerdictStatus, judge_all,
     set_flags,
@@ -27,9 +27,10 @@ const SINGLETON_EXPLANATION: &str = "The workload's name or update strategy sugg
 
 pub(super) fn build_result(advice: &Advice) -> StudyResult {
     let before = report_for(&advice.before);
-    let mut result = StudyResult { study: "advise".to_owned(), pictures: Vec::new(), ..before.choices(&[]) };
+    let mut result = StudyResult { study: "advise".to_owned(), ..before.choices(&[]) };
     "as it is".clone_into(&mut result.rows[0].name);
     result.rows.extend(advice.after.as_ref().map(|after| changed_cluster_row(advice, after, &result.rows[0])));
+    result.pictures = reports::frontiers(&advice.before.model.objectives, &result.rows);
     result.sentences = vec![Sentence::answer(advice.verdict(), verdict_summary(advice))];
     result.sentences.extend(changes_by_need(advice).map(change_sentence));
     result.sentences.extend(set_flags_sentence(advice));
@@ -39,6 +40,9 @@ pub(super) fn build_result(advice: &Advice) -> StudyResult {
     result.sentences.extend(baseline_sentences(&before));
     result.notes = notes(advice);
     result.named.insert("remedies".to_owned(), advice.changes.iter().map(change_as_json).collect());
+    let alternatives = advice.alternatives.iter();
+    let alternatives = alternatives.map(|it| json!({ "name": it.name, "set": it.sets, "usd_a_month": it.usd_a_month }));
+    result.named.insert("alternatives".to_owned(), alternatives.collect());
     result.named.extend(advice.after.as_ref().map(|after| ("advised".to_owned(), result_as_json(advice, after))));
     let Assessment { model, findings, records, .. } = advice.result();
     let warnings = RunWarning::of(model, findings, records);
@@ -299,10 +303,19 @@ pub(super) fn baseline_sentences(report: &Report) -> impl Iterator<Item = Senten
 
 /// Builds the table row for the cluster with the changes applied.
 ///
-/// The cost difference comes from the search, which simulated the cluster with and without the changes on the same
+/// The differences in the objectives come from the paired runs on the confirming seed. The cost difference comes from the search, which simulated the cluster with and without the changes on the same
 /// seed. `after` was simulated with a different seed, so its cost would add random noise to the difference.
 fn changed_cluster_row(advice: &Advice, after: &Assessment, before: &Row) -> Row {
     let mut row = report_for(after).choices(&[]).rows.swap_remove(0);
+    for ((cell, estimate), effect) in row.cells.iter_mut().zip(&advice.differences).zip(&advice.effects) {
+        let Some(estimate) = estimate else { continue };
+        cell.difference = difference_of(estimate);
+        // A few pairs of runs that all agree show an effect, although their interval is wide.
+        if let Some(difference) = cell.difference.as_mut().filter(|it| effect.is_some() && !it.is_significant) {
+            let sign = if difference.value < 0.0 { "−" } else { "+" };
+            difference.text = format!("{sign} {}", reports::show_value(estimate.unit, difference.value.abs()));
+        }
+    }
     after.carried_over_objectives.iter().for_each(|index| row.cells[*index] = before.cells[*index].clone());
     if let (Some(cell), Some(usd)) = (row.cells.last_mut(), reports::month(&advice.before.findings)) {
         *cell = Cell { difference: Some(Difference::usd(advice.usd_a_month)), ..Cell::usd(usd + advice.usd_a_month) };

@@ -7,7 +7,7 @@ use super::modified_cluster::{names_of_down_services, services_over_limit};
 use reports::internal::{is_judged_by_placement, judged_metric};
 use sim_eks::Model;
 use sim_eks::record::SERVICES_OVER_LIMIT;
-use sim_study::{Findings, Objective};
+use sim_study::{Estimate, Findings, Objective};
 use std::borrow::Cow;
 
 /// The number of pairs of runs from which a confidence interval decides. Fewer pairs must all agree.
@@ -36,11 +36,16 @@ pub(super) fn worst_per_placement(model: &Model, objective: &Objective, zones: &
 }
 
 impl Comparison<'_> {
-    /// Returns the effect on an objective's metric, or `None` if the difference may be chance.
-    pub fn effect_on(&self, objective: &Objective) -> Option<Effect> {
+    /// Returns the paired difference that the changes make to an objective's metric.
+    pub fn difference_in(&self, objective: &Objective) -> Option<Estimate> {
         let [unchanged, changed] = self.findings_for(objective);
         let metric = judged_metric(&objective.measure, &unchanged);
-        let difference = sim_study::paired(&unchanged, &changed).into_iter().find(|it| it.name == metric)?;
+        sim_study::paired(&unchanged, &changed).into_iter().find(|it| it.name == metric)
+    }
+
+    /// Returns the effect on an objective's metric, or `None` if the difference may be chance.
+    pub fn effect_on(&self, objective: &Objective) -> Option<Effect> {
+        let difference = self.difference_in(objective)?;
         let ([lowest, highest], mean) = (difference.range?, difference.mean?);
         let all_pairs_agree = lowest > 0.0 || highest < 0.0;
         let excludes_zero =

@@ -15,6 +15,7 @@ use super::hypotheses::{Hypotheses, Hypothesis, ProposalBatch, Urgency};
 use super::modified_cluster::{ClusterRunResults, ModifiedCluster, set_arguments_of};
 use super::remedies::{Effort, PeakDemand, Proposal};
 use crate::studies::Runner;
+pub(super) use change_impact::Alternative;
 use change_impact::ChangeImpact;
 use reports::diagnosis::{Cause, Diagnosis};
 use sim_eks::Model;
@@ -76,6 +77,8 @@ pub(super) struct Search<'a> {
     /// The name of the last tested change of each kind of remedy, keyed by the kind's title.
     pub last_tested_by_kind: SortedMap<&'static str, String>,
     tested_change_count: usize,
+    /// The changes that helped the original cluster on their own, the best first.
+    pub alternatives: Vec<Alternative>,
     /// The effect of each change that [`Search::prune`] has kept, keyed by `RemedyKind::title`.
     pub effects_by_kind: SortedMap<&'static str, MarginalEffect>,
     /// The services that went down in the original cluster.
@@ -111,6 +114,7 @@ impl<'a> Search<'a> {
             rejected_changes: SortedSet::new(),
             last_tested_by_kind: SortedMap::new(),
             tested_change_count: 0,
+            alternatives: Vec::new(),
             effects_by_kind: SortedMap::new(),
             services_down_before: SortedSet::new(),
             services_down_after: SortedSet::new(),
@@ -331,6 +335,9 @@ impl<'a> Search<'a> {
             self.tested_change_count += 1;
             let new: Vec<String> = version.sets().into_iter().filter(|set| !earlier.contains(set)).collect();
             let progress = self.measure_impact(before, &sample, &new, Some(hypothesis));
+            if let ([only], true) = (&version.changes[..], from.changes.is_empty()) {
+                self.record_alternative(only, progress);
+            }
             steps.push(CandidateStep { version, results: sample, impact: progress });
         }
         Ok(steps)

@@ -4,7 +4,8 @@ use super::{CandidateStep, Search};
 use crate::studies::advice::goals::MIN_IMPROVEMENT;
 use crate::studies::advice::hypotheses::Hypothesis;
 use crate::studies::advice::modified_cluster::ClusterRunResults;
-use crate::studies::advice::remedies::Effort;
+use crate::studies::advice::remedies::{Effort, Proposal};
+use sim_kernel::internal::CompactSort;
 
 /// A change counts as harmful if it increases an objective's gap (its distance from being met) by more than this. A
 /// smaller increase may be sampling noise.
@@ -50,6 +51,15 @@ pub(super) struct ChangeImpact {
     added_monthly_cost_usd: f64,
 }
 
+/// A change that helps on its own.
+#[derive(Clone, Debug)]
+pub(in crate::studies::advice) struct Alternative {
+    pub name: String,
+    pub sets: Vec<String>,
+    pub usd_a_month: f64,
+    impact: ChangeImpact,
+}
+
 impl ChangeImpact {
     pub fn is_harmful(&self) -> bool {
         self.gap_increase > HARM_THRESHOLD
@@ -81,6 +91,21 @@ impl ChangeImpact {
 }
 
 impl Search<'_> {
+    /// Records the latest result of applying `change` alone. The alternatives are ranked by their effect on the
+    /// objectives, then by the outages that they avoid, and then by cost.
+    pub(super) fn record_alternative(&mut self, change: &Proposal, impact: ChangeImpact) {
+        let (name, sets) = (change.description(), change.sets());
+        self.alternatives.retain(|known| known.sets != sets);
+        if impact.is_improvement() {
+            self.alternatives.push(Alternative { name, sets, usd_a_month: impact.added_monthly_cost_usd, impact });
+        }
+        self.alternatives.compact_sort_by(|a, b| {
+            (b.impact.gap_reduction.total_cmp(&a.impact.gap_reduction))
+                .then(b.impact.outages_avoided.total_cmp(&a.impact.outages_avoided))
+                .then(a.usd_a_month.total_cmp(&b.usd_a_month))
+        });
+    }
+
     /// Measures the effect of the `--set` arguments `sets`. `before` has the runs without those arguments, and `after`
     /// the runs with them. If `sets` cannot affect an objective, any difference in that objective is ignored as noise.
     pub(super) fn measure_impact(

@@ -1,0 +1,96 @@
+//! The files that released versions wrote, and the fields of their JSON.
+//!
+//! Each file in `outputs/` lists them for one commit. To add a release, build it and run this test with
+//! `EKSSIM_RELEASE=PATH/COMMIT`, where the last part is the name of the program.
+
+use crate::file;
+use crate::support::{Place, capture_output};
+use assert_cmd::Command;
+use serde_json::Value;
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+
+/// Each command writes to the directory `out`. A release that lacks a command has no entries for it.
+const COMMANDS: [&str; 9] = [
+    "run study.toml",
+    "advise study.toml",
+    "size study.toml",
+    "sweep study.toml nodes=3,6",
+    "compare study.toml --try nodes=6",
+    "calibrate study.toml 2m --set nodes=6",
+    "benchmark cluster.yaml",
+    "availability -f cluster.yaml",
+    "diff study.toml smaller.toml --scenario study.toml",
+];
+/// The depth to which `record.json` is listed. Deeper fields depend on what happens in a run.
+const RECORD_DEPTH: usize = 2;
+
+#[test]
+fn released_files_and_json_fields_are_still_written() {
+    if let Some(program) = std::env::var_os("EKSSIM_RELEASE") {
+        let commit = Path::new(&program).file_name().expect("a program").to_string_lossy();
+        let lines: String = outputs_of(Path::new(&program)).into_iter().map(|line| line + "\n").collect();
+        return fs::write(file(&format!("outputs/{commit}.txt")), lines).expect("writable");
+    }
+    let current = outputs_of(Path::new(env!("CARGO_BIN_EXE_ekssim")));
+    for commit in ["da985f0", "b2905642"] {
+        let released = fs::read_to_string(file(&format!("outputs/{commit}.txt"))).expect("a listing");
+        let lost: Vec<&str> = released.lines().filter(|line| !current.contains(*line)).collect();
+        assert!(!released.is_empty() && lost.is_empty(), "since {commit}: {lost:#?}");
+    }
+}
+
+/// Returns a line for each file and each JSON field, such as `advise result.json .remedies[].name: string`.
+fn outputs_of(program: &Path) -> BTreeSet<String> {
+    let mut lines = BTreeSet::new();
+    for line in COMMANDS {
+        let dir = Place::new();
+        for name in ["study.toml", "cluster.yaml"] {
+            fs::copy(file(name), dir.path().join(name)).expect("a copy");
+        }
+        dir.write("smaller.toml", &dir.read("study.toml").replace("replicas = 6", "replicas = 1"));
+        let mut command = Command::new(program);
+        command.current_dir(dir.path()).args(line.split(' ')).args(["--replications", "2", "--out", "out"]);
+        capture_output(command);
+        let name = line.split(' ').next().expect("a command");
+        list_files(&dir.path().join("out"), &format!("{name} "), &mut lines);
+    }
+    lines
+}
+
+fn list_files(directory: &Path, prefix: &str, lines: &mut BTreeSet<String>) {
+    for entry in fs::read_dir(directory).into_iter().flatten().map(|entry| entry.expect("an entry")) {
+        let name = format!("{prefix}{}", entry.file_name().to_string_lossy());
+        if entry.path().is_dir() {
+            list_files(&entry.path(), &format!("{name}/"), lines);
+            continue;
+        }
+        if name.ends_with(".json") {
+            let value = serde_json::from_slice(&fs::read(entry.path()).expect("readable")).expect("JSON");
+            let depth = if name.ends_with("record.json") { RECORD_DEPTH } else { usize::MAX };
+            list_fields(&value, &format!("{name} "), depth, lines);
+        }
+        lines.insert(name);
+    }
+}
+
+fn list_fields(value: &Value, path: &str, depth: usize, lines: &mut BTreeSet<String>) {
+    let kind = match value {
+        Value::Null => return,
+        Value::Bool(_) => "boolean",
+        Value::Number(_) => "number",
+        Value::String(_) => "string",
+        Value::Array(items) => {
+            items.iter().for_each(|item| list_fields(item, &format!("{path}[]"), depth, lines));
+            "array"
+        }
+        Value::Object(fields) => {
+            for (key, field) in fields.iter().filter(|_| depth > 0) {
+                list_fields(field, &format!("{path}.{key}"), depth - 1, lines);
+            }
+            "object"
+        }
+    };
+    lines.insert(format!("{path}: {kind}"));
+}
