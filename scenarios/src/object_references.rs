@@ -16,6 +16,8 @@ pub(crate) struct References {
     pub all: Vec<Reference>,
     /// Each workload, and whether a working route or call leads to it.
     pub is_reached_by_workload: SortedMap<String, bool>,
+    /// The Services that have a selector.
+    pub selecting_services: SortedSet<String>,
     /// The workloads that each Ingress, route or load balancer leads to.
     pub workloads_by_entry_point: SortedMap<String, SortedSet<String>>,
 }
@@ -42,9 +44,10 @@ pub(crate) enum ReferenceKind {
     /// From a workload to a Service or a database whose address is in its configuration.
     Call,
     CallPort,
-    /// From a Service, a PodDisruptionBudget or an autoscaler to its workload. Such an object is harmless once the
-    /// workload is gone.
+    /// From a Service, a PodDisruptionBudget or an autoscaler to its workload.
     Selection,
+    /// From one field of a workload to another.
+    Internal,
     /// To an object of this kind, by name.
     Object(&'static str),
     /// To a controller or an add-on.
@@ -69,6 +72,10 @@ pub(crate) enum Problem {
     UndeclaredPort,
     NoSubnets,
     NoPublicAddress,
+    /// A probe names none of its container's ports.
+    NoProbePort,
+    /// A workload's selector does not match its own pod template.
+    SelectorMismatch,
 }
 
 impl Reference {
@@ -95,6 +102,8 @@ impl Problem {
             Problem::NoReplicas => "selects only workloads with 0 replicas",
             Problem::NoSuchPort => "does not exist",
             Problem::NoNamedPort | Problem::UndeclaredPort => "has a targetPort that no container declares",
+            Problem::NoProbePort => "names a port that its container does not declare",
+            Problem::SelectorMismatch => "does not match its pod template",
             Problem::NoSubnets => "has a node class that selects no subnet, so it launches no nodes",
             Problem::NoPublicAddress => {
                 "uses a public subnet that assigns no public IP addresses, so its nodes cannot join the cluster"

@@ -48,8 +48,8 @@ pub struct Diff {
     #[arg(long)]
     pub fail_on_deletion: bool,
 
-    /// Accept that the change breaks, deletes or replaces this, named as in the result, such as 'Service shop/cart'
-    /// (repeatable)
+    /// Accept a broken reference, deletion or regression, named as in the result, such as 'Service shop/cart' or
+    /// regression:zone-lost:shop/cart (repeatable)
     #[arg(long, value_name = "NAME")]
     pub accept: Vec<String>,
 

@@ -15,17 +15,21 @@
 //! | Files | Contents |
 //! | --- | --- |
 //! | `incidents`, `pinned_scenario` | the incidents, and their models before and after the change |
+//! | `derived_incidents` | the incidents of an audit that the change can affect |
 //! | `metric_selection`, `metric`, `workload_losses` | the metrics that are compared for an incident |
-//! | `incident_comparison`, `runs` | the runs of an incident |
+//! | `incident_comparison`, `runs`, `screening` | the runs of an incident |
 //! | `classification`, `statistics`, `limits` | the test for a regression |
+//! | `acceptance`, `trade_offs` | the regressions that pass |
 //! | `attribution`, `delta_debugging` | the search for the responsible changes |
 //! | `removals` | the broken references and unchecked deletions |
 //! | `output`, `headline`, `table_lines`, `caveats` | the result |
 
+mod acceptance;
 mod attribution;
 mod caveats;
 mod classification;
 mod delta_debugging;
+mod derived_incidents;
 mod headline;
 mod incident_comparison;
 mod incidents;
@@ -36,15 +40,19 @@ mod output;
 mod pinned_scenario;
 mod removals;
 mod runs;
+mod screening;
 mod statistics;
 mod table_lines;
+mod trade_offs;
 mod workload_losses;
 
 pub use limits::{CostLimit, Limits};
 
 use super::{Runner, Source, StudyDefinition, StudyResult};
 use crate::{PlannedRuns, RunOptions, Store};
-use incidents::Incident;
+use derived_incidents::ClusterAtRest;
+use incident_comparison::IncidentResult;
+use incidents::{Incident, IncidentLoader};
 use scenarios::{Comparison, InputErrors, Suite};
 use sim_study::StudyError;
 
@@ -63,6 +71,7 @@ pub struct DiffScenarios {
 
 /// A study that finds the incidents that a change to the cluster makes worse or better, and the part of the change that
 /// is responsible.
+#[derive(Clone)]
 pub struct Diff<'s> {
     comparison: &'s Comparison,
     /// The command-line settings that apply both before and after the change. The manifests and other imported files
@@ -72,6 +81,10 @@ pub struct Diff<'s> {
     /// The incidents, starting with normal operation. Empty if there is no cluster to simulate before or after the
     /// change, or if the change breaks a reference.
     incidents: Vec<Incident>,
+    /// `None` unless the change alters the model of a cluster that exists before and after it.
+    at_rest: Option<ClusterAtRest>,
+    /// Whether `incidents` has a suite and the derived incidents, and not only the scenarios that the user names.
+    has_suite: bool,
 }
 
 impl<'s> Diff<'s> {
@@ -86,12 +99,34 @@ impl<'s> Diff<'s> {
         scenarios: &DiffScenarios,
         limits: Limits,
     ) -> Result<Self, InputErrors> {
-        Ok(Diff { comparison, source, limits, incidents: incidents::load_incidents(comparison, source, scenarios)? })
+        let has_suite = scenarios.suite.is_some();
+        // The new model would lack the broken routes and calls, and so look healthier and cheaper than the cluster.
+        if !comparison.broken_references().is_empty() {
+            return Ok(Diff { comparison, source, limits, incidents: Vec::new(), at_rest: None, has_suite });
+        }
+        let loader = IncidentLoader::new(comparison, source);
+        Ok(Diff {
+            comparison,
+            source,
+            limits,
+            incidents: loader.load_all(scenarios)?,
+            at_rest: loader.at_rest,
+            has_suite,
+        })
     }
 
     /// Returns whether any scenario has to be simulated. This is false if the change leaves all models as they were.
     pub fn needs_runs(&self) -> bool {
         self.incidents.iter().any(Incident::needs_simulation)
+    }
+
+    fn run_incidents(&self, runner: &Runner<'_>) -> Result<Vec<IncidentResult>, StudyError> {
+        let screening = self.screening(runner)?;
+        let mut rows = runner.parallel_map(&self.incidents, |incident| {
+            self.run_incident(incident, &screening.replications_for(incident), runner)
+        })?;
+        self.mark_trade_offs(&mut rows, runner)?;
+        Ok(rows)
     }
 }
 
@@ -111,7 +146,16 @@ impl StudyDefinition for Diff<'_> {
         let memory_store = Store::default();
         let runner_study = RunOptions { finished: Some(study.finished.unwrap_or(&memory_store)), ..*study };
         let runner = Runner::new(&runner_study)?;
-        let rows = runner.parallel_map(&self.incidents, |incident| self.run_incident(incident, &runner))?;
+        let rows = self.run_incidents(&runner)?;
+        // The scenarios that the user names may show only the loss of a trade-off.
+        if !self.has_suite && !self.comparison.edits_only_workloads() && trade_offs::has_only_small_losses(&rows) {
+            let mut wider = self.clone();
+            wider.incidents.extend(IncidentLoader::new(self.comparison, self.source).load_derived());
+            let rows = wider.run_incidents(&runner)?;
+            if rows.iter().any(|row| row.trade_off.is_some()) {
+                return Ok(wider.build_output(&rows, study));
+            }
+        }
         Ok(self.build_output(&rows, study))
     }
 }

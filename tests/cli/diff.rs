@@ -1,7 +1,9 @@
 //! Tests `ekssim diff`. A real regression must fail, with its cause named in the output. A harmless change must pass.
 
+mod derived_incidents;
 mod references;
 mod terraform_plans;
+mod trade_offs;
 
 use crate::output_formats::parse_and_validate_result;
 use crate::support::TestDir;

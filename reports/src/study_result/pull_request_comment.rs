@@ -121,9 +121,19 @@ fn render_table(table_ref: BorrowedTable<'_>, max_items: usize) -> String {
     };
     let mut lines = vec![line(table_ref.heading, &|column| table_ref.columns[column].heading.clone())];
     lines.push(format!("|{}", " --- |".repeat(1 + columns.len())));
-    for row in rows.iter().take(max_items) {
-        lines
-            .push(line(&row.name, &|column| row.cells.get(column).map(|cell| cell.display_text()).unwrap_or_default()));
+    let text = |row: &Row, column: usize| row.cells.get(column).map(|cell| cell.display_text()).unwrap_or_default();
+    for (index, row) in rows.iter().enumerate().take(max_items) {
+        // A cause can be a long resource address.
+        let repeats_cause = |column: usize| {
+            let cause = text(row, column);
+            table_ref.columns[column].name == "cause"
+                && !cause.is_empty()
+                && index > 0
+                && text(rows[index - 1], column) == cause
+        };
+        lines.push(line(&row.name, &|column| {
+            if repeats_cause(column) { "as above".to_owned() } else { text(row, column) }
+        }));
     }
     lines.extend((rows.len() > max_items).then(|| format!("\n{}.", describe_omitted_items(rows.len() - max_items))));
     lines.join("\n")
@@ -197,6 +207,12 @@ mod tests {
             );
             assert!(comment.contains(" more in the full report"));
         }
+    }
+
+    #[test]
+    fn repeated_cause_is_named_once() {
+        let comment = diff_result("web", 2).to_markdown();
+        assert!(comment.contains("| web0 | web |\n| web1 | as above |"), "{comment}");
     }
 
     #[test]

@@ -27,11 +27,12 @@ use super::terraform::{self, ResourceChange};
 use super::{Filenames, Imported};
 use crate::problem::InputErrors;
 pub use broken_references::BrokenReference;
+use broken_references::settings_files_read_only_by;
 use edits::Edit;
 use inputs::ParsedFiles;
 use scenario_trees::ScenarioTrees;
 use sides::ComparisonInputs;
-use sim_kernel::internal::CompactSort;
+use sim_kernel::internal::{CompactSort, SortedSet};
 use std::path::{Path, PathBuf};
 pub use transitions::{Transition, TransitionVariant};
 
@@ -48,6 +49,8 @@ pub struct Comparison {
     broken_references: Vec<BrokenReference>,
     /// The broken references and removals that the user accepts, as sentences.
     accepted: Vec<String>,
+    /// The names that the user accepts, and that belong to no broken reference or removal.
+    other_accepted_names: Vec<String>,
 }
 
 /// A group of related differences between the old and the new cluster. Each change can be applied without the others.
@@ -120,6 +123,14 @@ impl Comparison {
                 if sides.cluster_deletion_or_replacement().is_none() {
                     (comparison.broken_references, comparison.unsimulated) =
                         broken_references::compare(&before.references, &after.references);
+                }
+                for subject in settings_files_read_only_by(before, after) {
+                    let problem = "is invalid after the change. For details, pass it with -f".to_owned();
+                    comparison.broken_references.push(BrokenReference { subject, problem });
+                }
+                for name in settings_files_read_only_by(after, before) {
+                    let reason = "is invalid before the change, so its settings apply to one side only";
+                    comparison.unsimulated.push(unsimulated_changes::unsimulated_change(&name, reason));
                 }
                 comparison.find_transitions_and_unsimulated_changes(&sides, &resources, no_op_eksctl_edits);
             }
@@ -202,6 +213,11 @@ impl Comparison {
     /// [`Comparison::accepted`].
     #[doc(hidden)]
     pub fn accept(&mut self, subjects: &[String]) {
+        let is_known = |name: &String| {
+            self.broken_references.iter().any(|it| it.subject == *name)
+                || self.unsimulated.iter().any(|it| it.is_removal && it.subject == *name)
+        };
+        self.other_accepted_names = subjects.iter().filter(|name| !is_known(name)).cloned().collect();
         let broken = self.broken_references.extract_if(.., |it| subjects.contains(&it.subject));
         self.accepted.extend(broken.map(|it| format!("{} {}", it.subject, it.problem)));
         let removals = self.unsimulated.extract_if(.., |it| it.is_removal && subjects.contains(&it.subject));
@@ -214,13 +230,28 @@ impl Comparison {
         &self.accepted
     }
 
-    /// Returns whether the change edits the pod template or the update strategy of a Deployment or a StatefulSet.
+    /// Returns the accepted names that [`Comparison::accepted`] does not describe, such as those of regressions.
     #[doc(hidden)]
-    pub fn changes_rollouts(&self) -> bool {
-        let is_scaling = |key: &str| {
-            ["replicas", "load", "observed_pods"].contains(&key) || key.starts_with("hpa_") || key.starts_with("pdb_")
+    pub fn other_accepted_names(&self) -> &[String] {
+        &self.other_accepted_names
+    }
+
+    /// Returns the Deployments and StatefulSets that the change edits, adds or removes, as `namespace/name`.
+    #[doc(hidden)]
+    pub fn edited_workloads(&self) -> Vec<String> {
+        let workload = |edit: &Edit| match edit.path_segments()[..] {
+            ["deployments", _, "observed_pods", ..] => None,
+            ["deployments", id, ..] if id.contains('/') => Some(id.to_owned()),
+            ["deployments", id, ..] => Some(format!("default/{id}")),
+            _ => None,
         };
-        self.edits().any(|edit| matches!(edit.path_segments()[..], ["deployments", _, key, ..] if !is_scaling(key)))
+        self.edits().filter_map(workload).collect::<SortedSet<String>>().into_iter().collect()
+    }
+
+    /// Returns whether the change edits nothing but the settings of existing Deployments and StatefulSets.
+    #[doc(hidden)]
+    pub fn edits_only_workloads(&self) -> bool {
+        self.edits().all(|edit| matches!(edit.path_segments()[..], ["deployments", _, _, ..]))
     }
 
     /// Returns whether the change affects a database, a cache or another dependency.

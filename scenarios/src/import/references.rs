@@ -116,6 +116,9 @@ impl<'a> Resolver<'a> {
                     self.add(&source, line, ReferenceKind::Object("ConfigMap key"), key.to_string(), problem);
                 }
                 Need::ConfigMapKey { .. } => {}
+                Need::Internal { field, problem } => {
+                    self.add(&source, line, ReferenceKind::Internal, format!("{field} of {source}"), *problem);
+                }
                 Need::Component(component) => self.add_component(&source, line, *component),
                 Need::Workload(target) => {
                     let target = target.to_string();
@@ -138,6 +141,7 @@ impl<'a> Resolver<'a> {
     /// Adds the references of a Service or a PodDisruptionBudget to the workloads that it selects.
     fn add_selection(&mut self, name: &ObjectName, line: Line) {
         let source = name.to_string();
+        self.references.selecting_services.extend((name.kind == "Service").then(|| source.clone()));
         let selected = self.services.selected_by(name);
         if selected.is_empty() {
             return self.add(&source, line, ReferenceKind::Selection, source.clone(), Some(Problem::NoPods));

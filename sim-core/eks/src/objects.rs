@@ -160,6 +160,11 @@ pub struct Objects {
     /// sample.
     #[serde(skip_serializing_if = "is_default")]
     pub exact: bool,
+    /// The workloads, as `namespace/name`, whose initial pods are placed after all comparable pods. Two models that
+    /// differ only in these workloads then start with the other pods on the same nodes. Only studies set this field.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "is_default")]
+    pub placed_last: Vec<String>,
 }
 
 impl Objects {

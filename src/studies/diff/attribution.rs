@@ -88,6 +88,7 @@ impl Diff<'_> {
         for metric in lines {
             let found = find_sufficient_causes(count, &mut |applied| subsets.reproduces_effect(applied, metric))?;
             metric.line.responsible_changes = found.iter().map(|cause| self.describe_cause(cause)).collect();
+            metric.line.causes = found;
             metric.line.is_hidden_in_terminal &=
                 metric.line.responsible_changes.iter().all(|cause| shown.contains(cause));
             shown.extend(metric.line.responsible_changes.iter().cloned());

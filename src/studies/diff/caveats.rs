@@ -56,6 +56,7 @@ impl Diff<'_> {
             "change that is not simulated",
             "changes that are not simulated",
         );
+        texts.extend(rows.iter().filter_map(|row| row.trade_off.clone()));
         texts.extend(rows.iter().find_map(|row| row.preexisting_unavailability.as_ref()).map(|loss| {
             let (heading, value) = (&loss.metric_name, show_value(Unit::Share, loss.availability));
             let why = loss.diagnosis.as_ref().map_or_else(String::new, |why| format!(": {why}"));
@@ -64,10 +65,11 @@ impl Diff<'_> {
             )
         }));
         texts.extend(self.removed_services_caveat());
-        let min_replications = rows.iter().map(|row| row.replications).filter(|count| *count > 0).min();
+        // A row that ends early has fewer replications by design.
+        let most_replications = rows.iter().map(|row| row.replications).filter(|count| *count > 0).max();
         let has_both_clusters = self.comparison.before().is_some() && self.comparison.after().is_some();
         if let Some(count) =
-            min_replications.filter(|count| (*count as usize) < MIN_RUNS_FOR_INTERVAL && has_both_clusters)
+            most_replications.filter(|count| (*count as usize) < MIN_RUNS_FOR_INTERVAL && has_both_clusters)
         {
             let runs = counted(count as usize, "replication");
             texts.push(format!("with only {runs}, chance can cause or hide a regression"));

@@ -12,6 +12,10 @@ pub(super) enum MetricFinding {
     Worse,
     /// A possible regression.
     Inconclusive,
+    /// A regression that the user accepts by name.
+    Accepted,
+    /// A small regression whose cause also brings a much larger gain.
+    TradeOff,
     /// The metric is worse while a routine operation, such as a rolling update, applies the change. This is reported,
     /// but is not a regression.
     DisruptedDuringUpdate,
@@ -96,6 +100,8 @@ impl MetricFinding {
         match self {
             MetricFinding::Worse => "worse",
             MetricFinding::Inconclusive => "inconclusive",
+            MetricFinding::Accepted => "accepted",
+            MetricFinding::TradeOff => "trade-off",
             MetricFinding::DisruptedDuringUpdate => "disrupted",
             MetricFinding::SlightlyWorse => "slightly worse",
             MetricFinding::Better => "better",
@@ -109,7 +115,9 @@ impl MetricFinding {
         match self {
             MetricFinding::Worse => VerdictStatus::Missed,
             MetricFinding::Inconclusive => VerdictStatus::Open,
-            MetricFinding::DisruptedDuringUpdate
+            MetricFinding::Accepted
+            | MetricFinding::TradeOff
+            | MetricFinding::DisruptedDuringUpdate
             | MetricFinding::SlightlyWorse
             | MetricFinding::Better
             | MetricFinding::Same => VerdictStatus::Met,

@@ -95,7 +95,7 @@ impl Diff<'_> {
                 let cost = match after - before {
                     more if more >= 0.5 => Some(format!("costs {} more a month{limit_note}{scope}", usd(more))),
                     // A cluster that does not work needs fewer nodes and less traffic, which is no saving.
-                    _ if rows[0].most_severe_finding() == MetricFinding::Worse => None,
+                    _ if rows[0].most_severe_finding() <= MetricFinding::Accepted => None,
                     less if less <= -0.5 => Some(format!("saves {} a month{scope}", usd(less))),
                     _ => Some(format!("costs the same{scope}")),
                 };
@@ -116,12 +116,18 @@ impl Diff<'_> {
         let (is_single, all) = (all == 1, counted(all, "incident"));
         let mut clauses = Vec::new();
         clauses.extend(match rows[0].most_severe_finding() {
-            MetricFinding::Worse => Some("harms normal operation".to_owned()),
+            MetricFinding::Worse | MetricFinding::Accepted => Some("harms normal operation".to_owned()),
             MetricFinding::Inconclusive => Some("may harm normal operation".to_owned()),
             MetricFinding::Better => Some("improves normal operation".to_owned()),
             _ => None,
         });
-        let counts = [(worse, "worse"), (slightly, "slightly worse"), (better, "better")];
+        let counts = [
+            (worse, "worse"),
+            (count(MetricFinding::Accepted).0, "worse as accepted"),
+            (count(MetricFinding::TradeOff).0, "worse as a trade-off"),
+            (slightly, "slightly worse"),
+            (better, "better"),
+        ];
         let mut counts = counts.into_iter().filter(|(count, _)| *count > 0);
         let first = counts.next().map(|(count, how)| format!("{count} of {all} {how}"));
         let changed: Vec<String> =
@@ -136,7 +142,9 @@ impl Diff<'_> {
         let transitions =
             self.incidents.iter().zip(rows).filter(|(it, _)| matches!(it.kind, IncidentKind::Transition(_)));
         clauses.extend(match transitions.map(|(_, row)| row.most_severe_finding()).min() {
-            Some(MetricFinding::Worse) => Some("causes an outage while it is applied".to_owned()),
+            Some(MetricFinding::Worse | MetricFinding::Accepted) => {
+                Some("causes an outage while it is applied".to_owned())
+            }
             Some(MetricFinding::Inconclusive) => Some("may cause an outage while it is applied".to_owned()),
             Some(MetricFinding::DisruptedDuringUpdate) => Some("disrupts services while it is applied".to_owned()),
             _ => None,
@@ -144,12 +152,13 @@ impl Diff<'_> {
         clauses
     }
 
-    /// Returns two counts: the incidents whose result satisfies `predicate`, and all incidents. Only fault and
-    /// scale-out scenarios that apply to the cluster are counted.
+    /// Returns two counts: the incidents whose result satisfies `predicate`, and all incidents. Normal operation,
+    /// transitions and scenarios that do not apply to the cluster are not counted.
     fn count_incidents(&self, rows: &[IncidentResult], predicate: impl Fn(&IncidentResult) -> bool) -> (usize, usize) {
         let all = self.incidents.iter().zip(rows);
         let all = all.filter(|(it, _)| {
-            matches!(it.kind, IncidentKind::Fault | IncidentKind::ScaleOut) && it.newest_model().is_some()
+            matches!(it.kind, IncidentKind::Fault | IncidentKind::Derived | IncidentKind::ScaleOut)
+                && it.newest_model().is_some()
         });
         all.fold((0, 0), |(some, all), (_, row)| (some + usize::from(predicate(row)), all + 1))
     }

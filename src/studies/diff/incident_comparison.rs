@@ -7,8 +7,10 @@ use super::incidents::{Incident, IncidentKind, transition_model};
 use super::metric::{Aggregation, Metric, ValueSource};
 use super::metric_selection::{metrics_to_compare, metrics_without_comparison};
 use super::runs::RunsByZone;
+use super::screening::agrees;
 use super::statistics::{FALSE_POSITIVE_RATE, FalsePositiveRates};
 use super::table_lines::{ComparedMetric, TableLine, mean_cell};
+use super::trade_offs::Balance;
 use super::workload_losses::Impairment;
 use crate::studies::Runner;
 use crate::{RunOptions, StoppingRule};
@@ -49,6 +51,11 @@ pub(super) struct IncidentResult {
     /// Advice on how to apply the change more safely. It is set only for an incident that simulates applying the
     /// change.
     pub safer_update_advice: Option<String>,
+    /// The names by which the user accepts regressions of this incident.
+    pub accepted_names: Vec<String>,
+    pub balance: Balance,
+    /// The sentence that explains why the incident's regression is a trade-off.
+    pub trade_off: Option<String>,
 }
 
 impl IncidentResult {
@@ -82,15 +89,22 @@ impl Diff<'_> {
         self.comparison.transitions().get(index)
     }
 
-    pub(super) fn run_incident(&self, incident: &Incident, runner: &Runner<'_>) -> Result<IncidentResult, StudyError> {
+    /// Compares an incident. It ends early, after a number of replications in `screenings`, if both sides agree.
+    pub(super) fn run_incident(
+        &self,
+        incident: &Incident,
+        screenings: &[u32],
+        runner: &Runner<'_>,
+    ) -> Result<IncidentResult, StudyError> {
         let transition = self.transition_of(incident);
         let mut result = match &incident.models {
             _ if transition.is_some_and(|transition| transition.is_total_outage) => {
-                let line = TableLine::new("all services", ["up", "down"].map(Cell::words), MetricFinding::Worse);
-                IncidentResult { lines: vec![line], ..IncidentResult::default() }
+                let mut line = TableLine::new("all services", ["up", "down"].map(Cell::words), MetricFinding::Worse);
+                let accepted_names = Vec::from_iter(self.name_and_accept(incident, "", &mut line));
+                IncidentResult { lines: vec![line], accepted_names, ..IncidentResult::default() }
             }
             _ if !incident.needs_simulation() => IncidentResult::default(),
-            [Ok(before), Ok(after)] => self.compare_before_and_after(incident, [before, after], runner)?,
+            [Ok(before), Ok(after)] => self.compare_before_and_after(incident, [before, after], screenings, runner)?,
             _ => self.run_without_comparison(incident, runner)?,
         };
         if let Some(transition) = transition {
@@ -103,21 +117,28 @@ impl Diff<'_> {
         &self,
         incident: &Incident,
         models: [&Arc<Model>; 2],
+        screenings: &[u32],
         runner: &Runner<'_>,
     ) -> Result<IncidentResult, StudyError> {
         let analyses = self.replications_per_interim_analysis(incident, runner.options);
-        let mut analysis = 0;
-        let (sides, mut compared) = loop {
-            let mut sides =
-                runner.parallel_map(&models, |model| RunsByZone::run(model, analyses[analysis], runner))?.into_iter();
+        // A screening never finds a regression, so it takes no part of the error rate.
+        let mut counts = screenings.iter().filter(|count| **count < analyses[0]).chain(&analyses).copied().peekable();
+        let (replications, sides, mut compared, accepted_names) = loop {
+            let count = counts.next().expect("the last analysis ends the loop");
+            let mut sides = runner.parallel_map(&models, |model| RunsByZone::run(model, count, runner))?.into_iter();
             let sides = [(); 2].map(|()| sides.next().expect("both models were run"));
-            let compared = self.compare_metrics(incident.kind, &sides, analyses.len());
-            let finding = compared.iter().map(|each| each.line.finding).min();
-            if finding != Some(MetricFinding::Inconclusive) || analysis + 1 == analyses.len() {
-                break (sides, compared);
+            let mut compared = self.compare_metrics(incident.kind, &sides, analyses.len());
+            let accept = |it: &mut ComparedMetric| self.name_and_accept(incident, it.metric.subject(), &mut it.line);
+            let accepted_names: Vec<String> = compared.iter_mut().filter_map(accept).collect();
+            let is_decided = match count < analyses[0] {
+                true => compared.iter().all(|each| agrees(each, self.limits.threshold)),
+                false => compared.iter().map(|each| each.line.finding).min() != Some(MetricFinding::Inconclusive),
+            };
+            if is_decided || counts.peek().is_none() {
+                break (count, sides, compared, accepted_names);
             }
-            analysis += 1;
         };
+        let balance = Balance::of(incident.kind, &sides, &compared);
         select_reported_metrics(&mut compared);
         if let Some(first) = compared.first_mut().filter(|first| first.line.finding == MetricFinding::Worse) {
             let [before, after] = sides.each_ref().map(|side| side.losses(&first.metric, usize::MAX).worst_zone);
@@ -127,7 +148,7 @@ impl Diff<'_> {
         let attribution_runs = self.find_responsible_changes(incident, &sides, &mut compared, runner)?;
         Ok(IncidentResult {
             lines: compared.into_iter().map(|each| each.line).collect(),
-            replications: analyses[analysis],
+            replications,
             total_runs: sides[0].run_count() + sides[1].run_count() + attribution_runs,
             monthly_cost_usd: sides.each_ref().map(|side| reports::month(&side.0[0].findings)),
             warnings: run_warnings_after_change(&sides),
@@ -135,23 +156,30 @@ impl Diff<'_> {
                 .then(|| find_preexisting_unavailability(&sides[0]))
                 .flatten(),
             safer_update_advice: None,
+            accepted_names,
+            balance,
+            trade_off: None,
         })
     }
 
     /// Compares all metrics of an incident.
     ///
-    /// The allowed false positive rate is divided among the metrics. Half of it goes to the metrics with an objective,
-    /// and half to all others. With an even split, the many per-service metrics would make the tests of the objectives
-    /// too insensitive.
+    /// The allowed false positive rate is divided evenly among three groups: the metrics with an objective, those of the
+    /// edited services, and all others. With an even split among the metrics, the many other services would make the
+    /// tests of the first two groups too insensitive.
     fn compare_metrics(&self, kind: IncidentKind, sides: &[RunsByZone; 2], analyses: usize) -> Vec<ComparedMetric> {
-        let metrics = metrics_to_compare(kind, sides);
+        let is_edited =
+            |metric: &Metric| self.at_rest.as_ref().is_some_and(|it| it.edited_services.contains(metric.subject()));
+        let metrics = metrics_to_compare(kind, sides, &is_edited);
         let incident_count = self.incidents.iter().filter(|incident| incident.needs_simulation()).count();
-        let objectives = metrics.iter().filter(|metric| metric.objective.is_some()).count();
-        let others = metrics.len() - objectives;
+        let group_of =
+            |metric: &Metric| if metric.objective.is_some() { 0 } else { 2 - usize::from(is_edited(metric)) };
+        let group_sizes = [0, 1, 2].map(|group| metrics.iter().filter(|metric| group_of(metric) == group).count());
+        let groups = group_sizes.iter().filter(|size| **size > 0).count();
         let compare = |metric: Metric| {
-            let group_size = if metric.objective.is_some() { objectives } else { others };
+            let tests = incident_count * analyses * groups * group_sizes[group_of(&metric)];
             let errors = FalsePositiveRates {
-                significance_test: FALSE_POSITIVE_RATE / (incident_count * analyses * 2 * group_size) as f64,
+                significance_test: FALSE_POSITIVE_RATE / tests as f64,
                 threshold_test: FALSE_POSITIVE_RATE / analyses as f64,
             };
             ComparedMetric::of(metric, sides, self.limits.threshold, errors)
@@ -236,8 +264,8 @@ impl Diff<'_> {
 /// Selects and sorts the metrics to report for an incident. Only the metrics with the most severe finding are kept. If
 /// no metric changed, only those with an objective are kept.
 ///
-/// Metrics with an objective come first, and counts of unschedulable pods next. Ties are ordered by the size of the
-/// difference.
+/// Metrics with an objective come first, counts of unschedulable pods next, and the runs over a limit last. Ties are
+/// ordered by the size of the difference.
 fn select_reported_metrics(compared: &mut Vec<ComparedMetric>) {
     let finding = compared.iter().map(|each| each.line.finding).min().unwrap_or(MetricFinding::Same);
     compared.retain(|each| {
@@ -254,6 +282,7 @@ fn select_reported_metrics(compared: &mut Vec<ComparedMetric>) {
         (
             each.metric.objective.is_none(),
             !matches!(each.metric.value_source, ValueSource::PerWorkload(Impairment::Unschedulable, _)),
+            matches!(each.metric.value_source, ValueSource::PerWorkload(Impairment::OverLimit, _)),
         )
     };
     compared.compact_sort_by(|a, b| {

@@ -3,19 +3,19 @@
 //! the change and one after it.
 
 use super::DiffScenarios;
+use super::derived_incidents::ClusterAtRest;
 use super::pinned_scenario::{PinnedScenario, fingerprint, with_imported_files};
 use crate::studies::Source;
-use scenarios::{Comparison, Imported, InputErrors, Transition, TransitionVariant};
+use scenarios::{Comparison, Imported, InputErrors, Suite, Transition, TransitionVariant};
 use sim_eks::Model;
 use sim_eks::plan::NodeGroup;
 use sim_eks::spec::{Spec, StepSpec};
+use std::path::Path;
 use std::sync::Arc;
 
 /// The scenario that tests whether the cluster can scale out. It is taken from the benchmark suite `suite-1`, because
 /// the scenarios of `suite-2` need fewer nodes and so test less of the autoscaler's range.
 const SCALE_OUT_SCENARIO: &str = "suite-1/spike";
-/// The scenario that rolls out a release. It is added if the change edits a pod template or an update strategy.
-const ROLLOUT_SCENARIO: &str = "suite-1/rollout";
 
 /// The kind of an incident, which determines the metrics that are compared.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -24,6 +24,8 @@ pub(super) enum IncidentKind {
     NormalOperation,
     /// The cluster undergoes the faults and changes of a scenario.
     Fault,
+    /// An incident that an audit derives from the cluster. It is judged by the service limits, as in an audit.
+    Derived,
     /// The workloads grow until the node autoscaler reaches its limit.
     ScaleOut,
     /// The change is being applied to the running cluster, for example by a rolling update. This is compared with
@@ -35,7 +37,10 @@ pub(super) enum IncidentKind {
 pub(super) type ModelOrError = Result<Arc<Model>, String>;
 
 /// One situation, such as a zone outage, in which the cluster is compared before and after the change.
+#[derive(Clone)]
 pub(super) struct Incident {
+    /// The name in `--accept`, such as `zone-lost`.
+    pub name: String,
     pub title: String,
     pub kind: IncidentKind,
     /// The models before and after the change.
@@ -49,14 +54,17 @@ pub(super) struct Incident {
 }
 
 impl Incident {
+    /// `scenario` is the name or the path of a scenario.
     fn new(
+        scenario: &str,
         title: String,
         kind: IncidentKind,
         sides: [ModelOrError; 2],
         pinned_scenario: Option<PinnedScenario>,
     ) -> Incident {
         let is_unaffected = matches!(&sides, [Ok(before), Ok(after)] if fingerprint(before) == fingerprint(after));
-        Incident { title, kind, models: sides, is_unaffected, pinned_scenario }
+        let name = Path::new(scenario).file_stem().unwrap_or_default().to_string_lossy().into_owned();
+        Incident { name, title, kind, models: sides, is_unaffected, pinned_scenario }
     }
 
     pub fn needs_simulation(&self) -> bool {
@@ -70,77 +78,83 @@ impl Incident {
 }
 
 /// A loader of scenarios for the cluster before and after the change.
-struct IncidentLoader<'s> {
+pub(super) struct IncidentLoader<'s> {
+    pub comparison: &'s Comparison,
     source: Source<'s>,
     files: [Option<&'s Imported>; 2],
+    pub edited_workloads: Vec<String>,
+    pub at_rest: Option<ClusterAtRest>,
 }
 
 /// An incident, with the errors from loading its model before and after the change.
-struct LoadedIncident {
-    incident: Incident,
+pub(super) struct LoadedIncident {
+    pub incident: Incident,
     errors: [Option<InputErrors>; 2],
 }
 
-pub(super) fn load_incidents(
-    comparison: &Comparison,
-    source: Source<'_>,
-    scenarios: &DiffScenarios,
-) -> Result<Vec<Incident>, InputErrors> {
-    // The new model would lack the broken routes and calls, and so look healthier and cheaper than the cluster.
-    if !comparison.broken_references().is_empty() {
-        return Ok(Vec::new());
+impl<'s> IncidentLoader<'s> {
+    pub fn new(comparison: &'s Comparison, source: Source<'s>) -> IncidentLoader<'s> {
+        let (files, edited_workloads) = ([comparison.before(), comparison.after()], comparison.edited_workloads());
+        let mut loader = IncidentLoader { comparison, source, files, edited_workloads, at_rest: None };
+        loader.at_rest = loader.load_at_rest();
+        loader
     }
-    let loader = IncidentLoader { source, files: [comparison.before(), comparison.after()] };
-    let suite = scenarios.suite.iter().flat_map(|suite| suite.questions).map(|question| question.name);
-    let names: Vec<&str> = suite.chain(scenarios.named.iter().map(String::as_str)).collect();
-    let Some(normal) = loader.load_normal_operation(&names)? else { return Ok(Vec::new()) };
-    let needs_scale_out =
-        scenarios.suite.is_some() && !names.contains(&SCALE_OUT_SCENARIO) && lowers_max_cpu_capacity(&normal);
-    let mut incidents = vec![normal];
-    if comparison.after().is_none() {
-        return Ok(incidents);
-    }
-    for name in &names {
-        let is_named = scenarios.named.iter().any(|named| named == name);
-        let LoadedIncident { mut incident, errors } = loader.load(name, IncidentKind::Fault);
-        if is_named && incident.newest_model().is_none() {
-            return Err(errors
-                .into_iter()
-                .flatten()
-                .next_back()
-                .expect("the cluster exists before or after the change"));
-        }
-        let has_no_fault = |side: &ModelOrError| side.as_ref().is_ok_and(|model| !has_fault_or_change(model));
-        incident.is_unaffected |= !is_named && incident.models.iter().all(has_no_fault);
-        incidents.push(incident);
-    }
-    incidents.extend(needs_scale_out.then(|| loader.load(SCALE_OUT_SCENARIO, IncidentKind::ScaleOut).incident));
-    let needs_rollout =
-        scenarios.suite.is_some() && !names.contains(&ROLLOUT_SCENARIO) && comparison.changes_rollouts();
-    incidents.extend(needs_rollout.then(|| loader.load(ROLLOUT_SCENARIO, IncidentKind::Fault).incident));
-    // Without a change, the models differ at most in image tags and in the order of their objects.
-    if comparison.changes().is_empty() {
-        incidents.iter_mut().for_each(|incident| incident.is_unaffected |= incident.models.iter().all(Result::is_ok));
-    }
-    incidents.extend(scenarios.of_sides.as_ref().and_then(|files| loader.load_compared_scenario_files(files)));
-    incidents
-        .extend(comparison.transitions().iter().enumerate().map(|(index, it)| transition_incident(index, it, source)));
-    Ok(incidents)
-}
 
-impl IncidentLoader<'_> {
-    fn load(&self, scenario: &str, kind: IncidentKind) -> LoadedIncident {
-        let mut pinned_scenario = PinnedScenario::new(scenario, kind);
+    pub fn load_all(&self, scenarios: &DiffScenarios) -> Result<Vec<Incident>, InputErrors> {
+        let suite = scenarios.suite.iter().flat_map(|suite| suite.questions).map(|question| question.name);
+        let names: Vec<&str> = suite.chain(scenarios.named.iter().map(String::as_str)).collect();
+        let Some(normal) = self.load_normal_operation(&names)? else { return Ok(Vec::new()) };
+        let needs_scale_out =
+            scenarios.suite.is_some() && !names.contains(&SCALE_OUT_SCENARIO) && lowers_max_cpu_capacity(&normal);
+        let mut incidents = vec![normal];
+        if self.comparison.after().is_none() {
+            return Ok(incidents);
+        }
+        for name in &names {
+            let is_named = scenarios.named.iter().any(|named| named == name);
+            let LoadedIncident { mut incident, errors } = self.load(name, IncidentKind::Fault, Vec::new());
+            if is_named && incident.newest_model().is_none() {
+                let errors = errors.into_iter().flatten().next_back();
+                return Err(errors.expect("the cluster exists before or after the change"));
+            }
+            let has_no_fault = |side: &ModelOrError| side.as_ref().is_ok_and(|model| !has_fault_or_change(model));
+            incident.is_unaffected |= !is_named && incident.models.iter().all(has_no_fault);
+            incidents.push(incident);
+        }
+        if needs_scale_out {
+            incidents.push(self.load(SCALE_OUT_SCENARIO, IncidentKind::ScaleOut, Vec::new()).incident);
+        }
+        if scenarios.suite.is_some() {
+            incidents.extend(self.load_derived());
+        }
+        // Without a change, the models differ at most in image tags and in the order of their objects.
+        if self.comparison.changes().is_empty() {
+            incidents.iter_mut().for_each(|it| it.is_unaffected |= it.models.iter().all(Result::is_ok));
+        }
+        incidents.extend(scenarios.of_sides.as_ref().and_then(|files| self.load_compared_scenario_files(files)));
+        let transitions = self.comparison.transitions().iter().enumerate();
+        incidents.extend(transitions.map(|(index, it)| transition_incident(index, it, self.source)));
+        Ok(incidents)
+    }
+
+    /// Loads a scenario with additional `--set` arguments.
+    pub fn load(&self, scenario: &str, kind: IncidentKind, sets: Vec<String>) -> LoadedIncident {
+        let mut pinned_scenario = PinnedScenario::new(scenario, kind, sets);
+        pinned_scenario.edited_workloads.clone_from(&self.edited_workloads);
+        // Suite 1 gets no limits, because they would change the meaning of its objectives on recovery.
+        if kind == IncidentKind::Derived || Suite::second().questions.iter().any(|it| it.name == scenario) {
+            pinned_scenario.service_limits = self.at_rest.as_ref().and_then(ClusterAtRest::service_limits).cloned();
+        }
         let loaded = pinned_scenario.load_before_and_after(self.source, self.files);
         let errors = loaded.each_ref().map(|side| side.as_ref()?.as_ref().err().cloned());
         let sides = loaded.map(|side| side.map_or_else(|| Err("there is no cluster".to_owned()), model_or_first_error));
-        let title = match (kind, sides.iter().flatten().next_back()) {
-            (IncidentKind::NormalOperation, _) => "normal operation",
-            (_, Some(model)) if !model.title.is_empty() => &model.title,
-            _ => scenario,
-        }
-        .to_owned();
-        LoadedIncident { incident: Incident::new(title, kind, sides, Some(pinned_scenario)), errors }
+        let (name, title) = match (kind, sides.iter().flatten().next_back()) {
+            (IncidentKind::NormalOperation, _) => ("steady-state", "normal operation"),
+            (_, Some(model)) if !model.title.is_empty() => (scenario, model.title.as_str()),
+            _ => (scenario, scenario),
+        };
+        let title = title.to_owned();
+        LoadedIncident { incident: Incident::new(name, title, kind, sides, Some(pinned_scenario)), errors }
     }
 
     /// Loads the model of normal operation. It is the first scenario that is valid both before and after the change,
@@ -148,7 +162,7 @@ impl IncidentLoader<'_> {
     fn load_normal_operation(&self, scenarios: &[&str]) -> Result<Option<Incident>, InputErrors> {
         let mut first_errors = None;
         for scenario in scenarios.iter().filter(|_| self.files.iter().any(Option::is_some)) {
-            let LoadedIncident { incident, errors } = self.load(scenario, IncidentKind::NormalOperation);
+            let LoadedIncident { incident, errors } = self.load(scenario, IncidentKind::NormalOperation, Vec::new());
             match errors.into_iter().flatten().next_back() {
                 None => return Ok(Some(incident)),
                 errors => first_errors = first_errors.or(errors),
@@ -162,14 +176,14 @@ impl IncidentLoader<'_> {
     fn load_compared_scenario_files(&self, files: &[String; 2]) -> Option<Incident> {
         let [before, after] = [0, 1].map(|side| {
             Some(model_or_first_error(
-                PinnedScenario::new(&files[side], IncidentKind::Fault).load(self.source, self.files[side]?),
+                PinnedScenario::new(&files[side], IncidentKind::Fault, Vec::new()).load(self.source, self.files[side]?),
             ))
         });
         let sides = [before?, after?];
         let model =
             sides.iter().flatten().rev().find(|model| has_fault_or_change(model) || !model.objectives.is_empty())?;
         let title = if model.title.is_empty() { &files[1] } else { &model.title }.clone();
-        Some(Incident::new(title, IncidentKind::Fault, sides, None))
+        Some(Incident::new(&files[1], title, IncidentKind::Fault, sides, None))
     }
 }
 
@@ -179,7 +193,7 @@ fn transition_incident(index: usize, transition: &Transition, source: Source<'_>
             true => Err(String::new()),
             false => transition_model(transition, variant, source),
         });
-    Incident::new(transition.title.clone(), IncidentKind::Transition(index), sides, None)
+    Incident::new("transition", transition.title.clone(), IncidentKind::Transition(index), sides, None)
 }
 
 /// Loads the model of a transition, such as a node group update. `variant` selects whether the change is not applied,

@@ -167,6 +167,11 @@ impl Metric {
         losses.collect()
     }
 
+    /// Returns the workload or service that the metric is about, or else the metric's name.
+    pub fn subject(&self) -> &str {
+        if let ValueSource::PerWorkload(_, name) = &self.value_source { name } else { &self.name }
+    }
+
     /// Returns the display name.
     pub fn display_name(&self) -> String {
         let plain = reports::Column::of_measure(&self.name).heading;
@@ -175,6 +180,7 @@ impl Metric {
                 format!("PodDisruptionBudget blocks drains, {name}")
             }
             (ValueSource::PerWorkload(Impairment::Unschedulable, name), _) => format!("unschedulable pods, {name}"),
+            (ValueSource::PerWorkload(Impairment::OverLimit, name), _) => format!("runs over the limit, {name}"),
             (ValueSource::IsUnfinished, _) => format!("{plain}, unfinished runs"),
             (ValueSource::ViolatesBound, _) => format!("{plain}, runs that miss the target"),
             (_, Aggregation::MeanOfZones) => format!("{plain}, mean of all zones"),

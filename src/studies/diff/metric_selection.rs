@@ -4,7 +4,7 @@
 use super::incidents::IncidentKind;
 use super::metric::{Aggregation, FLOOR_DOWNTIME_S, FLOOR_FAILED_REQUEST_FRACTION, Metric, ValueSource};
 use super::runs::{RunsByZone, ZoneRuns, is_suite_scenario};
-use super::workload_losses::{Impairment, drain_blocking_workloads};
+use super::workload_losses::{Impairment, WorkloadLosses, drain_blocking_workloads};
 use sim_eks::Model;
 use sim_eks::record::service_measures_of;
 use sim_kernel::internal::{SortedMap, SortedSet};
@@ -22,9 +22,17 @@ const FLOOR_PODS: f64 = 1.0;
 /// The [`Metric::min_reference_loss`] for the fraction of runs that end while a duration, such as a recovery time, is
 /// still being measured.
 const FLOOR_UNFINISHED_RUN_FRACTION: f64 = 0.5;
+/// The [`Metric::min_reference_loss`] for the fraction of runs in which a service exceeds its limit. The default
+/// threshold then allows 1 placement of 10, as the limits do.
+const FLOOR_OVER_LIMIT_FRACTION: f64 = 0.2;
 
 /// Returns the metrics to compare for an incident. The metrics of the scenario's objectives come first.
-pub(super) fn metrics_to_compare(kind: IncidentKind, sides: &[RunsByZone; 2]) -> Vec<Metric> {
+/// `is_edited` tells whether a metric is about a service that the change edits.
+pub(super) fn metrics_to_compare(
+    kind: IncidentKind,
+    sides: &[RunsByZone; 2],
+    is_edited: &dyn Fn(&Metric) -> bool,
+) -> Vec<Metric> {
     let models = sides.each_ref().map(|side| &*side.0[0].model);
     let mut metrics = objective_metrics(models[0], &sides[1]);
     let additional = match kind {
@@ -47,12 +55,40 @@ pub(super) fn metrics_to_compare(kind: IncidentKind, sides: &[RunsByZone; 2]) ->
             ]
             .concat()
         }
+        IncidentKind::Derived => {
+            downtime_metrics(models).into_iter().filter(is_edited).chain(blocked_drain_metrics(models)).collect()
+        }
         IncidentKind::ScaleOut => vec![Metric::new("pods.pending.end", FLOOR_PODS)],
-        IncidentKind::Transition(_) => [success_rate_metrics(models), downtime_metrics(models)].concat(),
+        IncidentKind::Transition(_) => outage_metrics(models),
     };
     let objective_metric_names: SortedSet<String> = metrics.iter().map(|metric| metric.name.clone()).collect();
     metrics.extend(additional.into_iter().filter(|metric| !objective_metric_names.contains(&metric.name)));
+    metrics.extend(over_limit_metrics(sides));
     metrics
+}
+
+/// Returns the metrics of downtime and failed requests, in which a trade-off must show its gain.
+pub(super) fn outage_metrics(models: [&Model; 2]) -> Vec<Metric> {
+    [success_rate_metrics(models), downtime_metrics(models)].concat()
+}
+
+/// Returns a metric for each service or dependency that exceeds its limit in any run of either side.
+fn over_limit_metrics(sides: &[RunsByZone; 2]) -> Vec<Metric> {
+    let runs = sides.iter().flat_map(|side| &side.0).flat_map(|zone| &zone.workload_losses);
+    let over: SortedSet<&String> = runs.flat_map(WorkloadLosses::services_over_limit).collect();
+    if over.is_empty() {
+        return Vec::new();
+    }
+    let names = names_in_both_models(sides.each_ref().map(|side| &*side.0[0].model), |model| {
+        let dependencies = model.objects.dependencies.iter().map(|it| it.name.clone());
+        model.monitored_services().into_iter().map(|it| it.name).chain(dependencies).collect()
+    });
+    let metric = |name| Metric {
+        value_source: ValueSource::PerWorkload(Impairment::OverLimit, name),
+        unit: Unit::Share,
+        ..Metric::new("", FLOOR_OVER_LIMIT_FRACTION)
+    };
+    names.into_iter().filter(|name| over.contains(&name)).map(metric).collect()
 }
 
 /// Returns whether the model runs the traffic peak scenario of a benchmark suite. That scenario tests scaling and

@@ -1,6 +1,7 @@
 //! The output of `diff`: the summary, the table and the JSON fields.
 
 use super::Diff;
+use super::acceptance::regression_names;
 use super::caveats::describe_unsimulated;
 use super::classification::MetricFinding;
 use super::incident_comparison::IncidentResult;
@@ -80,9 +81,10 @@ impl Diff<'_> {
             let [before, after] = line.cells.clone();
             let result = match line.finding {
                 _ if self.comparison.before().is_none() => Cell::words("new"),
-                MetricFinding::DisruptedDuringUpdate | MetricFinding::SlightlyWorse => {
-                    Cell::words(line.finding.label())
-                }
+                MetricFinding::Accepted
+                | MetricFinding::TradeOff
+                | MetricFinding::DisruptedDuringUpdate
+                | MetricFinding::SlightlyWorse => Cell::words(line.finding.label()),
                 finding => result(finding.label(), finding),
             };
             let cells = [
@@ -126,14 +128,12 @@ impl Diff<'_> {
                 .filter(|it| !it.is_empty())
         };
         let missed = titles(&|_, row| {
-            row.most_severe_finding() != MetricFinding::Worse
+            ![MetricFinding::Worse, MetricFinding::Accepted, MetricFinding::TradeOff]
+                .contains(&row.most_severe_finding())
                 && row.lines.iter().any(TableLine::is_missed_before_and_after)
         });
         let absent = titles(&|incident, _| incident.newest_model().is_none() && self.transition_of(incident).is_none());
-        let mut notes: Vec<String> = self.comparison.accepted().iter().map(|it| format!("Accepted: {it}.")).collect();
-        if self.fails_for_removals() {
-            notes.push("If that is intended, pass the name of the object to --accept.".to_owned());
-        }
+        let mut notes = self.acceptance_notes(rows);
         notes.extend(missed.map(|titles| format!("Missed before and after, which is no regression: {titles}.")));
         notes.extend(absent.map(|titles| format!("Not applicable to either side: {titles}.")));
         if self.comparison.before().is_none() || self.comparison.after().is_none() {
@@ -174,6 +174,8 @@ impl Diff<'_> {
             |note: &sim_eks::plan::Note| json!({ "place": note.place, "field": note.field, "text": note.text });
         let fields = [
             ("regressions", json!(count(MetricFinding::Worse))),
+            ("regression_names", json!(regression_names(rows))),
+            ("trade_offs", json!(count(MetricFinding::TradeOff))),
             ("improvements", json!(count(MetricFinding::Better))),
             ("inconclusive", json!(count(MetricFinding::Inconclusive))),
             ("runs", json!(rows.iter().map(|row| row.total_runs).sum::<u32>())),

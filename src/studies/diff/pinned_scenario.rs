@@ -5,7 +5,9 @@ use super::incidents::IncidentKind;
 use crate::studies::Source;
 use scenarios::{Extras, Imported, InputErrors};
 use sim_eks::Model;
+use sim_eks::objects::ServiceLimits;
 use sim_eks::plan::Note;
+use sim_eks::record::SERVICES_OVER_LIMIT;
 use sim_kernel::{Digest, SimDuration};
 
 /// The warm-up time when normal operation is simulated. It lets a node autoscaler add nodes for Pending pods before
@@ -20,6 +22,11 @@ pub(super) struct PinnedScenario {
     scenario: String,
     pub kind: IncidentKind,
     sets: Vec<String>,
+    /// The workloads that the change edits. They are placed last, so that the others start on the same nodes on both
+    /// sides.
+    pub edited_workloads: Vec<String>,
+    /// The limits that replace those of the scenario.
+    pub service_limits: Option<ServiceLimits>,
     /// The warnings about choices that the scenario made automatically, such as which workload receives requests. Once
     /// `sets` makes those choices explicit, loading the model no longer produces these warnings, so they are saved
     /// here.
@@ -27,8 +34,15 @@ pub(super) struct PinnedScenario {
 }
 
 impl PinnedScenario {
-    pub fn new(scenario: &str, kind: IncidentKind) -> PinnedScenario {
-        PinnedScenario { scenario: scenario.to_owned(), kind, sets: Vec::new(), automatic_choice_warnings: Vec::new() }
+    pub fn new(scenario: &str, kind: IncidentKind, sets: Vec<String>) -> PinnedScenario {
+        PinnedScenario {
+            scenario: scenario.to_owned(),
+            kind,
+            sets,
+            edited_workloads: Vec::new(),
+            service_limits: None,
+            automatic_choice_warnings: Vec::new(),
+        }
     }
 
     /// Loads the models before and after the change.
@@ -47,7 +61,7 @@ impl PinnedScenario {
         };
         let mut pinned = self.clone();
         pinned.pin_automatic_choices(earlier, later);
-        if !pinned.sets.is_empty()
+        if pinned.sets != self.sets
             && let (Ok(earlier), Ok(later)) = (pinned.load(source, old), pinned.load(source, new))
         {
             (before, after, *self) = (Some(Ok(earlier)), Some(Ok(later)), pinned);
@@ -56,7 +70,7 @@ impl PinnedScenario {
     }
 
     fn pin_automatic_choices(&mut self, before: &Model, after: &Model) {
-        self.sets = Source::settings_to_keep_example_pods(before, after);
+        self.sets.extend(Source::settings_to_keep_example_pods(before, after));
         let names = |model: &Model| model.traffic.sources.iter().map(|it| it.name.clone()).collect::<Vec<_>>();
         if let [name] = &names(before)[..]
             && !names(after).contains(name)
@@ -83,9 +97,18 @@ impl PinnedScenario {
         let missing: Vec<Note> =
             self.automatic_choice_warnings.iter().filter(|note| !model.notes.contains(note)).cloned().collect();
         model.notes.extend(missing);
+        model.objects.placed_last.clone_from(&self.edited_workloads);
+        if self.service_limits.is_some() {
+            model.objects.service_limits.clone_from(&self.service_limits);
+        }
         match self.kind {
             IncidentKind::NormalOperation => convert_to_normal_operation(&mut model),
             IncidentKind::ScaleOut => model.objectives.clear(),
+            // Each service is compared with its own limit instead, so that one that is always over cannot hide another.
+            // An audit does not judge the success rate.
+            IncidentKind::Derived => model
+                .objectives
+                .retain(|it| ![SERVICES_OVER_LIMIT, "traffic.availability"].contains(&it.measure.as_str())),
             IncidentKind::Fault | IncidentKind::Transition(_) => {}
         }
         Ok(model)

@@ -12,7 +12,7 @@ use scenarios::Suite;
 use sim_eks::plan::ZoneId;
 use sim_eks::record::{DOWNTIME, DetailedRecord};
 use sim_eks::spec::{Spec, StepSpec};
-use sim_eks::{Model, ModelRun};
+use sim_eks::{Collection, Model, ModelRun};
 use sim_kernel::internal::SortedSet;
 use sim_study::{Findings, RunCache, StudyError, recorded};
 use std::sync::Arc;
@@ -95,7 +95,9 @@ impl ZoneRuns {
             from_all_runs.or_else(|| Diagnosis::of_records(&self.model, &self.records, name))
         };
         match &metric.value_source {
-            ValueSource::PerWorkload(Impairment::Downtime, name) => Some(find_diagnosis(DOWNTIME)?.of_workload(name)),
+            ValueSource::PerWorkload(Impairment::Downtime | Impairment::OverLimit, name) => {
+                Some(find_diagnosis(DOWNTIME)?.of_workload(name))
+            }
             ValueSource::PerWorkload(Impairment::DegradedTime | Impairment::Unschedulable, name) => {
                 Some(find_diagnosis("workload.availability")?.of_workload(name))
             }
@@ -139,6 +141,11 @@ impl RunsByZone {
 }
 
 impl ReplicationLosses<'_> {
+    /// Returns the mean of the values that are tested. For an objective, it can differ from [`Self::mean`].
+    pub fn tested_mean(&self) -> Option<f64> {
+        mean(self.values.iter().flatten().copied())
+    }
+
     /// Returns whether the mean is only a lower bound, because some run ended while the metric's duration was still
     /// being measured.
     pub fn has_unfinished_run(&self) -> bool {
@@ -168,10 +175,9 @@ pub(super) fn zone_tasks(model: &Arc<Model>, replications: u32, study: &RunOptio
             .map(|model| Arc::unwrap_or_clone(model).in_this_zone())
             .collect(),
     };
-    models
-        .into_iter()
-        .map(|model| Task::new(&Arc::new(model), study).with_all_metrics().with_exact_runs(replications))
-        .collect()
+    let metric_collection = Collection::for_metrics(model.objectives.iter().map(|it| it.measure.as_str()));
+    let task = |model| Task { metric_collection, ..Task::new(&Arc::new(model), study) }.with_exact_runs(replications);
+    models.into_iter().map(task).collect()
 }
 
 /// Returns whether a model's scenario belongs to a benchmark suite.

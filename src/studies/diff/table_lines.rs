@@ -1,6 +1,7 @@
 //! One line of the diff's result table: one metric in one incident, before and after the change.
 
 use super::classification::{MetricFinding, ObjectiveStatus};
+use super::delta_debugging::ResponsibleChanges;
 use super::metric::{Metric, ValueSource};
 use super::runs::{ReplicationLosses, RunsByZone};
 use super::statistics::{FalsePositiveRates, MIN_RUNS_FOR_INTERVAL, PairedLosses};
@@ -17,6 +18,10 @@ pub(super) struct TableLine {
     pub finding: MetricFinding,
     /// The descriptions of the changes that cause the difference. Each entry is enough to cause it alone.
     pub responsible_changes: Vec<String>,
+    /// The changes behind each entry of `responsible_changes`, if subsets of the changes were tested.
+    pub causes: Vec<ResponsibleChanges>,
+    /// The name by which the user accepts the regression. Empty if the line is no regression.
+    pub regression_name: String,
     /// The diagnosed problem in the runs after the change.
     pub diagnosis: Option<String>,
     /// Whether the line is hidden in the terminal, and appears only in the output files and the HTML report.
@@ -37,6 +42,8 @@ impl TableLine {
             cells,
             finding,
             responsible_changes: Vec::new(),
+            causes: Vec::new(),
+            regression_name: String::new(),
             diagnosis: None,
             is_hidden_in_terminal: false,
         }
@@ -60,6 +67,9 @@ impl ComparedMetric {
             true if has_value_on_one_side && metric.objective.is_some() => MetricFinding::Inconclusive,
             true => MetricFinding::Same,
         };
+        if finding != MetricFinding::Same {
+            cells.iter_mut().zip(&losses).for_each(|(cell, losses)| show_tested_value(cell, &metric, losses));
+        }
         if let [Some(before), Some(after)] = cells.each_ref().map(|cell| cell.value) {
             cells[1].difference = describe_difference(&metric, after - before, &pairs, finding, errors);
         }
@@ -85,7 +95,7 @@ pub(super) fn mean_cell(metric: &Metric, losses: &ReplicationLosses<'_>) -> Cell
     let judged = judgement.map(|judgement| Cell::judged(findings, &judgement)).unwrap_or_default();
     let (is_raw_value, is_unfinished) = (metric.value_source == ValueSource::MetricValue, losses.has_unfinished_run());
     let value = metric.convert_to_or_from_loss(loss);
-    let text = format!("{}{}", if is_unfinished { "> " } else { "" }, show_value(metric.unit, value));
+    let text = format_value(metric, value, is_unfinished);
     Cell {
         measure: Some(metric.name.clone()).filter(|name| !name.is_empty()),
         interval: judged.interval.filter(|_| is_raw_value),
@@ -95,6 +105,21 @@ pub(super) fn mean_cell(metric: &Metric, losses: &ReplicationLosses<'_>) -> Cell
         outcome: judged.outcome,
         ..Cell::figure(metric.unit, value, text)
     }
+}
+
+/// Replaces an objective's value in the zone that is worst on average with the value that was tested, which takes the
+/// worst zone of each replication. The verdict stays only if it also holds for that value.
+fn show_tested_value(cell: &mut Cell, metric: &Metric, losses: &ReplicationLosses<'_>) {
+    let is_other = |tested: &f64| losses.mean.is_some_and(|shown| (tested - shown).abs() > f64::EPSILON);
+    let Some((loss, allowed)) = losses.tested_mean().filter(is_other).zip(metric.allowed_loss()) else { return };
+    let value = metric.convert_to_or_from_loss(loss);
+    cell.text = format_value(metric, value, cell.is_unfinished);
+    (cell.value, cell.interval, cell.error) = (Some(value), None, None);
+    cell.outcome = cell.outcome.filter(|outcome| *outcome == VerdictStatus::Missed || loss <= allowed);
+}
+
+fn format_value(metric: &Metric, value: f64, is_unfinished: bool) -> String {
+    format!("{}{}", if is_unfinished { "> " } else { "" }, show_value(metric.unit, value))
 }
 
 /// Describes `value`, which is the metric after the change minus the metric before it. Returns `None` for

@@ -3,7 +3,7 @@
 
 use super::runs::Loss;
 use sim_eks::Model;
-use sim_eks::record::DetailedRecord;
+use sim_eks::record::{DetailedRecord, LimitStatus};
 use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::SimDuration;
 use sim_kernel::internal::{SortedMap, SortedSet};
@@ -21,12 +21,14 @@ pub(super) enum Impairment {
     /// blocked drain causes no failed requests, and in a large cluster the run may end before the workload's nodes are
     /// drained.
     BlocksDrains,
+    /// Whether the service or dependency is down for longer than its limit, for any reason.
+    OverLimit,
 }
 
 /// The impairments of each workload in one run. The key is the workload's `namespace/name`, and the array is indexed by
 /// [`Impairment`]. Unimpaired workloads may have no entry.
 #[derive(Default)]
-pub(super) struct WorkloadLosses(SortedMap<String, [Loss; 4]>);
+pub(super) struct WorkloadLosses(SortedMap<String, [Loss; 5]>);
 
 impl WorkloadLosses {
     /// Reads the impairments of each workload from a run's record. `blocked` must be the result of
@@ -37,6 +39,9 @@ impl WorkloadLosses {
         for impact in &record.details.services {
             losses.set(&impact.service, Impairment::Downtime, time(impact.down, impact.is_down_at_end));
             losses.set(&impact.service, Impairment::DegradedTime, time(impact.degraded, impact.is_degraded_at_end));
+        }
+        for downtime in record.details.service_downtimes.iter().filter(|it| it.status == LimitStatus::Over) {
+            losses.set(&downtime.service, Impairment::OverLimit, Loss::of_flag(true));
         }
         for pods in record.details.baseline.iter().flat_map(|baseline| &baseline.unschedulable) {
             losses.set(
@@ -51,6 +56,10 @@ impl WorkloadLosses {
 
     pub fn get(&self, name: &str, kind: Impairment) -> Loss {
         self.0.get(name).map(|losses| losses[kind as usize]).unwrap_or_default()
+    }
+
+    pub fn services_over_limit(&self) -> impl Iterator<Item = &String> {
+        self.0.iter().filter(|(_, losses)| losses[Impairment::OverLimit as usize].value > 0.0).map(|(name, _)| name)
     }
 
     fn set(&mut self, name: &str, kind: Impairment, loss: Loss) {

@@ -1,6 +1,6 @@
 //! Broken references and deletions in the manifests of the example shop, as `diff`, `check` and `run` report them.
 
-use super::{assert_has_regression, run_diff, summary_text};
+use super::{run_diff, summary_text};
 use crate::support::TestDir;
 
 const ONE_RUN: &str = "--scenario suite-2/spot-wave --replications 1";
@@ -8,7 +8,7 @@ const STOREFRONT: &str = include_str!("../../../examples/shop/manifests/storefro
 const CART: &str = include_str!("../../../examples/shop/manifests/cart.yaml");
 
 /// Returns a directory with `old.yaml`, `cluster.yaml`, and `new.yaml`, in which `from` is replaced with `to`.
-fn shop_with_edit(from: &str, to: &str) -> TestDir {
+pub(super) fn shop_with_edit(from: &str, to: &str) -> TestDir {
     let (dir, old) = (TestDir::new(), format!("{STOREFRONT}---\n{CART}"));
     assert!(old.contains(from), "{from}");
     dir.write("old.yaml", &old);
@@ -79,8 +79,45 @@ fn new_image_tag_and_document_order_are_not_simulated() {
 }
 
 #[test]
-fn changed_update_strategy_adds_a_rollout_to_the_suite() {
-    let dir = shop_with_edit("  replicas: 3\n", "  replicas: 3\n  strategy: {type: Recreate}\n");
-    let result = run_diff(&dir, "old.yaml new.yaml -f cluster.yaml --replications 1 --traffic storefront=1/s");
-    assert_has_regression(&result, &["a release is rolled out", "cart"]);
+fn settings_file_that_only_one_side_can_read_does_not_pass() {
+    let dir = shop_with_edit("cart", "basket");
+    for side in ["old", "new"] {
+        std::fs::create_dir(dir.path().join(side)).expect("writable");
+        dir.write(&format!("{side}/shop.yaml"), &dir.read(&format!("{side}.yaml")));
+        dir.write(&format!("{side}/requests.toml"), "[[traffic]]\nname = \"cart\"\nrate = \"1/s\"\n");
+    }
+    let result = run_diff(&dir, &format!("old new -f cluster.yaml {ONE_RUN}"));
+    let text = summary_text(&result);
+    assert!(result["verdict"] == "missed" && text.contains("requests.toml is invalid after the change"), "{text}");
+    let result = run_diff(&dir, &format!("new old -f cluster.yaml {ONE_RUN}"));
+    assert!(result["not_simulated"].to_string().contains("requests.toml: is invalid before"), "{result}");
+}
+
+/// Deletes each object of the shop in turn, and misspells each name that an object refers to.
+#[test]
+fn every_deletion_and_misspelled_reference_in_the_shop_fails() {
+    let (dir, old) = (shop_with_edit("cart", "cart"), format!("{STOREFRONT}---\n{CART}"));
+    let documents: Vec<&str> = old.split("---\n").collect();
+    let is_optional = |text: &&str| text.contains("kind: PodDisruptionBudget") || text.contains("kind: HorizontalPod");
+    let needed = documents.iter().copied().filter(|document| !is_optional(document));
+    let mut mutants: Vec<String> = needed.map(|document| old.replace(document, "")).collect();
+    for reference in [
+        "\n  selector:\n    app: ",
+        "\n  selector:\n    matchLabels:\n      app: ",
+        "targetPort: ",
+        " port: htt",
+        "service:\n                name: ",
+        "port:\n                  name: ",
+        "kind: Deployment\n    name: ",
+        "http://car",
+    ] {
+        let ends: Vec<usize> = old.match_indices(reference).map(|(at, _)| at + reference.len()).collect();
+        assert!(!ends.is_empty(), "{reference}");
+        mutants.extend(ends.into_iter().map(|end| format!("{}x{}", &old[..end], &old[end..])));
+    }
+    for mutant in mutants {
+        dir.write("new.yaml", &mutant);
+        let (code, out, err) = dir.run(&format!("diff old.yaml new.yaml -f cluster.yaml {ONE_RUN}"));
+        assert_eq!(code, 99, "{out}{err}{mutant}");
+    }
 }

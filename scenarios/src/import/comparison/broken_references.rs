@@ -2,9 +2,11 @@
 
 use super::UnsimulatedChange;
 use super::unsimulated_changes::unsimulated_change;
+use crate::imported::Imported;
 use crate::object_references::{Problem, Reference, ReferenceKind, References, with_sources};
 use crate::problem::nearest;
 use sim_kernel::internal::{SortedMap, SortedSet};
+use std::path::PathBuf;
 
 /// An object that is still needed, and that is gone or no longer works after a change.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,6 +32,7 @@ enum Outcome<'r> {
 type BySource<'r> = SortedMap<(&'r str, ReferenceKind), Vec<&'r Reference>>;
 
 struct Sides<'r> {
+    before: &'r References,
     after: &'r References,
     old_by_source: BySource<'r>,
     new_by_source: BySource<'r>,
@@ -42,6 +45,7 @@ struct Sides<'r> {
 pub(super) fn compare(before: &References, after: &References) -> (Vec<BrokenReference>, Vec<UnsimulatedChange>) {
     let working = before.all.iter().filter(|it| it.problem.is_none());
     let sides = Sides {
+        before,
         after,
         old_by_source: group_by_source(before),
         new_by_source: group_by_source(after),
@@ -84,7 +88,13 @@ impl<'r> Sides<'r> {
         let (old, new) = (self.old_by_source.get(&group).map_or(&[][..], Vec::as_slice), &self.new_by_source[&group]);
         if reference.kind == ReferenceKind::Selection {
             let still_exists = |it: &&Reference| self.after.is_reached_by_workload.contains_key(&it.target);
-            let loses_workload = old.iter().any(|it| it.problem.is_none() && still_exists(it));
+            // If the input shows no caller of a Service, its address is probably in the callers' code.
+            let has_unknown_callers = |it: &&Reference| {
+                self.after.selecting_services.contains(&it.source)
+                    && self.before.is_reached_by_workload.get(&it.target) == Some(&false)
+            };
+            let loses_workload =
+                old.iter().any(|it| it.problem.is_none() && (still_exists(it) || has_unknown_callers(it)));
             return if loses_workload { Outcome::Broken } else { Outcome::Harmless };
         }
         if old.iter().any(|it| it.key == reference.key && it.problem.is_some()) {
@@ -130,4 +140,14 @@ fn lost_entry_points(before: &References, after: &References) -> Vec<BrokenRefer
         }
     }
     lost
+}
+
+/// Returns the names of the settings files that `reading` reads, and that are invalid for the input of `skipping`.
+/// Their traffic, calls and other settings would apply to one side only.
+pub(super) fn settings_files_read_only_by(reading: &Imported, skipping: &Imported) -> Vec<String> {
+    let names = |paths: &[PathBuf]| -> SortedSet<String> {
+        paths.iter().filter_map(|path| Some(path.file_name()?.to_string_lossy().into_owned())).collect()
+    };
+    let (read, unread) = (names(&reading.files), names(&reading.unused_files));
+    names(&skipping.unused_files).into_iter().filter(|name| read.contains(name) && !unread.contains(name)).collect()
 }

@@ -13,6 +13,30 @@ use sim_kernel::internal::CompactSort;
 
 /// The maximum number of values or names in one sentence.
 const LISTED_VALUES_MAX: usize = 3;
+/// The workload keys that are named unlike the manifest's fields, each with the name that a Kubernetes user knows.
+const MANIFEST_NAMES: [(&str, &str); 21] = [
+    ("answers_after", "startup time"),
+    ("ends_after", "shutdown time"),
+    ("pre_stop", "preStop"),
+    ("pre_stop_script", "preStop script"),
+    ("termination_grace", "terminationGracePeriodSeconds"),
+    ("readiness_initial_delay", "readinessProbe.initialDelaySeconds"),
+    ("readiness_period", "readinessProbe.periodSeconds"),
+    ("min_ready", "minReadySeconds"),
+    ("max_surge", "maxSurge"),
+    ("max_unavailable", "maxUnavailable"),
+    ("pod_management", "podManagementPolicy"),
+    ("hpa_min", "HPA minReplicas"),
+    ("hpa_max", "HPA maxReplicas"),
+    ("hpa_target", "HPA CPU target"),
+    ("pdb_min_available", "PodDisruptionBudget minAvailable"),
+    ("pdb_max_unavailable", "PodDisruptionBudget maxUnavailable"),
+    ("topology_spread", "topologySpreadConstraints"),
+    ("spread_zones", "zone spread"),
+    ("zone_skew", "zone maxSkew"),
+    ("host_skew", "hostname maxSkew"),
+    ("gated_for", "scheduling gate"),
+];
 
 /// Returns the Terraform resource types whose changes can cause the edits of `topic`. The type that best explains such
 /// a change to the user comes first. This lookup is needed because the scenario tables do not record which resource
@@ -181,7 +205,11 @@ fn describe_edit(trees: &ScenarioTrees, edit: &Edit) -> (String, Phrase) {
         (None, None) if parts[0] == EKSCTL_KEY => (trees.file_name(edit.line), &parts[1..]),
         (None, None) => (parts[0].replace('_', " "), &parts[1..]),
     };
-    let key = keys.join(".");
+    let manifest_name = |key: &str| {
+        let known = MANIFEST_NAMES.iter().find(|(name, _)| *name == key && WORKLOAD_LIST_KEYS.contains(&parts[0]));
+        known.map_or(key, |(_, name)| *name).to_owned()
+    };
+    let key = keys.iter().map(|key| manifest_name(key)).collect::<Vec<_>>().join(".");
     let [before, after] = [&edit.before, &edit.after].map(|items| format_value(items, parts[0] == EKSCTL_KEY));
     let phrase = match (&edit.before[..], &edit.after[..], before, after) {
         ([], ..) if keys.is_empty() => return (subject, Phrase::WholeObject(ChangeVerb::Created)),

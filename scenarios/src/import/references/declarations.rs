@@ -5,6 +5,7 @@
 use super::components::Component;
 use crate::import::fields::json_to_node;
 use crate::import::workloads::{is_template_label, strip_image_tag};
+use crate::object_references::Problem;
 use crate::scenario::tree::Line;
 use crate::yaml::{Node, Value};
 use std::fmt;
@@ -85,6 +86,11 @@ pub(super) enum Need {
     /// The pods behind a Service of the type LoadBalancer.
     LoadBalancer,
     Component(Component),
+    /// A field, such as `the selector`, that must agree with another field of the same object.
+    Internal {
+        field: &'static str,
+        problem: Option<Problem>,
+    },
 }
 
 #[derive(Debug)]
@@ -181,6 +187,8 @@ impl Reader<'_> {
             "Deployment" | "StatefulSet" | "DaemonSet" | "ReplicaSet" | "Rollout" => {
                 self.read_pod_spec("spec.template.spec");
                 self.need_all(object, &[("StorageClass", "spec.volumeClaimTemplates.spec", "storageClassName")]);
+                self.need_all(object, &[("Service", "spec", "serviceName")]);
+                self.read_own_selector();
                 if text_at(object, "spec.replicas") != Some("0") {
                     let images = nodes_at(object, "spec.template.spec.containers.image").into_iter();
                     let names = images.filter_map(Node::text).map(strip_image_tag).chain([self.name]);
@@ -196,6 +204,13 @@ impl Reader<'_> {
             "Ingress" => self.read_ingress(),
             "HTTPRoute" | "GRPCRoute" | "TCPRoute" | "TLSRoute" | "UDPRoute" => self.read_gateway_route(),
             "VirtualService" => self.read_virtual_service(),
+            "DestinationRule" => {
+                if let Some((namespace, name)) =
+                    text_at(object, "spec.host").and_then(|it| service_of(it, self.namespace))
+                {
+                    self.need_object("Service", namespace, name);
+                }
+            }
             // The routes of Traefik and of Contour.
             "IngressRoute" | "HTTPProxy" => self.need_services(object, "spec.routes.services", true),
             "Gateway" => self.need_all(object, &[("GatewayClass", "spec", "gatewayClassName")]),
@@ -271,7 +286,7 @@ impl Reader<'_> {
         let Some(&spec) = nodes_at(self.object, path).first() else { return };
         self.need_object("Namespace", "", self.namespace);
         self.need_all(spec, &POD_SPEC_REFERENCES);
-        let mut ports = Vec::new();
+        let (mut ports, mut lacks_probe_port) = (Vec::new(), false);
         for container in [nodes_at(spec, "containers"), nodes_at(spec, "initContainers")].concat() {
             self.need_all(container, &CONTAINER_REFERENCES);
             for reference in required_references(container, "env.valueFrom.configMapKeyRef") {
@@ -281,9 +296,22 @@ impl Reader<'_> {
                 self.declaration.needs.push(Need::ConfigMapKey { config_map, key });
             }
             let declared = [nodes_at(container, "ports.name"), nodes_at(container, "ports.containerPort")].concat();
-            ports.extend(declared.into_iter().filter_map(Node::text).map(str::to_owned));
+            let declared: Vec<&str> = declared.into_iter().filter_map(Node::text).collect();
+            lacks_probe_port |= named_probe_ports(container).any(|port| !declared.contains(&port));
+            ports.extend(declared.into_iter().map(str::to_owned));
         }
         self.declaration.container_ports = Some(ports);
+        let problem = lacks_probe_port.then_some(Problem::NoProbePort);
+        self.declaration.needs.push(Need::Internal { field: "a probe", problem });
+    }
+
+    fn read_own_selector(&mut self) {
+        let labels = string_map(self.object, "spec.template.metadata.labels");
+        let selector = string_map(self.object, "spec.selector.matchLabels");
+        // An Argo Rollout can take its template from a Deployment.
+        let is_mismatch = !labels.is_empty() && selector.iter().any(|label| !labels.contains(label));
+        let problem = is_mismatch.then_some(Problem::SelectorMismatch);
+        self.declaration.needs.push(Need::Internal { field: "the selector", problem });
     }
 
     fn read_selector(&mut self, path: &str) {
@@ -385,13 +413,10 @@ impl Reader<'_> {
         let routes =
             ["spec.http.route", "spec.tcp.route", "spec.tls.route"].map(|path| nodes_at(object, path)).concat();
         for route in routes.into_iter().filter(|route| has_weight(route)) {
-            let labels: Vec<&str> =
-                text_at(route, "destination.host").into_iter().flat_map(|it| it.split('.')).collect();
-            let port = text_at(route, "destination.port.number");
-            match labels[..] {
-                [name] => self.need_service(self.namespace, name, port, has_gateway),
-                [name, namespace, "svc", ..] => self.need_service(namespace, name, port, has_gateway),
-                _ => {}
+            if let Some((namespace, name)) =
+                text_at(route, "destination.host").and_then(|it| service_of(it, self.namespace))
+            {
+                self.need_service(namespace, name, text_at(route, "destination.port.number"), has_gateway);
             }
         }
     }
@@ -409,6 +434,22 @@ impl Reader<'_> {
 
 fn required_references<'n>(parent: &'n Node, path: &str) -> impl Iterator<Item = &'n Node> + use<'n> {
     nodes_at(parent, path).into_iter().filter(|reference| text_at(reference, "optional") != Some("true"))
+}
+
+/// Returns the namespace and the name of the Service that an Istio host stands for.
+fn service_of<'n>(host: &'n str, own_namespace: &'n str) -> Option<(&'n str, &'n str)> {
+    match host.split('.').collect::<Vec<_>>()[..] {
+        ["*", ..] => None,
+        [name] => Some((own_namespace, name)),
+        [name, namespace, "svc", ..] => Some((namespace, name)),
+        _ => None,
+    }
+}
+
+fn named_probe_ports(container: &Node) -> impl Iterator<Item = &str> {
+    let probes = ["readinessProbe", "livenessProbe", "startupProbe"].into_iter().filter_map(|key| container.peek(key));
+    let ports = probes.filter_map(|probe| text_at(probe, "httpGet.port").or(text_at(probe, "tcpSocket.port")));
+    ports.filter(|port| port.parse::<u16>().is_err())
 }
 
 fn has_weight(backend: &Node) -> bool {

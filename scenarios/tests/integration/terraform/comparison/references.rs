@@ -115,6 +115,43 @@ fn consistent_renames_and_removals_break_nothing() {
 }
 
 #[test]
+fn workload_must_agree_with_itself() {
+    let with = |selector: &str, port: &str| {
+        let container = format!(
+            "{{name: a, ports: [{{name: http, containerPort: 80}}], readinessProbe: {{httpGet: {{port: {port}}}}}}}"
+        );
+        let template = format!("{{metadata: {{labels: {{app: web}}}}, spec: {{containers: [{container}]}}}}");
+        let spec = format!("{{selector: {{matchLabels: {{app: {selector}}}}}, template: {template}}}");
+        format!("apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: web}}\nspec: {spec}\n")
+    };
+    let compare = |after: String| try_compare(&[&with("web", "http")], &[&after], &[EKSCTL_CONFIG]).expect("valid");
+    assert_breaks(&compare(with("wbe", "http")), "the selector of Deployment default/web does not match");
+    assert_breaks(&compare(with("web", "htp")), "a probe of Deployment default/web names a port");
+    assert_eq!(broken(&compare(with("web", "8081"))), [""; 0]);
+}
+
+#[test]
+fn backend_without_a_known_caller_is_needed_while_its_service_or_a_rule_remains() {
+    let without_call = ("CART_URL, value: 'http://cart'", "CART_BACKEND, value: none");
+    let rule = "{apiVersion: networking.istio.io/v1, kind: DestinationRule, metadata: {name: a, namespace: shop}, spec: {host: cart}}";
+    let shop = format!("{}\n{rule}", SHOP.replace(without_call.0, without_call.1));
+    let without = |part: &str| {
+        let documents = |part: &str| -> String {
+            shop.lines().filter(|line| !line.contains(part)).flat_map(|line| ["---\n", line, "\n"]).collect()
+        };
+        try_compare(&[&documents("nothing")], &[&documents(part)], &[EKSCTL_CONFIG]).expect("valid")
+    };
+    let workload = "kind: Deployment, metadata: {name: cart";
+    assert_breaks(&without(workload), "Service shop/cart selects no pods");
+    assert_breaks(
+        &without("Service, metadata: {name: cart"),
+        "Service shop/cart no longer exists, but DestinationRule",
+    );
+    // If the known callers are removed too, the Service is only left over.
+    assert_eq!(broken(&compare_shop(&[workload], &[without_call])), [""; 0]);
+}
+
+#[test]
 fn new_target_outside_the_input_and_changed_access_are_unsimulated() {
     for (edit, subject) in [
         (("secretRef: {name: token}", "secretRef: {name: from-vault}"), "Secret shop/from-vault"),

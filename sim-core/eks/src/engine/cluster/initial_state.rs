@@ -316,7 +316,7 @@ impl ClusterState {
     ///
     /// In a real cluster these pods are already running, so they should all fit. To achieve that, the pods that are
     /// hardest to place go first. The sort keys are: higher priority, a volume in a known zone, fewer eligible nodes,
-    /// and larger requests. Ties are broken at random.
+    /// and larger requests. Ties are broken at random, apart from [`objects::Objects::placed_last`].
     fn workloads_in_reverse_placement_order(
         &self,
         model: &Model,
@@ -332,14 +332,15 @@ impl ClusterState {
             if pods == 0 {
                 continue;
             }
-            let mut draw = key.draw(StreamId::new(&format!("placement/{}", model.workload_full_name(index))), 0, 0);
+            let name = model.workload_full_name(index);
+            let mut draw = key.draw(StreamId::new(&format!("placement/{name}")), 0, 0);
             let requests = self.placement.needs_of(workload);
             let pods_per_node =
                 (0..2).map(|kind| largest[kind] / requests[kind].max(1)).fold(MIN_SMALL_PODS_PER_NODE, i64::min);
             let is_pinned = self.volumes.has_known_zone(workload);
             let nodes = self.placement.eligible_node_count(workload);
-            let rank =
-                (Reverse(model.priority(index)), !is_pinned, nodes, pods_per_node.max(1).ilog2(), draw.next_u64());
+            let tie = (model.objects.placed_last.contains(&name), draw.next_u64());
+            let rank = (Reverse(model.priority(index)), !is_pinned, nodes, pods_per_node.max(1).ilog2(), tie);
             order.push((Reverse(rank), (workload, pods, draw)));
         }
         order.sort_by_key(|(rank, _)| *rank);

@@ -1,0 +1,67 @@
+//! The names of regressions, and the regressions that a team accepts.
+//!
+//! `regression:zone-lost:shop/cart` names the metrics of one service in one incident, and `regression:zone-lost` all
+//! metrics of the incident. Names come from `--accept` and from the table `service_limits.accepted`.
+
+use super::Diff;
+use super::classification::MetricFinding;
+use super::incident_comparison::IncidentResult;
+use super::incidents::Incident;
+use super::table_lines::TableLine;
+use sim_eks::internal::{ListStyle, short_list};
+use sim_kernel::internal::SortedSet;
+
+/// The maximum number of names that a note lists.
+const LISTED_NAMES_MAX: usize = 5;
+
+impl Diff<'_> {
+    /// Names the regression of a line, if it has one, and marks it if it is accepted. `subject` is a service or a
+    /// metric. Returns the name that accepts it.
+    pub(super) fn name_and_accept(&self, incident: &Incident, subject: &str, line: &mut TableLine) -> Option<String> {
+        if line.finding != MetricFinding::Worse {
+            return None;
+        }
+        let of_incident = format!("regression:{}", incident.name);
+        line.regression_name =
+            if subject.is_empty() { of_incident.clone() } else { format!("{of_incident}:{subject}") };
+        let is_accepted =
+            |name: &String| self.comparison.other_accepted_names().contains(name) || self.reason_for(name).is_some();
+        let name = [line.regression_name.clone(), of_incident].into_iter().find(is_accepted)?;
+        line.finding = MetricFinding::Accepted;
+        Some(name)
+    }
+
+    fn reason_for(&self, name: &str) -> Option<&String> {
+        self.at_rest.as_ref()?.service_limits()?.accepted.get(name)
+    }
+
+    pub(super) fn acceptance_notes(&self, rows: &[IncidentResult]) -> Vec<String> {
+        let used: SortedSet<&String> = rows.iter().flat_map(|row| &row.accepted_names).collect();
+        let describe = |name: &&String| match self.reason_for(name) {
+            Some(reason) => format!("Accepted: {name} ({reason})."),
+            None => format!("Accepted: {name}."),
+        };
+        let mut notes: Vec<String> = self.comparison.accepted().iter().map(|it| format!("Accepted: {it}.")).collect();
+        notes.extend(used.iter().map(describe));
+        let list = |names: Vec<&String>| {
+            (!names.is_empty()).then(|| short_list(names, LISTED_NAMES_MAX, ListStyle::AndAllowingOneExtra))
+        };
+        let unused = list(self.comparison.other_accepted_names().iter().filter(|name| !used.contains(name)).collect());
+        notes.extend(unused.map(|names| format!("--accept names nothing in this result with {names}.")));
+        if self.fails_for_removals() {
+            notes.push("If that is intended, pass the name of the object to --accept.".to_owned());
+        }
+        let regressions = list(regression_names(rows));
+        notes.extend(
+            regressions.map(|names| format!("If a regression is intended, pass its name to --accept: {names}.")),
+        );
+        notes
+    }
+}
+
+/// Returns the names of the regressions that fail the check.
+pub(super) fn regression_names(rows: &[IncidentResult]) -> Vec<&String> {
+    let worse = rows.iter().flat_map(|row| &row.lines).filter(|line| line.finding == MetricFinding::Worse);
+    let names: SortedSet<&String> = worse.map(|line| &line.regression_name).filter(|it| !it.is_empty()).collect();
+    names.into_iter().collect()
+}

@@ -1,0 +1,119 @@
+//! Selects the incidents of an audit that a change can affect.
+//!
+//! A change to applications alone leaves the network, the control plane and the other components as they are, and the
+//! suite already fails zones and upgrades nodes. It therefore gets only the incidents that act on the edited workloads.
+//! Any other change gets every single incident that can happen on both sides.
+
+use super::incidents::{Incident, IncidentKind, IncidentLoader};
+use crate::studies::cluster_incidents::{
+    self, Kind, Reach, SCENARIO, incidents_of, node_failure_of, rollout_of, running_workloads,
+};
+use sim_eks::Model;
+use sim_eks::objects::ServiceLimits;
+use sim_eks::quantity::counted;
+use sim_eks::spec::ServiceGraph;
+use sim_kernel::internal::{CompactSort, SortedSet};
+use std::sync::Arc;
+
+/// The maximum number of edited workloads whose nodes fail, each in its own incident.
+const NODE_FAILURES_MAX: usize = 3;
+
+/// The cluster without an incident, before and after the change.
+#[derive(Clone)]
+pub(super) struct ClusterAtRest {
+    pub models: [Arc<Model>; 2],
+    pub graphs: [ServiceGraph; 2],
+    /// The names of the services that have an edited workload.
+    pub edited_services: SortedSet<String>,
+    /// Whether the change edits only existing workloads, and none that is an add-on, proxy, webhook or autoscaler.
+    pub edits_only_applications: bool,
+    /// The single incidents that can happen on both sides.
+    common_incidents: Vec<cluster_incidents::Incident>,
+}
+
+impl ClusterAtRest {
+    /// Returns the limits after the change. They judge both sides.
+    pub fn service_limits(&self) -> Option<&ServiceLimits> {
+        self.models[1].objects.service_limits.as_ref()
+    }
+
+    /// Returns the workloads that run on both sides, as indices after the change, with the fewest replicas first.
+    fn common_workloads(&self) -> Vec<usize> {
+        let [before, after] = &self.models;
+        let earlier: SortedSet<String> = running_workloads(before).map(|it| before.workload_full_name(it)).collect();
+        let mut common: Vec<usize> =
+            running_workloads(after).filter(|it| earlier.contains(&after.workload_full_name(*it))).collect();
+        common.compact_sort_by_cached_key(|it| (after.deployments[*it].replicas, after.workload_full_name(*it)));
+        common
+    }
+}
+
+impl IncidentLoader<'_> {
+    fn has_changed_cluster(&self) -> bool {
+        self.comparison.before().is_some() && self.comparison.after().is_some() && !self.comparison.changes().is_empty()
+    }
+
+    pub(super) fn load_at_rest(&self) -> Option<ClusterAtRest> {
+        let loaded = self.has_changed_cluster().then(|| self.load(SCENARIO, IncidentKind::Derived, Vec::new()))?;
+        let [Ok(before), Ok(after)] = loaded.incident.models else { return None };
+        let graphs = [ServiceGraph::of(&before), ServiceGraph::of(&after)];
+        let earlier = incidents_of(&before, &graphs[0]);
+        let mut common_incidents = incidents_of(&after, &graphs[1]);
+        common_incidents.retain(|incident| {
+            matches!(incident.kind, Kind::Operation | Kind::Failure)
+                && earlier.iter().any(|other| other.name == incident.name && other.sets == incident.sets)
+        });
+        let is_component = |name: &String| earlier.iter().any(|it| it.name.strip_prefix("restart:") == Some(name));
+        let is_edited = |index: &usize| self.edited_workloads.contains(&after.workload_full_name(*index));
+        let edited = (0..after.deployments.len()).filter(is_edited).flat_map(|index| graphs[1].services_of(index));
+        let edited_services = edited.map(|service| graphs[1].services()[*service].name.clone()).collect();
+        let edits_only_applications =
+            self.comparison.edits_only_workloads() && !self.edited_workloads.iter().any(is_component);
+        Some(ClusterAtRest {
+            models: [before, after],
+            graphs,
+            edited_services,
+            edits_only_applications,
+            common_incidents,
+        })
+    }
+
+    pub(super) fn load_derived(&self) -> Vec<Incident> {
+        let load = |name: &str, title: String, sets: Vec<String>| Incident {
+            name: name.to_owned(),
+            title,
+            ..self.load(SCENARIO, IncidentKind::Derived, sets).incident
+        };
+        let Some(at_rest) = &self.at_rest else {
+            // This row reports why the cluster has no incidents.
+            let row = || load("audit", "the incidents of an audit".to_owned(), Vec::new());
+            return Vec::from_iter(self.has_changed_cluster().then(row));
+        };
+        let (model, all) = (&*at_rest.models[1], at_rest.common_workloads());
+        let mut edited = all.clone();
+        edited.retain(|index| self.edited_workloads.contains(&model.workload_full_name(*index)));
+        let mut incidents = Vec::new();
+        for cluster_incidents::Incident { name, title, reach, sets, .. } in &at_rest.common_incidents {
+            match reach {
+                Reach::Rollout => {
+                    let workloads = if at_rest.edits_only_applications { &edited } else { &all };
+                    let target = match workloads[..] {
+                        [] => continue,
+                        [only] => model.workload_full_name(only),
+                        _ => counted(workloads.len(), "workload"),
+                    };
+                    let rollouts = workloads.iter().map(|index| rollout_of(model, *index));
+                    incidents.push(load(name, format!("{title} of {target}"), rollouts.chain(sets.clone()).collect()));
+                }
+                Reach::Node => incidents.extend(edited.iter().take(NODE_FAILURES_MAX).map(|&index| {
+                    let title = format!("{title} under {}", model.workload_full_name(index));
+                    load(name, title, [sets.clone(), vec![node_failure_of(model, index)]].concat())
+                })),
+                // The suite has no consolidation, and its Spot wave spares some nodes.
+                _ if at_rest.edits_only_applications && *reach != Reach::Spot && name != "consolidation" => {}
+                _ => incidents.push(load(name, title.clone(), sets.clone())),
+            }
+        }
+        incidents
+    }
+}
