@@ -113,7 +113,12 @@ fn secrets_in_unneeded_fields_reach_no_output_of_any_command() {
         ["cluster", "manifests"].map(|name| format!("'{}'", data(&format!("secrets/{name}.yaml"))));
     for (name, path) in [("cluster.yaml", &cluster), ("manifests.yaml", &manifests)] {
         let text = fs::read_to_string(path.trim_matches('\'')).expect("test data");
-        edited.write(name, &text.replace("planted", "planted-new").replace("replicas: 3", "replicas: 2"));
+        let mut text = text.replace("planted", "planted-new").replace("replicas: 3", "replicas: 2");
+        // `diff` must name a Secret that a workload newly refers to, so these references stay as they are.
+        for reference in ["pull-secret", "volume", "reference"] {
+            text = text.replace(&format!("planted-new-{reference}}}"), &format!("planted-{reference}}}"));
+        }
+        edited.write(name, &text);
     }
     let faults =
         r#"faults = [{kind = "zone.power_loss", zone = "a", at = "10s"}, {kind = "capacity.shortage", at = "10s"}]"#;

@@ -75,7 +75,8 @@ fn compare_lists_alternatives_and_advise_ranks_the_best_fix_first() {
     let (code, out, _) = dir.run(&format!("advise {arguments}"));
     assert_eq!(code, 0);
     let rows: Vec<&str> = out.lines().filter(|line| line.ends_with(" USD")).collect();
-    assert!(rows[0].contains("as it is") && rows[1].contains("a NAT gateway in each zone"), "{out}");
+    assert!(rows[0].contains("as it is") && rows[1].contains("add a NAT gateway"), "{out}");
+    assert!(out.contains("fix: add a NAT gateway in each zone"), "{out}");
 }
 
 #[test]
