@@ -46,6 +46,7 @@ mod table_lines;
 mod trade_offs;
 mod workload_losses;
 
+pub(super) use acceptance::REGRESSION_PREFIX;
 pub use limits::{CostLimit, Limits};
 
 use super::{Runner, Source, StudyDefinition, StudyResult};

@@ -77,10 +77,14 @@ fn sarif_has_the_path_and_line_of_a_manifest_among_files_of_the_same_name() {
 fn accepted_weakness_is_listed_but_does_not_fail() {
     let dir = with_one_public_replica();
     let accepted = "\"single-replica:default/web\" = \"a demo\"\n\"single-replica:default/old\" = \"gone\"\n";
-    dir.write("limits.toml", &format!("[service_limits.accepted]\n{accepted}"));
+    dir.write(
+        "limits.toml",
+        &format!("[service_limits.accepted]\n{accepted}\"regression:zone-lost\" = \"for diff\"\n"),
+    );
     let (code, result) = audit(&dir, "-f cluster.toml -f limits.toml");
     assert_eq!((code, &result["audit"]["weaknesses"][0]["accepted"]), (0, &"a demo".into()), "{}", result["answer"]);
     assert!(result["answer"].to_string().contains("single-replica:default/old"), "{}", result["answer"]);
+    assert!(!result["answer"].to_string().contains("regression:"), "{}", result["answer"]);
 
     dir.write("limits.toml", "[service_limits.accepted]\n\"single-replica:default/web\" = \"\"\n");
     let (_, _, err) = dir.run("audit -f cluster.toml -f limits.toml");

@@ -9,6 +9,7 @@ use super::weaknesses::Weakness;
 use super::wording::{self, list};
 use crate::RunOptions;
 use crate::replays::record_for_audit;
+use crate::studies::diff::REGRESSION_PREFIX;
 use reports::internal::{self as data, AuditData, AuditFinding, AuditedIncident, AuditedService, Harm, Label, Pause};
 use reports::{Cell, Column, Detail, Row, Sentence, StudyResult, VerdictStatus};
 use serde_json::json;
@@ -216,6 +217,7 @@ fn caveats(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> Vec<
         sentences.push(Label::Warning.sentence(format!("{title} could not be simulated: {problem}")));
     }
     let accepted = survey.cluster.model.objects.service_limits.iter().flat_map(|limits| limits.accepted.keys());
+    let accepted = accepted.filter(|name| !name.starts_with(REGRESSION_PREFIX));
     let found = || survey.findings.iter().chain(&survey.rare).map(|finding| finding.injury.cause.name());
     let unused: Vec<&String> = accepted.filter(|name| found().all(|other| other != **name)).collect();
     if !unused.is_empty() {

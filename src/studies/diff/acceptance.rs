@@ -11,6 +11,8 @@ use super::table_lines::TableLine;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_kernel::internal::SortedSet;
 
+/// The start of every regression's name.
+pub(in crate::studies) const REGRESSION_PREFIX: &str = "regression:";
 /// The maximum number of names that a note lists.
 const LISTED_NAMES_MAX: usize = 5;
 
@@ -21,7 +23,7 @@ impl Diff<'_> {
         if line.finding != MetricFinding::Worse {
             return None;
         }
-        let of_incident = format!("regression:{}", incident.name);
+        let of_incident = format!("{REGRESSION_PREFIX}{}", incident.name);
         line.regression_name =
             if subject.is_empty() { of_incident.clone() } else { format!("{of_incident}:{subject}") };
         let is_accepted =
