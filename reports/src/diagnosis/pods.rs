@@ -49,16 +49,7 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
         _ if super::metrics::has_best_value(record, metric) => Vec::new(),
         "workload.recovery" => diagnose_recovery_time(&run, record.last_pod.as_ref(), value, &run.all_pod_waits()),
         SERVICE_RECOVERY => diagnose_service_recovery(&run, value),
-        "workload.growth" => {
-            let last = record.last_pods.get(metric);
-            let scaled = last.and_then(|pod| run.pod_waits_of(run.find_workload_index(&pod.workload)?));
-            // A scale-out does not wait for the pods in a shifted zone.
-            let mut scaled = scaled.cloned();
-            let is_shifted = |wait: &PodWait| wait.steps.iter().any(|step| step.phase == WaitPhase::ShiftedAway);
-            scaled.iter_mut().for_each(|scaled| scaled.waits.retain(|wait| !is_shifted(wait)));
-            let workloads = scaled.as_ref().map_or_else(|| run.all_pod_waits(), |waits| vec![waits]);
-            diagnose_recovery_time(&run, last, value, &workloads)
-        }
+        "workload.growth" => diagnose_scale_out(&run, record.last_pods.get(metric), value),
         "workload.availability" => diagnose_missing_replicas(&run, &run.all_pod_waits()),
         DOWNTIME | REPLICATED_DOWNTIME | SERVICES_DOWN | DEGRADED => diagnose_service_metric(&run, metric),
         "pods.pending.end" => diagnose_pending_at_end(&run),
@@ -182,6 +173,17 @@ fn diagnose_recovery_time(
         parts.extend(select_informational_parts(workloads.iter().copied().map(workload_waits).collect()));
     }
     parts
+}
+
+/// Splits the duration of a scale-out, which is `value` seconds, by cause. `last` is the pod that completed it.
+fn diagnose_scale_out(run: &IndexedRun<'_>, last: Option<&LastPod>, value: f64) -> Vec<Part> {
+    let scaled = last.and_then(|pod| run.pod_waits_of(run.find_workload_index(&pod.workload)?));
+    let Some(mut scaled) = scaled.cloned() else {
+        return diagnose_recovery_time(run, last, value, &run.all_pod_waits());
+    };
+    // A scale-out does not wait for the pods in a shifted zone.
+    scaled.waits.retain(|wait| wait.steps.iter().all(|step| step.phase != WaitPhase::ShiftedAway));
+    diagnose_recovery_time(run, last, value, &[&scaled])
 }
 
 /// Splits `service.recovery`, which is `value` seconds, by cause.

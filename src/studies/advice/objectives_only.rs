@@ -19,7 +19,7 @@ const RUN_BUDGET: u32 = 120;
 const PLACEMENTS_FOR_COSTLY_CHANGES: u32 = 12;
 
 /// The changes that were found so far. Each kind of remedy occurs once.
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub(in crate::studies) struct AccumulatedChanges {
     proposals: Vec<Proposal>,
     effects_by_kind: SortedMap<&'static str, MarginalEffect>,

@@ -303,8 +303,9 @@ pub(super) fn baseline_sentences(report: &Report) -> impl Iterator<Item = Senten
 
 /// Builds the table row for the cluster with the changes applied.
 ///
-/// The differences in the objectives come from the paired runs on the confirming seed. The cost difference comes from the search, which simulated the cluster with and without the changes on the same
-/// seed. `after` was simulated with a different seed, so its cost would add random noise to the difference.
+/// The differences in the objectives come from the paired runs on the confirming seed. The cost difference comes from
+/// the search, which simulated the cluster with and without the changes on the same seed. `after` was simulated with a
+/// different seed, so its cost would add random noise to the difference.
 fn changed_cluster_row(advice: &Advice, after: &Assessment, before: &Row) -> Row {
     let mut row = report_for(after).choices(&[]).rows.swap_remove(0);
     for ((cell, estimate), effect) in row.cells.iter_mut().zip(&advice.differences).zip(&advice.effects) {

@@ -155,7 +155,8 @@ impl Fixes {
         self.after.as_ref().is_some_and(|after| is_removed(weakness, before, after))
     }
 
-    /// Returns the changes to the workloads that fail through the weakness, and the other changes that were found for its incidents.
+    /// Returns the changes to the workloads that fail through the weakness, and the other changes that were found for
+    /// its incidents.
     pub fn changes_for(&self, weakness: &Weakness, before: &Survey) -> Vec<&Recommendation> {
         let model = &before.cluster.model;
         let roots = weakness.findings.iter().map(|finding| &finding.injury.root);

@@ -181,19 +181,18 @@ fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, fixes: &Fixes) -> Ve
         let which = if unfixed.len() == 1 { "," } else { ", such as" };
         Label::RemainingProblem.sentence(format!("{count} without a fix{which} {}: {reason}", first.name))
     }));
-    let is_new = |weakness: &&Weakness| {
-        weakness.decides && {
-            let object = &weakness.main().injury.cause.object;
-            weaknesses
-                .iter()
-                .all(|old| old.name != weakness.name && (object.is_none() || old.main().injury.cause.object != *object))
-        }
-    };
+    let is_new = |new: &&Weakness| new.decides && !weaknesses.iter().any(|old| has_same_subject(old, new));
     let new: Vec<&str> = fixes.remaining.iter().filter(is_new).map(|weakness| weakness.name.as_str()).collect();
     sentences.extend(
         (!new.is_empty()).then(|| Label::Caveat.sentence(format!("With the changes, an audit finds {}", list(new)))),
     );
     sentences
+}
+
+/// Returns whether two weaknesses have the same name, or are about the same object.
+fn has_same_subject(one: &Weakness, other: &Weakness) -> bool {
+    let [object, other_object] = [one, other].map(|weakness| &weakness.main().injury.cause.object);
+    one.name == other.name || object.is_some() && object == other_object
 }
 
 fn caveats(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> Vec<Sentence> {

@@ -22,9 +22,9 @@ pub(super) fn outages_by_root(
     graph: &ServiceGraph,
     end: SimTime,
 ) -> Vec<ServiceDowntime> {
-    let over_limit: SortedMap<&str, &ServiceDowntime> =
-        downtimes.iter().filter(|it| exceeds_limit(it)).map(|it| (it.service.as_str(), it)).collect();
-    let mut outages: Vec<ServiceDowntime> = downtimes.iter().filter(|it| exceeds_limit(it)).cloned().collect();
+    let recorded = downtimes.iter().filter(|it| exceeds_limit(it));
+    let over_limit: SortedMap<&str, &ServiceDowntime> = recorded.clone().map(|it| (it.service.as_str(), it)).collect();
+    let mut outages: Vec<ServiceDowntime> = recorded.cloned().collect();
     let Some(lowest_limit) = outages.iter().filter_map(|outage| outage.limit).min() else { return outages };
     for root in downtimes {
         let own = root.periods.iter().filter(|period| !matches!(period.reason, DownReason::Needs { .. }));
