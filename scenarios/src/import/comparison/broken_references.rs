@@ -103,9 +103,11 @@ impl<'r> Sides<'r> {
         if let Some(&name) = self.working_targets.get(&(reference.kind, reference.key.as_str())) {
             return if problem.is_absence() { Outcome::Removed(name) } else { Outcome::Broken };
         }
-        // The reference is new. It probably takes the place of one that the source no longer has.
+        // The reference is new. It probably takes the place of one that the source no longer has, or has less
+        // often: an Ingress can name the same Service for several paths.
+        let count = |all: &[&Reference], key: &str| all.iter().filter(|it| it.key == key).count();
         let dropped: Vec<&Reference> =
-            old.iter().copied().filter(|it| new.iter().all(|new| new.key != it.key)).collect();
+            old.iter().copied().filter(|it| count(new, &it.key) < count(old, &it.key)).collect();
         let replaced: Vec<&str> = dropped.iter().filter(|it| it.problem.is_none()).map(|it| bare_name(it)).collect();
         let is_object = matches!(reference.kind, ReferenceKind::Object(_));
         let is_misspelled = is_object && nearest(bare_name(reference), replaced.iter().copied()).is_some();

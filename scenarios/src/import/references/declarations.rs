@@ -60,7 +60,7 @@ pub(super) struct Declaration {
     pub provides: Vec<ObjectName>,
     /// The name and the images of a workload that has replicas.
     pub software: Vec<String>,
-    /// The labels that a Service or a PodDisruptionBudget selects.
+    /// The labels that a Service, a PodDisruptionBudget or an Istio Gateway selects.
     pub selector: Vec<(String, String)>,
     pub service_ports: Vec<ServicePort>,
     /// The names and numbers of a workload's container ports. `None` for other objects.
@@ -213,7 +213,11 @@ impl Reader<'_> {
             }
             // The routes of Traefik and of Contour.
             "IngressRoute" | "HTTPProxy" => self.need_services(object, "spec.routes.services", true),
-            "Gateway" => self.need_all(object, &[("GatewayClass", "spec", "gatewayClassName")]),
+            "Gateway" => {
+                self.need_all(object, &[("GatewayClass", "spec", "gatewayClassName")]);
+                // Istio's Gateway has no class, and selects its proxies instead.
+                self.read_selector("spec.selector");
+            }
             "TargetGroupBinding" => {
                 self.need_services(object, "spec.serviceRef", true);
                 self.need_component(Component::LoadBalancerController);

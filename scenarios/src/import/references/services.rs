@@ -9,7 +9,7 @@ use sim_kernel::internal::{SortedMap, SortedSet};
 pub(super) struct Services<'a> {
     declarations: &'a SortedMap<ObjectName, Declaration>,
     pub pod_sets: &'a [PodSet],
-    /// The workloads that each Service and PodDisruptionBudget selects.
+    /// The workloads that each Service, PodDisruptionBudget and Istio Gateway selects.
     selections: SortedMap<&'a ObjectName, Vec<&'a PodSet>>,
     /// The namespaces of which the input has both Services and workloads.
     described_namespaces: SortedSet<&'a str>,
@@ -27,7 +27,11 @@ impl<'a> Services<'a> {
         for (name, Declaration { selector, .. }) in declarations.iter().filter(|(_, it)| !it.selector.is_empty()) {
             let candidates =
                 selector.iter().filter_map(|(key, value)| by_label.get(&[name.namespace.as_str(), key, value]));
-            let mut selected = candidates.min_by_key(|pod_sets| pod_sets.len()).cloned().unwrap_or_default();
+            let mut selected = match name.kind.as_str() {
+                // Istio searches all namespaces, unless PILOT_SCOPE_GATEWAY_TO_NAMESPACE is set.
+                "Gateway" => pod_sets.iter().collect(),
+                _ => candidates.min_by_key(|pod_sets| pod_sets.len()).cloned().unwrap_or_default(),
+            };
             selected.retain(|pods| selector.iter().all(|(key, value)| pods.labels.get(key) == Some(value)));
             selections.insert(name, selected);
         }

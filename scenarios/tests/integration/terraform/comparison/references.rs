@@ -95,6 +95,30 @@ fn misspelling_any_reference_breaks_it() {
 }
 
 #[test]
+fn misspelling_a_gateway_selector_or_one_of_two_equal_references_breaks_it() {
+    let ingress = |second: &str| {
+        let paths =
+            ["web", second].map(|name| format!("{{backend: {{service: {{name: {name}, port: {{name: http}}}}}}}}"));
+        let spec = format!("{{rules: [{{http: {{paths: [{}]}}}}]}}", paths.join(", "));
+        format!(
+            "{{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {{name: a, namespace: shop}}, spec: {spec}}}"
+        )
+    };
+    let gateway = |app: &str| {
+        format!(
+            "{{apiVersion: networking.istio.io/v1, kind: Gateway, metadata: {{name: a}}, spec: {{selector: {{app: {app}}}}}}}"
+        )
+    };
+    for (objects, expected) in [
+        (["web", "wbe"].map(ingress), "Service shop/wbe is not in the input, but Ingress shop/a"),
+        (["web", "wbe"].map(gateway), "Gateway default/a selects no pods"),
+    ] {
+        let [before, after] = objects.map(|object| format!("---\n{}\n---\n{object}\n", SHOP.replace('\n', "\n---\n")));
+        assert_breaks(&try_compare(&[&before], &[&after], &[EKSCTL_CONFIG]).expect("valid"), expected);
+    }
+}
+
+#[test]
 fn consistent_renames_and_removals_break_nothing() {
     for edit in [
         ("cart", "basket"),
