@@ -66,7 +66,9 @@ impl Report {
             false => "",
         };
         let result = describe_unmet_limit(self, first).unwrap_or_else(|| format_result_with_target(first));
-        let line = format!("{}: {count}{caveat}; {result}", first.outcome.word().to_uppercase());
+        let broken = warnings::broken_reference_caveat(&self.plan, Some(first.outcome));
+        let broken = broken.map_or_else(String::new, |caveat| format!(", {caveat}"));
+        let line = format!("{}: {count}{caveat}{broken}; {result}", first.outcome.word().to_uppercase());
         let mut sentences = vec![Sentence::answer(
             Some(first.outcome),
             line + &zones::zone_scope_suffix(self, first, " in every zone"),

@@ -9,7 +9,7 @@ pub use run_warnings::RunWarning;
 use crate::fit::Fit;
 use crate::study_result::label::Label;
 use crate::summary::count_with_noun;
-use crate::{Report, Sentence, StudyResult};
+use crate::{Report, Sentence, StudyResult, VerdictStatus};
 use serde_json::{Value, json};
 use sim_eks::Plan;
 use sim_eks::plan::{Note, NoteKind};
@@ -31,6 +31,8 @@ const SHOWN_TRAFFIC_WARNINGS_MAX: usize = 6;
 const LISTED_CONFIGURATIONS_LIMIT: usize = 3;
 /// The `Note::field` value of the warning that the user's files contain no workload.
 const NO_WORKLOADS_FIELD: &str = "workloads";
+/// The `Note::field` value of the warnings about routes and calls that lead to no pod. The model leaves these out.
+const BROKEN_REFERENCE_FIELD: &str = "broken reference";
 /// The `Note::field` value of the note saying that the scenario's example cluster or workloads were simulated instead
 /// of the user's. A study shows this note as a warning, because nothing else in a study report describes the cluster.
 const EXAMPLE_INPUT_FIELD: &str = "example";
@@ -60,6 +62,18 @@ fn warnings_of(plan: &Plan) -> impl Iterator<Item = &Note> {
 /// Returns whether the scenario's example pods ran because the user's files held no workload.
 pub(crate) fn uses_example_workloads(plan: &Plan) -> bool {
     warnings_of(plan).any(|note| note.field == NO_WORKLOADS_FIELD)
+}
+
+/// Returns the phrase that restricts a met verdict if routes or calls of the input lead to no pod.
+pub(crate) fn broken_reference_caveat(plan: &Plan, outcome: Option<VerdictStatus>) -> Option<String> {
+    let count = warnings_of(plan).filter(|note| note.field == BROKEN_REFERENCE_FIELD).count();
+    (count > 0 && outcome == Some(VerdictStatus::Met))
+        .then(|| format!("apart from {}", count_with_noun(count as u64, "broken reference")))
+}
+
+/// Returns whether a warning keeps its place on the first screen, whatever else has to be left out.
+fn is_pinned(field: &str) -> bool {
+    field.starts_with(MEASUREMENT_FIELD_PREFIX) || field == BROKEN_REFERENCE_FIELD
 }
 
 /// Returns the sentence that says how many warnings are not shown. [`parse_omitted_warning_count`] parses the number
@@ -134,7 +148,7 @@ fn distinct_warnings<'p>(plans: &[&'p Plan], is_study: bool) -> Vec<InputWarning
         (
             field.rsplit('.').next() == Some(VERSION_FIELD),
             ![NO_WORKLOADS_FIELD, EXAMPLE_INPUT_FIELD].contains(&field),
-            !field.starts_with(MEASUREMENT_FIELD_PREFIX),
+            !is_pinned(field),
             !ASSUMED_NAT_FIELDS.contains(&field),
             ASSUMED_TRAFFIC_FIELDS.iter().position(|assumed| *assumed == field).unwrap_or(usize::MAX),
             Reverse(warning.plan_count),
@@ -223,11 +237,10 @@ impl Report {
         warnings
     }
 
-    /// Returns the texts of the warnings that compare the simulation with the user's measurements.
-    pub(crate) fn measurement_warnings(&self) -> Vec<String> {
-        let input_warnings = warnings_of(&self.plan)
-            .filter(|note| note.field.starts_with(MEASUREMENT_FIELD_PREFIX))
-            .map(|note| note.text.clone());
+    /// Returns the texts of the warnings about broken references and about the fit to the user's measurements.
+    pub(crate) fn pinned_warnings(&self) -> Vec<String> {
+        let input_warnings =
+            warnings_of(&self.plan).filter(|note| is_pinned(&note.field)).map(|note| note.text.clone());
         self.fit.iter().filter_map(Fit::warning).map(|warning| warning.text).chain(input_warnings).collect()
     }
 
@@ -282,12 +295,9 @@ impl StudyResult {
         self
     }
 
-    /// Returns the texts of the warnings that compare the simulation with the user's measurements.
-    pub(crate) fn measurement_warnings(&self) -> Vec<String> {
-        self.all_warnings()
-            .filter(|[_, field, _]| field.starts_with(MEASUREMENT_FIELD_PREFIX))
-            .map(|[.., text]| text.to_owned())
-            .collect()
+    /// Returns the texts of the warnings about broken references and about the fit to the user's measurements.
+    pub(crate) fn pinned_warnings(&self) -> Vec<String> {
+        self.all_warnings().filter(|[_, field, _]| is_pinned(field)).map(|[.., text]| text.to_owned()).collect()
     }
 
     /// Adds all warnings of `report` to the list in `result.json`.

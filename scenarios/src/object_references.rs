@@ -8,7 +8,7 @@ use sim_eks::internal::{ListStyle, short_list};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The maximum number of objects that a message names as needing a broken target.
-const LISTED_SOURCES_MAX: usize = 3;
+pub(crate) const LISTED_SOURCES_MAX: usize = 3;
 
 /// All references of one input. Objects have their names for messages, such as `Service shop/cart`.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -44,7 +44,7 @@ pub(crate) enum ReferenceKind {
     /// From a workload to a Service or a database whose address is in its configuration.
     Call,
     CallPort,
-    /// From a Service, a PodDisruptionBudget or an autoscaler to its workload.
+    /// From a Service, a PodDisruptionBudget, an Istio Gateway or an autoscaler to its workload.
     Selection,
     /// From one field of a workload to another.
     Internal,
@@ -63,6 +63,8 @@ pub(crate) enum Problem {
     NotInInput,
     /// The target is not in the input, although the input describes its namespace.
     Missing,
+    /// An address names a workload of the input, which has no Service of that name.
+    NoService,
     NoPods,
     NoReplicas,
     NoSuchPort,
@@ -91,13 +93,13 @@ impl Problem {
     }
 
     pub fn is_absence(self) -> bool {
-        matches!(self, Problem::NotInInput | Problem::Missing)
+        matches!(self, Problem::NotInInput | Problem::Missing | Problem::NoService)
     }
 
     /// Returns the predicate of a sentence whose subject is the target.
     pub fn predicate(self) -> &'static str {
         match self {
-            Problem::NotInInput | Problem::Missing => "is not in the input",
+            Problem::NotInInput | Problem::Missing | Problem::NoService => "is not in the input",
             Problem::NoPods => "selects no pods in the input",
             Problem::NoReplicas => "selects only workloads with 0 replicas",
             Problem::NoSuchPort => "does not exist",

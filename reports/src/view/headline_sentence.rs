@@ -43,6 +43,10 @@ pub(super) fn build_headline(report: &Report, focus: &SummaryFocus<'_>) -> Strin
     if warnings::uses_example_workloads(&report.plan) {
         text = format!("for example pods only (your files have no workload), {text}");
     }
+    let outcome = focus.deciding_objective.map(|deciding| deciding.outcome);
+    if let Some(caveat) = warnings::broken_reference_caveat(&report.plan, outcome) {
+        text = format!("{caveat}, {text}");
+    }
     sentence_format::capitalized(&text) + "."
 }
 

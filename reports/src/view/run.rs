@@ -87,7 +87,7 @@ impl Report {
         sentences.extend(evidence.clone().map(|text| Label::InputToVerify.sentence(text)));
         let shows_single_replicas =
             self.blast_radius.down.iter().any(|candidate| candidate.replicas == 1 && !candidate.is_brief());
-        let mut notes = notes::from_sentences(&sentences, &self.measurement_warnings(), |label, text| match label {
+        let mut notes = notes::from_sentences(&sentences, &self.pinned_warnings(), |label, text| match label {
             // Downgrade the warning about single-replica workloads, because the headline and the services table already
             // show their outages.
             Label::Warning if shows_single_replicas && warnings::is_single_replica_warning(&self.plan, text) => {

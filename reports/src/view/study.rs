@@ -14,7 +14,7 @@ impl StudyResult {
         // If the compared runs have no objectives in common, only the second table shows how the runs differ. Show both
         // tables in that case.
         let tables = if is_comparison && verdict.is_none() { 2 } else { 1 };
-        let mut notes = notes::from_sentences(others, &self.measurement_warnings(), |_, _| None);
+        let mut notes = notes::from_sentences(others, &self.pinned_warnings(), |_, _| None);
         notes.extend(self.notes.iter().filter(|_| is_comparison).filter_map(|note| self.input_differences_note(note)));
         View {
             verdict,

@@ -138,7 +138,7 @@ impl<'a> Resolver<'a> {
         }
     }
 
-    /// Adds the references of a Service or a PodDisruptionBudget to the workloads that it selects.
+    /// Adds the references of a Service, a PodDisruptionBudget or a Gateway to the workloads that it selects.
     fn add_selection(&mut self, name: &ObjectName, line: Line) {
         let source = name.to_string();
         self.references.selecting_services.extend((name.kind == "Service").then(|| source.clone()));
@@ -186,7 +186,10 @@ impl<'a> Resolver<'a> {
         let Some((namespace, name)) = &address.service else {
             let (target, problem) = match self.databases.get(address.host.as_str()) {
                 Some(database) => (database.clone(), None),
-                None => (format!("the host of a new address in {source}"), Some(self.absence_of_host(caller, address))),
+                None => {
+                    let (target, problem) = self.describe_unknown_host(caller, address);
+                    (target, Some(problem))
+                }
             };
             return self.references.all.push(call(&address.host, target, problem));
         };
@@ -205,16 +208,23 @@ impl<'a> Resolver<'a> {
         }
     }
 
-    /// Returns whether an unknown host should be a Service of the input. Without a port or a scheme, the word may not
-    /// be a host at all, as in `CACHE_BACKEND=memory`.
-    fn absence_of_host(&self, caller: &PodSet, address: &WorkloadAddress) -> Problem {
-        let mut labels = address.host.split('.').skip(1);
-        let namespace = labels.next().unwrap_or(&caller.namespace);
+    /// Returns the name of an unknown host for messages, and whether it should be a Service of the input. Without a
+    /// port or a scheme, the word may not be a host at all, as in `CACHE_BACKEND=memory`. It may also be a secret, so
+    /// it is named only if a workload has the same name.
+    fn describe_unknown_host(&self, caller: &PodSet, address: &WorkloadAddress) -> (String, Problem) {
+        let unnamed = |problem| (format!("the host of a new address in {}", caller.display_name()), problem);
+        let mut labels = address.host.split('.');
+        let (name, namespace) = (labels.next().unwrap_or_default(), labels.next().unwrap_or(&caller.namespace));
         let is_service_name = labels.next().is_none_or(|label| label == "svc") && address.host != "localhost";
-        if is_service_name && address.port.is_some() {
-            self.services.absence_in(namespace)
-        } else {
-            Problem::NotInInput
+        if !is_service_name || address.port.is_none() {
+            return unnamed(Problem::NotInInput);
+        }
+        let is_named = |pods: &PodSet| pods.name == name && pods.namespace == namespace && !std::ptr::eq(pods, caller);
+        match self.services.absence_in(namespace) {
+            Problem::Missing if self.services.pod_sets.iter().any(is_named) => {
+                (ObjectName::new("Service", namespace, name).to_string(), Problem::NoService)
+            }
+            problem => unnamed(problem),
         }
     }
 }

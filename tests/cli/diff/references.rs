@@ -39,6 +39,33 @@ fn broken_selector_fails_the_diff_unless_accepted_and_check_warns_of_it() {
 }
 
 #[test]
+fn run_restricts_its_verdict_and_names_a_broken_route_or_call() {
+    let cart_service = CART.split("---\n").find(|document| document.contains("kind: Service")).expect("it has one");
+    for (from, to, headline, warning) in [
+        ("selector:\n    app: cart", "selector:\n    app: crat", "Apart from 1 broken", "shop/cart selects no pods"),
+        (
+            "selector:\n    app: storefront",
+            "selector:\n    app: a",
+            "Apart from 1 broken",
+            "but Ingress shop/storefront",
+        ),
+        (
+            cart_service,
+            "",
+            "Apart from 1 broken",
+            "Service shop/cart is not in the input, but Deployment shop/storefront",
+        ),
+        ("http://cart", "http://planted", "No service", "shop/storefront has the address of a Service that is not in"),
+    ] {
+        let run = "run steady-state -f new.yaml -f cluster.yaml --set duration=1m --replications 2 --brief";
+        let (_, out, err) = shop_with_edit(from, to).run(run);
+        let screen = out.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(screen.starts_with(&format!("MET {headline}")) && screen.contains(warning), "{out}{err}");
+        assert!(!screen.contains("planted"), "{out}");
+    }
+}
+
+#[test]
 fn traffic_does_not_bypass_a_broken_ingress_through_an_assumed_load_balancer() {
     for (from, to, reason) in [
         (

@@ -3,11 +3,15 @@
 use super::declarations::ObjectName;
 use super::services::Services;
 use crate::diagnostics::{Diagnostic, Diagnostics};
-use crate::object_references::{Problem, Reference, ReferenceKind, References, with_sources};
+use crate::object_references::{LISTED_SOURCES_MAX, Problem, Reference, ReferenceKind, References, with_sources};
 use crate::problem::nearest;
 use crate::scenario::table_builder::Table;
 use crate::scenario::tree::Line;
+use sim_eks::internal::{ListStyle, short_list};
 use sim_kernel::internal::{SortedMap, SortedSet};
+
+/// The field of the warnings about routes and calls that lead to no pod. Reports qualify a met verdict with them.
+const BROKEN_REFERENCE_FIELD: &str = "broken reference";
 
 /// Adds one warning for each broken target. Missing ConfigMaps, classes and controllers get none, because most inputs
 /// leave out some of them. Autoscalers and NodePools have their own warnings.
@@ -19,7 +23,7 @@ pub(in crate::import) fn warn_of_broken_references(references: &References, diag
             (kind, problem),
             (ReferenceKind::Backend, Problem::Missing | Problem::NoPods)
                 | (ReferenceKind::BackendPort, Problem::NoSuchPort | Problem::NoNamedPort)
-                | (ReferenceKind::Call, Problem::NoPods)
+                | (ReferenceKind::Call, Problem::NoPods | Problem::NoService)
                 | (ReferenceKind::CallPort, Problem::NoNamedPort)
                 | (ReferenceKind::Subnets, Problem::NoPublicAddress)
         ) {
@@ -27,13 +31,29 @@ pub(in crate::import) fn warn_of_broken_references(references: &References, diag
             sources.extend((source != target).then_some(source.as_str()));
         }
     }
-    let warnings = by_target.into_iter().map(|((target, problem), (line, sources))| Diagnostic {
-        line,
-        subject: target.to_owned(),
-        text: with_sources(problem.predicate(), &sources),
+    let warnings = by_target.into_iter().map(|((target, problem), (line, sources))| {
+        let text = with_sources(problem.predicate(), &sources);
+        match problem {
+            Problem::NoPublicAddress => Diagnostic { line, subject: target.to_owned(), text },
+            _ => Diagnostic { line, subject: BROKEN_REFERENCE_FIELD.to_owned(), text: format!("{target} {text}") },
+        }
     });
     // Reports show only the first few warnings.
     diagnostics.warnings.splice(..0, warnings);
+    diagnostics.warnings.extend(unknown_address_warning(references));
+}
+
+/// Returns one warning for all addresses that name no Service and no workload of a namespace that the input describes.
+/// Such an address is misspelled, or the input is incomplete.
+fn unknown_address_warning(references: &References) -> Option<Diagnostic> {
+    let calls = references.all.iter().filter(|it| it.kind == ReferenceKind::Call);
+    let unknown: Vec<&Reference> = calls.filter(|it| it.problem == Some(Problem::Missing)).collect();
+    let line = unknown.first()?.line;
+    let callers: SortedSet<&str> = unknown.iter().map(|it| it.source.as_str()).collect();
+    let verb = if callers.len() == 1 { "has" } else { "have" };
+    let names = short_list(callers.iter().copied(), LISTED_SOURCES_MAX, ListStyle::AndAllowingOneExtra);
+    let text = format!("{names} {verb} the address of a Service that is not in the input, so that call is left out");
+    Some(Diagnostic { line, subject: "addresses".to_owned(), text })
 }
 
 /// Returns an `unknown_entries` table for each workload that a broken route is probably meant for, unless a working
