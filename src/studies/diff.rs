@@ -17,8 +17,9 @@
 //! | `incidents`, `pinned_scenario` | the incidents, and their models before and after the change |
 //! | `derived_incidents` | the incidents of an audit that the change can affect |
 //! | `metric_selection`, `metric`, `workload_losses` | the metrics that are compared for an incident |
-//! | `incident_comparison`, `runs`, `screening` | the runs of an incident |
-//! | `classification`, `statistics`, `limits` | the test for a regression |
+//! | `incident_comparison`, `runs` | the runs of an incident |
+//! | `screening`, `exposure` | the incidents that may end after a few replications |
+//! | `classification`, `statistics`, `limits`, `cost` | the tests for a regression and for a change in cost |
 //! | `acceptance`, `trade_offs` | the regressions that pass |
 //! | `attribution`, `delta_debugging` | the search for the responsible changes |
 //! | `removals` | the broken references and unchecked deletions |
@@ -28,8 +29,10 @@ mod acceptance;
 mod attribution;
 mod caveats;
 mod classification;
+mod cost;
 mod delta_debugging;
 mod derived_incidents;
+mod exposure;
 mod headline;
 mod incident_comparison;
 mod incidents;
@@ -124,7 +127,7 @@ impl<'s> Diff<'s> {
     fn run_incidents(&self, runner: &Runner<'_>) -> Result<Vec<IncidentResult>, StudyError> {
         let screening = self.screening(runner)?;
         let mut rows = runner.parallel_map(&self.incidents, |incident| {
-            self.run_incident(incident, &screening.replications_for(incident), runner)
+            self.run_incident(incident, screening.replications_for(incident), runner)
         })?;
         self.mark_trade_offs(&mut rows, runner)?;
         Ok(rows)

@@ -2,6 +2,7 @@
 
 mod derived_incidents;
 mod references;
+mod screening;
 mod terraform_plans;
 mod trade_offs;
 

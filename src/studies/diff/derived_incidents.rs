@@ -16,7 +16,7 @@ use sim_kernel::internal::{CompactSort, SortedSet};
 use std::sync::Arc;
 
 /// The maximum number of edited workloads whose nodes fail, each in its own incident.
-const NODE_FAILURES_MAX: usize = 3;
+pub(super) const NODE_FAILURES_MAX: usize = 3;
 
 /// The cluster without an incident, before and after the change.
 #[derive(Clone)]

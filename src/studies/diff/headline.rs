@@ -2,6 +2,7 @@
 
 use super::Diff;
 use super::classification::MetricFinding;
+use super::cost::SMALLEST_STATED_USD;
 use super::incident_comparison::IncidentResult;
 use super::incidents::IncidentKind;
 use reports::{Cell, Sentence};
@@ -18,6 +19,10 @@ impl Diff<'_> {
     }
 
     pub(super) fn exceeds_cost_limit(&self, rows: &[IncidentResult]) -> bool {
+        self.mean_exceeds_cost_limit(rows) && !is_cost_difference_noise(rows)
+    }
+
+    fn mean_exceeds_cost_limit(&self, rows: &[IncidentResult]) -> bool {
         self.limits
             .cost
             .zip(self.monthly_costs(rows))
@@ -37,6 +42,7 @@ impl Diff<'_> {
         } else if self.comparison.before().is_none() && self.comparison.after().is_some() {
             None
         } else if has(MetricFinding::Inconclusive)
+            || self.mean_exceeds_cost_limit(rows)
             || !self.unsimulated_changes().is_empty()
             || rows.iter().any(is_broken)
         {
@@ -48,7 +54,7 @@ impl Diff<'_> {
 
     pub(super) fn headline(&self, rows: &[IncidentResult]) -> Sentence {
         let [before, after] = self.monthly_costs(rows).unwrap_or_default();
-        let limit = self.limits.cost.filter(|_| self.exceeds_cost_limit(rows));
+        let limit = self.limits.cost.filter(|_| self.mean_exceeds_cost_limit(rows));
         let limit_note = limit.map_or_else(String::new, |limit| format!(" (the limit is {limit})"));
         let usd = |amount: f64| Cell::usd(amount.abs()).text;
         let (broken_count, deletion_count) = (self.comparison.broken_references().len(), self.deletions().count());
@@ -93,10 +99,15 @@ impl Diff<'_> {
             _ => {
                 let scope = if self.comparison.changes_dependencies() { " (databases are not priced)" } else { "" };
                 let cost = match after - before {
-                    more if more >= 0.5 => Some(format!("costs {} more a month{limit_note}{scope}", usd(more))),
+                    _ if is_cost_difference_noise(rows) => {
+                        Some(format!("has no clear effect on the cost{limit_note}{scope}"))
+                    }
+                    more if more >= SMALLEST_STATED_USD => {
+                        Some(format!("costs {} more a month{limit_note}{scope}", usd(more)))
+                    }
                     // A cluster that does not work needs fewer nodes and less traffic, which is no saving.
                     _ if rows[0].most_severe_finding() <= MetricFinding::Accepted => None,
-                    less if less <= -0.5 => Some(format!("saves {} a month{scope}", usd(less))),
+                    less if less <= -SMALLEST_STATED_USD => Some(format!("saves {} a month{scope}", usd(less))),
                     _ => Some(format!("costs the same{scope}")),
                 };
                 let clauses: Vec<String> =
@@ -162,6 +173,11 @@ impl Diff<'_> {
         });
         all.fold((0, 0), |(some, all), (_, row)| (some + usize::from(predicate(row)), all + 1))
     }
+}
+
+/// Returns whether the monthly costs of normal operation differ, but only by chance.
+pub(super) fn is_cost_difference_noise(rows: &[IncidentResult]) -> bool {
+    rows.first().is_some_and(|row| row.is_cost_difference_noise)
 }
 
 /// Formats items as `a`, `a and b`, or `a, b and c`.

@@ -3,6 +3,7 @@
 
 use super::Diff;
 use super::classification::MetricFinding;
+use super::cost;
 use super::incidents::{Incident, IncidentKind, transition_model};
 use super::metric::{Aggregation, Metric, ValueSource};
 use super::metric_selection::{metrics_to_compare, metrics_without_comparison};
@@ -22,7 +23,7 @@ use sim_study::{AnalysisSchedule, StudyError};
 use std::sync::Arc;
 
 /// The default maximum number of replications for an incident whose comparison stays inconclusive.
-const DEFAULT_REPLICATIONS_MAX: u32 = 4 * StoppingRule::FIRST;
+pub(super) const DEFAULT_REPLICATIONS_MAX: u32 = 4 * StoppingRule::FIRST;
 /// The minimum request success rate and replica availability of a healthy cluster. The value is an assumption.
 const HEALTHY_AVAILABILITY_MIN: f64 = 0.99;
 
@@ -46,6 +47,8 @@ pub(super) struct IncidentResult {
     /// The total number of runs of both models in all zones, plus the runs spent on finding the responsible changes.
     pub total_runs: u32,
     pub monthly_cost_usd: [Option<f64>; 2],
+    /// Whether the two monthly costs differ, but only by chance.
+    pub is_cost_difference_noise: bool,
     pub warnings: Vec<RunWarning>,
     pub preexisting_unavailability: Option<PreexistingUnavailability>,
     /// Advice on how to apply the change more safely. It is set only for an incident that simulates applying the
@@ -151,6 +154,7 @@ impl Diff<'_> {
             replications,
             total_runs: sides[0].run_count() + sides[1].run_count() + attribution_runs,
             monthly_cost_usd: sides.each_ref().map(|side| reports::month(&side.0[0].findings)),
+            is_cost_difference_noise: cost::differs_by_chance(&sides),
             warnings: run_warnings_after_change(&sides),
             preexisting_unavailability: has_no_earlier_fault
                 .then(|| find_preexisting_unavailability(&sides[0]))

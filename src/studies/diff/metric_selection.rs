@@ -24,7 +24,7 @@ const FLOOR_PODS: f64 = 1.0;
 const FLOOR_UNFINISHED_RUN_FRACTION: f64 = 0.5;
 /// The [`Metric::min_reference_loss`] for the fraction of runs in which a service exceeds its limit. The default
 /// threshold then allows 1 placement of 10, as the limits do.
-const FLOOR_OVER_LIMIT_FRACTION: f64 = 0.2;
+pub(super) const FLOOR_OVER_LIMIT_FRACTION: f64 = 0.2;
 
 /// Returns the metrics to compare for an incident. The metrics of the scenario's objectives come first.
 /// `is_edited` tells whether a metric is about a service that the change edits.

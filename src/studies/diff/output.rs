@@ -4,6 +4,7 @@ use super::Diff;
 use super::acceptance::regression_names;
 use super::caveats::describe_unsimulated;
 use super::classification::MetricFinding;
+use super::headline::is_cost_difference_noise;
 use super::incident_comparison::IncidentResult;
 use super::incidents::Incident;
 use super::limits::format_percent;
@@ -146,7 +147,8 @@ impl Diff<'_> {
         }
         let cost = self.monthly_costs(rows).map(|usd| usd.map(|usd| Cell::usd(usd).text));
         notes.extend(cost.map(|[before, after]| {
-            format!("Monthly cost: {before} before, {after} after. Databases and caches are not priced.")
+            let doubt = if is_cost_difference_noise(rows) { ", which may differ by chance" } else { "" };
+            format!("Monthly cost: {before} before, {after} after{doubt}. Databases and caches are not priced.")
         }));
         let runs: u32 = rows.iter().map(|row| row.total_runs).sum();
         notes.extend((runs > 0).then(|| {
@@ -169,6 +171,7 @@ impl Diff<'_> {
             "after": after,
             "difference": after.zip(before).map_or(0.0, |(after, before)| after - before),
             "exceeds_limit": self.exceeds_cost_limit(rows),
+            "is_noise": is_cost_difference_noise(rows),
         });
         let warning =
             |note: &sim_eks::plan::Note| json!({ "place": note.place, "field": note.field, "text": note.text });

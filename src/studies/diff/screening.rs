@@ -1,58 +1,60 @@
 //! Decides which incidents may end after a few replications in which both sides agree.
 //!
-//! If a change edits only applications, the other pods start on the same nodes on both sides, and a few pairs of runs
-//! show its effect. What they can miss is a rare placement in which an edited service loses all its pods. Placements
-//! are cheap to draw, so the full number of them is checked for that.
+//! A few runs can miss a regression that appears only in some runs. So an incident ends early only after an edit of
+//! applications, and only if each source of chance is covered in another way:
+//!
+//! | What varies between runs | How it is covered |
+//! | --- | --- |
+//! | The node that fails, and the timing of the edited pods | The derived incidents that hit these pods in every run never end early |
+//! | The nodes on which the pods start | Many placements are drawn, and the first ones must represent them for every service |
+//! | Whether lost pods fit on the remaining nodes | The edit must not request more, unless an autoscaler can add nodes |
 
 use super::Diff;
 use super::classification::MetricFinding;
-use super::derived_incidents::ClusterAtRest;
+use super::derived_incidents::{ClusterAtRest, NODE_FAILURES_MAX};
+use super::exposure::{Exposure, Exposures, FailureDomain, draw_exposures};
+use super::incident_comparison::DEFAULT_REPLICATIONS_MAX;
 use super::incidents::{Incident, IncidentKind};
-use super::runs::is_suite_scenario;
-use super::statistics::MIN_RUNS_FOR_INTERVAL;
+use super::metric_selection::FLOOR_OVER_LIMIT_FRACTION;
+use super::statistics::{MIN_RUNS_FOR_INTERVAL, PairedLosses};
 use super::table_lines::ComparedMetric;
 use crate::StoppingRule;
 use crate::studies::Runner;
-use crate::studies::cluster_incidents::{Placement, draw_placements};
+use scenarios::Suite;
 use sim_eks::Model;
-use sim_eks::plan::ZoneId;
-use sim_eks::spec::{GraphService, Spec, StepSpec};
-use sim_kernel::SimDuration;
-use sim_kernel::internal::SortedSet;
+use sim_eks::plan::{PlannedWorkload, ZoneId};
+use sim_eks::spec::{Spec, StepSpec};
+use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::StudyError;
-use std::sync::Arc;
 
 /// The number of replications after which an incident can end if no mean differs.
 const FEW_REPLICATIONS: u32 = MIN_RUNS_FOR_INTERVAL as u32;
 /// The number of replications after which an incident that fails each zone in turn can end, if no pair of runs differs.
 const FEWEST_REPLICATIONS: u32 = 3;
 
-/// The incidents that are screened.
-pub(super) enum Screening {
-    None,
-    /// The derived incidents that fail no whole zone. The suite covers the rare placements for them.
-    DerivedOnly,
-    /// All built-in incidents. Each entry has the replications that represent all placements, for the failure of a
-    /// node, a zone and two zones.
-    ByAffectedZones([u32; 3]),
-}
+/// The numbers of replications after which an incident ends if both sides agree, for an incident that affects no zone,
+/// one zone and two zones.
+#[derive(Default)]
+pub(super) struct Screening([Vec<u32>; 3]);
 
 impl Screening {
     /// Returns the numbers of replications after which an incident ends if both sides agree.
-    pub fn replications_for(&self, incident: &Incident) -> Vec<u32> {
-        // Normal operation gives the cost, which needs all replications.
-        let model = incident.newest_model().filter(|_| incident.kind != IncidentKind::NormalOperation);
-        let Some(model) = model else { return Vec::new() };
-        let (steps, is_derived) = (Spec::of(model).steps(), incident.kind == IncidentKind::Derived);
-        let zones: SortedSet<ZoneId> = steps.clone().filter_map(StepSpec::affected_zone).collect();
-        let least = match self {
-            Screening::DerivedOnly if is_derived && !steps.clone().any(StepSpec::fails_whole_zone) => FEW_REPLICATIONS,
-            Screening::ByAffectedZones(least) if is_derived || is_suite_scenario(model) => least[zones.len().min(2)],
-            _ => return Vec::new(),
-        };
-        let counts = (!zones.is_empty()).then_some(FEWEST_REPLICATIONS).into_iter().chain([FEW_REPLICATIONS]);
-        counts.filter(|count| *count >= least).collect()
+    pub fn replications_for(&self, incident: &Incident) -> &[u32] {
+        screened_zone_count(incident).map_or(&[], |zones| &self.0[zones.min(2)])
     }
+}
+
+/// Returns the number of zones that an incident affects, or `None` if the incident never ends early.
+fn screened_zone_count(incident: &Incident) -> Option<usize> {
+    let model = incident.newest_model()?;
+    let is_screened = match incident.kind {
+        IncidentKind::Fault => Suite::second().questions.iter().any(|it| it.name == model.scenario),
+        // Consolidation has no step. It moves any pods, as the suite's node upgrade does.
+        IncidentKind::Derived => Spec::of(model).steps().next().is_none(),
+        _ => false,
+    };
+    let zones: SortedSet<ZoneId> = Spec::of(model).steps().filter_map(StepSpec::affected_zone).collect();
+    is_screened.then_some(zones.len())
 }
 
 /// Returns whether a metric is the same on both sides, as far as the runs of a screening show.
@@ -67,49 +69,63 @@ pub(super) fn agrees(compared: &ComparedMetric, threshold: f64) -> bool {
 
 impl Diff<'_> {
     pub(super) fn screening(&self, runner: &Runner<'_>) -> Result<Screening, StudyError> {
-        match &self.at_rest {
-            _ if matches!(runner.options.runs, StoppingRule::Exactly(_)) || !self.needs_runs() => Ok(Screening::None),
-            None => Ok(Screening::None),
-            Some(at_rest) if at_rest.edits_only_applications => screen_placements(at_rest, runner),
-            Some(_) => Ok(Screening::DerivedOnly),
-        }
+        let is_useful = !matches!(runner.options.runs, StoppingRule::Exactly(_))
+            && self.incidents.iter().any(|it| it.needs_simulation() && screened_zone_count(it).is_some());
+        let at_rest = self.at_rest.as_ref().filter(|it| is_useful && it.edits_only_applications && keeps_capacity(it));
+        let Some(at_rest) = at_rest else { return Ok(Screening::default()) };
+        let draw = |side: usize| {
+            draw_exposures(&at_rest.models[side], &at_rest.graphs[side], DEFAULT_REPLICATIONS_MAX, runner)
+        };
+        let (before, after) = (draw(0)?, draw(1)?);
+        // Half of the smallest regression in the runs over a limit, because the placements are a sample too.
+        let margin = self.limits.threshold * FLOOR_OVER_LIMIT_FRACTION / 2.0;
+        let representative = |counts: &[u32], domains: &[FailureDomain]| -> Vec<u32> {
+            let is_representative = |count: &u32| {
+                let mut services = after.iter().filter_map(|(name, after)| Some([before.get(name)?, after]));
+                services.all(|sides| domains.iter().all(|domain| represents(*count as usize, sides, *domain, margin)))
+            };
+            counts.iter().copied().filter(is_representative).collect()
+        };
+        // An incident without a zone hits nodes at random, so a few runs may never hit an edited pod.
+        let fails_each_edited_workload =
+            self.has_suite && self.comparison.edited_workloads().len() <= NODE_FAILURES_MAX;
+        let without_zone: &[u32] = if fails_each_edited_workload { &[FEW_REPLICATIONS] } else { &[] };
+        Ok(Screening([
+            representative(without_zone, &[FailureDomain::Node, FailureDomain::SpotInstances]),
+            representative(&[FEWEST_REPLICATIONS, FEW_REPLICATIONS], &[FailureDomain::Zone]),
+            representative(&[FEWEST_REPLICATIONS, FEW_REPLICATIONS], &[FailureDomain::TwoZones]),
+        ]))
     }
 }
 
-/// The first replications represent all if no edited service is exposed more often than before, and if they include an
-/// exposure of each edited service that has any.
-fn screen_placements(at_rest: &ClusterAtRest, runner: &Runner<'_>) -> Result<Screening, StudyError> {
-    let draw = |side: usize| {
-        let mut model = Model::clone(&at_rest.models[side]);
-        model.warm_up = SimDuration::from_secs(1);
-        draw_placements(&Arc::new(model), StoppingRule::FIRST, runner)
+/// Returns whether lost pods find a node as easily as before: no workload requests more, or nodes can be added.
+fn keeps_capacity(at_rest: &ClusterAtRest) -> bool {
+    let [before, after] = &at_rest.models;
+    let can_grow = after.cluster.node_groups.iter().any(|group| group.pool.is_some() || group.max > group.desired);
+    let demands = |model: &Model| -> SortedMap<String, [u64; 3]> {
+        let demand = |it: &PlannedWorkload| [it.replicas.into(), it.requests.milli_cpu, it.requests.memory_mib];
+        model.deployments.iter().enumerate().map(|(index, it)| (model.workload_full_name(index), demand(it))).collect()
     };
-    let placements = [draw(0)?, draw(1)?];
-    let replications_needed = |name: &String, failed_zones: usize| {
-        let [before, after] = [0, 1].map(|side| -> Vec<bool> {
-            let (graph, zones) = (&at_rest.graphs[side], at_rest.models[side].cluster.zones.len());
-            let service = graph.find(name).map(|index| &graph.services()[index]);
-            placements[side]
-                .iter()
-                .map(|it| service.is_some_and(|service| exposes(it, service, failed_zones, zones)))
-                .collect()
-        });
-        let count = |flags: &[bool]| flags.iter().filter(|is_exposed| **is_exposed).count();
-        let first_exposure = (1..).zip(&after).find(|(_, is_exposed)| **is_exposed).map_or(1, |(count, _)| count);
-        if count(&after) <= count(&before) { first_exposure } else { StoppingRule::FIRST }
-    };
-    let least = |zones| at_rest.edited_services.iter().map(|name| replications_needed(name, zones)).fold(1, u32::max);
-    Ok(Screening::ByAffectedZones([0, 1, 2].map(least)))
+    let earlier = demands(before);
+    let requests_no_more = demands(after).iter().all(|(name, later)| {
+        earlier.get(name).is_some_and(|earlier| later.iter().zip(earlier).all(|(later, earlier)| later <= earlier))
+    });
+    requests_no_more || after.autoscaler.is_some() && can_grow
 }
 
-/// Returns whether the failure of one node, one zone or two zones can take a service down.
-fn exposes(placement: &Placement, service: &GraphService, failed_zones: usize, zone_count: usize) -> bool {
-    if failed_zones == 0 {
-        let busiest = placement.busiest_node_of(service);
-        return busiest.is_some_and(|busiest| placement.exposes(service, &|pod| pod.node == busiest.node));
-    }
-    let mut pairs = (0..zone_count).flat_map(|first| (first..zone_count).map(move |second| [first, second]));
-    pairs.any(|pair| {
-        (failed_zones == 2 || pair[0] == pair[1]) && placement.exposes(service, &|pod| pair.contains(&pod.zone.index()))
-    })
+/// Returns whether the first `count` placements show all that a failure of this kind does to a service, up to `margin`:
+///
+/// - The service goes down no more often than before.
+/// - If it goes down in some placements, it does so in one of the first, because its outages may have become longer.
+/// - Its loss of pods grows no more in all placements than in the first.
+fn represents(count: usize, [before, after]: [&Exposures; 2], domain: FailureDomain, margin: f64) -> bool {
+    let paired = |count: usize, value: fn(&Exposure) -> f64| {
+        let pairs = before.iter().zip(after).take(count);
+        PairedLosses(pairs.map(|(before, after)| [before, after].map(|it| value(&it[domain as usize]))).collect())
+    };
+    let [first_down, all_down] = [count, usize::MAX].map(|count| paired(count, |it| f64::from(it.is_down)));
+    let [first_lost, all_lost] = [count, usize::MAX].map(|count| paired(count, |it| it.lost_fraction));
+    all_down.mean_increase() <= margin
+        && (all_down.means()[1] <= margin || first_down.means()[1] > 0.0)
+        && all_lost.mean_increase() <= first_lost.mean_increase().max(0.0) + margin
 }

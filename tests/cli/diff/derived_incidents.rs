@@ -27,14 +27,6 @@ fn database_that_loses_its_standby_exceeds_its_limit_in_a_failover() {
 }
 
 #[test]
-fn harmless_edit_of_one_workload_ends_after_few_replications() {
-    let dir = dir_with_old_and_new_config(CLUSTER, &[("\"200m\"", "\"210m\"")]);
-    let result = run_diff(&dir, "old.toml new.toml --scenario suite-2/zone-lost --traffic web=1/s");
-    // Each side has 18 runs of normal operation, and at most 6 in each of three zones.
-    assert!(result["verdict"] == "met" && result["runs"].as_u64().unwrap() <= 2 * (18 + 3 * 6), "{result}");
-}
-
-#[test]
 fn regression_passes_if_it_is_accepted_by_name() {
     let dir = dir_with_old_and_new_config(CLUSTER, &[("replicas = 3", "replicas = 1")]);
     let diff = |options: &str| run_diff(&dir, &format!("old.toml new.toml {OUTAGE_OPTIONS} {options}"));
