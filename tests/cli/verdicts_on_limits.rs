@@ -203,6 +203,37 @@ fn public_service_is_down_while_a_fault_fails_half_of_the_dns_lookups() {
 }
 
 #[test]
+fn dns_faults_take_services_down_without_coredns_pods_failing() {
+    let dir = TestDir::new();
+    let auto_mode = CLUSTER.split("managedNodeGroups").next().expect("the cluster");
+    dir.write("cluster.yaml", &format!("{auto_mode}autoModeConfig: {{enabled: true}}\n"));
+    let mut objects = ["web", "worker", "pooled"].map(|name| workload("Deployment", name, "app:1", 2)).to_vec();
+    objects.push(public_service());
+    dir.write("app.json", &json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string());
+    dir.write(
+        "calls.toml",
+        r#"dependencies = [{ name = "db", type = "rds" }]
+calls = [{ from = "worker", to = "db", connections = "per-request" }, { from = "pooled", to = "db" }]"#,
+    );
+    for (fault, expected) in [("dns.error", [120.0, 120.0, 0.0]), ("dns.upstream_loss", [0.0, 120.0, 0.0])] {
+        let inputs = "-f cluster.yaml -f app.json -f calls.toml --set service_limits.other=1m --sensitivity off";
+        let command = format!("run incidents/audit {inputs} --fault {fault},duration=2m --replications 1 --out out");
+        let (code, screen, errors) = dir.run(&format!("{command} --brief"));
+        assert!(code == 99 && screen.contains("cannot resolve"), "{fault}: {screen}{errors}");
+        let record = std::fs::read_to_string(dir.path().join("out/record.json")).expect("a record");
+        let record: Value = serde_json::from_str(&record).expect("JSON");
+        let metrics = record["findings"]["total"].as_array().expect("a list");
+        let downtimes = ["web", "worker", "pooled"].map(|name| {
+            metrics
+                .iter()
+                .find(|it| it["name"] == format!("service.{name}.downtime"))
+                .and_then(|it| it["mean"].as_f64())
+        });
+        assert_eq!(downtimes, expected.map(Some), "{fault}");
+    }
+}
+
+#[test]
 fn recovery_is_blamed_on_the_store_that_is_down_and_not_on_one_that_works() {
     let mut slow = stateful_set("etcd", "quay.io/coreos/etcd:v3.6.0", 3);
     slow["spec"]["template"]["spec"]["containers"][0]["readinessProbe"] =

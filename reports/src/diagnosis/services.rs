@@ -90,7 +90,7 @@ fn own_failure_causes(model: &Model, record: &DetailedRecord, downtime: &Service
     }
 }
 
-/// Blames the faults that made the lookups of cluster DNS fail.
+/// Blames the faults that made DNS lookups fail.
 fn dns_fault_cause(model: &Model, record: &DetailedRecord, downtime: &ServiceDowntime) -> Option<Part> {
     let period = downtime.longest_period(model.end()).filter(|period| period.reason == DownReason::LookupsFail)?;
     let window = (period.from, period.until.unwrap_or(model.end()));
@@ -166,7 +166,8 @@ fn explain_with(model: &Model, downtime: &ServiceDowntime, root: &ServiceDowntim
         DownReason::QuorumLost { left, needed } => format!("loses its quorum ({left} left, {needed} needed)"),
         DownReason::PrimaryFailover => "fails over to another primary".to_owned(),
         DownReason::PrimaryLost => "loses its primary, and nothing promotes a replica".to_owned(),
-        DownReason::LookupsFail => "is unusable".to_owned(),
+        DownReason::LookupsFail if root_name == "kube-system/coredns" => "is unusable".to_owned(),
+        DownReason::LookupsFail => "cannot resolve names".to_owned(),
         _ if root.never_ran => "does not run even before the fault".to_owned(),
         _ => "goes down".to_owned(),
     };

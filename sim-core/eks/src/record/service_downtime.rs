@@ -118,7 +118,8 @@ pub enum DownReason {
         /// `service`.
         root: String,
     },
-    /// The service is cluster DNS, and a fault made at least half of its lookups fail.
+    /// A fault made at least half of the DNS lookups fail. The service is CoreDNS, or else it needs lookups that fail on
+    /// the nodes' own DNS servers or at the VPC resolver.
     LookupsFail,
 }
 

@@ -33,6 +33,8 @@ pub struct ServiceGraph {
     possible_callers: Vec<Vec<usize>>,
     /// The CoreDNS workload; `None` if DNS runs on each node.
     dns: Option<usize>,
+    /// The workloads that make a lookup for each required call, each with whether the name is outside the cluster.
+    dns_clients: Vec<(usize, bool)>,
 }
 
 /// A service or a dependency.
@@ -80,6 +82,7 @@ impl ServiceGraph {
             needs_by_callee: vec![Vec::new(); member_count],
             possible_callers: vec![Vec::new(); member_count],
             dns: names.workload("kube-system/coredns").filter(|_| !Spec::of(model).has_node_local_dns()),
+            dns_clients: Vec::new(),
         };
         graph.index_services_by_member();
         graph.add_entry_points(model, &names);
@@ -103,6 +106,12 @@ impl ServiceGraph {
     /// Returns the CoreDNS workload, or `None` if DNS runs on each node.
     pub(crate) fn cluster_dns(&self) -> Option<usize> {
         self.dns
+    }
+
+    /// Returns the workloads that make a lookup for each required call, each with whether the name is outside the
+    /// cluster. A workload can occur more than once.
+    pub(crate) fn dns_clients(&self) -> &[(usize, bool)] {
+        &self.dns_clients
     }
 
     /// Returns the number of members: all workloads and dependencies.

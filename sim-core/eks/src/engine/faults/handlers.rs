@@ -150,7 +150,11 @@ impl World {
             (Target::Subnets(disruption), _) => self.start_subnet_disruption(now, step, disruption, cause, calendar),
             // These faults make AWS services unreachable. A client that cannot reach an AWS service reports
             // `vpc_change_cause` as the cause, so that field must refer to this fault.
-            (Target::UpstreamDns, _) | (Target::AwsApi(_), ErrorRate(1.0..)) => self.network.vpc_change_cause = cause,
+            (Target::AwsApi(_), ErrorRate(1.0..)) => self.network.vpc_change_cause = cause,
+            (Target::UpstreamDns, _) => {
+                self.network.vpc_change_cause = cause;
+                self.on_dns_fault_changed(now);
+            }
 
             (Target::ClusterDns, _) => self.on_dns_fault_changed(now),
 
@@ -221,7 +225,7 @@ impl World {
                 self.end_vpc_fault(now, &fault.target, fault.cause, calendar);
             }
             (Target::Subnets(_), _) => self.end_subnet_disruption(now, step, fault.cause, calendar),
-            (Target::ClusterDns, _) => self.on_dns_fault_changed(now),
+            (Target::ClusterDns | Target::UpstreamDns, _) => self.on_dns_fault_changed(now),
 
             (Target::Nodes(_), InterruptSpot) => self.interrupt_at_risk_spot_instances(now, step, calendar),
             (Target::Nodes(_) | Target::Kubelets(_), _) => self.revert_node_fault(now, fault, cause, calendar),
@@ -241,7 +245,6 @@ impl World {
                 | Target::LoadBalancerController
                 | Target::LoadBalancerHealthChecks
                 | Target::Dependency(_)
-                | Target::UpstreamDns
                 | Target::Pods(_)
                 | Target::Volumes(_),
                 any_effect!(),

@@ -85,6 +85,7 @@ impl ServiceGraph {
             if call.is_guessed {
                 continue;
             }
+            self.dns_clients.extend(call.needs_dns.then_some((caller, call.dependency.is_some())));
             if let Some(dns) = self.dns.filter(|dns| call.needs_dns && *dns != caller) {
                 self.needs_by_callee[dns].push(self.needs.len());
                 self.needs.push(CallNeed { caller, callees: vec![dns] });

@@ -111,7 +111,10 @@ impl World {
             (Target::Nodes(_), Delay(_) | PacketLoss(_)) => {
                 !has_traffic && self.model.webhooks.is_empty() && dns.is_none()
             }
-            (Target::ClusterDns, _) => !has_traffic && dns.is_none(),
+            (Target::ClusterDns, _) => {
+                let map = &self.model.objects.service_map;
+                !has_traffic && dns.is_none() && map.entry_points.is_empty() && !map.calls.iter().any(|it| it.needs_dns)
+            }
             (Target::Nodes(_), StressNode { memory: 0.0, .. }) => {
                 !self.cpu.as_ref().is_some_and(|cpu| cpu.has_cpu_usage())
             }

@@ -5,12 +5,21 @@ use super::conditions::{Condition, OwnFailure};
 use super::{MAX_OUTAGE_RECORDS, MeasurementPeriod};
 use crate::objects::Dependency;
 use crate::record::{DependencyOutage, DownPeriod, DownReason, LimitStatus, NeedKind, ServiceDowntime};
-use crate::spec::{MemberState, ServiceFailure, ServiceGraph};
+use crate::spec::{GraphService, MemberState, ServiceFailure, ServiceGraph};
 use sim_kernel::internal::CompactSort;
 use sim_kernel::{SimDuration, SimTime};
 
 /// The maximum number of probably affected services that are listed for one service.
 const MAX_PROBABLY_AFFECTED: usize = 50;
+
+/// The DNS lookups that fail for a reason outside the graph: on the nodes' own DNS servers, or at the VPC resolver.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum FailingLookups {
+    None,
+    /// The lookups of names outside the cluster.
+    External,
+    All,
+}
 
 /// The state of a member from a given time.
 #[derive(Clone, Copy, Debug)]
@@ -114,6 +123,7 @@ struct Tally {
 pub(super) fn service_downtimes(
     graph: &ServiceGraph,
     mut changes: Vec<MemberChange>,
+    failing_lookups: &[(SimTime, FailingLookups)],
     (start, end): (SimTime, SimTime),
 ) -> Vec<ServiceDowntime> {
     changes.compact_sort_by_key(|change| change.at);
@@ -123,15 +133,43 @@ pub(super) fn service_downtimes(
     for (position, change) in changes.iter().enumerate() {
         members[change.member] = *change;
         let (from, until) = (change.at.max(start), changes.get(position + 1).map_or(end, |next| next.at.min(end)));
-        if from < until && members.iter().any(|member| member.state == MemberState::Down) {
-            add_interval(graph, &members, (from, until), &mut tallies);
+        let splits = failing_lookups.iter().map(|(at, _)| *at).filter(|at| from < *at && *at < until);
+        for (from, until) in [from].into_iter().chain(splits.clone()).zip(splits.chain([until])) {
+            let latest = failing_lookups.iter().rfind(|(at, _)| *at <= from);
+            let lookups = latest.map_or(FailingLookups::None, |(_, lookups)| *lookups);
+            if from < until && lookups != FailingLookups::None {
+                let members = with_failed_dns_clients(graph, members.clone(), lookups);
+                add_interval(graph, &members, lookups, (from, until), &mut tallies);
+            } else if from < until && members.iter().any(|member| member.state == MemberState::Down) {
+                add_interval(graph, &members, lookups, (from, until), &mut tallies);
+            }
         }
     }
     tallies.iter().enumerate().map(|(service, tally)| tally.to_record(graph, service, end)).collect()
 }
 
+/// Marks the working members as down if the lookups for their calls fail.
+fn with_failed_dns_clients(
+    graph: &ServiceGraph,
+    mut members: Vec<MemberChange>,
+    lookups: FailingLookups,
+) -> Vec<MemberChange> {
+    for &(client, is_external) in graph.dns_clients() {
+        if (is_external || lookups == FailingLookups::All) && members[client].state == MemberState::Works {
+            members[client] = MemberChange::down(members[client].at, client, OwnFailure::LookupsFail);
+        }
+    }
+    members
+}
+
 /// Adds an interval in which no member changes to the services that are down during that interval.
-fn add_interval(graph: &ServiceGraph, members: &[MemberChange], (from, until): (SimTime, SimTime), all: &mut [Tally]) {
+fn add_interval(
+    graph: &ServiceGraph,
+    members: &[MemberChange],
+    lookups: FailingLookups,
+    (from, until): (SimTime, SimTime),
+    all: &mut [Tally],
+) {
     let failures = graph.failures(&members.iter().map(|member| member.state).collect::<Vec<_>>());
     let without_failovers = members.iter().any(|member| member.is_documented_failover).then(|| {
         let state =
@@ -143,7 +181,14 @@ fn add_interval(graph: &ServiceGraph, members: &[MemberChange], (from, until): (
         services.iter().find(|service| failures[**service].is_some()).or(services.first()).copied()
     };
     for (service, tally) in all.iter_mut().enumerate() {
-        let Some(failure) = failures[service] else { continue };
+        let GraphService { is_public, is_dependency, members: own, .. } = &graph.services()[service];
+        let lacks_dns = lookups == FailingLookups::All && *is_public && !is_dependency;
+        let Some(failure) = failures[service] else {
+            if lacks_dns && own.iter().any(|member| members[*member].state == MemberState::Works) {
+                tally.add(Period { from, until, reason: Reason::Own(OwnFailure::LookupsFail) });
+            }
+            continue;
+        };
         let reason = match failure {
             ServiceFailure::Own(member) => Reason::Own(members[member].failure),
             ServiceFailure::Needs { member, kind, root } => {
@@ -152,7 +197,7 @@ fn add_interval(graph: &ServiceGraph, members: &[MemberChange], (from, until): (
             }
         };
         let is_only_failover = without_failovers.as_ref().is_some_and(|failures| failures[service].is_none());
-        if is_only_failover && graph.services()[service].has_default_limit {
+        if is_only_failover && !lacks_dns && graph.services()[service].has_default_limit {
             tally.excused += until - from;
         }
         tally.never_ran |= tally.periods.is_empty() && members[failure.root()].never_ran;

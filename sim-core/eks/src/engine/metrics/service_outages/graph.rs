@@ -4,7 +4,7 @@
 //! evaluated for these changes when the run ends.
 
 use super::conditions::{Condition, Conditions, OwnFailure};
-use super::downtime::{dependency_changes, service_downtimes, workload_changes};
+use super::downtime::{FailingLookups, dependency_changes, service_downtimes, workload_changes};
 use super::redundancy::{ReplicaRecovery, WaitingReplicas};
 use super::{MeasurementPeriod, PodLoss, Workloads};
 use crate::ids::{PodId, WorkloadId};
@@ -25,6 +25,8 @@ pub(crate) struct ServiceGraphMetrics {
     graph: Arc<ServiceGraph>,
     conditions: Conditions,
     recovery: ReplicaRecovery,
+    /// The changes of the lookups that fail although no member of the graph is down, in time order.
+    failing_lookups: Vec<(SimTime, FailingLookups)>,
 }
 
 /// The metrics and records of the service graph in one run.
@@ -44,7 +46,8 @@ impl ServiceGraphMetrics {
     pub fn new(model: &Model, workloads: Workloads<'_>, key: RunKey) -> ServiceGraphMetrics {
         let graph = ServiceGraph::of(model);
         let conditions = Conditions::new(model, &graph, workloads, key);
-        ServiceGraphMetrics { graph: Arc::new(graph), conditions, recovery: ReplicaRecovery::new(workloads) }
+        let recovery = ReplicaRecovery::new(workloads);
+        ServiceGraphMetrics { graph: Arc::new(graph), conditions, recovery, failing_lookups: Vec::new() }
     }
 
     /// Records that a pod has stopped serving, or has started serving if `loss` is `None`.
@@ -67,8 +70,20 @@ impl ServiceGraphMetrics {
         (0..workloads.deployments.len()).for_each(|workload| self.update_recovery(now, workload, workloads, false));
     }
 
-    /// Records whether faults make cluster DNS fail, although its pods may be serving.
-    pub fn set_dns_failing(&mut self, now: SimTime, is_failing: bool, workloads: Workloads<'_>) {
+    /// Records whether faults make cluster DNS or the VPC resolver fail, although the CoreDNS pods may be serving.
+    pub fn set_dns_failing(
+        &mut self,
+        now: SimTime,
+        is_failing: bool,
+        is_upstream_failing: bool,
+        workloads: Workloads<'_>,
+    ) {
+        let lookups = match () {
+            () if is_failing && self.graph.cluster_dns().is_none() => FailingLookups::All,
+            () if is_upstream_failing => FailingLookups::External,
+            () => FailingLookups::None,
+        };
+        self.failing_lookups.push((now, lookups));
         self.conditions.is_dns_failing = is_failing;
         if let Some(dns) = self.graph.cluster_dns() {
             self.conditions.update(now, dns, workloads, false);
@@ -133,7 +148,7 @@ impl ServiceGraphMetrics {
         }
         let mut results = ServiceGraphResults::default();
         let is_small = self.graph.services().len() <= WORKLOADS_TOLD;
-        let downtimes = service_downtimes(&self.graph, changes, (period.counted_from, end));
+        let downtimes = service_downtimes(&self.graph, changes, &self.failing_lookups, (period.counted_from, end));
         for (service, downtime) in self.graph.services().iter().zip(downtimes) {
             let name = service_downtime_metric(&service.metric_name);
             if !service.is_dependency && (is_small || model.objectives.iter().any(|it| it.measure == name)) {

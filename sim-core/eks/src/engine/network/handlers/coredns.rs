@@ -131,15 +131,16 @@ impl World {
         }
     }
 
-    /// Tells the service graph whether the active faults on cluster DNS take it down.
+    /// Tells the service graph which lookups the active DNS faults fail.
     pub(crate) fn on_dns_fault_changed(&mut self, now: SimTime) {
         /// Cluster DNS is assumed to be down if no more than this fraction of lookups succeed, after retries.
         const DOWN_SUCCESS_RATE_MAX: f64 = 0.5;
         let loss = self.apply_dns_faults_to_link(PodLink::default()).loss;
         let timed_out: f64 = (0..self.model.parameters.coredns.client_attempts as u32).map(|_| loss).product();
         let success_rate = (1.0 - timed_out) * (1.0 - self.faults.error_rate(Target::ClusterDns));
+        let is_upstream_failing = self.faults.find(Target::UpstreamDns, Effect::Stop).is_some();
         let (collector, workloads) = self.cluster.service_graph_and_workloads();
-        collector.set_dns_failing(now, success_rate <= DOWN_SUCCESS_RATE_MAX, workloads);
+        collector.set_dns_failing(now, success_rate <= DOWN_SUCCESS_RATE_MAX, is_upstream_failing, workloads);
     }
 
     /// Returns the fraction of lookups that get an error response.
