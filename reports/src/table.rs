@@ -3,6 +3,7 @@
 use crate::Style;
 use crate::numbers::without_range;
 use crate::text::{truncate, width, wrap, wrap_breaking_words};
+use crate::view::sentence_format::elide_middle;
 
 /// The emphasis or color of a piece of text.
 #[derive(Clone, Copy)]
@@ -139,7 +140,12 @@ impl Table {
     }
 
     fn render_cell(&self, text: &str, tone: Tone, column: usize, available: usize, colour: bool) -> String {
-        let text = if width(text) > available { truncate(&without_range(text), available) } else { text.to_owned() };
+        let text = match width(text) > available {
+            // Objects of one namespace differ only in the end of their names.
+            true if column == 0 && text.contains('/') && !text.contains(' ') => elide_middle(text, available),
+            true => truncate(&without_range(text), available),
+            false => text.to_owned(),
+        };
         let pad = " ".repeat(available.saturating_sub(width(&text)));
         let shown = if text.is_empty() { text } else { tone.paint(&text, colour) };
         let gap = " ".repeat(GAP);

@@ -57,6 +57,13 @@ pub(crate) fn elide_middle(text: &str, columns: usize) -> String {
     if width(text) <= columns {
         return text.to_owned();
     }
+    // In a weakness such as `single-replica:shop/web`, the kind matters more than the namespace.
+    if let Some((kind, object)) = text.split_once(':').filter(|_| !text.contains(' '))
+        && let Some((_, name)) = object.split_once('/')
+        && let Some(left) = columns.checked_sub(width(kind) + ":…/".chars().count()).filter(|left| *left >= columns / 3)
+    {
+        return format!("{kind}:…/{}", elide_middle(name, left));
+    }
     if let Some((namespace, name)) = text.split_once('/').filter(|_| !text.contains(' '))
         && let Some(left) = columns.checked_sub(width(name) + 1).filter(|left| *left >= NAMESPACE_WIDTH_MIN)
     {
@@ -122,6 +129,7 @@ mod tests {
         assert_eq!(elide_middle("payments-gateway-canary-7", 12), "payment…ry-7");
         assert_eq!(elide_middle("notification/email-send", 16), "noti…/email-send");
         assert_eq!(elide_middle("notification/email-send", 12), "notific…send");
+        assert_eq!(elide_middle("quorum:notification/email-send", 20), "quorum:…/email-send");
         assert_eq!(elide_middle("東京東京東京東京", 9), "東京東…京");
     }
 }
