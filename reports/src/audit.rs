@@ -98,6 +98,8 @@ pub struct AuditFinding {
     pub command: String,
     /// The [`Weakness::name`] of the root cause.
     pub weakness: String,
+    /// Whether the finding needs two failures or the loss of a node group, and those do not decide the verdict.
+    pub is_secondary: bool,
     /// The harm that the same incidents do to the same service through other root causes. It is no longer than this one.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub other_causes: Vec<AuditFinding>,

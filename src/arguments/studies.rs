@@ -138,6 +138,10 @@ pub struct Audit {
     /// Simulate every incident in every placement. This takes about ten times as long
     #[arg(long)]
     pub exhaustive: bool,
+
+    /// Report the weaknesses without searching for fixes. This takes less than half as long
+    #[arg(long, conflicts_with = "patch")]
+    pub no_fixes: bool,
 }
 
 /// `ekssim availability`.

@@ -32,7 +32,8 @@ pub fn audit(arguments: &arguments::Audit) -> Result<Completion, Failure> {
     let format_command = |sets: &[String]| run_command(&common.inputs, common.seed, sets);
     let audit = Audit::new(loader.source(), &format_command)?
         .with_deciding_pairs(arguments.fail_on_pairs)
-        .with_all_runs(arguments.exhaustive);
+        .with_all_runs(arguments.exhaustive)
+        .with_fixes(!arguments.no_fixes);
     if !audit.has_limits() {
         return Err(Failure::Usage(
             "audit judges services by their downtime limits, but your settings remove them all".to_owned(),

@@ -5,11 +5,13 @@
 //!                    placements -----^
 //! ```
 //!
-//! `schedule` and `node_batches` choose the runs, `harm` and `roots` read one run, and `survey` simulates them and
-//! reduces them to findings. `weaknesses` groups and ranks the findings, `fixes` searches for changes, and `location`,
-//! `wording` and `result` write the output.
+//! `schedule`, `node_batches` and `follow_up` choose the runs, `survey` simulates them, `harm` and `roots` read one run,
+//! and `findings` reduces the runs to findings. `weaknesses` groups and ranks those, `fixes` searches for changes, and
+//! `location`, `wording` and `result` write the output.
 
+mod findings;
 mod fixes;
+mod follow_up;
 mod harm;
 mod location;
 mod node_batches;
@@ -36,6 +38,7 @@ pub struct Audit<'a> {
     cluster: Cluster,
     pairs_decide: bool,
     is_exhaustive: bool,
+    searches_fixes: bool,
     format_command: &'a dyn Fn(&[String]) -> String,
 }
 
@@ -62,7 +65,7 @@ impl<'a> Audit<'a> {
     /// Returns all errors in the input.
     pub fn new(source: Source<'a>, format_command: &'a dyn Fn(&[String]) -> String) -> Result<Self, InputErrors> {
         let cluster = Cluster::load(&source, Vec::new())?;
-        Ok(Audit { source, cluster, pairs_decide: false, is_exhaustive: false, format_command })
+        Ok(Audit { source, cluster, pairs_decide: false, is_exhaustive: false, searches_fixes: true, format_command })
     }
 
     /// Returns whether any service has a downtime limit. Without one, an audit can find no outage.
@@ -80,6 +83,12 @@ impl<'a> Audit<'a> {
     #[must_use]
     pub fn with_all_runs(self, is_exhaustive: bool) -> Self {
         Audit { is_exhaustive, ..self }
+    }
+
+    /// Sets whether the audit searches for fixes. The findings do not depend on that.
+    #[must_use]
+    pub fn with_fixes(self, searches_fixes: bool) -> Self {
+        Audit { searches_fixes, ..self }
     }
 
     /// Returns the runs of the cluster without an incident. They identify the audit, and are quicker to list than
@@ -105,11 +114,15 @@ impl<'a> Audit<'a> {
             runner: &Runner::new(&counting)?,
             progress: &progress,
             placements,
+            placements_max: Task::new(&self.cluster.model, options).max_runs(),
             is_exhaustive: self.is_exhaustive,
         };
         let survey = Survey::run(&self.cluster, &simulator)?;
         let weaknesses = weaknesses::group(&survey, self.pairs_decide);
-        let fixes = fixes::search(&survey, &weaknesses, &simulator, self.pairs_decide)?;
+        let fixes = match self.searches_fixes {
+            true => fixes::search(&survey, &weaknesses, &simulator, self.pairs_decide)?,
+            false => fixes::Fixes { remaining: weaknesses.clone(), is_skipped: true, ..fixes::Fixes::default() },
+        };
         let result = result::build(self, &survey, &weaknesses, &fixes, options)?;
         let changed_model = Arc::clone(&fixes.after.as_ref().unwrap_or(&survey).cluster.model);
         Ok(AuditReport { result, changes: fixes.changes, changed_model })

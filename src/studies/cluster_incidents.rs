@@ -76,10 +76,14 @@ impl Incident {
         Incident { name: name.into(), title: title.into(), kind, reach, sets, disabled_workloads: Vec::new() }
     }
 
+    pub fn is_peak_load(&self) -> bool {
+        self.name == PEAK_LOAD
+    }
+
     /// Returns whether the two can do more harm together than apart. `other` is a [`Kind::Aggravation`].
     pub fn pairs_with(&self, other: &Incident) -> bool {
         let needs_new_nodes = self.reach != Reach::Cluster;
-        self.kind == Kind::Failure && other.kind == Kind::Aggravation && (needs_new_nodes || other.name == PEAK_LOAD)
+        self.kind == Kind::Failure && other.kind == Kind::Aggravation && (needs_new_nodes || other.is_peak_load())
     }
 }
 

@@ -126,6 +126,59 @@ fn accepted_budget_hides_no_other_blocker_and_is_not_changed() {
 }
 
 #[test]
+fn overlapping_budgets_are_named_as_the_reason_for_no_fix() {
+    let dir = TestDir::new();
+    dir.write("cluster.toml", ONE_PUBLIC_REPLICA.split("[[deployments]]").next().expect("the cluster"));
+    let selector = json!({"matchLabels": {"app": "web"}});
+    let pod =
+        json!({"metadata": {"labels": {"app": "web"}}, "spec": {"containers": [{"name": "web", "image": "web"}]}});
+    let web = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"},
+        "spec": {"replicas": 3, "selector": selector, "template": pod}});
+    let budget = |name: &str| {
+        json!({"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": {"name": name},
+            "spec": {"maxUnavailable": 1, "selector": selector}})
+    };
+    dir.write(
+        "app.json",
+        &json!({"apiVersion": "v1", "kind": "List", "items": [web, budget("a"), budget("b")]}).to_string(),
+    );
+    let (_, result) = audit(&dir, "-f cluster.toml -f app.json --replications 1");
+    let fix = result["audit"]["weaknesses"][0]["fix"].to_string();
+    assert!(fix.contains("which of the PodDisruptionBudgets a and b to delete"), "{fix}");
+}
+
+#[test]
+fn replicas_on_one_node_and_in_one_zone_are_one_weakness() {
+    let dir = TestDir::new();
+    dir.write(
+        "cluster.toml",
+        &ONE_PUBLIC_REPLICA.replace("desired = 3", "desired = 1").replace("replicas = 1", "replicas = 2"),
+    );
+    let (_, result) = audit(&dir, "-f cluster.toml --replications 1 --no-fixes");
+    let weaknesses = result["audit"]["weaknesses"].as_array().expect("a list").iter();
+    let of_web: Vec<&Value> = weaknesses.filter(|it| it["name"].to_string().contains("default/web")).collect();
+    let [only] = of_web[..] else { panic!("{of_web:?}") };
+    assert_eq!(only["name"], "replicas-in-one-zone:default/web");
+    assert!(only["effect"].to_string().contains("a node failure"), "{}", only["effect"]);
+}
+
+#[test]
+fn matrix_does_not_color_the_loss_of_a_group_as_deciding() {
+    let dir = TestDir::new();
+    let second = "[[cluster.node_groups]]\nname = \"batch\"\ndesired = 1\ntaints = [\"batch=true:NoSchedule\"]\n";
+    dir.write("cluster.toml", &format!("{ONE_PUBLIC_REPLICA}{second}"));
+    let (_, result) = audit(&dir, "-f cluster.toml --replications 1 --no-fixes --out out");
+    let findings = result["audit"]["findings"].as_array().expect("a list").iter();
+    let all = findings.flat_map(|it| [it].into_iter().chain(it["other_causes"].as_array().into_iter().flatten()));
+    let page = std::fs::read_to_string(dir.path().join("out/report.html")).expect("a page");
+    let is_deciding = |index: usize| page.contains(&format!("<td class=\"decides\"><a href=\"#finding-{index}\">"));
+    let of_replica = all.enumerate().filter(|(_, it)| it["weakness"] == "single-replica:default/web");
+    let cells: BTreeSet<(&str, bool)> =
+        of_replica.map(|(index, it)| (it["incidents"][0].as_str().expect("a name"), is_deciding(index))).collect();
+    assert!(cells.contains(&("node-failure", true)) && cells.contains(&("group-loss:general", false)), "{cells:?}");
+}
+
+#[test]
 fn run_that_ends_during_an_outage_is_not_met() {
     let (code, result) = audit(&with_one_public_replica(), "-f cluster.toml --set duration=5m30s --replications 1");
     assert!(result["verdict"] != "met" && [0, 99].contains(&code), "{}", result["answer"]);

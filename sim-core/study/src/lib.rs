@@ -42,6 +42,12 @@ pub use replicate::{ReplicationResults, ReplicationRunner, Replications, RunCach
 pub use stratified_mean::{Mean, Point};
 pub use verdict::{AnalysisSchedule, Decision, InterimAnalysis, VerdictStatus};
 
+/// Items for the other crates of ekssim. They are not part of the API.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::limit::misses_limit;
+}
+
 // Aliases that keep code written against earlier releases compiling.
 #[doc(hidden)]
 pub use {

@@ -9,6 +9,15 @@ use crate::verdict::{Decision, InterimAnalysis, MIN_RUNS_FOR_INTERVAL, SIGNIFICA
 /// A limit is met after this many runs without a miss. The chance of a miss is then below 19 % with 95 % confidence.
 const CLEAN_RUNS_TO_MEET: u32 = 18;
 
+/// Returns whether `failed` of `all` runs show that a limit holds in fewer than `required` of all runs. `tests` is the
+/// number of such tests among which the significance level is divided.
+pub fn misses_limit(failed: u32, all: u32, required: f64, tests: f64) -> bool {
+    match all < MIN_RUNS_FOR_INTERVAL {
+        true => all > 0 && failed == all,
+        false => proportion_confidence_interval(all - failed, all, SIGNIFICANCE_LEVEL / tests)[1] < required,
+    }
+}
+
 impl Decision {
     /// Evaluates a limit at one interim analysis. `met` and `missed` have the same meaning as in [`Decision::among`].
     ///
@@ -24,19 +33,20 @@ impl Decision {
     ) -> Decision {
         let RunCounts { all, passed, failed } = RunCounts::of(objective, findings);
         let required = objective.share_of_runs.unwrap_or(1.0);
+        let tests = |candidates: u32| f64::from(analysis.of) * f64::from(candidates.max(1));
         let interval = |passed: u32, candidates: u32| {
-            let tests = f64::from(analysis.of) * f64::from(candidates.max(1));
-            proportion_confidence_interval(passed, all, SIGNIFICANCE_LEVEL / tests)
+            proportion_confidence_interval(passed, all, SIGNIFICANCE_LEVEL / tests(candidates))
         };
+        let is_missed = misses_limit(failed, all, required, tests(missed));
         let [low, high] = [interval(passed, met)[0], interval(all - failed, missed)[1]];
         let is_clean = passed == all;
         let outcome = match () {
             () if all == 0 => VerdictStatus::Unknown,
             () if is_clean && (all >= CLEAN_RUNS_TO_MEET || analysis.is_last) => VerdictStatus::Met,
-            () if all < MIN_RUNS_FOR_INTERVAL && failed == all && analysis.is_last => VerdictStatus::Missed,
+            () if all < MIN_RUNS_FOR_INTERVAL && is_missed && analysis.is_last => VerdictStatus::Missed,
             () if all < MIN_RUNS_FOR_INTERVAL => VerdictStatus::Open,
             () if low >= required => VerdictStatus::Met,
-            () if high < required => VerdictStatus::Missed,
+            () if is_missed => VerdictStatus::Missed,
             () => VerdictStatus::Open,
         };
         let interval = if is_clean { crate::share(passed, all) } else { [low, high] };

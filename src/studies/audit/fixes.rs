@@ -2,8 +2,9 @@
 //!
 //! The search is that of `ekssim advise`. It runs for one incident after another, on top of the changes so far.
 
+use super::findings::Finding;
 use super::schedule::PlannedRun;
-use super::survey::{Cluster, Finding, Simulator, Survey};
+use super::survey::{Cluster, Simulator, Survey};
 use super::weaknesses::{self, Weakness};
 use crate::studies::Recommendation;
 use crate::studies::advice::AccumulatedChanges;
@@ -30,6 +31,8 @@ pub(super) struct Fixes {
     pub after: Option<Survey>,
     /// The weaknesses of `after`.
     pub remaining: Vec<Weakness>,
+    /// Whether the user has turned the search off.
+    pub is_skipped: bool,
 }
 
 /// Searches for changes that remove the weaknesses that decide the verdict.
@@ -91,7 +94,7 @@ fn is_accepted(cause: Cause, object: &str, weaknesses: &[Weakness], cluster: &Cl
 }
 
 /// Returns the names by which a change can refer to an object, or to the workloads and budgets of a service.
-fn display_names(name: &str, Cluster { model, graph, .. }: &Cluster) -> Vec<String> {
+pub(super) fn display_names(name: &str, Cluster { model, graph, .. }: &Cluster) -> Vec<String> {
     let members = graph.find(name).map_or(&[][..], |index| &graph.services()[index].members);
     let mut names = vec![name.to_owned()];
     for &index in members.iter().filter(|member| **member < model.deployments.len()) {
@@ -123,7 +126,7 @@ fn runs_to_fix(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> 
     let mut runs: Vec<PlannedRun> = Vec::new();
     for finding in findings {
         if runs.len() < SEARCHES_PER_ROUND_MAX && runs.iter().all(|run| run.sets != finding.run.sets) {
-            runs.push(finding.run.clone());
+            runs.push(PlannedRun { replication: finding.first_replication, ..finding.run.clone() });
         }
     }
     runs
@@ -139,7 +142,7 @@ fn harm_score(survey: &Survey, weaknesses: &[Weakness]) -> f64 {
 /// incident for a reason of its own keeps its weakness, whatever that reason is now.
 fn is_removed(weakness: &Weakness, before: &Survey, after: &Survey) -> bool {
     let remains = |old: &Finding| {
-        after.findings.iter().any(|new| {
+        after.findings.iter().chain(after.rare.iter().filter(|new| new.is_likely())).any(|new| {
             (&new.injury.root, new.injury.harm) == (&old.injury.root, old.injury.harm)
                 && after.case_of(new).title() == before.case_of(old).title()
                 && (new.injury.cause.name() == weakness.name

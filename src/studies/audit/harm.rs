@@ -1,11 +1,13 @@
 //! Reads the harm that one run does to the services.
 
-use super::roots::{exceeds_limit, outages_by_root};
+use super::roots::{exceeds_limit, outages_by_root, recorded_root};
 use crate::studies::cluster_incidents::FAILED_REQUESTS;
 use reports::diagnosis::{Cause, Diagnosis, OutageDiagnosis, Part, Subject, diagnose_outages};
 use reports::internal::Harm;
 use sim_eks::Model;
-use sim_eks::record::{DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, DetailedRecord, DownReason, FAILED_NODE_GROUP_UPDATES};
+use sim_eks::record::{
+    DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, DetailedRecord, DownReason, FAILED_NODE_GROUP_UPDATES, ServiceDowntime,
+};
 use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
 
 /// The metrics that judge a routine operation, if the model has an objective on them.
@@ -15,6 +17,9 @@ const OPERATION_METRICS: [(&str, Harm); 4] = [
     (DRAIN_BLOCKERS, Harm::BlockedOperation),
     (FAILED_REQUESTS, Harm::LostRequests),
 ];
+
+/// An outage is near its limit if it takes at least this fraction of the limit.
+const NEAR_LIMIT_FRACTION: f64 = 0.75;
 
 /// The harm to one service in one run.
 #[derive(Clone, Debug)]
@@ -40,12 +45,21 @@ pub(super) struct RootCause {
     pub source: Option<String>,
 }
 
+/// An outage within its limit.
+#[derive(Clone, Debug)]
+pub(super) struct Pause {
+    pub service: String,
+    /// The same as [`Injury::root`].
+    pub root: String,
+    pub downtime_s: f64,
+    pub is_near_limit: bool,
+}
+
 /// What one run shows.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Outcome {
     pub injuries: Vec<Injury>,
-    /// The services that went down within their limit, each with its downtime in seconds.
-    pub pauses: Vec<(String, f64)>,
+    pub pauses: Vec<Pause>,
     /// The workloads whose rollout was in progress at the end of the run.
     pub unfinished_rollouts: Vec<usize>,
     pub has_failed_requests: bool,
@@ -68,12 +82,31 @@ impl Outcome {
         let pauses = record.details.service_downtimes.iter().filter(|it| it.limit.is_some() && !exceeds_limit(it));
         Outcome {
             injuries,
-            pauses: pauses.clone().map(|downtime| (downtime.service.clone(), downtime.down.as_secs_f64())).collect(),
+            pauses: pauses.clone().map(|downtime| Pause::of(model, downtime)).collect(),
             unfinished_rollouts: record.details.unfinished_rollouts.iter().map(|(workload, _)| *workload).collect(),
             undecided_service: pauses.clone().find(|it| it.is_down_at_end).map(|it| it.service.clone()),
             has_failed_requests: is_positive(record, FAILED_REQUESTS),
             has_unfinished_upgrade: record.unfinished.iter().any(|metric| metric == "node_groups.update")
                 && !is_positive(record, FAILED_NODE_GROUP_UPDATES),
+        }
+    }
+
+    /// Clears the harm from a run that combines several incidents. Returns the roots of that harm, and of the outages
+    /// near their limit.
+    pub fn take_suspect_roots(&mut self) -> Vec<String> {
+        let near_limit = self.pauses.extract_if(.., |pause| pause.is_near_limit).map(|pause| pause.root);
+        self.injuries.drain(..).map(|injury| injury.root).chain(near_limit).collect()
+    }
+}
+
+impl Pause {
+    fn of(model: &Model, downtime: &ServiceDowntime) -> Pause {
+        let counted_s = downtime.down.as_secs_f64() - downtime.excused.as_secs_f64();
+        Pause {
+            service: downtime.service.clone(),
+            root: recorded_root(downtime, model.end()).to_owned(),
+            downtime_s: downtime.down.as_secs_f64(),
+            is_near_limit: downtime.limit.is_some_and(|limit| counted_s >= NEAR_LIMIT_FRACTION * limit.as_secs_f64()),
         }
     }
 }
@@ -99,6 +132,9 @@ fn outage_injury(model: &Model, graph: &ServiceGraph, outage: &OutageDiagnosis<'
     let mut cause = match (outage.causes.iter().find(is_shared), reason, outage.causes.first()) {
         (Some(shared), ..) => RootCause::of(shared),
         (_, Some(DownReason::QuorumLost { .. }), _) => own("quorum", format!("{root} can lose its quorum")),
+        (_, Some(DownReason::PrimaryFailover), _) if !outage.root.is_dependency => {
+            own("slow-failover", format!("{root} takes too long to replace its primary"))
+        }
         (_, Some(DownReason::PrimaryLost), _) => {
             own("fixed-primary", format!("nothing replaces the primary of {root}"))
         }
@@ -180,6 +216,12 @@ impl RootCause {
             _ => None,
         };
         RootCause { kind: part.cause.name(), object, text: part.text.clone(), source: part.source.clone() }
+    }
+
+    /// Returns the cause of an outage that took all replicas away with the nodes of one group.
+    pub fn one_node_group(group: &str) -> RootCause {
+        let text = format!("all replicas of a service run in {group}");
+        RootCause { kind: "one-node-group".to_owned(), object: Some(group.to_owned()), text, source: None }
     }
 
     /// Returns the name by which a team accepts the weakness, such as `single-replica:shop/payments`.

@@ -21,8 +21,7 @@ pub(super) struct Batch {
 
 /// Splits `runs` into the batches of node failures, and the runs that are simulated as they are.
 pub(super) fn combine(runs: Vec<PlannedRun>, cluster: &Cluster) -> (Vec<Batch>, Vec<PlannedRun>) {
-    let nodes: u32 = cluster.model.cluster.node_groups.iter().map(|group| group.desired).sum();
-    let size = (nodes / NODES_PER_FAILURE).min(BATCH_SIZE_MAX) as usize;
+    let size = (cluster.node_count() / NODES_PER_FAILURE).min(BATCH_SIZE_MAX) as usize;
     let is_targeted = |run: &PlannedRun| cluster.cases[run.case].first.reach == Reach::Node && !run.exposed.is_empty();
     let (targeted, mut single): (Vec<_>, Vec<_>) = runs.into_iter().partition(|run| size > 1 && is_targeted(run));
     let mut batches = Vec::new();
@@ -48,7 +47,8 @@ impl Batch {
 
     /// Clears the harm from the outcome of the combined run, and returns the parts that may have caused it.
     pub fn take_suspects(self, outcome: &mut Outcome, cluster: &Cluster) -> Vec<PlannedRun> {
-        let roots: Vec<Option<usize>> = outcome.injuries.drain(..).map(|it| cluster.graph.find(&it.root)).collect();
+        let roots: Vec<Option<usize>> =
+            outcome.take_suspect_roots().iter().map(|root| cluster.graph.find(root)).collect();
         let exposes =
             |run: &PlannedRun, root: &Option<usize>| root.and_then(|it| run.workload_of_exposed(it)).is_some();
         let is_unexplained = roots.iter().any(|root| !exposes(&self.combined, root));

@@ -1,10 +1,11 @@
 //! Builds the result of an audit: its verdict, sentences, tables and data.
 
 use super::Audit;
+use super::findings::Finding;
 use super::fixes::Fixes;
 use super::location::locate;
 use super::schedule::Case;
-use super::survey::{Finding, Survey};
+use super::survey::Survey;
 use super::weaknesses::Weakness;
 use super::wording::{self, list};
 use crate::RunOptions;
@@ -136,11 +137,8 @@ fn count_weaknesses(count: usize) -> String {
 }
 
 fn explanations(weaknesses: &[Weakness], data: &AuditData) -> Vec<Sentence> {
-    let why = data
-        .weaknesses
-        .iter()
-        .find(|weakness| weakness.decides)
-        .map(|first| Sentence::why(format!("{}; in {}", first.title, first.effect.trim_start_matches("In "))));
+    let why =
+        data.weaknesses.iter().find(|weakness| weakness.decides).map(|first| Sentence::why(cause_and_effect(first)));
     let pairs = weaknesses.iter().zip(&data.weaknesses).filter(|(it, _)| !it.decides && it.accepted.is_none());
     let pairs: Vec<&data::Weakness> = pairs.map(|(_, described)| described).collect();
     let also = pairs.first().map(|first| {
@@ -148,6 +146,14 @@ fn explanations(weaknesses: &[Weakness], data: &AuditData) -> Vec<Sentence> {
         Sentence::answer(None, format!("Two failures, or the loss of a node group, expose {count}. {}", first.effect))
     });
     why.into_iter().chain(also).collect()
+}
+
+/// Returns the title and the effect of a weakness as one sentence, which names its only service once.
+fn cause_and_effect(weakness: &data::Weakness) -> String {
+    let effect = weakness.effect.trim_start_matches("In ");
+    let object = weakness.name.split_once(':').map(|(_, object)| object).filter(|it| weakness.title.contains(it));
+    let effect = object.map_or_else(|| effect.to_owned(), |it| effect.replace(&format!(", {it} can "), ", it can "));
+    format!("{}; in {effect}", weakness.title)
 }
 
 fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, fixes: &Fixes) -> Vec<Sentence> {
@@ -175,7 +181,8 @@ fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, fixes: &Fixes) -> Ve
         (!cautions.is_empty())
             .then(|| Label::InputToVerify.sentence(cautions.replacen("check first", "Check first", 1))),
     );
-    let unfixed: Vec<&&data::Weakness> = deciding.iter().filter(|weakness| !weakness.is_fixed).collect();
+    let unfixed: Vec<&&data::Weakness> =
+        deciding.iter().filter(|weakness| !weakness.is_fixed && !fixes.is_skipped).collect();
     sentences.extend(unfixed.first().map(|first| {
         let (count, reason) = (count_weaknesses(unfixed.len()), first.fix.trim_start_matches("none: "));
         let which = if unfixed.len() == 1 { "," } else { ", such as" };
@@ -202,8 +209,10 @@ fn caveats(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> Vec<
     if let Some(first) = rare.first() {
         let services: SortedSet<&str> = rare.iter().map(|finding| finding.injury.service.as_str()).collect();
         let (services, incident) = (list(services.iter()), survey.case_of(first).title());
-        let text =
-            format!("At most 1 placement in 10 also harms {services}. In {incident}, {}", first.injury.explanation);
+        let text = format!(
+            "Some placements harm {services}, too few to call a miss. In {incident}, {}",
+            first.injury.explanation
+        );
         sentences.push(Label::Caveat.sentence(text));
     }
     let is_missed = weaknesses.iter().any(|weakness| weakness.decides);
@@ -286,6 +295,7 @@ fn describe_findings(audit: &Audit<'_>, weaknesses: &[Weakness], survey: &Survey
         explanation: finding.injury.explanation.clone(),
         command: (audit.format_command)(&finding.run.sets),
         weakness: weakness.name.clone(),
+        is_secondary: !audit.pairs_decide && survey.case_of(finding).is_secondary(),
         other_causes: Vec::new(),
     };
     let mut findings: Vec<AuditFinding> = Vec::new();
@@ -332,9 +342,9 @@ fn pauses(survey: &Survey) -> Vec<Pause> {
     let cases = &survey.cluster.cases;
     let mut longest: SortedMap<(usize, &str), f64> = SortedMap::new();
     for (run, outcome) in survey.runs.iter().filter(|(run, _)| cases[run.case].second.is_none()) {
-        for (service, seconds) in &outcome.pauses {
-            let known = longest.entry((run.case, service)).or_default();
-            *known = known.max(*seconds);
+        for pause in &outcome.pauses {
+            let known = longest.entry((run.case, &pause.service)).or_default();
+            *known = known.max(pause.downtime_s);
         }
     }
     let pause = |((case, service), downtime_s): ((usize, &str), f64)| Pause {

@@ -45,7 +45,8 @@ pub(super) fn outages_by_root(
     outages
 }
 
-fn recorded_root(downtime: &ServiceDowntime, end: SimTime) -> &str {
+/// Returns the service whose own failure caused the longest part of an outage.
+pub(super) fn recorded_root(downtime: &ServiceDowntime, end: SimTime) -> &str {
     match downtime.longest_period(end).map(|period| &period.reason) {
         Some(DownReason::Needs { root, .. }) => root,
         _ => &downtime.service,

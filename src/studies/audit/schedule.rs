@@ -1,8 +1,8 @@
 //! Chooses the runs of an audit.
 //!
 //! Every case runs in the first few placements, which shows the harm that does not depend on the placement. It also
-//! runs in further placements until each service that it can expose has been exposed twice. Nodes whose loss exposes no
-//! service are treated as one for each node group.
+//! runs in further placements until each service that it can expose has been exposed twice, and each zone has exposed a
+//! service. Nodes whose loss exposes no service are treated as one for each node group.
 
 use super::survey::Cluster;
 use crate::studies::cluster_incidents::{
@@ -12,10 +12,12 @@ use crate::studies::cluster_incidents::{
 use scenarios::is_application;
 use sim_eks::internal::ServingPod;
 use sim_eks::plan::ZoneId;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The number of placements in which every case is simulated.
 pub(super) const FIRST_PLACEMENTS: u32 = 3;
+/// The number of nodes from which the spare capacity of a cluster is assumed to be alike in all placements.
+const LARGE_CLUSTER_NODES_MIN: u32 = 40;
 /// The number of runs that expose a service, after which further runs that expose it are left out.
 const EXPOSURES_PER_SERVICE: u32 = 2;
 
@@ -43,8 +45,8 @@ pub(super) struct PlannedRun {
 /// The runs of one case.
 pub(super) struct Schedule {
     pub runs: Vec<PlannedRun>,
-    /// The fraction of placements in which the case exposes each service, by index. Other services have no entry.
-    pub exposure: SortedMap<usize, f64>,
+    /// The placements in which the case exposes each service, by index. Other services have no entry.
+    pub exposure: SortedMap<usize, SortedSet<u32>>,
 }
 
 impl Case {
@@ -87,6 +89,11 @@ impl Case {
 }
 
 impl PlannedRun {
+    /// Returns whether two runs belong to the same `ekssim run` command.
+    pub fn has_same_command(&self, other: &PlannedRun) -> bool {
+        self.case == other.case && self.sets == other.sets
+    }
+
     /// Returns the workload by which `node.stop` can select the lost node, if the run exposes a service.
     pub fn workload_of_exposed(&self, service: usize) -> Option<usize> {
         self.exposed.iter().find(|(exposed, _)| *exposed == service).map(|(_, workload)| *workload)
@@ -98,20 +105,26 @@ impl Schedule {
     pub fn of(cluster: &Cluster, index: usize, placements: &[Placement], is_exhaustive: bool) -> Schedule {
         let mut schedule = Schedule { runs: Vec::new(), exposure: SortedMap::new() };
         let mut simulated: SortedMap<usize, u32> = SortedMap::new();
+        let mut exposing_zones: SortedSet<Option<ZoneId>> = SortedSet::new();
+        // The halves of a pair cover the placements of the control plane. The pair adds only the lack of new nodes.
+        let lacks_new_nodes = cluster.cases[index].second.as_ref().is_some_and(|second| !second.is_peak_load());
+        let is_large = cluster.node_count() >= LARGE_CLUSTER_NODES_MIN;
+        let first_placements = if lacks_new_nodes && is_large { 1 } else { FIRST_PLACEMENTS };
         for (replication, placement) in (0..).zip(placements) {
-            let mut exposed_here = SortedMap::new();
             for (run, is_targeted) in possible_runs(cluster, index, replication, placement) {
-                exposed_here.extend(run.exposed.iter().copied());
+                for (service, _) in &run.exposed {
+                    schedule.exposure.entry(*service).or_default().insert(replication);
+                }
                 let is_new = |(service, _): &(usize, usize)| {
                     simulated.get(service).is_none_or(|count| *count < EXPOSURES_PER_SERVICE)
                 };
-                if is_exhaustive || replication < FIRST_PLACEMENTS && !is_targeted || run.exposed.iter().any(is_new) {
+                // The zones are not alike: one may have the only NAT gateway, or the only nodes that fit.
+                let is_new_zone = !run.exposed.is_empty() && exposing_zones.insert(run.zone);
+                let is_first = replication < first_placements && !is_targeted;
+                if is_exhaustive || is_first || is_new_zone || run.exposed.iter().any(is_new) {
                     run.exposed.iter().for_each(|(service, _)| *simulated.entry(*service).or_default() += 1);
                     schedule.runs.push(run);
                 }
-            }
-            for service in exposed_here.into_keys() {
-                *schedule.exposure.entry(service).or_default() += 1.0 / placements.len() as f64;
             }
         }
         schedule

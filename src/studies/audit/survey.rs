@@ -1,15 +1,15 @@
-//! Simulates the incidents of one version of a cluster, and reduces the runs to findings.
+//! Simulates the incidents of one version of a cluster.
 
-use super::harm::{Injury, Outcome};
-use super::node_batches;
+use super::findings::{self, Finding};
+use super::harm::Outcome;
 use super::schedule::{Case, FIRST_PLACEMENTS, PlannedRun, Schedule};
+use super::{follow_up, node_batches};
 use crate::run_source::with_metric_collection;
 use crate::studies::cluster_incidents::{
-    Kind, Reach, SCENARIO, ZONE_OUTAGE, draw_placements, incidents_of, node_failure_of, rollout_of, running_workloads,
+    Kind, Reach, SCENARIO, ZONE_OUTAGE, draw_placements, incidents_of, rollout_of, running_workloads,
 };
 use crate::studies::{Runner, Source};
 use crate::trial::Task;
-use reports::internal::Harm;
 use scenarios::InputErrors;
 use sim_eks::plan::ZoneId;
 use sim_eks::record::DetailedRecord;
@@ -19,15 +19,6 @@ use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::{RunCache, StudyError, recorded};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
-
-/// A limit must hold in 9 placements of 10, so harm with at most this chance is rare.
-const RARE_CHANCE: f64 = 0.1;
-/// The number of placements to which harm that occurred only once is followed first. If it still occurred only once,
-/// all placements are simulated.
-const FOLLOW_UP_PLACEMENTS: u32 = 6;
-
-/// What distinguishes findings: the index of the case, the service, the harm and the root service.
-type FindingKey<'a> = (usize, &'a str, Harm, &'a str);
 
 /// One version of the cluster, with its incidents.
 #[derive(Clone)]
@@ -53,7 +44,10 @@ pub(super) struct Simulator<'a> {
     pub source: Source<'a>,
     pub runner: &'a Runner<'a>,
     pub progress: &'a Progress<'a>,
+    /// The number of placements that are drawn at first.
     pub placements: u32,
+    /// The number of placements after which `ekssim run` leaves a verdict open.
+    pub placements_max: u32,
     pub is_exhaustive: bool,
 }
 
@@ -62,30 +56,16 @@ pub(super) struct Survey {
     pub cluster: Cluster,
     pub runs: Vec<(PlannedRun, Outcome)>,
     pub findings: Vec<Finding>,
-    /// The harm that occurred, but in at most one placement of ten.
+    /// The harm that occurred, but too rarely to show that a limit is missed.
     pub rare: Vec<Finding>,
     /// The cases that cannot run on this cluster, by index, each with the reason.
     pub impossible: SortedMap<usize, String>,
     /// The exposure of each case, as in [`Schedule::exposure`].
-    exposure: SortedMap<usize, SortedMap<usize, f64>>,
-}
-
-/// The harm that one case does to one service, through one root cause.
-#[derive(Clone, Debug)]
-pub(super) struct Finding {
-    /// The harm in the worst run.
-    pub injury: Injury,
-    /// The worst run. Its `sets` reproduce the harm in other placements too.
-    pub run: PlannedRun,
-    pub chance: f64,
-    /// Whether the harm occurred in one run only, and the placements do not explain it.
-    is_isolated: bool,
-}
-
-impl Finding {
-    fn is_likely(&self) -> bool {
-        self.chance > RARE_CHANCE + f64::EPSILON
-    }
+    pub exposure: SortedMap<usize, SortedMap<usize, SortedSet<u32>>>,
+    /// The number of placements that `exposure` covers.
+    pub drawn_placements: u32,
+    /// The number of placements in which harm must occur every time to be a finding without further runs.
+    pub first_placements: u32,
 }
 
 impl Cluster {
@@ -96,6 +76,11 @@ impl Cluster {
         let graph = ServiceGraph::of(&model);
         let cases = Case::all(&incidents_of(&model, &graph));
         Ok(Cluster { changes, model: Arc::new(model), graph, cases, zones })
+    }
+
+    /// Returns the number of nodes in the node groups.
+    pub fn node_count(&self) -> u32 {
+        self.model.cluster.node_groups.iter().map(|group| group.desired).sum()
     }
 
     /// Returns the services that have a limit or that others need, each with its index in the graph.
@@ -157,6 +142,8 @@ impl Survey {
             rare: Vec::new(),
             impossible: SortedMap::new(),
             exposure: SortedMap::new(),
+            drawn_placements: simulator.placements,
+            first_placements: FIRST_PLACEMENTS.min(simulator.placements),
         };
         let placements = draw_placements(&cluster.model, simulator.placements, simulator.runner)?;
         let mut planned = Vec::new();
@@ -178,11 +165,30 @@ impl Survey {
             }
         }
         survey.simulate(&suspects, simulator)?;
-        for placements in [FOLLOW_UP_PLACEMENTS.min(simulator.placements), simulator.placements] {
-            survey.simulate(&survey.follow_up_runs(placements), simulator)?;
+        for count in follow_up::rounds(simulator) {
+            let found = findings::smallest(&survey);
+            if count > survey.drawn_placements && follow_up::needs_more_placements(&found) {
+                survey.draw_more_placements(count, simulator)?;
+            }
+            survey.simulate(&follow_up::runs(&survey, &found, count, simulator), simulator)?;
         }
-        (survey.findings, survey.rare) = survey.smallest_findings().into_iter().partition(Finding::is_likely);
+        (survey.findings, survey.rare) = findings::smallest(&survey).into_iter().partition(|it| it.is_confirmed);
         Ok(survey)
+    }
+
+    /// Extends the exposure of every case to `count` placements, without simulating the incidents there.
+    fn draw_more_placements(&mut self, count: u32, simulator: &Simulator<'_>) -> Result<(), StudyError> {
+        let placements = draw_placements(&self.cluster.model, count, simulator.runner)?;
+        for index in 0..self.cluster.cases.len() {
+            self.exposure.insert(index, Schedule::of(&self.cluster, index, &placements, false).exposure);
+        }
+        self.drawn_placements = count;
+        Ok(())
+    }
+
+    /// Returns the zones in which a case runs. A case without a zonal fault has one entry.
+    pub fn zones_of(&self, case: usize) -> SortedSet<Option<ZoneId>> {
+        self.runs.iter().filter(|(run, _)| run.case == case).map(|(run, _)| run.zone).collect()
     }
 
     pub fn case_of(&self, finding: &Finding) -> &Case {
@@ -224,7 +230,7 @@ impl Survey {
         let Some(case) = cases.iter().position(|case| case.first.reach == Reach::Rollout) else { return Vec::new() };
         let mut suspects: SortedSet<usize> = SortedSet::new();
         for (_, outcome) in self.runs.iter_mut().filter(|(run, _)| run.case == case) {
-            let roots = outcome.injuries.drain(..).filter_map(|injury| graph.find(&injury.root));
+            let roots = outcome.take_suspect_roots().into_iter().filter_map(|root| graph.find(&root));
             suspects.extend(roots.flat_map(|root| graph.services()[root].members.clone()));
             suspects.extend(outcome.unfinished_rollouts.drain(..));
             let servers = model.traffic.servers.iter().map(|server| server.deployment);
@@ -242,85 +248,4 @@ impl Survey {
             .flat_map(runs_of)
             .collect()
     }
-
-    /// Returns the runs that repeat each isolated harm in the first `placements` placements.
-    fn follow_up_runs(&self, placements: u32) -> Vec<PlannedRun> {
-        let mut planned: Vec<PlannedRun> = Vec::new();
-        for finding in self.smallest_findings().iter().filter(|finding| finding.is_isolated) {
-            for replication in 0..placements {
-                let run = PlannedRun { replication, exposed: Vec::new(), ..finding.run.clone() };
-                let mut known = self.runs.iter().map(|(run, _)| run).chain(&planned);
-                if !known.any(|other| other.replication == replication && is_same_incident(other, &run)) {
-                    planned.push(run);
-                }
-            }
-        }
-        planned
-    }
-
-    /// Returns the findings for which no smaller set of incidents does the same harm.
-    fn smallest_findings(&self) -> Vec<Finding> {
-        let mut hits: SortedMap<FindingKey<'_>, Vec<(&PlannedRun, &Injury)>> = SortedMap::new();
-        for (run, outcome) in &self.runs {
-            let incidents = || self.cluster.cases[run.case].incidents();
-            let is_by_definition =
-                |injury: &&Injury| incidents().any(|it| it.disabled_workloads.contains(&injury.service));
-            for injury in outcome.injuries.iter().filter(|injury| !is_by_definition(injury)) {
-                hits.entry((run.case, &injury.service, injury.harm, &injury.root)).or_default().push((run, injury));
-            }
-        }
-        let cases = &self.cluster.cases;
-        let ignores_requests = self.loses_requests_at_rest();
-        let counted = hits.iter().filter(|((_, _, harm, _), _)| !(*harm == Harm::LostRequests && ignores_requests));
-        let findings: Vec<Finding> = counted.filter_map(|(_, hits)| self.summarize(hits)).collect();
-        // A rare or accepted finding stands only for its own root. Any other makes each further root redundant.
-        let mut harmed_alone: SortedSet<(&str, &str, Harm, Option<&str>)> = SortedSet::new();
-        for finding in findings.iter().filter(|finding| self.case_of(finding).second.is_none()) {
-            let Injury { service, harm, root, .. } = &finding.injury;
-            let root = (!finding.is_likely() || self.is_accepted(finding)).then_some(root.as_str());
-            harmed_alone.insert((&self.case_of(finding).first.name, service, *harm, root));
-        }
-        let is_smallest = |finding: &&Finding| {
-            let (case, Injury { service, harm, root, .. }) = (self.case_of(finding), &finding.injury);
-            let halves = case.incidents().filter(|_| case.second.is_some());
-            let smaller = halves.chain((finding.run.case > 0).then(|| &cases[0].first));
-            let mut keys =
-                smaller.flat_map(|it| [None, Some(&root[..])].map(|root| (&it.name[..], &service[..], *harm, root)));
-            !keys.any(|key| harmed_alone.contains(&key))
-        };
-        findings.iter().filter(is_smallest).cloned().collect()
-    }
-
-    /// Reduces the runs in which one case does the same harm to a finding.
-    fn summarize(&self, hits: &[(&PlannedRun, &Injury)]) -> Option<Finding> {
-        let &(worst, injury) = hits.iter().rev().max_by(|a, b| a.1.downtime_s.total_cmp(&b.1.downtime_s))?;
-        let root = self.cluster.graph.find(&injury.root);
-        let exposing = |run: &PlannedRun| run.workload_of_exposed(root?);
-        let hit_runs = || hits.iter().map(|(run, _)| *run);
-        let fraction_hit = |is_counted: &dyn Fn(&PlannedRun) -> bool| {
-            let all = self.runs.iter().map(|(run, _)| run).filter(|run| run.case == worst.case);
-            let [hit, all] = [hit_runs().collect(), all.collect()].map(|runs: Vec<&PlannedRun>| {
-                runs.iter().filter(|run| is_counted(run)).map(|run| run.replication).collect::<SortedSet<u32>>().len()
-            });
-            hit as f64 / all.max(1) as f64
-        };
-        // The runs that expose a service are chosen for that, so they stand only for the placements that expose it.
-        let exposure = root.and_then(|root| self.exposure[&worst.case].get(&root)).copied().unwrap_or(0.0);
-        let chance_if_exposed = exposure * fraction_hit(&|run| exposing(run).is_some());
-        let unexposed: Vec<&PlannedRun> = hit_runs().filter(|run| exposing(run).is_none()).collect();
-        let chances = unexposed.iter().map(|hit| fraction_hit(&|run| is_same_incident(run, hit)));
-        let mut run = worst.clone();
-        let case = &self.cluster.cases[run.case];
-        // A random node may have been the root's by chance. With another seed, only naming the root finds that node.
-        let exposed_root = root.filter(|_| exposure > 0.0).map(|root| self.cluster.graph.services()[root].members[0]);
-        if let Some(workload) = exposing(worst).or(exposed_root).filter(|_| case.first.reach == Reach::Node) {
-            run.sets = case.sets_with(node_failure_of(&self.cluster.model, workload));
-        }
-        let chance = chances.fold(chance_if_exposed, f64::max).min(1.0);
-        Some(Finding { injury: injury.clone(), run, chance, is_isolated: hits.len() == 1 && unexposed.len() == 1 })
-    }
-}
-
-fn is_same_incident(one: &PlannedRun, other: &PlannedRun) -> bool {
-    (one.case, one.zone) == (other.case, other.zone) && one.sets == other.sets
 }

@@ -1,6 +1,9 @@
 //! Groups findings by their root cause, and ranks the groups by harm.
 
-use super::survey::{Finding, Survey};
+use super::findings::Finding;
+use super::harm::RootCause;
+use super::survey::Survey;
+use reports::diagnosis::Cause;
 use reports::internal::Harm;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 use std::cmp::Reverse;
@@ -42,9 +45,19 @@ pub(super) fn group(survey: &Survey, pairs_decide: bool) -> Vec<Weakness> {
     for finding in &survey.findings {
         by_name.entry(finding.injury.cause.name()).or_default().push(finding.clone());
     }
+    merge_spread_weaknesses(&mut by_name, survey);
     let limits = survey.cluster.model.objects.service_limits.as_ref();
     let weakness = |(name, mut findings): (String, Vec<Finding>)| {
-        findings.compact_sort_by_key(|it| (it.run.case, it.injury.harm, it.injury.service != it.injury.root));
+        findings.compact_sort_by_key(|it| {
+            let is_merged = it.injury.cause.name() != name;
+            (
+                survey.case_of(it).is_secondary(),
+                is_merged,
+                it.run.case,
+                it.injury.harm,
+                it.injury.service != it.injury.root,
+            )
+        });
         let is_secondary = survey.case_of(&findings[0]).is_secondary();
         let accepted = limits.and_then(|limits| limits.accepted.get(&name)).cloned();
         let decides = accepted.is_none() && (pairs_decide || !is_secondary);
@@ -53,6 +66,22 @@ pub(super) fn group(survey: &Survey, pairs_decide: bool) -> Vec<Weakness> {
     let mut ranked: Vec<_> = by_name.into_iter().map(weakness).map(|it| (rank(&it, survey), it)).collect();
     ranked.compact_sort_by_key(|(rank, _)| Reverse(*rank));
     ranked.into_iter().map(|(_, weakness)| weakness).collect()
+}
+
+/// Adds a workload's replicas on one node to its replicas in one zone, because a spread across zones removes both. A
+/// weakness that the team has accepted stays apart.
+fn merge_spread_weaknesses(by_name: &mut SortedMap<String, Vec<Finding>>, survey: &Survey) {
+    let is_open = |finding: &&Finding| !survey.is_accepted(finding);
+    let zonal = survey.findings.iter().filter(is_open).filter(|finding| {
+        finding.injury.cause.kind == Cause::ReplicasInOneZone.name() && !survey.case_of(finding).is_secondary()
+    });
+    for finding in zonal {
+        let on_one_node = RootCause { kind: Cause::ReplicasOnOneNode.name(), ..finding.injury.cause.clone() }.name();
+        if by_name.get(&on_one_node).is_some_and(|findings| is_open(&&findings[0])) {
+            let merged = by_name.remove(&on_one_node).unwrap_or_default();
+            by_name.entry(finding.injury.cause.name()).or_default().extend(merged);
+        }
+    }
 }
 
 fn rank(weakness: &Weakness, survey: &Survey) -> (bool, bool, usize, u64) {

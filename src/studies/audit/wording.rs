@@ -1,12 +1,17 @@
 //! The sentences on one weakness, and on what an audit does not cover.
 
-use super::fixes::Fixes;
-use super::survey::{Cluster, Finding, Survey};
+use super::findings::Finding;
+use super::fixes::{Fixes, display_names};
+use super::harm::RootCause;
+use super::survey::{Cluster, Survey};
 use super::weaknesses::Weakness;
+use crate::studies::Recommendation;
 use crate::studies::advice::looks_like_singleton;
 use crate::studies::cluster_incidents::{Kind, Reach, groups_with_nodes};
+use reports::diagnosis::Cause;
 use reports::internal::Harm;
 use reports::show_value;
+use sim_eks::Model;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::objects::MoreReplicas;
 use sim_eks::spec::Spec;
@@ -70,7 +75,13 @@ pub(super) fn effect(weakness: &Weakness, survey: &Survey) -> String {
 pub(super) fn fix(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String {
     let changes = fixes.changes_for(weakness, survey);
     let cautions = changes.iter().flat_map(|change| &change.check_first).map(|caution| format!("; {caution}"));
-    let names: Vec<&str> = changes.iter().map(|change| change.name.as_str()).collect();
+    let own = display_names(&weakness.main().injury.root, &survey.cluster);
+    // The name of a change lists only its first few objects.
+    let name = |change: &&Recommendation| match change.objects.iter().find(|object| own.contains(*object)) {
+        Some(object) if !change.name.contains(object.as_str()) => format!("{} (including {object})", change.name),
+        _ => change.name.clone(),
+    };
+    let names: Vec<String> = changes.iter().map(name).collect();
     let described = format!("{}{}", names.join(", and "), cautions.collect::<String>());
     match (fixes.removes(weakness, survey), changes.is_empty()) {
         (true, false) => described,
@@ -78,6 +89,7 @@ pub(super) fn fix(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String
         (false, _) if weakness.accepted.is_some() => {
             "none was searched for, because the weakness is accepted".to_owned()
         }
+        (false, _) if fixes.is_skipped => "none was searched for; remove --no-fixes".to_owned(),
         (false, _) if !weakness.decides => "none was searched for; add --fail-on-pairs".to_owned(),
         (false, _) => format!("none: {}", why_not_fixed(weakness, survey, fixes)),
     }
@@ -85,6 +97,14 @@ pub(super) fn fix(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String
 
 fn why_not_fixed(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String {
     let (Cluster { model, graph, .. }, root) = (&survey.cluster, &weakness.main().injury.root);
+    if let Some(reason) = manual_fix(model, &weakness.main().injury.cause) {
+        return reason;
+    }
+    let remaining = fixes.remaining.iter().find(|it| it.name == weakness.name).zip(fixes.after.as_ref());
+    let left = remaining.map(|(remaining, after)| remaining.services(after));
+    if let Some(left) = left.filter(|left| left.len() < weakness.services(survey).len()) {
+        return format!("with the changes, it still harms {}", list(left.iter()));
+    }
     let is_own = weakness.main().injury.cause.object.as_ref() == Some(root);
     let service = graph.find(root).map(|index| &graph.services()[index]).filter(|it| is_own && !it.is_dependency);
     let workload = service.map(|service| Spec::of(model).workload(service.members[0]));
@@ -103,6 +123,30 @@ fn why_not_fixed(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String 
             "no tested change removes it".to_owned()
         }
         _ => "the search reached its limit; run `ekssim advise` with the arguments of the command".to_owned(),
+    }
+}
+
+/// Returns what to do about a cause that needs an edit which the search could not make.
+fn manual_fix(model: &Model, cause: &RootCause) -> Option<String> {
+    let object = cause.object.as_deref()?;
+    if cause.kind == Cause::AdmissionWebhook.name() {
+        model.webhooks.iter().find(|it| it.name == object && it.deployment.is_some() && !it.exempts_itself)?;
+        return Some(format!("{object} must admit its own pods, so exclude them with a namespaceSelector"));
+    }
+    let workload = (0..model.deployments.len()).find(|index| model.workload_full_name(*index) == object)?;
+    let budgets: Vec<_> = Spec::of(model).disruption_budgets_of(workload).filter_map(|it| it.pdb_object()).collect();
+    match &budgets[..] {
+        _ if cause.kind != Cause::DisruptionBudget.name() => None,
+        [_, _, ..] => {
+            let names = list(budgets.iter().map(|budget| &budget.name));
+            Some(format!(
+                "only you know which of the PodDisruptionBudgets {names} to delete, or to give a narrower selector"
+            ))
+        }
+        [only] if only.operator.is_some() => {
+            Some(format!("an operator owns the PodDisruptionBudget {}, so change its custom resource", only.name))
+        }
+        _ => None,
     }
 }
 

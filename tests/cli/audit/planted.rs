@@ -169,7 +169,8 @@ fn audit_of(toml: &str, options: &str) -> (TestDir, Value) {
 fn audit_finds_planted_weaknesses() {
     let (mut planted, mut missed) = (0, Vec::new());
     for cluster in 0..cluster_count("EKSSIM_AUDIT_CLUSTERS", PLANTS.len() / 2) {
-        let (_, result) = audit_of(&planted_cluster(cluster), "");
+        let options = if cluster < PLANTS.len() / 2 { "" } else { "--no-fixes" };
+        let (_, result) = audit_of(&planted_cluster(cluster), options);
         for (index, plant) in plants_of(cluster).into_iter().enumerate() {
             let is_planted = |(service, incidents): &(String, String)| {
                 service.contains(&format!("weak{index}")) && incidents.contains(plant.incident)
@@ -198,8 +199,8 @@ fn healthy_twins_have_no_finding() {
 fn shortcuts_lose_no_outage() {
     let mut lost = Vec::new();
     for cluster in 0..cluster_count("EKSSIM_AUDIT_EXHAUSTIVE", 1) {
-        let [quick, all] =
-            ["", "--exhaustive"].map(|options| findings_of(&audit_of(&planted_cluster(cluster), options).1));
+        let [quick, all] = ["--no-fixes", "--no-fixes --exhaustive"]
+            .map(|options| findings_of(&audit_of(&planted_cluster(cluster), options).1));
         assert!(!all.is_empty());
         lost.extend(all.difference(&quick).map(|finding| (cluster, finding.clone())));
     }
@@ -209,7 +210,7 @@ fn shortcuts_lose_no_outage() {
 #[test]
 fn commands_reproduce_their_findings_with_another_seed() {
     for cluster in 0..cluster_count("EKSSIM_AUDIT_COMMANDS", 1) {
-        let (dir, result) = audit_of(&planted_cluster(cluster), "");
+        let (dir, result) = audit_of(&planted_cluster(cluster), "--no-fixes");
         let findings = result["audit"]["findings"].as_array().expect("a list");
         let commands: BTreeSet<&str> = findings.iter().filter_map(|finding| finding["command"].as_str()).collect();
         assert!(!commands.is_empty());
@@ -219,4 +220,23 @@ fn commands_reproduce_their_findings_with_another_seed() {
             assert_eq!(code, 99, "cluster {cluster}: {command}\n{out}{err}");
         }
     }
+}
+
+#[test]
+fn outage_near_its_limit_is_followed_into_other_placements() {
+    // CoreDNS is back within a minute in the first placements, and takes longer in most others.
+    let (_, result) = audit_of(&planted_cluster(10), "--no-fixes");
+    let lost_dns = ("default/weak1".to_owned(), r#"["group-loss:general"]"#.to_owned());
+    assert!(findings_of(&result).contains(&lost_dns), "{:?}", findings_of(&result));
+    let weaknesses = result["audit"]["weaknesses"].as_array().expect("a list").iter();
+    let names: Vec<&Value> = weaknesses.map(|weakness| &weakness["name"]).collect();
+    assert_eq!(names, ["slow-failover:default/weak0", "one-node-group:general", "one-node-group:weak1"]);
+}
+
+#[test]
+fn harm_that_its_command_would_not_call_a_miss_is_no_finding() {
+    // Zone rebalancing evicts all replicas of weak0 together in about 1 placement of 10.
+    let (_, result) = audit_of(&planted_cluster(20), "--no-fixes");
+    assert!(findings_of(&result).iter().all(|(_, incidents)| incidents.contains("rollout")), "{}", result["answer"]);
+    assert!(result["answer"].to_string().contains("Some placements harm default/weak0"), "{}", result["answer"]);
 }

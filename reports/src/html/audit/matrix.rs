@@ -68,7 +68,8 @@ pub(super) fn build_matrix(audit: &AuditData) -> Matrix {
         (&pause.service, std::slice::from_ref(&pause.incident), cell)
     });
     let findings = audit.findings_by_cause().enumerate().map(|(index, finding)| {
-        let severity = if deciding.contains(finding.weakness.as_str()) { Severity::Decides } else { Severity::Listed };
+        let decides = !finding.is_secondary && deciding.contains(finding.weakness.as_str());
+        let severity = if decides { Severity::Decides } else { Severity::Listed };
         let cell = Cell { severity, text: cell_text(finding), finding: Some(index), downtime_s: finding.downtime_s };
         (&finding.service, finding.incidents.as_slice(), cell)
     });

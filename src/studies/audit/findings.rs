@@ -1,0 +1,215 @@
+//! Reduces the runs of a survey to findings.
+//!
+//! Harm is a finding if the placements show that its `ekssim run` command misses a limit, by the rule of that command.
+//! The evidence is either the placements in which the command was simulated, or those that expose a service which was
+//! harmed in every simulated exposure.
+
+use super::harm::{Injury, RootCause};
+use super::schedule::PlannedRun;
+use super::survey::Survey;
+use crate::studies::cluster_incidents::{Reach, node_failure_of};
+use reports::diagnosis::Cause;
+use reports::internal::Harm;
+use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_study::internal::misses_limit;
+
+/// A limit must hold in 9 placements of 10, so harm with at most this chance is rare.
+const RARE_CHANCE: f64 = 0.1;
+/// The number of tests among which the command divides its significance level: two objectives in four interim analyses.
+const COMMAND_TESTS: f64 = 8.0;
+
+/// What distinguishes findings: the index of the case, the service, the harm and the root service.
+type FindingKey<'a> = (usize, &'a str, Harm, &'a str);
+
+/// The harm that one case does to one service, through one root cause.
+#[derive(Clone, Debug)]
+pub(super) struct Finding {
+    /// The harm in the worst run.
+    pub injury: Injury,
+    /// The worst run. Its `sets` reproduce the harm in other placements too.
+    pub run: PlannedRun,
+    /// The first placement in which the harm occurred.
+    pub first_replication: u32,
+    pub chance: f64,
+    /// Whether the evidence is enough to report the harm as a finding.
+    pub is_confirmed: bool,
+    /// Whether the harm occurred in one run only, and the placements do not explain it.
+    pub is_isolated: bool,
+    /// Whether the harm occurred exactly in the runs that expose its root.
+    pub is_predicted: bool,
+    /// The evidence for this finding alone.
+    own: Evidence,
+    /// The evidence for all harm that the command shows.
+    pub command: Evidence,
+}
+
+/// The placements in which a command does harm.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Evidence {
+    /// Among the first placements, which were simulated in every zone.
+    pub simulated: Sample,
+    /// Among all drawn placements, by their exposure.
+    pub predicted: Sample,
+    /// Whether either sample shows that a limit is missed.
+    pub is_missed: bool,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Sample {
+    harmful: SortedSet<u32>,
+    pub size: u32,
+}
+
+impl Sample {
+    fn chance(&self) -> f64 {
+        self.harmful.len() as f64 / f64::from(self.size.max(1))
+    }
+
+    pub fn is_likely(&self) -> bool {
+        is_likely(self.chance())
+    }
+
+    fn misses_limit(&self) -> bool {
+        misses_limit(self.harmful.len() as u32, self.size, 1.0 - RARE_CHANCE, COMMAND_TESTS)
+    }
+
+    fn add(&mut self, other: &Sample) {
+        self.harmful.extend(&other.harmful);
+        self.size = other.size;
+    }
+}
+
+impl Finding {
+    /// Returns whether the estimated chance is above what a limit allows, even if the evidence for that is weak.
+    pub fn is_likely(&self) -> bool {
+        is_likely(self.chance)
+    }
+}
+
+fn is_likely(chance: f64) -> bool {
+    chance > RARE_CHANCE + f64::EPSILON
+}
+
+/// Returns the harm for which no smaller set of incidents does the same.
+pub(super) fn smallest(survey: &Survey) -> Vec<Finding> {
+    let cases = &survey.cluster.cases;
+    let mut hits: SortedMap<FindingKey<'_>, Vec<(&PlannedRun, &Injury)>> = SortedMap::new();
+    for (run, outcome) in &survey.runs {
+        let is_by_definition =
+            |injury: &&Injury| cases[run.case].incidents().any(|it| it.disabled_workloads.contains(&injury.service));
+        for injury in outcome.injuries.iter().filter(|injury| !is_by_definition(injury)) {
+            hits.entry((run.case, &injury.service, injury.harm, &injury.root)).or_default().push((run, injury));
+        }
+    }
+    let ignores_requests = survey.loses_requests_at_rest();
+    let counted = hits.iter().filter(|((_, _, harm, _), _)| !(*harm == Harm::LostRequests && ignores_requests));
+    let mut findings: Vec<Finding> = counted.filter_map(|(_, hits)| summarize(survey, hits)).collect();
+    confirm(survey, &mut findings);
+    let mut alone: SortedMap<(&str, &str, Harm), Vec<&Finding>> = SortedMap::new();
+    for finding in findings.iter().filter(|finding| survey.case_of(finding).second.is_none()) {
+        let key = (&survey.case_of(finding).first.name[..], &finding.injury.service[..], finding.injury.harm);
+        alone.entry(key).or_default().push(finding);
+    }
+    let is_smallest = |finding: &&Finding| {
+        let (case, injury) = (survey.case_of(finding), &finding.injury);
+        let halves = case.incidents().filter(|_| case.second.is_some());
+        let incidents = halves.chain((finding.run.case > 0).then(|| &cases[0].first));
+        let smaller = incidents.filter_map(|it| alone.get(&(&it.name[..], &injury.service[..], injury.harm)));
+        !smaller.flatten().any(|smaller| makes_redundant(survey, smaller, finding))
+    };
+    findings.iter().filter(is_smallest).cloned().collect()
+}
+
+/// Returns whether the same harm from fewer incidents makes a finding redundant. Accepted or rare harm stands only for
+/// its own root, and rare harm does not stand for harm that is much more likely.
+fn makes_redundant(survey: &Survey, smaller: &Finding, finding: &Finding) -> bool {
+    let has_same_root = smaller.injury.root == finding.injury.root;
+    match smaller.is_confirmed {
+        true => has_same_root || !survey.is_accepted(smaller),
+        false => has_same_root && finding.chance <= 2.0 * smaller.chance,
+    }
+}
+
+/// Combines the evidence of the findings that share a command, and confirms them if it shows a miss. Accepted harm is no
+/// evidence for other harm.
+fn confirm(survey: &Survey, findings: &mut [Finding]) {
+    let mut by_command: SortedMap<(Vec<String>, bool), Vec<&mut Finding>> = SortedMap::new();
+    for finding in findings {
+        by_command.entry((finding.run.sets.clone(), survey.is_accepted(finding))).or_default().push(finding);
+    }
+    for findings in by_command.into_values() {
+        let mut command = Evidence::default();
+        for finding in &findings {
+            command.simulated.add(&finding.own.simulated);
+            command.predicted.add(&finding.own.predicted);
+        }
+        command.is_missed = command.predicted.misses_limit()
+            || command.simulated.size >= survey.first_placements && command.simulated.misses_limit();
+        let are_all_rare = findings.iter().all(|finding| !finding.is_likely());
+        for finding in findings {
+            finding.is_confirmed = command.is_missed && (are_all_rare || finding.is_likely());
+            finding.command = command.clone();
+        }
+    }
+}
+
+/// Reduces the runs in which one case does the same harm to a finding, which is not confirmed yet.
+fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Injury)]) -> Option<Finding> {
+    let &(worst, injury) = hits.iter().rev().max_by(|a, b| a.1.downtime_s.total_cmp(&b.1.downtime_s))?;
+    let (cluster, case) = (&survey.cluster, &survey.cluster.cases[worst.case]);
+    let root = cluster.graph.find(&injury.root);
+    let exposing = |run: &PlannedRun| run.workload_of_exposed(root?);
+    let hit_runs = || hits.iter().map(|(run, _)| *run);
+    let fraction_hit = |is_counted: &dyn Fn(&PlannedRun) -> bool| {
+        let all = survey.runs.iter().map(|(run, _)| run).filter(|run| run.case == worst.case);
+        let [hit, all] = [hit_runs().collect(), all.collect()].map(|runs: Vec<&PlannedRun>| {
+            runs.iter().filter(|run| is_counted(run)).map(|run| run.replication).collect::<SortedSet<u32>>().len()
+        });
+        hit as f64 / all.max(1) as f64
+    };
+    let exposure = root.and_then(|root| survey.exposure[&worst.case].get(&root)).cloned().unwrap_or_default();
+    let exposure = Sample { harmful: exposure, size: survey.drawn_placements };
+    let mut run = worst.clone();
+    // A random node may have been the root's by chance. With another seed, only naming the root finds that node.
+    let exposed_root = root.filter(|_| exposure.chance() > 0.0).map(|root| cluster.graph.services()[root].members[0]);
+    if let Some(workload) = exposing(worst).or(exposed_root).filter(|_| case.first.reach == Reach::Node) {
+        run.sets = case.sets_with(node_failure_of(&cluster.model, workload));
+    }
+    let size = simulated_placements(survey, &run);
+    let counted = hit_runs().filter(|hit| hit.has_same_command(&run) && hit.replication < size);
+    let simulated = Sample { harmful: counted.map(|hit| hit.replication).collect(), size };
+    // The runs that expose a service are chosen for that, so they stand only for the placements that expose it.
+    let hit_if_exposed = fraction_hit(&|run| exposing(run).is_some());
+    let unexposed: Vec<&PlannedRun> = hit_runs().filter(|run| exposing(run).is_none()).collect();
+    let chances = unexposed.iter().map(|hit| fraction_hit(&|run| run.has_same_command(hit)));
+    let chance = match size >= exposure.size && simulated.chance() > 0.0 {
+        true => simulated.chance(),
+        false => chances.fold(exposure.chance() * hit_if_exposed, f64::max),
+    };
+    let is_certain_if_exposed = hit_if_exposed >= 1.0;
+    let predicted = if is_certain_if_exposed { exposure } else { Sample { harmful: SortedSet::new(), ..exposure } };
+    let mut injury = injury.clone();
+    if let (Reach::NodeGroup(group), true) = (case.first.reach, injury.cause.kind == Cause::ReplicasOnOneNode.name()) {
+        injury.cause = RootCause::one_node_group(&cluster.model.cluster.node_groups[group].name);
+    }
+    Some(Finding {
+        injury,
+        run,
+        first_replication: hit_runs().map(|hit| hit.replication).min()?,
+        chance,
+        is_confirmed: false,
+        is_isolated: hits.len() == 1 && unexposed.len() == 1,
+        is_predicted: is_certain_if_exposed && unexposed.is_empty(),
+        own: Evidence { simulated, predicted, is_missed: false },
+        command: Evidence::default(),
+    })
+}
+
+/// Returns the number of first placements in which the command of `run` was simulated in every zone.
+fn simulated_placements(survey: &Survey, run: &PlannedRun) -> u32 {
+    let runs = survey.runs.iter().map(|(other, _)| other).filter(|other| other.has_same_command(run));
+    let done: SortedSet<_> = runs.map(|other| (other.replication, other.zone)).collect();
+    let zones = survey.zones_of(run.case);
+    let is_complete = |replication: &u32| zones.iter().all(|zone| done.contains(&(*replication, *zone)));
+    (0..done.len() as u32).take_while(is_complete).count() as u32
+}

@@ -1,0 +1,108 @@
+//! Chooses further runs where the first ones leave doubt: harm whose chance is undecided, harm that occurred only once,
+//! and outages that suggest harm in other placements.
+
+use super::findings::Finding;
+use super::harm::Pause;
+use super::schedule::{FIRST_PLACEMENTS, PlannedRun};
+use super::survey::{Simulator, Survey};
+use crate::studies::cluster_incidents::{Reach, node_failure_of};
+use sim_eks::plan::ZoneId;
+use sim_kernel::internal::{SortedMap, SortedSet};
+
+/// The number of placements after each round. The last is half of what the command may run, so that the command also
+/// decides a finding with another seed.
+const ROUNDS: [u32; 5] = [FIRST_PLACEMENTS, 6, 18, 36, 72];
+/// The number of placements below which the lack of harm in them does not end a follow-up.
+const PLACEMENTS_MIN: u32 = 6;
+/// The number of suspicious outages after which a case has shown how long such outages get. A large cluster has as many
+/// in its first placements.
+const SUSPICIOUS_OUTAGES_MAX: usize = 18;
+
+/// Returns the number of placements after each round, in ascending order.
+pub(super) fn rounds(simulator: &Simulator<'_>) -> SortedSet<u32> {
+    ROUNDS.into_iter().filter(|count| *count <= simulator.placements_max).chain([simulator.placements]).collect()
+}
+
+/// Returns whether drawing more placements, without simulating them, could confirm a finding.
+pub(super) fn needs_more_placements(findings: &[Finding]) -> bool {
+    findings.iter().any(|it| it.is_predicted && !it.command.is_missed && it.command.predicted.is_likely())
+}
+
+/// Returns the runs that are missing among the first `count` placements.
+pub(super) fn runs(survey: &Survey, findings: &[Finding], count: u32, simulator: &Simulator<'_>) -> Vec<PlannedRun> {
+    let mut incidents: SortedSet<(usize, Vec<String>, Option<ZoneId>)> = SortedSet::new();
+    let mut add_in_all_zones = |case: usize, sets: &[String]| {
+        incidents.extend(survey.zones_of(case).into_iter().map(|zone| (case, sets.to_vec(), zone)));
+    };
+    for Finding { run, command, .. } in findings.iter().filter(|it| !it.command.is_missed && !it.is_predicted) {
+        if command.simulated.size < PLACEMENTS_MIN || command.simulated.is_likely() {
+            add_in_all_zones(run.case, &run.sets);
+        }
+    }
+    if count <= simulator.placements {
+        suspicious_incidents(survey, findings).iter().for_each(|(case, sets)| add_in_all_zones(*case, sets));
+        let isolated = findings.iter().filter(|finding| finding.is_isolated);
+        incidents.extend(isolated.map(|Finding { run, .. }| (run.case, run.sets.clone(), run.zone)));
+    }
+    let done: SortedSet<_> =
+        survey.runs.iter().map(|(run, _)| (run.case, &run.sets, run.zone, run.replication)).collect();
+    let mut planned = Vec::new();
+    for (case, sets, zone) in &incidents {
+        let (case, zone) = (*case, *zone);
+        let missing = (0..count).filter(|replication| !done.contains(&(case, sets, zone, *replication)));
+        planned.extend(missing.map(|replication| PlannedRun {
+            case,
+            sets: sets.clone(),
+            zone,
+            replication,
+            exposed: vec![],
+        }));
+    }
+    planned
+}
+
+/// Returns the case and the `--set` arguments of each incident with outages that suggest harm in other placements.
+///
+/// An outage does so if it is near its limit. It also does if a zone's failure takes down a service that it does not
+/// expose, as the drains of zone rebalancing can, and that service recovers too slowly in another incident.
+fn suspicious_incidents(survey: &Survey, findings: &[Finding]) -> SortedSet<(usize, Vec<String>)> {
+    let cluster = &survey.cluster;
+    let name_of = |case: usize| &cluster.cases[case].first.name[..];
+    let singles = || findings.iter().filter(|finding| !survey.case_of(finding).is_secondary());
+    let fragile: SortedSet<&str> = singles().map(|finding| &finding.injury.service[..]).collect();
+    let harmed: SortedSet<(usize, &str)> = findings.iter().map(|it| (it.run.case, &it.injury.service[..])).collect();
+    // A pair adds nothing to a service that its first half harms, or nearly does.
+    let mut known: SortedSet<(&str, &str)> =
+        singles().map(|it| (name_of(it.run.case), &it.injury.service[..])).collect();
+    for (run, outcome) in survey.runs.iter().filter(|(run, _)| cluster.cases[run.case].second.is_none()) {
+        let near_limit = outcome.pauses.iter().filter(|pause| pause.is_near_limit);
+        known.extend(near_limit.map(|pause| (name_of(run.case), &pause.service[..])));
+    }
+    // Each entry is a suspicious outage. It has no arguments if its service already has a finding in the case.
+    let mut by_case: SortedMap<usize, Vec<Option<Vec<String>>>> = SortedMap::new();
+    for (run, outcome) in &survey.runs {
+        let case = &cluster.cases[run.case];
+        let exposure = &survey.exposure[&run.case];
+        let exposed_root = |pause: &Pause| cluster.graph.find(&pause.root).filter(|root| exposure.contains_key(root));
+        let is_suspicious = |pause: &&Pause| {
+            let service = &pause.service[..];
+            match case.second {
+                Some(_) => pause.is_near_limit && !known.contains(&(name_of(run.case), service)),
+                None if pause.is_near_limit => true,
+                None => case.first.reach == Reach::Zone && fragile.contains(service) && exposed_root(pause).is_none(),
+            }
+        };
+        let mut by_root: SortedMap<&str, Option<Vec<String>>> = SortedMap::new();
+        for pause in outcome.pauses.iter().filter(is_suspicious) {
+            let sets = by_root.entry(&pause.root).or_default();
+            if !harmed.contains(&(run.case, &pause.service[..])) {
+                let root = exposed_root(pause).filter(|_| case.first.reach == Reach::Node);
+                let target = root.map(|it| node_failure_of(&cluster.model, cluster.graph.services()[it].members[0]));
+                *sets = Some(target.map_or_else(|| run.sets.clone(), |target| case.sets_with(target)));
+            }
+        }
+        by_case.entry(run.case).or_default().extend(by_root.into_values());
+    }
+    let undersampled = by_case.into_iter().filter(|(_, outages)| outages.len() < SUSPICIOUS_OUTAGES_MAX);
+    undersampled.flat_map(|(case, outages)| outages.into_iter().flatten().map(move |sets| (case, sets))).collect()
+}
