@@ -67,7 +67,7 @@ pub fn print_report(
     let mut text = match output_options.format {
         _ if output_options.is_brief() => format_brief(&report.view(), files.map(|(out, _)| out.as_path())),
         Format::Json => report.to_json(),
-        Format::Text => report.to_text(Style { colour: terminal::stdout_has_color(), width: terminal::width() }),
+        Format::Text => report.to_text(summary_style()),
         other => format_result(&report.answer(), other)?,
     };
     if let (Format::Text, false, Some((out, files))) = (output_options.format, output_options.is_brief(), files) {
@@ -127,8 +127,16 @@ pub fn print_and_write_stored(
 
 /// Formats the short summary, with the path of the HTML report in `out`.
 fn format_brief(view: &View, out: Option<&Path>) -> String {
-    let style = Style { colour: terminal::stdout_has_color(), width: terminal::width() };
-    view.to_brief(style, out.map(|out| out.join("report.html")).as_deref())
+    view.to_brief(summary_style(), out.map(|out| out.join("report.html")).as_deref())
+}
+
+/// Formats the short summary of a report that is not complete yet.
+pub fn format_preview(report: &Report) -> String {
+    reports::internal::brief_without_footer(&report.view(), summary_style())
+}
+
+fn summary_style() -> Style {
+    Style { colour: terminal::stdout_has_color(), width: terminal::width() }
 }
 
 fn format_result(study_result: &StudyResult, format: Format) -> Result<String, Failure> {

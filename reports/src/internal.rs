@@ -5,6 +5,7 @@ pub use crate::audit::{AuditData, AuditFinding, AuditedIncident, AuditedService,
 pub use crate::drill_timeline::{Agreement, ComparedMilestone, Spread};
 pub use crate::html::replay_to_store;
 pub use crate::study_result::label::Label;
+pub use crate::terminal::short_summary::brief_without_footer;
 pub use crate::verdict::limits::{decide, is_judged_by_placement, judged_metric, reported_metric};
 
 use crate::{Difference, Judgement};

@@ -3,7 +3,7 @@
 
 use crate::arguments::CommonArgs;
 use crate::exit::{Completion, Failure};
-use crate::progress_bar::ReplicationProgressBar;
+use crate::progress_bar::ProgressDisplay;
 use crate::signals::Signals;
 use crate::{output, shell, terminal};
 use ekssim::studies::{FitCheck, StudyDefinition, StudyResult};
@@ -80,6 +80,7 @@ pub(super) struct Execution<'a> {
     common: &'a CommonArgs,
     signals: &'a Signals,
     pub run_options: RunOptions<'a>,
+    pub progress: ProgressDisplay,
     planned_runs: PlannedRuns,
     study_hash: String,
     /// Whether all runs have finished.
@@ -113,6 +114,7 @@ impl<'a> Execution<'a> {
             common,
             signals,
             run_options: options,
+            progress: ProgressDisplay::new(common.quiet),
             planned_runs,
             study_hash: hash,
             is_complete: AtomicBool::new(false),
@@ -174,10 +176,9 @@ impl<'a> Execution<'a> {
         if resumed > 0 {
             self.print_note(&format!("resuming with {} from {JOURNAL_DIR}", counted(resumed, "finished run")));
         }
-        let bar = ReplicationProgressBar::new(self.common.quiet);
-        let progress = |done, total| bar.update(done, total);
+        let progress = |done, total| self.progress.update(done, total);
         let result = run(&RunOptions { progress: &progress, finished: Some(store), ..self.run_options });
-        drop(bar);
+        self.progress.end_runs(result.is_ok());
         let closed = store.close_journal();
         if matches!(result, Err(StudyError::Interrupted)) && !store.is_empty() {
             let runs = counted(store.len(), "finished run");

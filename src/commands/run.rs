@@ -59,11 +59,18 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
 
     let simulation = Stopwatch::start();
     let threads = execution.run_options.threads_for(&Arc::new(model.plan.clone()));
+    let preview = |report: &Report, next_step| {
+        if common.printing.is_brief() && terminal::stdout_is_terminal() {
+            execution.progress.show_preview(next_step, || output::format_preview(report));
+        }
+    };
     let mut report = execution.run_all(JOURNAL_DELAY, |options| {
         let mut report = study_model(model, options)?;
         report.fit = fit.run(options)?;
+        preview(&report, "Searching for a fix");
         add_follow_up_results(&loader, &mut report, options)?;
         if let Some(depth) = depth {
+            preview(&report, "Checking the assumptions");
             AssumptionCheck::new(loader.source(), &arguments.scenario, &[]).add_to(&mut report, depth, options)?;
         }
         Ok(report)
@@ -83,7 +90,9 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
         simulation_time,
         total_time: total_stopwatch.elapsed(),
     };
+    preview(&report, "Writing the report");
     if output::record_modified_time(&out) != modified_before {
+        execution.progress.clear();
         let shown = out.display();
         terminal::print_stderr(&terminal::strip_control_characters(&format!(
             "another run wrote to {shown} in the meantime, and this run replaces its files. Give each run its own \
@@ -94,6 +103,7 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     let write_options = WriteOptions { log: Some(&|| log().to_string()), stop: Some(&signals.stop) };
     let files = output::write_report(&report, None, &out, write_options)
         .map_err(|failure| signals.interruption().unwrap_or(failure))?;
+    execution.progress.clear();
     if arguments.debug.stats {
         terminal::print_stderr(&format_stats(&report, &log())?);
     }

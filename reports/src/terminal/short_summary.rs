@@ -58,6 +58,10 @@ impl View {
     /// if one was written. Lines end with `
     /// `.
     pub fn to_brief(&self, style: Style, page: Option<&Path>) -> String {
+        self.brief_lines(style, page).into_iter().map(|line| line + "\n").collect()
+    }
+
+    fn brief_lines(&self, style: Style, page: Option<&Path>) -> Vec<String> {
         let layout = SummaryRenderer {
             view: self,
             style: Style { width: style.width.clamp(WIDTH_LIMITS[0], WIDTH_LIMITS[1]), ..style },
@@ -76,7 +80,7 @@ impl View {
                 selection = larger;
             }
         }
-        layout.lines(&selection).into_iter().map(|line| line + "\n").collect()
+        layout.lines(&selection)
     }
 
     /// Returns every table row and sentence that could be added to the summary, the most important first.
@@ -151,6 +155,13 @@ impl View {
         notes.truncate(NOTES_PER_IMPORTANCE_MAX);
         notes
     }
+}
+
+/// Renders the short summary without its closing line, for a result that is not complete yet.
+pub fn brief_without_footer(view: &View, style: Style) -> String {
+    let mut lines = view.brief_lines(style, None);
+    lines.pop();
+    lines.into_iter().map(|line| line + "\n").collect()
 }
 
 /// Renders the selected rows and sentences of a view as terminal lines.

@@ -67,7 +67,7 @@ pub fn follow_up_report(
     if !needs_fix && other_zone_models.is_empty() {
         return Ok(());
     }
-    let options = RunOptions { progress: &|_, _| {}, finished: None, ..*options };
+    let options = RunOptions { finished: None, ..*options };
     for objective in &missed {
         let Some(replication) = worst_replication_to_rerun(report, objective) else { continue };
         if let Some(run) = run_with_event_limit(&model, replication, u64::MAX, &options)? {

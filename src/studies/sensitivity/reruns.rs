@@ -119,10 +119,7 @@ impl<'a> RerunScheduler<'a> {
             let planned = done.load(Relaxed) + jobs.len() as u32;
             let results = runner.parallel_map(&jobs, |(_, model, run_index)| {
                 let result = self.rerun(model, *run_index, study);
-                let done = done.fetch_add(1, Relaxed) + 1;
-                if self.sensitivity.is_full {
-                    (study.progress)(done, planned);
-                }
+                (study.progress)(done.fetch_add(1, Relaxed) + 1, planned);
                 result
             })?;
             for ((index, _, _), (pairs, work)) in jobs.into_iter().zip(results) {
