@@ -232,8 +232,8 @@ impl PriorityLevel {
 
     /// Returns the queue whose head has the earliest virtual finish time. Ties are broken round-robin.
     fn earliest_finishing_queue(&self) -> Option<usize> {
-        let count = self.queues.len();
-        let round_robin_order = (1..=count).map(|step| (self.round_robin_index + step) % count);
+        let next = self.round_robin_index + 1;
+        let round_robin_order = (next..self.queues.len()).chain(0..next.min(self.queues.len()));
         let finish_time = |queue: usize| {
             let queue = &self.queues[queue];
             queue.waiting_requests.front().map(|head| queue.virtual_start_time + self.estimated_work(head.width))

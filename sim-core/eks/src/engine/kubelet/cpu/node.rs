@@ -186,19 +186,43 @@ impl NodeCpu {
             return;
         }
         let capacity = (self.usable_milli_cpu - self.work_over_capacity).max(self.usable_milli_cpu / 2.0);
+        // Without contention and application requests, all work gets what it demands, whatever its cgroup's weight.
+        if self.consumers.iter().all(|consumer| consumer.request_handling.is_none()) {
+            let demand_of = |consumer: &CpuConsumer| consumer.demand(&profiles[consumer.workload.index()], 0.0);
+            let non_pod = [self.stress_milli_cpu, self.pending_container_runtime_work.min(self.usable_milli_cpu)];
+            let total = self.consumers.iter().map(|it| demand_of(it).background_total()).chain(non_pod).sum::<f64>();
+            if total < SATURATION_THRESHOLD * capacity {
+                self.set_node_allocation(total, non_pod, capacity);
+                return self.set_pod_allocations(now, profiles, |_, consumer| demand_of(consumer));
+            }
+        }
         let mut cgroups = self.build_cgroups(profiles, expected_request_handling_demand);
         let shares = cgroups.tree.allocations(capacity);
-        self.is_contended = shares[CgroupTree::ROOT] >= SATURATION_THRESHOLD * capacity;
-        self.is_lightly_loaded = shares[CgroupTree::ROOT] <= LIGHT_LOAD_UTILIZATION * capacity;
-        self.non_pod_allocations = cgroups.non_pod_leaves.map(|leaf| shares[leaf]);
+        self.set_node_allocation(shares[CgroupTree::ROOT], cgroups.non_pod_leaves.map(|leaf| shares[leaf]), capacity);
+        self.set_pod_allocations(now, profiles, |index, _| cgroups.pod_allocation(&shares, index));
+        self.allocate_to_request_handling(profiles, &mut cgroups, capacity);
+    }
+
+    fn set_node_allocation(&mut self, total: f64, non_pod_allocations: [f64; 2], capacity: f64) {
+        self.is_contended = total >= SATURATION_THRESHOLD * capacity;
+        self.is_lightly_loaded = total <= LIGHT_LOAD_UTILIZATION * capacity;
+        self.non_pod_allocations = non_pod_allocations;
+    }
+
+    /// Gives each pod the CPU that `allocation_of` returns for its index and state.
+    fn set_pod_allocations(
+        &mut self,
+        now: SimTime,
+        profiles: &[CpuProfile],
+        allocation_of: impl Fn(usize, &CpuConsumer) -> CpuBreakdown,
+    ) {
         for (index, consumer) in self.consumers.iter_mut().enumerate() {
-            consumer.allocated = cgroups.pod_allocation(&shares, index);
+            consumer.allocated = allocation_of(index, consumer);
             let demand = consumer.application_demand(&profiles[consumer.workload.index()]);
             if let Some(startup) = &mut consumer.startup {
                 startup.set_speed(now, if demand > 0.0 { consumer.allocated.application / demand } else { 1.0 });
             }
         }
-        self.allocate_to_request_handling(profiles, &mut cgroups, capacity);
     }
 
     /// Allocates CPU to the application requests of each pod that serves traffic. Also sets
