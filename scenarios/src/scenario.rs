@@ -141,10 +141,7 @@ fn build_from_tree(
     let resolve_and_lint = |file: &Fields, role: &PlanRole<'_>, errors: &mut Errors| {
         let mut model = resolve(file, role, source, &overrides, hooks, errors)?;
         if errors.is_empty() {
-            (hooks.lint)(
-                &mut model,
-                &SourcePositions { file, errors, is_cluster_replaced: overrides.eksctl_path.is_some() },
-            );
+            (hooks.lint)(&mut model, &SourcePositions::new(file, errors, overrides.eksctl_path.is_some()));
         }
         Some(model)
     };

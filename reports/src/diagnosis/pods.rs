@@ -22,7 +22,8 @@ mod time_attribution;
 mod updates;
 
 use super::{Cause, Part, Stage, Subject, events};
-use indexed_run::{IndexedRun, TimeWindow};
+pub(super) use indexed_run::IndexedRun;
+use indexed_run::TimeWindow;
 use sim_eks::Model;
 use sim_eks::record::{
     DEGRADED, DOWNTIME, DRAIN_BLOCKERS, DetailedRecord, DownReason, LastPod, PodWait, REPLICATED_DOWNTIME,
@@ -70,15 +71,10 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
 }
 
 /// Splits the time in which a service had no serving pod, no quorum or no primary by cause. Amounts are in seconds.
-pub(super) fn diagnose_service_downtime(
-    model: &Model,
-    record: &DetailedRecord,
-    downtime: &ServiceDowntime,
-) -> Vec<Part> {
-    let Some(service) = record.details.services.iter().find(|service| service.service == downtime.service) else {
+pub(super) fn diagnose_service_downtime(run: &IndexedRun<'_>, downtime: &ServiceDowntime) -> Vec<Part> {
+    let Some(service) = run.record.details.services.iter().find(|service| service.service == downtime.service) else {
         return Vec::new();
     };
-    let run = IndexedRun::new(model, record);
     let workloads = run.pod_waits_of_service(service);
     let mut parts = Vec::new();
     for period in &downtime.periods {
@@ -86,10 +82,10 @@ pub(super) fn diagnose_service_downtime(
         let seconds = indexed_run::window_seconds(window);
         match period.reason {
             DownReason::Needs { .. } => {}
-            DownReason::NoServingPod => parts.extend(diagnose_outages(&run, service, window)),
+            DownReason::NoServingPod => parts.extend(diagnose_outages(run, service, window)),
             _ => {
                 let blamed = time_attribution::attribute_time_to_pods(&workloads, &[window], BlameRule::FirstReady);
-                parts.extend(scale_amounts_to_total(time_attribution::weighted_causes(&run, &blamed.spans), seconds));
+                parts.extend(scale_amounts_to_total(time_attribution::weighted_causes(run, &blamed.spans), seconds));
                 for waits in &workloads {
                     let during =
                         |it: &&sim_eks::record::Shortage| indexed_run::overlap((it.from, it.until), window).is_some();
@@ -97,7 +93,7 @@ pub(super) fn diagnose_service_downtime(
                         .shortages
                         .iter()
                         .find(during)
-                        .map(|it| preconditions::shortage_preconditions(&run, waits, it));
+                        .map(|it| preconditions::shortage_preconditions(run, waits, it));
                     parts.extend(causes.into_iter().flatten().map(|part| part.scaled(seconds)));
                 }
             }

@@ -2,6 +2,7 @@
 //! reason of its own, and then names the setting behind that failure.
 
 use super::metrics::workload_part;
+use super::pods::IndexedRun;
 use super::rendering::describe_cause_with_location;
 use super::{Cause, Diagnosis, Part, Stage, Subject, averaging, dependencies, faults, main_outage_causes, pods};
 use crate::view::sentence_format::format_sentence;
@@ -30,7 +31,7 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
     };
     let longest_root = counted.iter().max_by_key(|downtime| downtime.down).map(|downtime| root_of(downtime));
     let roots: BTreeSet<String> = counted.iter().map(|downtime| root_of(downtime)).collect();
-    let mut parts = Vec::new();
+    let (run, mut parts) = (IndexedRun::new(model, record), Vec::new());
     for root in roots.iter().take(DIAGNOSED_SERVICES_MAX).filter_map(|root| record.details.downtime_of(root)) {
         // A count has an equal share for each service, and a duration is that of the longest outage.
         let weight = match metric {
@@ -39,7 +40,7 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
             }
             _ => f64::from(u8::from(longest_root.as_ref() == Some(&root.service))),
         };
-        let causes = own_failure_causes(model, record, root);
+        let causes = own_failure_causes(&run, root);
         parts.extend(causes.into_iter().map(|part| Part { impact: part.amount * weight, ..part }));
     }
     parts
@@ -64,6 +65,7 @@ pub fn diagnose_outages<'r>(
     record: &'r DetailedRecord,
     outages: &'r [ServiceDowntime],
 ) -> Vec<OutageDiagnosis<'r>> {
+    let run = IndexedRun::new(model, record);
     let mut by_root: BTreeMap<&str, Diagnosis> = BTreeMap::new();
     let diagnose = |downtime: &'r ServiceDowntime| {
         let root = match reason_of(model, downtime) {
@@ -71,7 +73,7 @@ pub fn diagnose_outages<'r>(
             _ => downtime,
         };
         let diagnosis = by_root.entry(&root.service).or_insert_with(|| {
-            let parts = averaging::merge_parts(own_failure_causes(model, record, root));
+            let parts = averaging::merge_parts(own_failure_causes(&run, root));
             let whole = Diagnosis { metric: SERVICE_DOWNTIME.to_owned(), runs: 1, parts, ..Diagnosis::default() };
             whole.restricted_to(|_| true)
         });
@@ -81,12 +83,13 @@ pub fn diagnose_outages<'r>(
     outages.iter().map(diagnose).collect()
 }
 
-fn own_failure_causes(model: &Model, record: &DetailedRecord, downtime: &ServiceDowntime) -> Vec<Part> {
+fn own_failure_causes(run: &IndexedRun<'_>, downtime: &ServiceDowntime) -> Vec<Part> {
+    let (model, record) = (run.model, run.record);
     match downtime.is_dependency {
         true => dependencies::diagnose_metric(model, record, &format!("dependency.{}.downtime", downtime.service)),
         false => dns_fault_cause(model, record, downtime)
             .or_else(|| scaled_to_zero_cause(model, downtime))
-            .map_or_else(|| pods::diagnose_service_downtime(model, record, downtime), |part| vec![part]),
+            .map_or_else(|| pods::diagnose_service_downtime(run, downtime), |part| vec![part]),
     }
 }
 
@@ -188,12 +191,11 @@ fn reason_of<'d>(model: &Model, downtime: &'d ServiceDowntime) -> &'d DownReason
 
 /// Returns the part of `diagnoses` that is about the failure of one service or dependency.
 fn diagnosis_of_service(model: &Model, downtime: &ServiceDowntime, diagnoses: &[Diagnosis]) -> Diagnosis {
-    let services = model.monitored_services();
-    let workloads = services.iter().filter(|it| it.name == downtime.service).flat_map(|it| &it.workloads);
-    let names: Vec<String> = workloads.map(|workload| model.workload_full_name(*workload)).collect();
+    let members = model.objects.service_map.selected.get(&downtime.service);
+    let is_member = |name: &String| members.map_or(*name == downtime.service, |members| members.contains(name));
     let is_about_service = |part: &Part| match (&part.workload, &part.subject) {
         (_, Subject::Dependency(name)) => *name == downtime.service,
-        (Some(name), _) | (None, Subject::Workload(name)) => names.contains(name),
+        (Some(name), _) | (None, Subject::Workload(name)) => !downtime.is_dependency && is_member(name),
         _ => false,
     };
     [SERVICES_OVER_LIMIT, SERVICE_DOWNTIME, DOWNTIME]

@@ -2,20 +2,30 @@
 
 use super::fields::{Errors, Fields};
 use sim_eks::Model;
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
 
 /// Locates the keys of a scenario, including imported ones, by file and line.
 pub(crate) struct SourcePositions<'a> {
-    pub(super) file: &'a Fields,
-    pub(super) errors: &'a Errors,
+    file: &'a Fields,
+    errors: &'a Errors,
     /// Whether `--cluster` has replaced the scenario's cluster. If so, the lines of the scenario's `cluster` table do
     /// not describe the model.
-    pub(super) is_cluster_replaced: bool,
+    is_cluster_replaced: bool,
+    workload_tables: OnceCell<WorkloadTables<'a>>,
 }
+
+/// The table of each workload, by namespace and name.
+type WorkloadTables<'a> = BTreeMap<(&'a str, &'a str), &'a Fields>;
 
 /// A source position such as `web.yaml:12`, and the path of the key.
 type KeyLocation = (String, String);
 
-impl SourcePositions<'_> {
+impl<'a> SourcePositions<'a> {
+    pub(super) fn new(file: &'a Fields, errors: &'a Errors, is_cluster_replaced: bool) -> Self {
+        SourcePositions { file, errors, is_cluster_replaced, workload_tables: OnceCell::new() }
+    }
+
     fn locate_key(&self, table: &Fields, key: &str) -> KeyLocation {
         (self.errors.format_position(table.line_of(key)), table.key_path(key))
     }
@@ -49,14 +59,29 @@ impl SourcePositions<'_> {
     /// used. Returns an empty string for a workload that no file defines.
     pub fn workload_key_position(&self, model: &Model, index: usize, key: &str) -> String {
         let Some(deployment) = model.deployments.get(index) else { return String::new() };
-        let tables = ["deployments", "jobs"].into_iter().filter_map(|list| self.file.tables(list)).flatten();
-        let mut in_namespace = tables.filter(|table| table.text("namespace") == Some(&deployment.namespace));
+        let tables = self.workload_tables.get_or_init(|| index_workload_tables(self.file));
+        let table_named = |name: &str| tables.get(&(deployment.namespace.as_str(), name)).copied();
         // A CronJob's Jobs are named `NAME-NUMBER`.
-        let cron_job = deployment.name.rsplit_once('-').filter(|_| deployment.control.job.is_some());
-        let is_named = |table: &&Fields| {
-            let name = table.text("name").map(String::as_str);
-            name == Some(&deployment.name) || table.has("schedule") && name == cron_job.map(|(name, _)| name)
+        let cron_job = || {
+            let (name, _) = deployment.name.rsplit_once('-').filter(|_| deployment.control.job.is_some())?;
+            let mut jobs = self.file.tables("jobs").into_iter().flatten();
+            jobs.find(|job| job.has("schedule") && namespace_and_name(job) == Some((&deployment.namespace, name)))
         };
-        in_namespace.find(is_named).map(|table| self.errors.format_position(table.line_of(key))).unwrap_or_default()
+        let table = table_named(&deployment.name).or_else(cron_job);
+        table.map(|table| self.errors.format_position(table.line_of(key))).unwrap_or_default()
     }
+}
+
+fn namespace_and_name(table: &Fields) -> Option<(&str, &str)> {
+    Some((table.text("namespace")?, table.text("name")?))
+}
+
+fn index_workload_tables(file: &Fields) -> WorkloadTables<'_> {
+    let mut by_name = WorkloadTables::new();
+    for table in ["deployments", "jobs"].into_iter().filter_map(|list| file.tables(list)).flatten() {
+        if let Some(name) = namespace_and_name(table) {
+            by_name.entry(name).or_insert(table);
+        }
+    }
+    by_name
 }

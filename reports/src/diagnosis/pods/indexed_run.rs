@@ -29,7 +29,7 @@ pub(super) fn event_overlap_seconds(event: &TimelineEvent, window: TimeWindow) -
 }
 
 /// A model and the record of one of its runs, with indexes that are built on first use.
-pub(super) struct IndexedRun<'r> {
+pub(in crate::diagnosis) struct IndexedRun<'r> {
     pub model: &'r Model,
     pub record: &'r DetailedRecord,
     pub end: SimTime,

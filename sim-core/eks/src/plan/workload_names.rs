@@ -30,3 +30,12 @@ pub(crate) fn long_running_workloads(plan: &Plan) -> impl Iterator<Item = (usize
 pub(crate) fn workloads_without_trace_templates(plan: &Plan) -> &[PlannedWorkload] {
     &plan.deployments[..plan.pod_trace.as_ref().map_or(plan.deployments.len(), |trace| trace.first_shape as usize)]
 }
+
+/// Returns the indices of the workloads whose `namespace/name` is `full_name`. It does not build any name, so it is
+/// cheap enough to call once for each workload.
+pub fn workloads_with_full_name<'a>(plan: &'a Plan, full_name: &'a str) -> impl Iterator<Item = usize> + 'a {
+    let parts = full_name.split_once('/');
+    let has_name =
+        move |it: &PlannedWorkload| parts.is_some_and(|(space, name)| it.name == name && it.namespace == space);
+    plan.deployments.iter().enumerate().filter(move |(_, workload)| has_name(workload)).map(|(index, _)| index)
+}

@@ -5,6 +5,7 @@ use super::scenario_queries::has_rollout_of;
 use super::target::Workload;
 use super::{Cause, Caution, Edit, Effort, RemedyKind, Target};
 use sim_eks::Model;
+use sim_eks::internal::workloads_with_full_name;
 use sim_eks::objects::{
     Availability, MoreReplicas, QuotaResource, ResourceQuota, ScalingRules, SelectPolicy, UpdateStrategy,
 };
@@ -113,7 +114,7 @@ pub(super) const HIGHER_RESOURCE_QUOTA: RemedyKind = RemedyKind {
 /// Returns whether a workload (`namespace/name`) is a StatefulSet, has a volume or runs software that must not
 /// be doubled.
 pub(in crate::studies::advice) fn is_stateful(model: &Model, name: &str) -> bool {
-    let Some(index) = (0..model.deployments.len()).find(|index| model.workload_full_name(*index) == name) else {
+    let Some(index) = workloads_with_full_name(model, name).next() else {
         return false;
     };
     let control = &model.deployments[index].control;
@@ -128,7 +129,7 @@ pub(in crate::studies::advice) fn is_stateful(model: &Model, name: &str) -> bool
 
 /// Returns whether a workload (`namespace/name`) keeps no data, but runs software that must not run twice.
 pub(in crate::studies::advice) fn is_known_singleton(model: &Model, name: &str) -> bool {
-    (0..model.deployments.len()).filter(|index| model.workload_full_name(*index) == name).any(|index| {
+    workloads_with_full_name(model, name).any(|index| {
         let (control, workload) = (&model.deployments[index].control, Spec::of(model).workload(index));
         workload.software().more_replicas == MoreReplicas::Unsafe
             && control.kind == WorkloadKind::Deployment
@@ -142,7 +143,7 @@ pub(in crate::studies::advice) fn is_known_singleton(model: &Model, name: &str) 
 /// `Recreate` and `maxSurge: 0` suggest a singleton, because they keep two pods from running at once. The strategy is
 /// ignored if the scenario tests a rollout of this workload.
 pub(in crate::studies) fn looks_like_singleton(model: &Model, name: &str) -> bool {
-    let Some(index) = (0..model.deployments.len()).find(|index| model.workload_full_name(*index) == name) else {
+    let Some(index) = workloads_with_full_name(model, name).next() else {
         return false;
     };
     let planned = &model.deployments[index];

@@ -3,6 +3,7 @@
 use super::{Edit, PeakDemand, quote_path_segment};
 use reports::diagnosis::{Cause, Subject};
 use sim_eks::Model;
+use sim_eks::internal::workloads_with_full_name;
 use sim_eks::objects::{Container, HorizontalPodAutoscaler, PodTemplate};
 use sim_eks::plan::traffic::{Call, LoadBalancer, Server};
 use sim_eks::plan::{NodeGroup, PlannedWorkload};
@@ -64,11 +65,7 @@ impl<'m> Target<'m> {
     fn workloads_of_subject(&self, subject: &Subject) -> Vec<usize> {
         let (model, traffic) = (self.model, &self.model.traffic);
         let server = match subject {
-            Subject::Workload(name) => {
-                return (0..model.deployments.len())
-                    .filter(|index| model.workload_full_name(*index) == *name)
-                    .collect();
-            }
+            Subject::Workload(name) => return workloads_with_full_name(model, name).collect(),
             Subject::Webhook(name) => {
                 return model
                     .webhooks
