@@ -4,6 +4,7 @@
 //! Batching does not change the recorded results. The results include the verdict on each objective, so rendering a
 //! report again cannot change a verdict.
 
+use sim_eks::plan::WorkloadClient;
 use sim_eks::{Plan, Run};
 use sim_study::AnalysisSchedule;
 
@@ -50,11 +51,11 @@ impl StoppingRule {
     /// The thresholds for a large cluster, as `[nodes, pods]`. A cluster is large if it reaches either one. One run of
     /// a large cluster takes seconds to minutes, so by default it gets only the replications that its plan specifies.
     const LARGE_CLUSTER_THRESHOLDS: [u32; 2] = [500, 10_000];
-    /// The minimum number of requests per run that makes a scenario large. A large scenario gets no extra replications
+    /// The minimum number of application and API requests per run that makes a scenario large. A large scenario gets no extra replications
     /// by default.
     const LARGE_REQUEST_COUNT: f64 = 1e7;
-    /// The assumed response time, in seconds. It is needed to estimate the request rate of closed-loop users, who wait
-    /// for each response before they send the next request.
+    /// The assumed response time, in seconds. It is needed to estimate the request rate of closed-loop users and API
+    /// clients, which wait for each response before they send the next request.
     const ASSUMED_RESPONSE_TIME_S: f64 = 0.1;
 
     /// Sets the maximum number of replications to `limit` if this is the default rule. Any other rule is returned
@@ -103,7 +104,29 @@ pub(crate) fn is_expensive_to_simulate(plan: &Plan) -> bool {
     let [nodes_max, pods_max] = StoppingRule::LARGE_CLUSTER_THRESHOLDS;
     let rate: f64 =
         plan.traffic.sources.iter().map(|source| source.demand.rates(StoppingRule::ASSUMED_RESPONSE_TIME_S)[0]).sum();
+    let api_rate = |client: &WorkloadClient| {
+        let cycle_s = client.interval.as_secs_f64() + StoppingRule::ASSUMED_RESPONSE_TIME_S;
+        let processes = client.replicas.unwrap_or(plan.cluster.nodes());
+        f64::from(processes) * (f64::from(client.workers) / cycle_s).min(client.qps as f64)
+    };
+    let rate = rate + plan.workloads.iter().map(api_rate).sum::<f64>();
     plan.cluster.nodes() >= nodes_max
         || pods >= u64::from(pods_max)
         || rate * plan.duration.as_secs_f64() >= StoppingRule::LARGE_REQUEST_COUNT
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn batches_of(scenario: &str) -> Vec<u32> {
+        let model = crate::Simulation::new(scenario).load().expect("a built-in scenario");
+        StoppingRule::default().interim_analyses(&model).iter().map(|analysis| analysis.runs).collect()
+    }
+
+    #[test]
+    fn flood_of_api_requests_gets_only_the_replications_of_its_scenario() {
+        assert_eq!(batches_of("operator-hot-loop"), [3]);
+        assert_eq!(batches_of("az-failure"), [18, 36, 72, 144]);
+    }
 }
