@@ -8,10 +8,12 @@
 //! replication instead.
 
 mod comparison;
+mod failure_limit;
 mod placements;
 mod sampler;
 mod zones;
 
+pub(crate) use failure_limit::{FailureLimit, replications_that_miss};
 pub(crate) use sampler::RunContext;
 pub(crate) use zones::{SamplingPolicy, ZoneSamplers};
 
@@ -21,7 +23,7 @@ use reports::blast_radius::BlastRadius;
 use reports::diagnosis::Diagnosis;
 use sim_eks::record::DetailedRecord;
 use sim_eks::{Collection, Model, Plan};
-use sim_study::{Findings, Objective, StudyError, VerdictStatus};
+use sim_study::{Decision, Findings, Objective, StudyError, VerdictStatus};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -174,11 +176,16 @@ pub(crate) struct Task {
     /// Whether to check after the first few runs if an objective is clearly missed. A clear miss ends the task before
     /// its first batch of runs is complete.
     pub checks_for_early_miss: bool,
+    /// The number of failing runs beyond which the task ends before its first batch is complete, without a verdict.
+    pub failure_limit: Option<FailureLimit>,
+    /// The verdicts that the runs of another plan have reached, on objectives that the difference between the plans
+    /// cannot affect. The task adds no runs for these objectives.
+    pub known_decisions: Vec<Decision>,
     /// The metrics and time series that each run collects. By default, runs collect only what the objectives need.
     pub metric_collection: Collection,
 }
 
-/// The run counts at which a task checks whether an objective is clearly missed, if such early checks are enabled.
+/// The run counts at which a task checks for a clearly missed objective and for too many failing runs, if it does.
 const EARLY_CHECK_RUN_COUNTS: [u32; 4] = [2, 4, 6, 10];
 /// The allowed probability that the early checks at [`EARLY_CHECK_RUN_COUNTS`] wrongly report an objective as missed. A
 /// false MISSED verdict may have a probability of 2.5 % in total. Half of that is allowed for the early checks, and
@@ -197,6 +204,8 @@ impl Task {
             stopping_rule: options.runs,
             correction: MultipleTestCorrection::SINGLE_PLAN,
             checks_for_early_miss: false,
+            failure_limit: None,
+            known_decisions: Vec::new(),
             metric_collection: collection,
         }
     }
@@ -245,11 +254,15 @@ impl Task {
             stops_at_first_miss: matches!(self.stopping_rule, StoppingRule::UntilDecided { .. }),
         };
         let mut zones = ZoneSamplers::new(&sources, analyses.clone(), rules);
-        for runs in EARLY_CHECK_RUN_COUNTS
-            .into_iter()
-            .filter(|runs| self.checks_for_early_miss && *runs < self.first_batch_size())
-        {
-            if zones.run_early_miss_check(runs, EARLY_CHECK_ERROR_PROBABILITY / f64::from(tests), &executor)? {
+        zones.adopt_decisions(&self.known_decisions);
+        for runs in EARLY_CHECK_RUN_COUNTS.into_iter().filter(|runs| *runs < self.first_batch_size()) {
+            let error_probability = EARLY_CHECK_ERROR_PROBABILITY / f64::from(tests);
+            if self.checks_for_early_miss && zones.run_early_miss_check(runs, error_probability, &executor)? {
+                return Ok(zones.into_trial());
+            }
+            if let Some(limit) = &self.failure_limit
+                && limit.is_exceeded(&zones.run_all_zones(runs, &executor)?)
+            {
                 return Ok(zones.into_trial());
             }
         }

@@ -24,6 +24,7 @@ mod fargate;
 mod fargate_result;
 mod groups;
 mod ip_addresses;
+mod larger_sizes;
 mod missing_requests;
 mod node_pools;
 mod output;

@@ -49,6 +49,8 @@ pub(super) struct ZoneSampler<'a> {
     pub findings: Findings,
     /// The current decision on each objective. The list is empty until the objectives are first tested.
     pub decisions: Vec<Decision>,
+    /// The verdicts that are taken from the runs of another plan.
+    pub known_decisions: Vec<Decision>,
     /// The number of completed interim analyses. An interim analysis tests the objectives after a batch of runs.
     pub analyses_done: usize,
 }
@@ -62,6 +64,7 @@ impl<'a> ZoneSampler<'a> {
             findings: runs.findings(),
             runner: runs,
             decisions: Vec::new(),
+            known_decisions: Vec::new(),
             analyses_done: 0,
         }
     }
@@ -86,13 +89,17 @@ impl<'a> ZoneSampler<'a> {
                 is_last: analysis.is_last || is_far_from_saturation(objective, &self.findings),
                 ..analysis
             };
-            Decision::among(
+            let latest = Decision::among(
                 analysis,
                 objective,
                 &self.findings,
                 multiplicity.met_error_divisor_for(objective),
                 multiplicity.missed_error_divisor,
-            )
+            );
+            match self.known_decisions.iter().find(|known| known.objective == *objective) {
+                Some(known) if latest.outcome == VerdictStatus::Open => known.clone().then(latest),
+                _ => latest,
+            }
         });
         self.decisions = match std::mem::take(&mut self.decisions) {
             none if none.is_empty() => latest.collect(),

@@ -84,14 +84,23 @@ impl<'a> ZoneSamplers<'a> {
         Ok(self.placements.mark_clear_misses(&findings_of(&self.samplers), error_probability))
     }
 
+    /// Takes the conclusive verdicts among `decisions` as final in every zone.
+    pub fn adopt_decisions(&mut self, decisions: &[Decision]) {
+        self.samplers.iter_mut().for_each(|sampler| sampler.known_decisions = decisions.to_vec());
+    }
+
+    /// Runs up to `runs` replications for each zone, and returns the results of each.
+    pub fn run_all_zones(&mut self, runs: u32, context: &RunContext<'_>) -> Result<Vec<&Findings>, StudyError> {
+        self.samplers.iter_mut().try_for_each(|sampler| sampler.run_replications_up_to(runs, context))?;
+        Ok(findings_of(&self.samplers))
+    }
+
     /// Runs the next batch of replications for the worst zone so far, and tests the objectives. Then does the same for
     /// each other zone that needs more runs.
     pub fn run_next_batch(&mut self, context: &RunContext<'_>) -> Result<(), StudyError> {
         self.run_next_analysis(self.worst_zone_index, context)?;
         let min_runs = MIN_RUNS_PER_ZONE.min(self.samplers[self.worst_zone_index].findings.replications);
-        for sampler in &mut self.samplers {
-            sampler.run_replications_up_to(min_runs, context)?;
-        }
+        self.run_all_zones(min_runs, context)?;
         self.analyze_placements(context)?;
         while let Some(next) = self.next_zone_to_run() {
             self.run_next_analysis(next, context)?;
@@ -126,9 +135,7 @@ impl<'a> ZoneSamplers<'a> {
         }
         let is_exact = matches!(self.policy.stopping_rule, StoppingRule::Exactly(_));
         if is_exact || self.needs_more_placements() && !self.should_stop_after_miss() {
-            for sampler in &mut self.samplers {
-                sampler.run_replications_up_to(analysis.runs, context)?;
-            }
+            self.run_all_zones(analysis.runs, context)?;
         }
         let is_complete = self.samplers.iter().all(|sampler| sampler.findings.replications >= analysis.runs);
         if is_complete {

@@ -4,12 +4,13 @@
 //! on average and misses it in every fourth run is not good enough.
 
 use super::rejection_reason::RejectionReason;
-use super::run_analysis::results_by_zone;
-use crate::trial::{Trial, is_external_client_metric};
+use super::run_analysis::{MissedObjective, results_by_zone};
+use crate::trial::{FailureLimit, Task, Trial, is_external_client_metric, replications_that_miss};
 use reports::Column;
-use reports::internal::judged_metric;
+use reports::diagnosis::Diagnosis;
+use sim_eks::Model;
 use sim_kernel::internal::SortedSet;
-use sim_study::{Findings, Objective, share};
+use sim_study::{Objective, share};
 
 /// The fraction of runs in which a size may miss a target.
 pub(super) const FAILING_FRACTION_MAX: f64 = 0.1;
@@ -24,15 +25,8 @@ pub(super) struct FailingRuns<'t> {
 
 impl<'t> FailingRuns<'t> {
     /// Counts the failing runs, or returns `None` if there are none.
-    ///
-    /// Three kinds of objectives are left out: those that set their own fraction of runs, those on API clients outside
-    /// the cluster, which nodes do not affect, and those on `exempt_metrics`.
     pub fn of(trial: &'t Trial, exempt_metrics: &[String]) -> Option<FailingRuns<'t>> {
-        let objectives = trial.model.objectives.iter().filter(|objective| {
-            objective.share_of_runs.is_none()
-                && !is_external_client_metric(&objective.measure)
-                && !exempt_metrics.contains(&objective.measure)
-        });
+        let objectives = counted_objectives(&trial.model, exempt_metrics);
         let by_objective: Vec<(&Objective, SortedSet<u32>)> = objectives
             .map(|objective| {
                 let zones = results_by_zone(trial);
@@ -43,6 +37,21 @@ impl<'t> FailingRuns<'t> {
         let (objective, _) = by_objective.iter().rev().max_by_key(|(_, runs)| runs.len())?;
         let runs = results_by_zone(trial).map(|(findings, _)| findings.replications).max()?;
         (!failing.is_empty()).then(|| FailingRuns { failing: failing.len() as u32, runs, objective })
+    }
+
+    /// Makes a task end early once more than a tenth of its first batch has failed.
+    pub fn limit(task: Task, exempt_metrics: &[String]) -> Task {
+        let objectives = counted_objectives(&task.plan, exempt_metrics).cloned().collect();
+        let failing_runs_max = (FAILING_FRACTION_MAX * f64::from(task.first_batch_size())) as usize;
+        Task { failure_limit: Some(FailureLimit { objectives, failing_runs_max }), ..task }
+    }
+
+    /// Returns the objective whose target the most runs miss, with the results of the zone in which they do.
+    pub fn main_miss(&self, trial: &'t Trial) -> Option<MissedObjective<'t>> {
+        let objective = self.objective;
+        let by_zone = results_by_zone(trial).map(|zone| (replications_that_miss(objective, zone.0).len(), zone));
+        let (_, (findings, diagnoses)) = by_zone.reduce(|worst, zone| if zone.0 > worst.0 { zone } else { worst })?;
+        Some(MissedObjective { objective, findings, diagnosis: Diagnosis::find(diagnoses, &objective.measure) })
     }
 
     /// Returns the metrics whose targets are each missed in more than 1 run of 10.
@@ -90,15 +99,12 @@ impl<'t> FailingRuns<'t> {
     }
 }
 
-/// Returns the replications in which the metric misses the target. A wait that outlasts its run misses an upper bound.
-fn replications_that_miss(objective: &Objective, findings: &Findings) -> Vec<u32> {
-    let metric = judged_metric(&objective.measure, findings);
-    let Some(column) = findings.total.iter().position(|estimate| estimate.name == metric) else {
-        return Vec::new();
-    };
-    let missing = findings.runs.iter().filter(|run| {
-        let is_unfinished = objective.is_upper() && run.unfinished.contains(&(column as u32));
-        is_unfinished || run.values[column].is_some_and(|value| !objective.keeps(value))
-    });
-    missing.map(|run| run.replication).collect()
+/// Returns the objectives whose targets count. Three kinds are left out: those that set their own fraction of runs,
+/// those on API clients outside the cluster, which nodes do not affect, and those on `exempt_metrics`.
+fn counted_objectives<'m>(model: &'m Model, exempt_metrics: &[String]) -> impl Iterator<Item = &'m Objective> {
+    model.objectives.iter().filter(|objective| {
+        objective.share_of_runs.is_none()
+            && !is_external_client_metric(&objective.measure)
+            && !exempt_metrics.contains(&objective.measure)
+    })
 }

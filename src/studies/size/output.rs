@@ -388,7 +388,8 @@ impl<'c> ChosenSize<'c> {
         let chosen = self.state.candidate;
         let before = self.searcher.candidate_states[..self.state_index].iter();
         let smaller = before
-            .filter(|entry| entry.candidate.family_id == chosen.family_id && entry.candidate.nodes <= chosen.nodes);
+            .filter(|entry| entry.candidate.family_id == chosen.family_id && entry.candidate.nodes <= chosen.nodes)
+            .filter(|entry| entry.outcome() != Some(VerdictStatus::Open));
         // If several candidates have the same node count, this picks the first. That candidate has neither raised
         // NodePool limits nor a capacity buffer.
         let nearest = smaller.min_by_key(|entry| chosen.nodes - entry.candidate.nodes);
@@ -591,7 +592,7 @@ fn inconclusive_candidates_sentence(cheaper: &[CandidateState<'_>]) -> Option<Se
         cheaper.iter().filter(|entry| entry.outcome() == Some(VerdictStatus::Open)).collect();
     let runs = counted(inconclusive.first()?.runs as usize, "run");
     let names = short_list(inconclusive.iter().map(|entry| &entry.candidate.name), MAX_LISTED, ListStyle::Commas);
-    let text = format!("Inconclusive after {runs}: {names}. Raise --max-replications to decide");
+    let text = format!("Inconclusive after {runs}: {names}, which might be enough. Raise --max-replications to decide");
     Some(Sentence::answer(Some(VerdictStatus::Open), text))
 }
 

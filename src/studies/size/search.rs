@@ -9,29 +9,30 @@
 //! A *family* is a set of candidates that differ only in size. If a candidate misses an objective for a cause that
 //! seems unrelated to size, the search runs the largest size of the same family. If the largest size also misses the
 //! objective for such a cause, more nodes cannot help, and the objective is *exempt* from the requirements. The result
-//! for that family is the smallest size that misses only exempt objectives.
+//! for that family is the smallest size that misses only exempt objectives. `larger_sizes` makes these comparisons.
 
 use super::capacity_check::CapacityCheck;
 use super::config_edits::{ConfigEdits, NodeGroupDefinitions, ResizePlan};
 use super::failing_runs::FailingRuns;
 use super::fargate_result::FargateResult;
+use super::larger_sizes::FamilyResults;
 use super::missing_requests::MissingRequests;
 use super::output;
 use super::pricing::{self, monthly_cost, run_in_one_zone, run_to_measure_cost, run_until_first_fault_or_change};
 use super::rejection_reason::RejectionReason;
 use super::request_range::SizeRange;
-use super::run_analysis::{self, MissedObjective};
+use super::run_analysis;
 use super::running_nodes::RunningNodes;
 use super::size_sequence::has_zone_failure;
 use crate::stopping_rule::is_expensive_to_simulate;
 use crate::studies::Runner;
-use crate::trial::{MultipleTestCorrection, Task, Trial};
+use crate::trial::{MultipleTestCorrection, Task, Trial, is_external_client_metric};
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use reports::{Row, RunWarning, StudyResult};
 use sim_eks::Model;
 use sim_eks::record::UnschedulablePods;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
-use sim_study::{StudyError, VerdictStatus};
+use sim_study::{Decision, StudyError, VerdictStatus};
 use std::sync::Arc;
 
 /// The default maximum number of runs for an inconclusive candidate.
@@ -42,9 +43,6 @@ const MAX_INCONCLUSIVE_CANDIDATES: usize = 4;
 /// The maximum number of alternatives that are shown next to the chosen size. An alternative is the cheapest size with
 /// another instance type or other settings.
 const MAX_ALTERNATIVES: usize = 6;
-/// If a smaller size has a rare outage, the largest size gets this many times its usual number of runs. The smaller
-/// size is rejected only if these runs show that the largest size avoids the outage.
-const RARE_OUTAGE_RUNS_FACTOR: u32 = 4;
 /// If a size misses a target in a few of its first runs, it gets this many times as many runs to show that it works in
 /// 9 runs of 10.
 const RARE_FAILURE_RUNS_FACTOR: u32 = 4;
@@ -118,43 +116,18 @@ pub(super) struct CandidateState<'s> {
     unschedulable_pods: Vec<UnschedulablePods>,
 }
 
-/// The results that are shared by a family, which is a set of candidates that differ only in size.
-#[derive(Default)]
-pub(super) struct FamilyResults {
-    /// The index in `SearchState::candidate_states` and the simulation results of the family's largest size, once it
-    /// has been run.
-    pub largest: Option<(usize, Trial)>,
-    /// The metrics whose objectives are missed even at the largest size, for causes that do not depend on size. A
-    /// candidate is not rejected for missing these objectives.
-    pub size_independent_metrics: Vec<String>,
-    /// The results of some sizes below the largest, if the largest size often misses a target.
-    intermediate_sizes: Option<Vec<Trial>>,
-}
-
-impl FamilyResults {
-    /// Returns the results of the sizes that were run to see what more nodes achieve.
-    fn larger_sizes(&self) -> impl Iterator<Item = &Trial> {
-        self.largest.iter().map(|(_, trial)| trial).chain(self.intermediate_sizes.iter().flatten())
-    }
-
-    /// Returns the metrics whose targets all of those sizes miss in more than 1 run of 10.
-    pub fn often_missed_metrics(&self) -> Vec<String> {
-        let by_size = self.larger_sizes().map(FailingRuns::often_missed_metrics);
-        let common = by_size.reduce(|all, missed| all.into_iter().filter(|it| missed.contains(it)).collect());
-        common.into_iter().flatten().filter(|metric| !self.size_independent_metrics.contains(metric)).collect()
-    }
-}
-
 /// The state and result of a search.
 pub(super) struct SearchState<'s> {
     pub search: &'s SizeSearch,
-    runner: &'s Runner<'s>,
+    pub runner: &'s Runner<'s>,
     /// The candidates that were rejected without a run, followed by the others in order of cost.
     pub candidate_states: Vec<CandidateState<'s>>,
     pub families: SortedMap<usize, FamilyResults>,
     /// The index in `entries` and the results of the cheapest candidate that meets every objective. If there is none,
     /// this is the cheapest candidate that misses only objectives that more nodes would not fix.
     pub chosen: Option<(usize, Trial)>,
+    /// The verdicts on objectives that nodes do not affect, by family. They are decided only once.
+    node_independent_decisions: SortedMap<usize, Vec<Decision>>,
 }
 
 /// The results that are shown for comparison with the chosen size.
@@ -212,13 +185,19 @@ impl SizeSearch {
     /// Tests the candidates in order of cost until one is sufficient.
     fn search<'s>(&'s self, runner: &'s Runner<'s>) -> Result<SearchState<'s>, StudyError> {
         let candidate_states = self.price_and_sort_candidates(runner)?;
-        let mut searcher =
-            SearchState { search: self, runner, candidate_states, families: SortedMap::new(), chosen: None };
+        let mut searcher = SearchState {
+            search: self,
+            runner,
+            candidate_states,
+            families: SortedMap::new(),
+            chosen: None,
+            node_independent_decisions: SortedMap::new(),
+        };
         searcher.find_cheapest()?;
         Ok(searcher)
     }
 
-    fn task(&self, candidate: &SizeCandidate, study: &RunOptions<'_>) -> Task {
+    pub fn task(&self, candidate: &SizeCandidate, study: &RunOptions<'_>) -> Task {
         let runs = if is_expensive_to_simulate(&candidate.model) {
             study.runs
         } else {
@@ -375,21 +354,30 @@ impl<'s> SearchState<'s> {
         let unscreened = Task { checks_for_early_miss: false, ..task.clone().first_batch_only() };
         let has_exemptions = |searcher: &Self| !searcher.size_independent_metrics(at).is_empty();
         let had_exemptions = has_exemptions(self);
-        let mut trial =
-            self.runner.run_task(&if had_exemptions { unscreened.clone() } else { task.clone().first_batch_only() })?;
-        self.compare_with_largest(at, &trial)?;
+        let first_batch = if had_exemptions { unscreened.clone() } else { task.clone().first_batch_only() };
+        let (mut trial, rejection_reason) = self.run_first_batch(at, first_batch, task.checks_for_early_miss)?;
+        if rejection_reason.is_some() {
+            self.record_result(at, &trial, rejection_reason);
+            return Ok(trial);
+        }
+        self.compare_with_larger_sizes(at, &trial)?;
         let may_continue = !is_single_batch
             && task.max_runs() > task.first_batch_size()
             && !run_analysis::are_more_runs_futile(&trial, task.first_batch_size());
-        let next = if has_exemptions(self) {
-            (!had_exemptions && task.checks_for_early_miss).then_some(unscreened)
-        } else {
-            (may_continue && self.rejection_reason_beyond_objectives(at, &trial).is_none()).then(|| task.clone())
-        };
-        if let Some(next) = next {
-            drop(trial); // avoids holding the records in memory twice
-            trial = self.runner.run_task(&next)?;
-            self.compare_with_largest(at, &trial)?;
+        if has_exemptions(self) {
+            if !had_exemptions && task.checks_for_early_miss {
+                trial = self.run_again(at, trial, &unscreened)?;
+            }
+        } else if may_continue && self.rejection_reason_beyond_objectives(at, &trial).is_none() {
+            if self.step_past_if_borderline(at, &trial)? {
+                return Ok(trial);
+            }
+            let known_decisions =
+                self.node_independent_decisions.get(&candidate.family_id).cloned().unwrap_or_default();
+            trial = self.run_again(at, trial, &Task { known_decisions, ..task.clone() })?;
+            let decisions =
+                trial.findings.decisions.iter().filter(|it| is_external_client_metric(&it.objective.measure));
+            self.node_independent_decisions.insert(candidate.family_id, decisions.cloned().collect());
         }
         let rejection_reason = self
             .rejection_reason_for_missed_objective(at, &trial)
@@ -400,6 +388,63 @@ impl<'s> SearchState<'s> {
         };
         self.record_result(at, &trial, rejection_reason);
         Ok(trial)
+    }
+
+    /// Runs the first batch of a candidate. With `may_end_early`, the runs end as soon as they show that the candidate
+    /// fails too often and a larger size does not. The second result is then the reason for rejecting it.
+    fn run_first_batch(
+        &mut self,
+        at: usize,
+        task: Task,
+        may_end_early: bool,
+    ) -> Result<(Trial, Option<RejectionReason>), StudyError> {
+        if !may_end_early {
+            return Ok((self.runner.run_task(&task)?, None));
+        }
+        let trial = self.runner.run_task(&FailingRuns::limit(task.clone(), &self.metrics_exempt_from_failures(at)))?;
+        let is_complete = trial.findings.replications >= task.first_batch_size();
+        if is_complete || task.checks_for_early_miss && trial.verdict == Some(VerdictStatus::Missed) {
+            return Ok((trial, None));
+        }
+        let miss = self.failing_runs(at, &trial).and_then(|failing| failing.main_miss(&trial));
+        if let Some(miss) = miss.filter(|miss| !miss.is_size_independent()) {
+            self.try_next_sizes(at)?;
+            if let Some(failing) = self.avoidable_failures(at, &trial).filter(FailingRuns::are_frequent) {
+                let rejection_reason = match failing.fraction() > 0.5 {
+                    true => Some(miss.rejection_reason(self.candidate_states[at].candidate)),
+                    false => self.rejection_reason_beyond_objectives(at, &trial),
+                };
+                return Ok((trial, rejection_reason));
+            }
+        }
+        Ok((self.runner.run_task(&task)?, None))
+    }
+
+    /// Replaces the results of a candidate with those of a task that has more runs.
+    fn run_again(&mut self, at: usize, earlier: Trial, task: &Task) -> Result<Trial, StudyError> {
+        drop(earlier); // avoids holding the records in memory twice
+        let trial = self.runner.run_task(task)?;
+        self.compare_with_larger_sizes(at, &trial)?;
+        Ok(trial)
+    }
+
+    /// Leaves a candidate inconclusive if it has a few failing runs and the next size has none. Deciding it would take
+    /// several times as many runs, and could save only one step. Returns whether it did. A user who sets the number of
+    /// runs gets the decision.
+    fn step_past_if_borderline(&mut self, at: usize, trial: &Trial) -> Result<bool, StudyError> {
+        let is_undecided = trial.verdict != Some(VerdictStatus::Missed);
+        let failing = self.avoidable_failures(at, trial).filter(|_| is_undecided);
+        let Some(failing) = failing.filter(|_| self.runner.options.runs == StoppingRule::default()) else {
+            return Ok(false);
+        };
+        if !self.does_next_size_work(at)? {
+            return Ok(false);
+        }
+        self.record_result(at, trial, None);
+        if let Some(row) = &mut self.candidate_states[at].row {
+            (row.outcome, row.why) = (Some(VerdictStatus::Open), Some(failing.describe()));
+        }
+        Ok(true)
     }
 
     /// Adds runs if the candidate misses a target in a few runs, and returns a reason to reject the candidate unless
@@ -420,114 +465,12 @@ impl<'s> SearchState<'s> {
         Ok(self.avoidable_failures(at, &longer).filter(is_unproven).map(|failing| failing.rejection_reason()))
     }
 
-    /// Returns the runs in which the candidate misses a target. Objectives that no size meets are left out.
-    pub fn failing_runs<'t>(&self, at: usize, trial: &'t Trial) -> Option<FailingRuns<'t>> {
-        FailingRuns::of(trial, self.size_independent_metrics(at))
-    }
-
-    /// Returns the candidate's failing runs, unless every larger size that was tried fails as often. A target that all of
-    /// them often miss is left out, because chance would then decide between the sizes.
-    fn avoidable_failures<'t>(&self, at: usize, trial: &'t Trial) -> Option<FailingRuns<'t>> {
-        let family = self.families.get(&self.candidate_states[at].candidate.family_id)?;
-        let (largest, _) = family.largest.as_ref()?;
-        let exempt = [self.size_independent_metrics(at), &family.often_missed_metrics()[..]].concat();
-        let fraction = |larger: &Trial| FailingRuns::of(larger, &exempt).map_or(0.0, |failing| failing.fraction());
-        let unavoidable = family.larger_sizes().map(fraction).fold(1.0, f64::min);
-        FailingRuns::of(trial, &exempt).filter(|failing| *largest != at && failing.fraction() > unavoidable)
-    }
-
-    /// Runs sizes between the candidate and the largest size, if both have failing runs. The largest size may fail
-    /// because it is large: for example, Kubernetes evicts the nodes of a lost zone at a fixed rate. The steps double,
-    /// and stop at the first size that works in every run.
-    fn try_intermediate_sizes(&mut self, at: usize, trial: &Trial) -> Result<(), StudyError> {
-        let candidate = self.candidate_states[at].candidate;
-        let Some(family) = self.families.get(&candidate.family_id) else { return Ok(()) };
-        let Some((largest, largest_trial)) = &family.largest else { return Ok(()) };
-        let fails = |trial: &Trial| self.failing_runs(at, trial).is_some();
-        if family.intermediate_sizes.is_some() || !fails(trial) || !fails(largest_trial) {
-            return Ok(());
-        }
-        let between = self.candidate_states.iter().take(*largest).skip(at + 1);
-        let sizes = between.filter(|it| it.candidate.family_id == candidate.family_id && it.rejection_reason.is_none());
-        let mut trials = Vec::new();
-        for (_, size) in (1_u32..).zip(sizes).filter(|(step, _)| step.is_power_of_two()) {
-            let runs = self.search.task(size.candidate, self.runner.options).first_batch_size();
-            let task = Task::new(&size.candidate.model, self.runner.options).with_exact_runs(runs);
-            let mut larger = self.runner.run_task(&task)?;
-            larger.records.clear(); // only the metrics are compared
-            trials.push(larger);
-            if !trials.last().is_some_and(fails) {
-                break;
-            }
-        }
-        self.families.entry(candidate.family_id).or_default().intermediate_sizes = Some(trials);
-        Ok(())
-    }
-
-    /// Returns the metrics whose objectives the candidate's family misses at any size.
-    fn size_independent_metrics(&self, at: usize) -> &[String] {
-        let family = self.families.get(&self.candidate_states[at].candidate.family_id);
-        family.map_or(&[][..], |family| &family.size_independent_metrics)
-    }
-
     fn record_result(&mut self, at: usize, trial: &Trial, rejection_reason: Option<RejectionReason>) {
         let entry = &mut self.candidate_states[at];
         entry.monthly_cost_usd = monthly_cost(&trial.findings).or(entry.monthly_cost_usd);
         entry.runs = trial.findings.replications;
         entry.row = Some(output::candidate_row(self.search, entry.candidate, trial, rejection_reason.as_ref()));
         entry.rejection_reason = rejection_reason;
-    }
-
-    /// Checks whether more nodes would fix the missed targets or outages in `trial`, by running the largest
-    /// candidate with the same instance type and settings. If both sizes miss an objective for a cause that does not
-    /// depend on size, its metric is added to `Family::size_independent_metrics`.
-    fn compare_with_largest(&mut self, at: usize, trial: &Trial) -> Result<(), StudyError> {
-        let family_id = self.candidate_states[at].candidate.family_id;
-        let size_independent: Vec<MissedObjective<'_>> =
-            run_analysis::missed_objectives(trial).filter(MissedObjective::is_size_independent).collect();
-        // If the candidate will be rejected anyway, its outages need not be compared with those of the largest size.
-        if size_independent.is_empty()
-            && (run_analysis::missed_objectives(trial).next().is_some()
-                || self.rejection_reason_for_unschedulable_pods(at, trial).is_some())
-        {
-            return Ok(());
-        }
-        let has_outages = self.search.rejects_avoidable_outages && !run_analysis::services_down(trial, true).is_empty();
-        if size_independent.is_empty() && !has_outages && self.failing_runs(at, trial).is_none() {
-            return Ok(());
-        }
-        let largest = self.largest_of_family(at);
-        let task = self.search.task(self.candidate_states[largest].candidate, self.runner.options);
-        let family = self.families.entry(family_id).or_default();
-        // If the outage is rare, the largest size needs more runs to show whether it has the outage too. Those runs are
-        // skipped if the largest size has already had an outage.
-        let is_rare = has_outages && run_analysis::are_outages_rare(trial);
-        let runs = task
-            .first_batch_size()
-            .saturating_mul(if is_rare { RARE_OUTAGE_RUNS_FACTOR } else { 1 })
-            .min(task.max_runs());
-        let is_known = |(_, known): &(usize, Trial)| {
-            known.findings.replications >= runs || !run_analysis::services_down(known, true).is_empty()
-        };
-        if !family.largest.as_ref().is_some_and(is_known) {
-            let task =
-                Task::new(&self.candidate_states[largest].candidate.model, self.runner.options).with_exact_runs(runs);
-            family.largest = Some((largest, self.runner.run_task(&task)?));
-        }
-        for miss in family
-            .largest
-            .iter()
-            .flat_map(|(_, trial)| run_analysis::missed_objectives(trial))
-            .filter(MissedObjective::is_size_independent)
-        {
-            let metric = &miss.objective.measure;
-            if !family.size_independent_metrics.contains(metric)
-                && size_independent.iter().any(|suspect| suspect.objective.measure == *metric)
-            {
-                family.size_independent_metrics.push(metric.clone());
-            }
-        }
-        self.try_intermediate_sizes(at, trial)
     }
 
     /// Returns the reason for rejecting the candidate because of its first missed objective. Objectives on the metrics
@@ -542,7 +485,7 @@ impl<'s> SearchState<'s> {
 
     /// Returns a reason to reject the candidate even though no objective requires it. Examples are pods that are
     /// unschedulable before the fault, and waits for capacity or outages that the largest size avoids.
-    fn rejection_reason_beyond_objectives(&self, at: usize, trial: &Trial) -> Option<RejectionReason> {
+    pub fn rejection_reason_beyond_objectives(&self, at: usize, trial: &Trial) -> Option<RejectionReason> {
         let candidate = self.candidate_states[at].candidate;
         let one_zone =
             || run_analysis::rejection_reason_for_single_zone(trial).filter(|_| self.search.rejects_avoidable_outages);
@@ -552,7 +495,13 @@ impl<'s> SearchState<'s> {
         {
             return Some(rejection_reason);
         }
-        let family = self.families.get(&candidate.family_id)?;
+        let frequent_failures = || self.avoidable_failures(at, trial).filter(FailingRuns::are_frequent);
+        self.rejection_reason_from_largest(at, trial).or_else(|| Some(frequent_failures()?.rejection_reason()))
+    }
+
+    /// Returns a reason to reject the candidate if it has waits for capacity or outages that the largest size avoids.
+    fn rejection_reason_from_largest(&self, at: usize, trial: &Trial) -> Option<RejectionReason> {
+        let (candidate, family) = (self.candidate_states[at].candidate, self.family_of(at)?);
         let (_, largest) = family.largest.as_ref()?;
         let always_waiting = run_analysis::objects_waiting_for_node_capacity(largest, &family.size_independent_metrics);
         let mut waiting =
@@ -564,12 +513,11 @@ impl<'s> SearchState<'s> {
         outages
             .filter(|_| self.search.rejects_avoidable_outages)
             .or_else(|| run_analysis::rejection_reason_for_limits(trial, largest))
-            .or_else(|| Some(self.avoidable_failures(at, trial).filter(FailingRuns::are_frequent)?.rejection_reason()))
     }
 
     /// Returns the index of the most expensive candidate that differs from the one at `at` only in size. Candidates
     /// that failed the capacity check are ignored.
-    fn largest_of_family(&self, at: usize) -> usize {
+    pub fn largest_of_family(&self, at: usize) -> usize {
         let family = self.candidate_states[at].candidate.family_id;
         let is_possible =
             |entry: &CandidateState<'_>| entry.candidate.family_id == family && entry.monthly_cost_usd.is_some();
@@ -578,7 +526,7 @@ impl<'s> SearchState<'s> {
 
     /// Returns a reason to reject the candidate if pods are unschedulable before the fault, unless they are
     /// unschedulable at the largest size too.
-    fn rejection_reason_for_unschedulable_pods(&self, at: usize, trial: &Trial) -> Option<RejectionReason> {
+    pub fn rejection_reason_for_unschedulable_pods(&self, at: usize, trial: &Trial) -> Option<RejectionReason> {
         let largest = Some(self.largest_of_family(at)).filter(|largest| *largest != at)?;
         let always = &self.candidate_states[largest].unschedulable_pods;
         let mut pending = run_analysis::unschedulable_before_fault(trial).into_values();

@@ -10,6 +10,7 @@ use super::node_pools::{BUFFER_PERCENTAGES, NodePoolSizer};
 use super::peak_load::PeakLoad;
 use super::rejection_reason::format_name_list;
 use super::request_range::{ASSUMED_REQUESTS, AssumedRequests};
+use super::run_analysis::results_by_zone;
 use super::search::{FargateOption, SearchResult, SizeCandidate, SizeSearch};
 use super::size_sequence::{NodeCounts, SizeConstraints, SizeSequence, has_zone_failure};
 use super::usage_objectives;
@@ -200,7 +201,8 @@ impl StudyDefinition for Sizing<'_> {
         let SearchResult { study_result: mut result, candidate, passing_trial } = self.search.run(options)?;
         self.peak_load.iter().for_each(|peak| peak.add_to(&mut result));
         if let Some((candidate, trial)) = candidate.zip(passing_trial).filter(|_| !self.has_growth) {
-            let baseline = Baseline::new(&trial.model, &trial.findings, &trial.diagnoses, &trial.records);
+            let mut baseline = Baseline::new(&trial.model, &trial.findings, &trial.diagnoses, &trial.records);
+            baseline.runs = results_by_zone(&trial).map(|(findings, _)| findings.replications).sum();
             let check = AssumptionCheck::new(self.source, self.scenario, &candidate.changes.sets);
             if let Some(sensitivity) = check.run(&baseline, Depth::Short, options)? {
                 result = result.with_sensitivity(&sensitivity);

@@ -1,0 +1,35 @@
+//! Ends a task once too many of its runs have failed. A run fails if it misses a target with the faults in any zone.
+
+use reports::internal::judged_metric;
+use sim_kernel::internal::SortedSet;
+use sim_study::{Findings, Objective};
+
+/// The number of runs that may miss the target of any of `objectives`.
+#[derive(Clone, Debug)]
+pub(crate) struct FailureLimit {
+    pub objectives: Vec<Objective>,
+    pub failing_runs_max: usize,
+}
+
+impl FailureLimit {
+    pub(super) fn is_exceeded(&self, zones: &[&Findings]) -> bool {
+        let in_zone = |zone: &Findings| -> Vec<u32> {
+            self.objectives.iter().flat_map(|objective| replications_that_miss(objective, zone)).collect()
+        };
+        let failing: SortedSet<u32> = zones.iter().flat_map(|zone| in_zone(zone)).collect();
+        failing.len() > self.failing_runs_max
+    }
+}
+
+/// Returns the replications in which the metric misses the target. A wait that outlasts its run misses an upper bound.
+pub(crate) fn replications_that_miss(objective: &Objective, findings: &Findings) -> Vec<u32> {
+    let metric = judged_metric(&objective.measure, findings);
+    let Some(column) = findings.total.iter().position(|estimate| estimate.name == metric) else {
+        return Vec::new();
+    };
+    let missing = findings.runs.iter().filter(|run| {
+        let is_unfinished = objective.is_upper() && run.unfinished.contains(&(column as u32));
+        is_unfinished || run.values[column].is_some_and(|value| !objective.keeps(value))
+    });
+    missing.map(|run| run.replication).collect()
+}
