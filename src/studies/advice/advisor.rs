@@ -1,8 +1,9 @@
 //! The library entry point of `ekssim advise`. It evaluates the unchanged cluster, searches for changes, and confirms
 //! the chosen changes on runs with a different seed.
 
+use super::goals::Goal;
 use super::modified_cluster::{ModifiedCluster, names_of_down_services};
-use super::paired::{Comparison, Effect};
+use super::paired::{Comparison, Effect, MIN_PAIRS_FOR_INTERVAL};
 use super::remedies::{Proposal, quorums_in_too_few_zones};
 use super::search::{Alternative, FullRunResults, MarginalEffect, ModelLoader, Search};
 use crate::studies::{Runner, StudyDefinition, StudyResult};
@@ -131,10 +132,10 @@ impl<'a> Advisor<'a> {
             }
             after = Some(evaluate_changes(&search, &before, confirmation_seed(options.seed, attempt), &runner)?);
         }
-        let run_unchanged = |after: &Option<Assessment>| {
-            after.as_ref().map(|after| after.repeat_without_changes(&self.model, &runner)).transpose()
+        let run_unchanged = |after: &Option<Assessment>, search: &Search<'_>| {
+            after.as_ref().map(|after| self.run_without_changes(&before, after, search, &runner)).transpose()
         };
-        let mut unchanged = run_unchanged(&after)?;
+        let mut unchanged = run_unchanged(&after, &search)?;
         if let (Some(without), Some(changed)) = (&unchanged, &after)
             && search.drop_unconfirmed_changes(&Comparison { unchanged: without, changed })?
         {
@@ -142,7 +143,7 @@ impl<'a> Advisor<'a> {
             after = (!search.current_version.changes.is_empty())
                 .then(|| evaluate_changes(&search, &before, seed, &runner))
                 .transpose()?;
-            unchanged = run_unchanged(&after)?;
+            unchanged = run_unchanged(&after, &search)?;
         }
         // Discard the changes if the cluster misses an objective only with them. The search uses few runs, so it can
         // overlook such a regression.
@@ -188,6 +189,27 @@ impl<'a> Advisor<'a> {
         };
         advice.study_result = super::output::build_result(&advice);
         Ok(advice)
+    }
+
+    /// Runs the cluster without the changes on the seed of `after`. A few pairs of runs are enough if they all show
+    /// what the changes do. Otherwise one batch is, because paired runs share most of their noise.
+    fn run_without_changes(
+        &self,
+        before: &Assessment,
+        after: &Assessment,
+        search: &Search<'_>,
+        runner: &Runner<'_>,
+    ) -> Result<Assessment, StudyError> {
+        let batch = after.findings.replications.clamp(1, StoppingRule::FIRST);
+        if batch > MIN_PAIRS_FOR_INTERVAL && matches!(runner.options.runs, StoppingRule::UntilDecided { .. }) {
+            let unchanged = after.repeat_without_changes(&self.model, MIN_PAIRS_FOR_INTERVAL, runner)?;
+            let sets = search.current_version.sets();
+            let goals: Vec<&Goal> = search.goals.iter().filter(|goal| goal.is_affected_by(&sets)).collect();
+            if (Comparison { unchanged: &unchanged, changed: after }).confirms_all_changes_since(before, &goals) {
+                return Ok(unchanged);
+            }
+        }
+        after.repeat_without_changes(&self.model, batch, runner)
     }
 }
 
@@ -295,15 +317,15 @@ impl Assessment {
         Assessment::of_task(&Task { seed, ..Task::new(model, runner.options) }, runner)
     }
 
-    /// Runs `original`, which is the cluster without the changes, on the seed of this assessment. One batch of runs is
-    /// enough, because paired runs share most of their noise.
+    /// Runs `original`, which is the cluster without the changes, on the seed of this assessment.
     pub(super) fn repeat_without_changes(
         &self,
         original: &Arc<Model>,
+        runs: u32,
         runner: &Runner<'_>,
     ) -> Result<Assessment, StudyError> {
         let task = Task { seed: self.seed, ..Task::new(original, runner.options) };
-        Assessment::of_task(&task.with_exact_runs(self.findings.replications.clamp(1, StoppingRule::FIRST)), runner)
+        Assessment::of_task(&task.with_exact_runs(runs), runner)
     }
 
     pub(super) fn of_task(task: &Task, runner: &Runner<'_>) -> Result<Assessment, StudyError> {

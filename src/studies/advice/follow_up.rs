@@ -67,25 +67,24 @@ pub fn follow_up_report(
     if !needs_fix && other_zone_models.is_empty() {
         return Ok(());
     }
-    let options = RunOptions { finished: None, ..*options };
     for objective in &missed {
         let Some(replication) = worst_replication_to_rerun(report, objective) else { continue };
-        if let Some(run) = run_with_event_limit(&model, replication, u64::MAX, &options)? {
+        if let Some(run) = run_with_event_limit(&model, replication, u64::MAX, options)? {
             report.add_missed_run(run.finish_detailed());
         }
     }
     let Some(events_per_run) =
-        first_run_event_count(report, &model, &options)?.filter(|events_per_run| *events_per_run <= EVENT_BUDGET / 2)
+        first_run_event_count(report, &model, options)?.filter(|events_per_run| *events_per_run <= EVENT_BUDGET / 2)
     else {
         return Ok(());
     };
     let affordable_runs = (EVENT_BUDGET / events_per_run.max(1)) as u32;
     if !other_zone_models.is_empty() {
-        report.document.follow_up.other_zones = run_other_zones(other_zone_models, affordable_runs, &options)?;
+        report.document.follow_up.other_zones = run_other_zones(other_zone_models, affordable_runs, options)?;
     }
     if needs_fix && affordable_runs > 2 * FOLLOW_UP_RUNS {
         let resolve = |sets: &[String]| resolve(&Remedy { name: sets.join(" "), sets: sets.to_vec() });
-        report.document.follow_up.fix = find_fix(report, &model, &resolve, affordable_runs / 2, &options)?;
+        report.document.follow_up.fix = find_fix(report, &model, &resolve, affordable_runs / 2, options)?;
     }
     Ok(())
 }
@@ -198,7 +197,7 @@ fn find_fix(
     let runs = FOLLOW_UP_RUNS.div_ceil(model.zones_judged() as u32);
     let task = Task { seed: confirmation_seed(options.seed, 1), ..Task::new(&search.current_version.model, options) };
     let changed = Assessment::of_task(&task.with_exact_runs(runs), &runner)?;
-    let unchanged = changed.repeat_without_changes(model, &runner)?;
+    let unchanged = changed.repeat_without_changes(model, runs, &runner)?;
     let comparison = Comparison { unchanged: &unchanged, changed: &changed };
     let (changes, sets) = (recommendations(&search), search.current_version.sets());
     let names: Vec<&str> = changes.iter().map(|change| change.name.as_str()).collect();

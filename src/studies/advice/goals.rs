@@ -13,6 +13,9 @@ use sim_study::{Findings, Objective, Unit};
 /// The smallest decrease of [`Goal::gap_to_objective`] that counts as an improvement. It corresponds to a metric that
 /// is about 5 % better.
 pub(super) const MIN_IMPROVEMENT: f64 = 0.05;
+/// If an objective stays missed, a change is kept only if it reduces the objective's gap (its distance from being met)
+/// by at least this much.
+pub(super) const MIN_GAP_REDUCTION: f64 = 0.15;
 /// The factor by which the search reduces an objective's allowed loss after each inconclusive verdict. A stricter
 /// target makes the search look for changes that meet the objective clearly.
 const INCONCLUSIVE_TIGHTENING_FACTOR: f64 = 0.8;

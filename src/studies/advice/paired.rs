@@ -2,16 +2,17 @@
 //! to the changes nor blamed on them.
 
 use super::Assessment;
-use super::goals::Goal;
+use super::goals::{Goal, MIN_GAP_REDUCTION};
 use super::modified_cluster::{names_of_down_services, services_over_limit};
 use reports::internal::{is_judged_by_placement, judged_metric};
+use reports::{VerdictStatus, judge_all};
 use sim_eks::Model;
 use sim_eks::record::SERVICES_OVER_LIMIT;
 use sim_study::{Estimate, Findings, Objective};
 use std::borrow::Cow;
 
 /// The number of pairs of runs from which a confidence interval decides. Fewer pairs must all agree.
-const MIN_PAIRS_FOR_INTERVAL: u32 = 6;
+pub(super) const MIN_PAIRS_FOR_INTERVAL: u32 = 6;
 
 /// A significant effect of the changes on an objective's metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,6 +71,33 @@ impl Comparison<'_> {
         let is_over = |name: &String| services_over_limit(&self.changed.blast_radius).any(|it| it.name == *name);
         let over_before = services_over_limit(&self.unchanged.blast_radius).map(|service| service.name.clone());
         over_before.filter(|name| !is_over(name)).collect()
+    }
+
+    /// Returns whether these runs confirm every difference between `before`, which has another seed, and the changed
+    /// cluster, so that more pairs could not credit the changes with more. `goals` are those that they can affect.
+    pub fn confirms_all_changes_since(&self, before: &Assessment, goals: &[&Goal]) -> bool {
+        let is_met_in = |assessment: &Assessment, goal: &Goal| {
+            judge_all(std::slice::from_ref(&goal.objective), &assessment.findings)[0].outcome == VerdictStatus::Met
+        };
+        let is_settled = |goal: &&Goal| match is_met_in(before, goal) {
+            true => is_met_in(self.changed, goal),
+            false => self.improves_in_every_pair(goal),
+        };
+        let listed = |assessment: &Assessment| -> [Vec<String>; 2] {
+            let radius = &assessment.blast_radius;
+            [names_of_down_services(radius).collect(), services_over_limit(radius).map(|it| it.name.clone()).collect()]
+        };
+        let [before, unchanged, changed] = [before, self.unchanged, self.changed].map(listed);
+        let recurs =
+            |list: usize| before[list].iter().all(|it| unchanged[list].contains(it) || changed[list].contains(it));
+        goals.iter().all(is_settled) && recurs(0) && recurs(1)
+    }
+
+    fn improves_in_every_pair(&self, goal: &Goal) -> bool {
+        let Some([lowest, highest]) = self.difference_in(&goal.objective).and_then(|it| it.range) else { return false };
+        let [gap_before, gap_after] = self.gaps(goal);
+        let is_better = if goal.objective.is_upper() { highest < 0.0 } else { lowest > 0.0 };
+        is_better && (gap_after == 0.0 || gap_before - gap_after >= MIN_GAP_REDUCTION)
     }
 
     fn findings_for(&self, objective: &Objective) -> [Cow<'_, Findings>; 2] {

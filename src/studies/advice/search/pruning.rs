@@ -1,7 +1,7 @@
 //! Removes changes that have no effect or that other changes have made redundant.
 
 use super::Search;
-use crate::studies::advice::goals::MIN_IMPROVEMENT;
+use crate::studies::advice::goals::{MIN_GAP_REDUCTION, MIN_IMPROVEMENT};
 use crate::studies::advice::modified_cluster::{ClusterRunResults, ModifiedCluster};
 use crate::studies::advice::paired::Comparison;
 use crate::studies::advice::remedies::Proposal;
@@ -12,9 +12,6 @@ use sim_study::StudyError;
 /// A safety margin for dropping a change. The change is kept if the cluster would otherwise use more than this fraction
 /// of an objective's error budget.
 const SAFE_ERROR_BUDGET_FRACTION: f64 = 0.9;
-/// If an objective stays missed, a change is kept only if it reduces the objective's gap (its distance from being met)
-/// by at least this much.
-const MIN_GAP_REDUCTION: f64 = 0.15;
 
 /// A change of the monthly cost below this many US dollars is noise from the simulated traffic and node hours.
 const NEGLIGIBLE_MONTHLY_COST_USD: f64 = 5.0;
