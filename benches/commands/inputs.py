@@ -41,9 +41,9 @@ def zone_spread(path: Path, autoscaler: str, nodes: int, pods_per_node: int) -> 
     path.write_text("\n".join(lines) + "\n")
 
 
-def production_cluster(directory: Path, deployments: int) -> None:
+def production_cluster(directory: Path, deployments: int, seed: int = 1) -> None:
     """Writes a cluster with one node for every two Deployments, many with spread rules, a budget or an HPA."""
-    rng = random.Random(1)
+    rng = random.Random(seed)
     items = [item for index in range(deployments) for item in application(index, rng)]
     directory.mkdir()
     (directory / "workloads.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
