@@ -609,6 +609,29 @@ fn borderline_size_is_left_open_if_the_next_size_works() {
 }
 
 #[test]
+fn more_nodes_are_not_proposed_if_they_only_change_which_services_go_down() {
+    // No size recovers in two minutes. With this seed, the stopped nodes take 6 services down with 9 nodes, and 7 other
+    // services with 14.
+    let app = |index| format!("{{ name = 'app-{index}', replicas = 2, cpu = '10m', memory = '16Mi' }}");
+    let dir = TestDir::new();
+    dir.write(
+        "stop.toml",
+        &format!(
+            "duration = '20m'\nwarm_up = '1m'\nclients = []
+cluster.node_groups = [{{ name = 'general', desired = 6 }}]
+faults = [{{ kind = 'node.stop', count = 4, at = '1m' }}]
+objectives = {{ 'workload.recovery' = '<= 2m' }}
+deployments = [{}]",
+            (0..30).map(app).collect::<Vec<_>>().join(", ")
+        ),
+    );
+    let (exit_code, out, _) = dir.run("size stop.toml --nodes 9,14 --replications 2 --seed 4 --format json");
+    SizeResult { exit_code, json: parse_json(&out) }
+        .assert_summary_contains("More nodes do not help")
+        .assert_value("/capacity/nodes", 9);
+}
+
+#[test]
 fn lost_quorum_counts_as_a_replicated_service_that_is_down() {
     let store = "{ name = 'store', kind = 'StatefulSet', replicas = 3, availability = 'quorum', votes = true, \
                  quorum_size = 3, cpu = '100m', memory = '100Mi' }";

@@ -372,6 +372,15 @@ pub(super) fn rejection_reason_for_outages(trial: &Trial, largest: &Trial) -> Op
     (has_new_outage || is_more_frequent).then(|| RejectionReason::new("downtime", text))
 }
 
+/// Returns whether more replicated services go down, or more services exceed their limit, than in `other`.
+pub(super) fn has_more_outages(trial: &Trial, other: &Trial) -> bool {
+    let chance =
+        |service: &ServiceResult| f64::from(service.affected_placements) / f64::from(service.placements.max(1));
+    let over_limit = |trial: &Trial| services_over_limit(trial).map(chance).sum::<f64>();
+    let replicated = |trial: &Trial| outages_per_run(trial, &services_down(trial, true));
+    over_limit(trial) > over_limit(other) || replicated(trial) > replicated(other)
+}
+
 /// Returns the services that exceed their downtime limit in some run, the most harmful outage first.
 pub(super) fn services_over_limit(trial: &Trial) -> impl Iterator<Item = &ServiceResult> {
     let services = trial.blast_radius.limits.iter().flat_map(|limits| &limits.services);

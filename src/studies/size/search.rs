@@ -509,6 +509,10 @@ impl<'s> SearchState<'s> {
         if let Some((_, part)) = waiting.find(|(subject, _)| !always_waiting.contains_key(subject)) {
             return Some(run_analysis::rejection_reason_for_capacity_wait(candidate, trial, part));
         }
+        // If no size meets the objectives, it can be chance which services go down. More nodes must then reduce them.
+        if !family.size_independent_metrics.is_empty() && !run_analysis::has_more_outages(trial, largest) {
+            return None;
+        }
         let outages = run_analysis::rejection_reason_for_outages(trial, largest);
         outages
             .filter(|_| self.search.rejects_avoidable_outages)
