@@ -25,7 +25,11 @@ pub(super) struct FamilyResults {
     /// The metrics whose objectives are missed even at the largest size, for causes that do not depend on size. A
     /// candidate is not rejected for missing these objectives.
     pub size_independent_metrics: Vec<String>,
-    /// The results of the sizes above the first that had failing runs.
+    /// The metrics whose targets the larger sizes miss in more than 1 run of 10 too. Their failing runs do not count,
+    /// because chance would decide between the sizes.
+    pub often_missed_metrics: Vec<String>,
+    /// The results of the sizes above the first that had failing runs. Their runs end once too many have failed, so they
+    /// are discarded when a metric stops counting.
     next_sizes: Option<Vec<Trial>>,
 }
 
@@ -33,13 +37,6 @@ impl FamilyResults {
     /// Returns the results of the sizes that were run to see what more nodes achieve.
     fn larger_sizes(&self) -> impl Iterator<Item = &Trial> {
         self.largest.iter().map(|(_, trial)| trial).chain(self.next_sizes.iter().flatten())
-    }
-
-    /// Returns the metrics whose targets all of those sizes miss in more than 1 run of 10.
-    pub fn often_missed_metrics(&self) -> Vec<String> {
-        let by_size = self.larger_sizes().map(FailingRuns::often_missed_metrics);
-        let common = by_size.reduce(|all, missed| all.into_iter().filter(|it| missed.contains(it)).collect());
-        common.into_iter().flatten().filter(|metric| !self.size_independent_metrics.contains(metric)).collect()
     }
 }
 
@@ -49,11 +46,15 @@ impl SearchState<'_> {
         self.family_of(at).map_or(&[][..], |family| &family.size_independent_metrics)
     }
 
-    /// Returns the metrics whose failing runs do not count against the candidate. A target that all larger sizes often
-    /// miss is among them, because chance would otherwise decide between the sizes.
+    /// Returns the metrics whose failing runs do not count against the candidate.
     pub fn metrics_exempt_from_failures(&self, at: usize) -> Vec<String> {
-        let often_missed = self.family_of(at).map(FamilyResults::often_missed_metrics).unwrap_or_default();
-        [self.size_independent_metrics(at), &often_missed].concat()
+        let often_missed = self.family_of(at).map_or(&[][..], |family| &family.often_missed_metrics);
+        [self.size_independent_metrics(at), often_missed].concat()
+    }
+
+    /// Returns the runs in which the candidate misses a target that counts.
+    pub fn counted_failures<'t>(&self, at: usize, trial: &'t Trial) -> Option<FailingRuns<'t>> {
+        FailingRuns::of(trial, &self.metrics_exempt_from_failures(at))
     }
 
     /// Returns the runs in which the candidate misses a target. Objectives that no size meets are left out.
@@ -63,11 +64,10 @@ impl SearchState<'_> {
 
     /// Returns the candidate's failing runs, unless every larger size that was tried fails as often.
     pub fn avoidable_failures<'t>(&self, at: usize, trial: &'t Trial) -> Option<FailingRuns<'t>> {
-        let exempt = self.metrics_exempt_from_failures(at);
-        let fraction = |larger: &Trial| FailingRuns::of(larger, &exempt).map_or(0.0, |failing| failing.fraction());
+        let fraction = |larger: &Trial| self.counted_failures(at, larger).map_or(0.0, |failing| failing.fraction());
         let unavoidable = self.family_of(at)?.larger_sizes().map(fraction).fold(1.0, f64::min);
         let is_largest = self.larger_candidates(at).is_empty();
-        FailingRuns::of(trial, &exempt).filter(|failing| !is_largest && failing.fraction() > unavoidable)
+        self.counted_failures(at, trial).filter(|failing| !is_largest && failing.fraction() > unavoidable)
     }
 
     /// Checks whether more nodes would fix the missed objectives, outages or failing runs in `trial`.
@@ -86,10 +86,7 @@ impl SearchState<'_> {
             self.run_largest(at, has_outages && run_analysis::are_outages_rare(trial))?;
             self.exempt_if_missed_by_largest(at, &suspects);
         }
-        match self.failing_runs(at, trial) {
-            Some(_) => self.try_next_sizes(at),
-            None => Ok(()),
-        }
+        self.try_next_sizes(at, trial)
     }
 
     /// Runs the largest size of the candidate's family, unless its earlier runs are enough. To show that it avoids a
@@ -119,56 +116,83 @@ impl SearchState<'_> {
             let metric = &miss.objective.measure;
             if suspects.contains(&metric) && !family.size_independent_metrics.contains(metric) {
                 family.size_independent_metrics.push(metric.clone());
-                // Their runs may have been ended for failures that no longer count.
                 family.next_sizes = None;
             }
         }
     }
 
-    /// Runs the sizes above the candidate, up to the first that works in every run. This happens once for each family,
-    /// and not at all if the largest size is known to work in every run.
-    pub fn try_next_sizes(&mut self, at: usize) -> Result<(), StudyError> {
-        let is_flawless = |(_, largest): &(usize, Trial)| self.failing_runs(at, largest).is_none();
-        if self.family_of(at).is_some_and(|it| it.next_sizes.is_some() || it.largest.as_ref().is_some_and(is_flawless))
-        {
-            return Ok(());
+    /// Finds out whether larger sizes avoid the failing runs in `trial`, unless that is known.
+    pub fn try_next_sizes(&mut self, at: usize, trial: &Trial) -> Result<(), StudyError> {
+        while self.counted_failures(at, trial).is_some() {
+            let is_flawless = |(_, largest): &(usize, Trial)| self.counted_failures(at, largest).is_none();
+            let is_known = |it: &FamilyResults| it.next_sizes.is_some() || it.largest.as_ref().is_some_and(is_flawless);
+            if self.family_of(at).is_some_and(is_known) {
+                break;
+            }
+            let trials = self.run_next_sizes(at)?;
+            let often_missed = self.metric_that_all_often_miss(at, &trials);
+            let family = self.families.entry(self.candidate_states[at].candidate.family_id).or_default();
+            family.next_sizes = often_missed.is_none().then_some(trials);
+            family.often_missed_metrics.extend(often_missed);
         }
-        let (sizes, mut trials) = (self.larger_candidates(at), Vec::new());
-        let candidate = self.candidate_states[at].candidate;
-        let mut runs_left =
-            SINGLE_STEP_BATCHES_MAX * self.search.task(candidate, self.runner.options).first_batch_size();
-        for (step, size) in (1_usize..).zip(&sizes) {
+        Ok(())
+    }
+
+    /// Returns a metric that still counts, and that the last of `trials` and all complete ones often miss. A trial that
+    /// ended early shows nothing about the targets that it did not miss, so only the most widely missed one is returned.
+    fn metric_that_all_often_miss(&self, at: usize, trials: &[Trial]) -> Option<String> {
+        let (batch, exempt) = (self.first_batch_size(at), self.metrics_exempt_from_failures(at));
+        let missed: Vec<Vec<String>> = trials.iter().map(FailingRuns::often_missed_metrics).collect();
+        let is_avoided = |metric: &String| {
+            trials.iter().zip(&missed).any(|(it, missed)| it.findings.replications >= batch && !missed.contains(metric))
+        };
+        let unavoided = missed.last()?.iter().filter(|metric| !exempt.contains(metric) && !is_avoided(metric));
+        unavoided.max_by_key(|metric| missed.iter().filter(|missed| missed.contains(metric)).count()).cloned()
+    }
+
+    /// Runs the sizes above the candidate, up to the first that works in every run.
+    fn run_next_sizes(&self, at: usize) -> Result<Vec<Trial>, StudyError> {
+        let (sizes, batch) = (self.larger_candidates(at), self.first_batch_size(at));
+        let (mut runs_left, mut trials, mut rarely_failing) = (SINGLE_STEP_BATCHES_MAX * batch, Vec::new(), Vec::new());
+        for (step, &size) in (1_usize..).zip(&sizes) {
             if runs_left == 0 && !step.is_power_of_two() && step < sizes.len() {
                 continue;
             }
-            let mut larger = self.run_until_it_fails_often(*size)?;
+            let mut larger = self.run_until_it_fails_often(size, batch)?;
             larger.records.clear(); // only the metrics are compared
             runs_left = runs_left.saturating_sub(larger.findings.replications);
-            let is_flawless = self.failing_runs(at, &larger).is_none();
+            let fails_often = self.counted_failures(at, &larger).map(|failing| failing.are_frequent());
+            rarely_failing.extend((fails_often == Some(false)).then_some((trials.len(), size)));
             trials.push(larger);
-            if is_flawless {
-                break;
+            if fails_often.is_none() {
+                return Ok(trials);
             }
         }
-        self.families.entry(candidate.family_id).or_default().next_sizes = Some(trials);
-        Ok(())
+        // Among many sizes that fail often, one may have been lucky.
+        if let [(index, size)] = rarely_failing[..] {
+            let task = self.search.task(self.candidate_states[size].candidate, self.runner.options);
+            trials[index] = self.run_until_it_fails_often(size, batch.saturating_mul(2).min(task.max_runs()))?;
+        }
+        Ok(trials)
     }
 
     /// Returns whether the next larger size meets every objective in every run of its first batch.
     pub fn does_next_size_work(&self, at: usize) -> Result<bool, StudyError> {
         let Some(&next) = self.larger_candidates(at).first() else { return Ok(false) };
-        let trial = self.run_until_it_fails_often(next)?;
+        let trial = self.run_until_it_fails_often(next, self.first_batch_size(next))?;
         Ok(trial.verdict == Some(VerdictStatus::Met)
-            && self.failing_runs(next, &trial).is_none()
+            && self.counted_failures(next, &trial).is_none()
             && self.rejection_reason_beyond_objectives(next, &trial).is_none())
     }
 
-    /// Runs the first batch of a size, or fewer runs if more than a tenth of the batch fails.
-    fn run_until_it_fails_often(&self, at: usize) -> Result<Trial, StudyError> {
-        let candidate = self.candidate_states[at].candidate;
-        let runs = self.search.task(candidate, self.runner.options).first_batch_size();
-        let task = Task::new(&candidate.model, self.runner.options).with_exact_runs(runs);
-        self.runner.run_task(&FailingRuns::limit(task, self.size_independent_metrics(at)))
+    /// Runs a size `runs` times, or less often if more than a tenth of that number fail.
+    fn run_until_it_fails_often(&self, at: usize, runs: u32) -> Result<Trial, StudyError> {
+        let task = Task::new(&self.candidate_states[at].candidate.model, self.runner.options).with_exact_runs(runs);
+        self.runner.run_task(&FailingRuns::limit(task, &self.metrics_exempt_from_failures(at)))
+    }
+
+    fn first_batch_size(&self, at: usize) -> u32 {
+        self.search.task(self.candidate_states[at].candidate, self.runner.options).first_batch_size()
     }
 
     /// Returns the indices of the more expensive candidates of the same family that are not rejected.

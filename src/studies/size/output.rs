@@ -316,7 +316,7 @@ impl<'c> ChosenSize<'c> {
     fn frequent_failures_caveat(&self) -> Option<Sentence> {
         let failing = self.searcher.failing_runs(self.state_index, self.trial)?;
         let family = self.searcher.families.get(&self.state.candidate.family_id);
-        let reason = match family.is_some_and(|it| it.often_missed_metrics().iter().any(|it| it == failing.metric())) {
+        let reason = match family.is_some_and(|it| it.often_missed_metrics.iter().any(|it| it == failing.metric())) {
             true => "Every larger size that was tried often misses it too, so it is judged only on its mean",
             false if failing.are_frequent() => "No larger size that was tried does better",
             false => return None,

@@ -406,14 +406,15 @@ impl<'s> SearchState<'s> {
         if is_complete || task.checks_for_early_miss && trial.verdict == Some(VerdictStatus::Missed) {
             return Ok((trial, None));
         }
-        let miss = self.failing_runs(at, &trial).and_then(|failing| failing.main_miss(&trial));
-        if let Some(miss) = miss.filter(|miss| !miss.is_size_independent()) {
-            self.try_next_sizes(at)?;
+        let miss = self.counted_failures(at, &trial).and_then(|failing| failing.main_miss(&trial));
+        if miss.is_some_and(|miss| !miss.is_size_independent()) {
+            self.try_next_sizes(at, &trial)?;
             if let Some(failing) = self.avoidable_failures(at, &trial).filter(FailingRuns::are_frequent) {
-                let rejection_reason = match failing.fraction() > 0.5 {
-                    true => Some(miss.rejection_reason(self.candidate_states[at].candidate)),
-                    false => self.rejection_reason_beyond_objectives(at, &trial),
-                };
+                let usual_miss = failing.main_miss(&trial).filter(|_| failing.fraction() > 0.5);
+                let rejection_reason = self
+                    .rejection_reason_for_missed_objective(at, &trial)
+                    .or_else(|| Some(usual_miss?.rejection_reason(self.candidate_states[at].candidate)))
+                    .or_else(|| self.rejection_reason_beyond_objectives(at, &trial));
                 return Ok((trial, rejection_reason));
             }
         }
