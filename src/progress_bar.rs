@@ -73,7 +73,7 @@ impl ProgressDisplay {
     /// Ends the counting of runs. A preview stays: until [`ProgressDisplay::clear`] if the study is complete, and
     /// otherwise for good, because no result will replace it.
     pub fn end_runs(&self, is_complete: bool) {
-        if !self.has_preview.load(Relaxed) {
+        if !self.has_preview.load(Relaxed) || self.bar.is_finished() {
             self.clear();
         } else if !is_complete {
             self.bar.set_style(style("{msg}{prefix} stopped\n"));

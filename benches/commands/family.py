@@ -24,7 +24,7 @@ from compare import SUCCESS
 DEPLOYMENTS = (60, 90, 120, 150, 180, 220, 260, 300, 350, 400)
 COMMANDS = ("run", "size", "advise")
 TERMINAL_ROWS_AND_COLUMNS = (50, 120)
-HEADLINE = re.compile(rb"\b(?:MET|MISSED|OPEN)\b[^\r\n]*(?=[\r\n])")
+HEADLINE = re.compile(rb"(?:MET|MISSED|OPEN)  [^\r\n]*(?=[\r\n])")
 
 
 @dataclass(frozen=True)

@@ -59,10 +59,10 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
 
     let simulation = Stopwatch::start();
     let threads = execution.run_options.threads_for(&Arc::new(model.plan.clone()));
+    let has_preview = common.printing.is_brief() && terminal::stdout_is_terminal();
     let preview = |report: &Report, next_step| {
-        if common.printing.is_brief() && terminal::stdout_is_terminal() {
-            execution.progress.show_preview(next_step, || output::format_preview(report));
-        }
+        let text = || if has_preview { output::format_preview(report) } else { String::new() };
+        execution.progress.show_preview(next_step, text);
     };
     let mut report = execution.run_all(JOURNAL_DELAY, |options| {
         let mut report = study_model(model, options)?;
@@ -79,6 +79,7 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     let replications = report.findings.replications;
     report.document.command = reproduction_command(arguments);
     if let Some(interrupted) = signals.interruption() {
+        execution.progress.end_runs(false);
         return Err(interrupted);
     }
     let log = || RunLog {
@@ -102,6 +103,7 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     signals.disable_forced_exit();
     let write_options = WriteOptions { log: Some(&|| log().to_string()), stop: Some(&signals.stop) };
     let files = output::write_report(&report, None, &out, write_options)
+        .inspect_err(|_| execution.progress.end_runs(false))
         .map_err(|failure| signals.interruption().unwrap_or(failure))?;
     execution.progress.clear();
     if arguments.debug.stats {

@@ -101,9 +101,14 @@ impl<'a> ZoneSampler<'a> {
                 _ => latest,
             }
         });
+        // A verdict from another plan never hides a miss in this plan's own runs.
+        let update = |(earlier, latest): (Decision, Decision)| {
+            let is_adopted = self.known_decisions.contains(&earlier);
+            if is_adopted && latest.outcome == VerdictStatus::Missed { latest } else { earlier.then(latest) }
+        };
         self.decisions = match std::mem::take(&mut self.decisions) {
             none if none.is_empty() => latest.collect(),
-            earlier => earlier.into_iter().zip(latest).map(|(earlier, latest)| earlier.then(latest)).collect(),
+            earlier => earlier.into_iter().zip(latest).map(update).collect(),
         };
         self.analyses_done += 1;
     }

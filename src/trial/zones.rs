@@ -84,7 +84,7 @@ impl<'a> ZoneSamplers<'a> {
         Ok(self.placements.mark_clear_misses(&findings_of(&self.samplers), error_probability))
     }
 
-    /// Takes the conclusive verdicts among `decisions` as final in every zone.
+    /// Uses the conclusive verdicts among `decisions` in every zone whose own runs are inconclusive.
     pub fn adopt_decisions(&mut self, decisions: &[Decision]) {
         self.samplers.iter_mut().for_each(|sampler| sampler.known_decisions = decisions.to_vec());
     }

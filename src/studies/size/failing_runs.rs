@@ -78,6 +78,11 @@ impl<'t> FailingRuns<'t> {
         self.fraction() > FAILING_FRACTION_MAX
     }
 
+    /// Returns whether more than 1 in 10 of `runs` runs would fail, even if all that remain pass.
+    pub fn are_frequent_among(&self, runs: u32) -> bool {
+        f64::from(self.failing) > FAILING_FRACTION_MAX * f64::from(runs)
+    }
+
     /// Returns whether the 95 % confidence interval shows that at most 1 run in 10 fails.
     pub fn are_shown_to_be_rare(&self) -> bool {
         let [_, upper_bound] = share(self.failing, self.runs);

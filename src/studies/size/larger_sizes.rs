@@ -15,6 +15,8 @@ use sim_study::{StudyError, VerdictStatus};
 const RARE_OUTAGE_RUNS_FACTOR: u32 = 4;
 /// The next sizes are tried one by one until they have had this many batches of runs in all. Then the steps double.
 const SINGLE_STEP_BATCHES_MAX: u32 = 3;
+/// The number of the largest sizes tried that must all often miss a target before its failing runs stop counting.
+const SIZES_TO_EXEMPT_TARGET: usize = 3;
 
 /// The results that are shared by a family, which is a set of candidates that differ only in size.
 #[derive(Default)]
@@ -138,13 +140,17 @@ impl SearchState<'_> {
         Ok(())
     }
 
-    /// Returns a metric that still counts, and that the last of `trials` and all complete ones often miss. A trial that
-    /// ended early shows nothing about the targets that it did not miss, so only the most widely missed one is returned.
+    /// Returns a metric that still counts, and that the last few of `trials` and all complete ones often miss. A trial
+    /// that ended early shows nothing about the targets that it did not miss, so only the most widely missed one is
+    /// returned.
     fn metric_that_all_often_miss(&self, at: usize, trials: &[Trial]) -> Option<String> {
         let (batch, exempt) = (self.first_batch_size(at), self.metrics_exempt_from_failures(at));
         let missed: Vec<Vec<String>> = trials.iter().map(FailingRuns::often_missed_metrics).collect();
         let is_avoided = |metric: &String| {
-            trials.iter().zip(&missed).any(|(it, missed)| it.findings.replications >= batch && !missed.contains(metric))
+            let mut largest_first = trials.iter().zip(&missed).rev().enumerate();
+            largest_first.any(|(rank, (trial, missed))| {
+                (rank < SIZES_TO_EXEMPT_TARGET || trial.findings.replications >= batch) && !missed.contains(metric)
+            })
         };
         let unavoided = missed.last()?.iter().filter(|metric| !exempt.contains(metric) && !is_avoided(metric));
         unavoided.max_by_key(|metric| missed.iter().filter(|missed| missed.contains(metric)).count()).cloned()
@@ -176,13 +182,17 @@ impl SearchState<'_> {
         Ok(trials)
     }
 
-    /// Returns whether the next larger size meets every objective in every run of its first batch.
+    /// Returns whether the next larger size meets every objective, without a failing run.
     pub fn does_next_size_work(&self, at: usize) -> Result<bool, StudyError> {
         let Some(&next) = self.larger_candidates(at).first() else { return Ok(false) };
-        let trial = self.run_until_it_fails_often(next, self.first_batch_size(next))?;
-        Ok(trial.verdict == Some(VerdictStatus::Met)
-            && self.counted_failures(next, &trial).is_none()
-            && self.rejection_reason_beyond_objectives(next, &trial).is_none())
+        let works = |trial: Trial| {
+            trial.verdict == Some(VerdictStatus::Met)
+                && self.counted_failures(next, &trial).is_none()
+                && self.rejection_reason_beyond_objectives(next, &trial).is_none()
+        };
+        let until_decided = self.search.task(self.candidate_states[next].candidate, self.runner.options);
+        Ok(works(self.run_until_it_fails_often(next, until_decided.first_batch_size())?)
+            && works(self.runner.run_task(&until_decided)?))
     }
 
     /// Runs a size `runs` times, or less often if more than a tenth of that number fail.

@@ -112,6 +112,8 @@ pub(super) struct CandidateState<'s> {
     /// The reason why the candidate is rejected, if it is.
     pub rejection_reason: Option<RejectionReason>,
     pub runs: u32,
+    /// Whether the candidate is left inconclusive because the next size works.
+    is_stepped_past: bool,
     /// The pods that were unschedulable before the fault, in the short run that determined the cost.
     unschedulable_pods: Vec<UnschedulablePods>,
 }
@@ -262,6 +264,7 @@ impl SizeSearch {
                 row,
                 rejection_reason,
                 runs: 0,
+                is_stepped_past: false,
                 unschedulable_pods: Vec::new(),
             });
         }
@@ -281,6 +284,7 @@ impl SizeSearch {
                 candidate,
                 monthly_cost_usd,
                 runs: u32::from(row.is_some()),
+                is_stepped_past: false,
                 row,
                 rejection_reason,
                 unschedulable_pods: unschedulable,
@@ -328,6 +332,7 @@ impl<'s> SearchState<'s> {
                     settled.insert(family);
                     self.chosen.get_or_insert((at, trial));
                 }
+                _ if self.candidate_states[at].is_stepped_past => {}
                 _ => inconclusive += 1,
             }
         }
@@ -409,7 +414,8 @@ impl<'s> SearchState<'s> {
         let miss = self.counted_failures(at, &trial).and_then(|failing| failing.main_miss(&trial));
         if miss.is_some_and(|miss| !miss.is_size_independent()) {
             self.try_next_sizes(at, &trial)?;
-            if let Some(failing) = self.avoidable_failures(at, &trial).filter(FailingRuns::are_frequent) {
+            let failing = self.avoidable_failures(at, &trial);
+            if let Some(failing) = failing.filter(|failing| failing.are_frequent_among(task.first_batch_size())) {
                 let usual_miss = failing.main_miss(&trial).filter(|_| failing.fraction() > 0.5);
                 let rejection_reason = self
                     .rejection_reason_for_missed_objective(at, &trial)
@@ -442,6 +448,7 @@ impl<'s> SearchState<'s> {
             return Ok(false);
         }
         self.record_result(at, trial, None);
+        self.candidate_states[at].is_stepped_past = true;
         if let Some(row) = &mut self.candidate_states[at].row {
             (row.outcome, row.why) = (Some(VerdictStatus::Open), Some(failing.describe()));
         }
