@@ -61,7 +61,7 @@ pub struct RunOptions<'a> {
     /// The number of threads; `None` for one per core. The result does not depend on it.
     pub threads: Option<usize>,
     /// The progress callback, called from any thread with the finished and total numbers of runs. The total grows while
-    /// objectives are inconclusive.
+    /// objectives are inconclusive. The follow-up runs and the sensitivity check count each of their steps from zero.
     pub progress: &'a (dyn Fn(u32, u32) + Sync),
     /// The cancellation flag. Each run checks it after every 1 % of its simulated time.
     pub stop: &'a AtomicBool,

@@ -70,15 +70,20 @@ impl ProgressDisplay {
         self.bar.inc(1);
     }
 
-    /// Ends the counting of runs. A preview stays: until [`ProgressDisplay::clear`] if the study is complete, and
-    /// otherwise for good, because no result will replace it.
+    /// Ends the counting of runs. If the study is complete, a preview stays until [`ProgressDisplay::clear`].
     pub fn end_runs(&self, is_complete: bool) {
-        if !self.has_preview.load(Relaxed) || self.bar.is_finished() {
-            self.clear();
-        } else if !is_complete {
+        if !(is_complete && self.has_preview.load(Relaxed)) {
+            self.stop();
+        }
+    }
+
+    /// Erases the bar, but leaves a preview on the screen, because no result will replace it.
+    fn stop(&self) {
+        if self.has_preview.load(Relaxed) && !self.bar.is_finished() {
             self.bar.set_style(style("{msg}{prefix} stopped\n"));
             self.bar.abandon();
         }
+        self.clear();
     }
 
     /// Erases the display, so that the result can take its place.
@@ -91,7 +96,7 @@ impl ProgressDisplay {
 
 impl Drop for ProgressDisplay {
     fn drop(&mut self) {
-        self.clear();
+        self.stop();
     }
 }
 
@@ -171,6 +176,14 @@ mod tests {
     fn preview_outlasts_an_interruption() {
         let (display, screen) = display_with_preview();
         display.end_runs(false);
+        drop(display);
+        assert_eq!(screen.words(), "MISSED web goes down. Searching for a fix … stopped");
+    }
+
+    #[test]
+    fn preview_outlasts_a_failure_to_write_the_report() {
+        let (display, screen) = display_with_preview();
+        display.end_runs(true);
         drop(display);
         assert_eq!(screen.words(), "MISSED web goes down. Searching for a fix … stopped");
     }

@@ -51,8 +51,8 @@ impl StoppingRule {
     /// The thresholds for a large cluster, as `[nodes, pods]`. A cluster is large if it reaches either one. One run of
     /// a large cluster takes seconds to minutes, so by default it gets only the replications that its plan specifies.
     const LARGE_CLUSTER_THRESHOLDS: [u32; 2] = [500, 10_000];
-    /// The minimum number of application and API requests per run that makes a scenario large. A large scenario gets no extra replications
-    /// by default.
+    /// The minimum number of application and API requests per run that makes a scenario large. A large scenario gets no
+    /// extra replications by default.
     const LARGE_REQUEST_COUNT: f64 = 1e7;
     /// The assumed response time, in seconds. It is needed to estimate the request rate of closed-loop users and API
     /// clients, which wait for each response before they send the next request.
@@ -102,17 +102,20 @@ fn has_objectives(plan: &Plan) -> bool {
 pub(crate) fn is_expensive_to_simulate(plan: &Plan) -> bool {
     let pods: u64 = plan.deployments.iter().map(|deployment| u64::from(deployment.replicas)).sum();
     let [nodes_max, pods_max] = StoppingRule::LARGE_CLUSTER_THRESHOLDS;
-    let rate: f64 =
-        plan.traffic.sources.iter().map(|source| source.demand.rates(StoppingRule::ASSUMED_RESPONSE_TIME_S)[0]).sum();
-    let api_rate = |client: &WorkloadClient| {
-        let cycle_s = client.interval.as_secs_f64() + StoppingRule::ASSUMED_RESPONSE_TIME_S;
-        let processes = client.replicas.unwrap_or(plan.cluster.nodes());
-        f64::from(processes) * (f64::from(client.workers) / cycle_s).min(client.qps as f64)
-    };
-    let rate = rate + plan.workloads.iter().map(api_rate).sum::<f64>();
     plan.cluster.nodes() >= nodes_max
         || pods >= u64::from(pods_max)
-        || rate * plan.duration.as_secs_f64() >= StoppingRule::LARGE_REQUEST_COUNT
+        || requests_per_second(plan) * plan.duration.as_secs_f64() >= StoppingRule::LARGE_REQUEST_COUNT
+}
+
+/// Estimates the combined request rate of the application traffic and of the API clients in the cluster.
+fn requests_per_second(plan: &Plan) -> f64 {
+    let response_time_s = StoppingRule::ASSUMED_RESPONSE_TIME_S;
+    let api_rate = |client: &WorkloadClient| {
+        let unthrottled = f64::from(client.workers) / (client.interval.as_secs_f64() + response_time_s);
+        f64::from(client.replicas.unwrap_or(plan.cluster.nodes())) * unthrottled.min(client.qps as f64)
+    };
+    let application_rates = plan.traffic.sources.iter().map(|source| source.demand.rates(response_time_s)[0]);
+    application_rates.chain(plan.workloads.iter().map(api_rate)).sum()
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use super::advise::add_follow_up_results;
 use super::alternatives::model_and_variants;
 use super::execution::Execution;
 use super::model_loader::ModelLoader;
-use crate::arguments::{DebugOptions, Inputs, Run, Sensitivity, Switch, Timer};
+use crate::arguments::{CommonArgs, DebugOptions, Inputs, Run, Sensitivity, Switch, Timer};
 use crate::exit::{Completion, Failure};
 use crate::run_log::{RunLog, Stopwatch};
 use crate::signals::Signals;
@@ -16,7 +16,7 @@ use sim_eks::Model;
 use sim_eks::plan::Modes;
 use sim_eks::quantity::show_duration;
 use sim_study::ReplicableModel;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -37,11 +37,7 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     let mut model = loader.load(&[])?;
     let fit = loader.fit_check_for(&model)?;
     model.modes = debug_modes(&arguments.debug);
-    if common.precision.is_some() && model.objectives.is_empty() {
-        return Err(Failure::Usage(
-            "--precision applies to the metrics of objectives, but the scenario has no objective".to_owned(),
-        ));
-    }
+    check_precision_has_objectives(common, &model)?;
     let depth = sensitivity_depth(arguments.sensitivity, &model)?;
     let has_default_runs = common.replications.is_none_or(|count| count == model.replications)
         && common.max_replications.is_none()
@@ -79,7 +75,6 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     let replications = report.findings.replications;
     report.document.command = reproduction_command(arguments);
     if let Some(interrupted) = signals.interruption() {
-        execution.progress.end_runs(false);
         return Err(interrupted);
     }
     let log = || RunLog {
@@ -94,22 +89,33 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     preview(&report, "Writing the report");
     if output::record_modified_time(&out) != modified_before {
         execution.progress.clear();
-        let shown = out.display();
-        terminal::print_stderr(&terminal::strip_control_characters(&format!(
-            "another run wrote to {shown} in the meantime, and this run replaces its files. Give each run its own \
-             --out"
-        )));
+        warn_of_other_run(&out);
     }
     signals.disable_forced_exit();
     let write_options = WriteOptions { log: Some(&|| log().to_string()), stop: Some(&signals.stop) };
     let files = output::write_report(&report, None, &out, write_options)
-        .inspect_err(|_| execution.progress.end_runs(false))
         .map_err(|failure| signals.interruption().unwrap_or(failure))?;
     execution.progress.clear();
     if arguments.debug.stats {
         terminal::print_stderr(&format_stats(&report, &log())?);
     }
     output::print_report(&report, common.printing, (!common.quiet).then_some((&out, &files)))
+}
+
+fn check_precision_has_objectives(common: &CommonArgs, model: &Model) -> Result<(), Failure> {
+    if common.precision.is_some() && model.objectives.is_empty() {
+        return Err(Failure::Usage(
+            "--precision applies to the metrics of objectives, but the scenario has no objective".to_owned(),
+        ));
+    }
+    Ok(())
+}
+
+fn warn_of_other_run(out: &Path) {
+    let shown = out.display();
+    terminal::print_stderr(&terminal::strip_control_characters(&format!(
+        "another run wrote to {shown} in the meantime, and this run replaces its files. Give each run its own --out"
+    )));
 }
 
 fn sensitivity_depth(sensitivity: Sensitivity, model: &Model) -> Result<Option<Depth>, Failure> {

@@ -83,14 +83,13 @@ impl Comparison<'_> {
             true => is_met_in(self.changed, goal),
             false => self.improves_in_every_pair(goal),
         };
-        let listed = |assessment: &Assessment| -> [Vec<String>; 2] {
-            let radius = &assessment.blast_radius;
-            [names_of_down_services(radius).collect(), services_over_limit(radius).map(|it| it.name.clone()).collect()]
+        let recur = |services_of: fn(&Assessment) -> Vec<String>| {
+            let in_these_runs = [self.unchanged, self.changed].map(services_of).concat();
+            services_of(before).iter().all(|service| in_these_runs.contains(service))
         };
-        let [before, unchanged, changed] = [before, self.unchanged, self.changed].map(listed);
-        let recurs =
-            |list: usize| before[list].iter().all(|it| unchanged[list].contains(it) || changed[list].contains(it));
-        goals.iter().all(is_settled) && recurs(0) && recurs(1)
+        goals.iter().all(is_settled)
+            && recur(|it| names_of_down_services(&it.blast_radius).collect())
+            && recur(|it| services_over_limit(&it.blast_radius).map(|service| service.name.clone()).collect())
     }
 
     fn improves_in_every_pair(&self, goal: &Goal) -> bool {

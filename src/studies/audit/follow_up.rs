@@ -15,7 +15,7 @@ const ROUNDS: [u32; 5] = [FIRST_PLACEMENTS, 6, 18, 36, 72];
 /// The number of placements below which the lack of harm in them does not end a follow-up.
 const PLACEMENTS_MIN: u32 = 6;
 /// The number of suspicious outages after which a case has shown how long such outages get. A large cluster has as many
-/// in its first placements.
+/// in its first placements. The value is an assumption.
 const SUSPICIOUS_OUTAGES_MAX: usize = 18;
 
 /// Returns the number of placements after each round, in ascending order.

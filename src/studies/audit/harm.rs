@@ -18,7 +18,7 @@ const OPERATION_METRICS: [(&str, Harm); 4] = [
     (FAILED_REQUESTS, Harm::LostRequests),
 ];
 
-/// An outage is near its limit if it takes at least this fraction of the limit.
+/// An outage is near its limit if it takes at least this fraction of the limit. The value is an assumption.
 const NEAR_LIMIT_FRACTION: f64 = 0.75;
 
 /// The harm to one service in one run.

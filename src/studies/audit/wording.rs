@@ -12,7 +12,7 @@ use reports::diagnosis::Cause;
 use reports::internal::Harm;
 use reports::show_value;
 use sim_eks::Model;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{ListStyle, short_list, workloads_with_full_name};
 use sim_eks::objects::MoreReplicas;
 use sim_eks::spec::Spec;
 use sim_kernel::internal::SortedSet;
@@ -133,10 +133,10 @@ fn manual_fix(model: &Model, cause: &RootCause) -> Option<String> {
         model.webhooks.iter().find(|it| it.name == object && it.deployment.is_some() && !it.exempts_itself)?;
         return Some(format!("{object} must admit its own pods, so exclude them with a namespaceSelector"));
     }
-    let workload = (0..model.deployments.len()).find(|index| model.workload_full_name(*index) == object)?;
+    let workload =
+        workloads_with_full_name(model, object).next().filter(|_| cause.kind == Cause::DisruptionBudget.name())?;
     let budgets: Vec<_> = Spec::of(model).disruption_budgets_of(workload).filter_map(|it| it.pdb_object()).collect();
     match &budgets[..] {
-        _ if cause.kind != Cause::DisruptionBudget.name() => None,
         [_, _, ..] => {
             let names = list(budgets.iter().map(|budget| &budget.name));
             Some(format!(

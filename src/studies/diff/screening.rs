@@ -1,9 +1,9 @@
 //! Decides which incidents may end after a few replications in which both sides agree.
 //!
 //! A few runs can miss a regression that appears only in some runs. So an incident ends early only after an edit of
-//! applications, and only if each source of chance is covered in another way:
+//! applications, and only if each source of randomness is checked separately:
 //!
-//! | What varies between runs | How it is covered |
+//! | What varies between runs | How it is checked |
 //! | --- | --- |
 //! | The node that fails, and the timing of the edited pods | The derived incidents that hit these pods in every run never end early |
 //! | The nodes on which the pods start | Many placements are drawn, and the first ones must represent them for every service |

@@ -75,12 +75,12 @@ impl<'t> FailingRuns<'t> {
 
     /// Returns whether more than 1 run in 10 fails.
     pub fn are_frequent(&self) -> bool {
-        self.fraction() > FAILING_FRACTION_MAX
+        self.are_frequent_among(self.runs)
     }
 
     /// Returns whether more than 1 in 10 of `runs` runs would fail, even if all that remain pass.
     pub fn are_frequent_among(&self, runs: u32) -> bool {
-        f64::from(self.failing) > FAILING_FRACTION_MAX * f64::from(runs)
+        f64::from(self.failing) / f64::from(runs) > FAILING_FRACTION_MAX
     }
 
     /// Returns whether the 95 % confidence interval shows that at most 1 run in 10 fails.

@@ -14,8 +14,10 @@ use sim_study::{StudyError, VerdictStatus};
 /// size is rejected only if these runs show that the largest size avoids the outage.
 const RARE_OUTAGE_RUNS_FACTOR: u32 = 4;
 /// The next sizes are tried one by one until they have had this many batches of runs in all. Then the steps double.
+/// The value is an assumption.
 const SINGLE_STEP_BATCHES_MAX: u32 = 3;
 /// The number of the largest sizes tried that must all often miss a target before its failing runs stop counting.
+/// The value is an assumption.
 const SIZES_TO_EXEMPT_TARGET: usize = 3;
 
 /// The results that are shared by a family, which is a set of candidates that differ only in size.
@@ -57,11 +59,6 @@ impl SearchState<'_> {
     /// Returns the runs in which the candidate misses a target that counts.
     pub fn counted_failures<'t>(&self, at: usize, trial: &'t Trial) -> Option<FailingRuns<'t>> {
         FailingRuns::of(trial, &self.metrics_exempt_from_failures(at))
-    }
-
-    /// Returns the runs in which the candidate misses a target. Objectives that no size meets are left out.
-    pub fn failing_runs<'t>(&self, at: usize, trial: &'t Trial) -> Option<FailingRuns<'t>> {
-        FailingRuns::of(trial, self.size_independent_metrics(at))
     }
 
     /// Returns the candidate's failing runs, unless every larger size that was tried fails as often.
@@ -126,8 +123,9 @@ impl SearchState<'_> {
     /// Finds out whether larger sizes avoid the failing runs in `trial`, unless that is known.
     pub fn try_next_sizes(&mut self, at: usize, trial: &Trial) -> Result<(), StudyError> {
         while self.counted_failures(at, trial).is_some() {
-            let is_flawless = |(_, largest): &(usize, Trial)| self.counted_failures(at, largest).is_none();
-            let is_known = |it: &FamilyResults| it.next_sizes.is_some() || it.largest.as_ref().is_some_and(is_flawless);
+            let always_works = |(_, largest): &(usize, Trial)| self.counted_failures(at, largest).is_none();
+            let is_known =
+                |it: &FamilyResults| it.next_sizes.is_some() || it.largest.as_ref().is_some_and(always_works);
             if self.family_of(at).is_some_and(is_known) {
                 break;
             }

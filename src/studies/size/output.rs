@@ -3,6 +3,7 @@
 
 use super::capacity_check::CapacityCheck;
 use super::config_edits::ConfigEdits;
+use super::failing_runs::FailingRuns;
 use super::fargate_result::FargateResult;
 use super::missing_requests::MissingRequests;
 use super::pricing::{monthly_cost, surplus_credit_cost};
@@ -314,8 +315,8 @@ impl<'c> ChosenSize<'c> {
     /// Says so if the size is not shown to work in 9 runs of 10. The search accepts such a size only if no larger size
     /// that it tried does better.
     fn frequent_failures_caveat(&self) -> Option<Sentence> {
-        let failing = self.searcher.failing_runs(self.state_index, self.trial)?;
-        let family = self.searcher.families.get(&self.state.candidate.family_id);
+        let failing = FailingRuns::of(self.trial, self.searcher.size_independent_metrics(self.state_index))?;
+        let family = self.searcher.family_of(self.state_index);
         let reason = match family.is_some_and(|it| it.often_missed_metrics.iter().any(|it| it == failing.metric())) {
             true => "Every larger size that was tried often misses it too, so it is judged only on its mean",
             false if failing.are_frequent() => "No larger size that was tried does better",

@@ -482,7 +482,7 @@ impl<'s> SearchState<'s> {
     }
 
     /// Returns the reason for rejecting the candidate because of its first missed objective. Objectives on the metrics
-    /// in `Family::size_independent_metrics` are skipped, because more nodes would not fix them.
+    /// in `FamilyResults::size_independent_metrics` are skipped, because more nodes would not fix them.
     fn rejection_reason_for_missed_objective(&self, at: usize, trial: &Trial) -> Option<RejectionReason> {
         let candidate = self.candidate_states[at].candidate;
         let exempt = self.size_independent_metrics(at);
