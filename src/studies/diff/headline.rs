@@ -19,10 +19,6 @@ impl Diff<'_> {
     }
 
     pub(super) fn exceeds_cost_limit(&self, rows: &[IncidentResult]) -> bool {
-        self.mean_exceeds_cost_limit(rows) && !is_cost_difference_noise(rows)
-    }
-
-    fn mean_exceeds_cost_limit(&self, rows: &[IncidentResult]) -> bool {
         self.limits
             .cost
             .zip(self.monthly_costs(rows))
@@ -42,7 +38,6 @@ impl Diff<'_> {
         } else if self.comparison.before().is_none() && self.comparison.after().is_some() {
             None
         } else if has(MetricFinding::Inconclusive)
-            || self.mean_exceeds_cost_limit(rows)
             || !self.unsimulated_changes().is_empty()
             || rows.iter().any(is_broken)
         {
@@ -54,7 +49,7 @@ impl Diff<'_> {
 
     pub(super) fn headline(&self, rows: &[IncidentResult]) -> Sentence {
         let [before, after] = self.monthly_costs(rows).unwrap_or_default();
-        let limit = self.limits.cost.filter(|_| self.mean_exceeds_cost_limit(rows));
+        let limit = self.limits.cost.filter(|_| self.exceeds_cost_limit(rows));
         let limit_note = limit.map_or_else(String::new, |limit| format!(" (the limit is {limit})"));
         let usd = |amount: f64| Cell::usd(amount.abs()).text;
         let (broken_count, deletion_count) = (self.comparison.broken_references().len(), self.deletions().count());
@@ -99,8 +94,8 @@ impl Diff<'_> {
             _ => {
                 let scope = if self.comparison.changes_dependencies() { " (databases are not priced)" } else { "" };
                 let cost = match after - before {
-                    _ if is_cost_difference_noise(rows) => {
-                        Some(format!("has no clear effect on the cost{limit_note}{scope}"))
+                    _ if is_cost_difference_noise(rows) && limit.is_none() => {
+                        Some(format!("has no clear effect on the cost{scope}"))
                     }
                     more if more >= SMALLEST_STATED_USD => {
                         Some(format!("costs {} more a month{limit_note}{scope}", usd(more)))
