@@ -17,7 +17,7 @@ pub struct AuditData {
     /// One entry for each service and smallest set of incidents that harms it.
     pub findings: Vec<AuditFinding>,
     /// The outages in single incidents that stay within their limit.
-    pub within_limit: Vec<Pause>,
+    pub within_limit: Vec<OutageWithinLimit>,
     /// What the audit did not test, as sentences without a final period.
     pub not_covered: Vec<String>,
 }
@@ -121,7 +121,7 @@ pub enum Harm {
 /// An outage within the service's limit.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Pause {
+pub struct OutageWithinLimit {
     /// The service.
     pub service: String,
     /// The name of the incident.

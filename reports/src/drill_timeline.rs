@@ -12,7 +12,7 @@ const LABELS_WIDTH: usize = NAME_WIDTH + 24;
 
 /// The lowest, median and highest value over the runs, in seconds.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Spread {
+pub struct MedianAndRange {
     /// The lowest value.
     pub low: f64,
     /// The median.
@@ -81,9 +81,9 @@ pub struct ComparedMilestone {
     /// The duration of the stage in the drill.
     pub observed_stage_s: Option<f64>,
     /// The time in the runs.
-    pub predicted_s: Option<Spread>,
+    pub predicted_s: Option<MedianAndRange>,
     /// The duration of the stage in the runs.
-    pub predicted_stage_s: Option<Spread>,
+    pub predicted_stage_s: Option<MedianAndRange>,
 }
 
 impl ComparedMilestone {

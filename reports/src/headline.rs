@@ -91,7 +91,7 @@ impl Report {
         if let Some(results) = &self.blast_radius.limits {
             let is_met = verdict.outcome() == Some(VerdictStatus::Met);
             sentences.extend(limits::over_limit_sentence(results, is_met));
-            sentences.extend(limits::unjudged_lockout_sentence(self).filter(|_| is_met));
+            sentences.extend(limits::lockout_caveat(self).filter(|_| is_met));
         }
         sentences.extend(outages);
         sentences.extend(limits::overview_sentences(self));

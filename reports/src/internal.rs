@@ -1,8 +1,8 @@
 //! Items that this crate exposes only for the `ekssim` crate. This module is not part of the public API, and may change
 //! in any release.
 
-pub use crate::audit::{AuditData, AuditFinding, AuditedIncident, AuditedService, Harm, Pause, Weakness};
-pub use crate::drill_timeline::{Agreement, ComparedMilestone, Spread};
+pub use crate::audit::{AuditData, AuditFinding, AuditedIncident, AuditedService, Harm, OutageWithinLimit, Weakness};
+pub use crate::drill_timeline::{Agreement, ComparedMilestone, MedianAndRange};
 pub use crate::html::replay_to_store;
 pub use crate::study_result::label::Label;
 pub use crate::terminal::short_summary::brief_without_footer;

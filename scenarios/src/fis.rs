@@ -23,7 +23,7 @@ use actions::Step;
 pub(crate) use document::Experiment;
 use document::{Action, Text};
 use findings::Findings;
-use schedule::{FIRST_ACTION_TIME, Slot};
+use schedule::{ActionTimes, FIRST_ACTION_TIME};
 use settings::Settings;
 pub(crate) use settings::is_setting;
 use sim_eks::Model;
@@ -161,7 +161,7 @@ impl ScheduledStep<'_> {
 }
 
 /// Appends the steps of an action, unless the user skips the action.
-fn add_steps<'a>(context: &Context<'_>, action: &'a Action, slot: Slot, steps: &mut Vec<ScheduledStep<'a>>) {
+fn add_steps<'a>(context: &Context<'_>, action: &'a Action, slot: ActionTimes, steps: &mut Vec<ScheduledStep<'a>>) {
     let name = &action.name.value;
     if context.settings.skipped_actions.contains(name) {
         let text = format!("{name} ({}) is not simulated, because of fis.skip", action.id.value);

@@ -384,7 +384,7 @@ fn resolve(
     cluster.settle_max_pods(&settings.parameters.vpc_cni);
     let creation = plan_cluster_creation(file, &mut cluster, &options, &mut clients, errors);
     let assumed_clients = match source.is_in_library() && overrides.replaces_cluster {
-        true => own_cluster::clients::place_assumed(file, &mut clients, &mut cluster.network, &mut notes),
+        true => own_cluster::clients::locate_assumed_clients(file, &mut clients, &mut cluster.network, &mut notes),
         false => Vec::new(),
     };
     settings.check(&cluster, errors);

@@ -31,7 +31,7 @@ pub fn audit(arguments: &arguments::Audit) -> Result<Completion, Failure> {
     };
     let format_command = |sets: &[String]| run_command(&common.inputs, common.seed, sets);
     let audit = Audit::new(loader.source(), &format_command)?
-        .with_deciding_pairs(arguments.fail_on_pairs)
+        .with_pairs_in_verdict(arguments.fail_on_pairs)
         .with_all_runs(arguments.exhaustive)
         .with_fixes(!arguments.no_fixes);
     if !audit.has_limits() {

@@ -75,7 +75,7 @@ impl<'a> Audit<'a> {
 
     /// Sets whether a weakness that needs two failures makes the verdict MISSED.
     #[must_use]
-    pub fn with_deciding_pairs(self, pairs_decide: bool) -> Self {
+    pub fn with_pairs_in_verdict(self, pairs_decide: bool) -> Self {
         Audit { pairs_decide, ..self }
     }
 

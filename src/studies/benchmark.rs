@@ -137,7 +137,7 @@ impl<'s> Benchmark<'s> {
     }
 
     /// Returns the row and column of each case that runs without its fault, for `result.json`.
-    fn cases_not_exposed(&self) -> Vec<Value> {
+    fn cases_without_fault(&self) -> Vec<Value> {
         let cases = self.cases.iter().zip(self.architecture_names.iter().cycle());
         let not_exposed = cases.filter(|(case, _)| case.missing_fault_target().is_some());
         not_exposed.map(|(case, architecture)| json!({ "row": case.scenario.title, "column": architecture })).collect()
@@ -230,7 +230,7 @@ impl StudyDefinition for Benchmark<'_> {
         let result = StudyResult {
             title,
             sentences,
-            named: [("suite".to_owned(), json!(number)), ("not_exposed".to_owned(), json!(self.cases_not_exposed()))]
+            named: [("suite".to_owned(), json!(number)), ("not_exposed".to_owned(), json!(self.cases_without_fault()))]
                 .into(),
             heading: "when …".to_owned(),
             columns,

@@ -30,8 +30,8 @@ pub(crate) struct Incident {
     /// A noun phrase, such as `a zone outage`.
     pub title: String,
     pub kind: Kind,
-    pub reach: Reach,
-    /// The `--set` arguments. [`Reach::Node`] and [`Reach::Rollout`] need one more, which names their target.
+    pub scope: Scope,
+    /// The `--set` arguments. [`Scope::Node`] and [`Scope::Rollout`] need one more, which names their target.
     pub sets: Vec<String>,
     /// The workloads, as `namespace/name`, that the incident keeps down by definition. Their outage is no finding.
     pub disabled_workloads: Vec<String>,
@@ -45,14 +45,14 @@ pub(crate) enum Kind {
     Operation,
     Failure,
     /// A state in which the cluster cannot repair other failures, or needs more capacity. It is paired with failures.
-    Aggravation,
+    Stressor,
     /// A failure of many nodes with a common cause. It is listed with the pairs.
-    Unlikely,
+    CorrelatedFailure,
 }
 
 /// The pods that an incident takes away.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Reach {
+pub(crate) enum Scope {
     /// The effect does not depend on where the pods are.
     Cluster,
     /// The pods of any one node.
@@ -71,19 +71,19 @@ pub(crate) enum Reach {
 }
 
 impl Incident {
-    fn new(name: impl Into<String>, title: impl Into<String>, kind: Kind, reach: Reach, sets: &[&str]) -> Incident {
+    fn new(name: impl Into<String>, title: impl Into<String>, kind: Kind, scope: Scope, sets: &[&str]) -> Incident {
         let sets = sets.iter().map(|set| (*set).to_owned()).collect();
-        Incident { name: name.into(), title: title.into(), kind, reach, sets, disabled_workloads: Vec::new() }
+        Incident { name: name.into(), title: title.into(), kind, scope, sets, disabled_workloads: Vec::new() }
     }
 
     pub fn is_peak_load(&self) -> bool {
         self.name == PEAK_LOAD
     }
 
-    /// Returns whether the two can do more harm together than apart. `other` is a [`Kind::Aggravation`].
+    /// Returns whether the two can do more harm together than apart. `other` is a [`Kind::Stressor`].
     pub fn pairs_with(&self, other: &Incident) -> bool {
-        let needs_new_nodes = self.reach != Reach::Cluster;
-        self.kind == Kind::Failure && other.kind == Kind::Aggravation && (needs_new_nodes || other.is_peak_load())
+        let needs_new_nodes = self.scope != Scope::Cluster;
+        self.kind == Kind::Failure && other.kind == Kind::Stressor && (needs_new_nodes || other.is_peak_load())
     }
 }
 
@@ -91,12 +91,12 @@ const PEAK_LOAD: &str = "peak-load";
 
 /// Returns the incidents of a cluster. The first is [`Kind::AtRest`].
 pub(crate) fn incidents_of(model: &Model, graph: &ServiceGraph) -> Vec<Incident> {
-    let at_rest = Incident::new("steady-state", "normal operation", Kind::AtRest, Reach::Cluster, &[]);
+    let at_rest = Incident::new("steady-state", "normal operation", Kind::AtRest, Scope::Cluster, &[]);
     let mut all = vec![at_rest];
     all.extend(operations(model));
     all.extend(infrastructure_failures(model));
     all.extend(component_failures(model, graph));
-    all.extend(aggravations(model));
+    all.extend(stressors(model));
     all.extend(node_group_losses(model));
     all
 }
@@ -134,12 +134,12 @@ pub(crate) fn groups_with_nodes(model: &Model) -> impl Iterator<Item = (usize, &
 }
 
 fn operations(model: &Model) -> Vec<Incident> {
-    let operation = |name: String, title: String, reach, sets: &[&str]| {
-        let mut incident = Incident::new(name, title, Kind::Operation, reach, sets);
+    let operation = |name: String, title: String, scope, sets: &[&str]| {
+        let mut incident = Incident::new(name, title, Kind::Operation, scope, sets);
         incident.sets.extend(model.has_traffic().then(|| format!("objectives+={FAILED_REQUESTS}<=0")));
         incident
     };
-    let mut all = vec![operation("rollout".into(), "a rollout".into(), Reach::Rollout, &[])];
+    let mut all = vec![operation("rollout".into(), "a rollout".into(), Scope::Rollout, &[])];
     for (index, group) in groups_with_nodes(model) {
         let name = &group.name;
         let change = match (&group.pool, group.managed) {
@@ -151,38 +151,38 @@ fn operations(model: &Model) -> Vec<Incident> {
         all.push(operation(
             format!("node-upgrade:{name}"),
             format!("a node upgrade of {name}"),
-            Reach::Drain(index),
+            Scope::Drain(index),
             &sets,
         ));
     }
     if !model.cluster.fargate_profiles.is_empty() {
         let sets = ["changes+=fargate.patch"];
-        all.push(operation("fargate-patch".into(), "Fargate patching".into(), Reach::Cluster, &sets));
+        all.push(operation("fargate-patch".into(), "Fargate patching".into(), Scope::Cluster, &sets));
     }
     let (title, sets) = ("a control plane upgrade", ["changes+=control_plane.upgrade"]);
-    all.push(operation("control-plane-upgrade".into(), title.into(), Reach::Cluster, &sets));
+    all.push(operation("control-plane-upgrade".into(), title.into(), Scope::Cluster, &sets));
     if model.autoscaler.is_some() {
-        all.push(operation("consolidation".into(), "node consolidation".into(), Reach::Cluster, &["duration=1h"]));
+        all.push(operation("consolidation".into(), "node consolidation".into(), Scope::Cluster, &["duration=1h"]));
     }
     all
 }
 
 fn infrastructure_failures(model: &Model) -> Vec<Incident> {
-    let failure = |name, title, reach, sets: &[&str]| Incident::new(name, title, Kind::Failure, reach, sets);
-    let mut all = vec![failure("node-failure", "a node failure", Reach::Node, &[])];
+    let failure = |name, title, scope, sets: &[&str]| Incident::new(name, title, Kind::Failure, scope, sets);
+    let mut all = vec![failure("node-failure", "a node failure", Scope::Node, &[])];
     if model.cluster.offerings().any(|(_, offering)| offering.spot) {
-        all.push(failure("spot-wave", "a Spot wave", Reach::Spot, &["faults+=spot.reclaim"]));
+        all.push(failure("spot-wave", "a Spot wave", Scope::Spot, &["faults+=spot.reclaim"]));
     }
-    all.push(failure("zone-outage", "a zone outage", Reach::Zone, &[ZONE_OUTAGE]));
+    all.push(failure("zone-outage", "a zone outage", Scope::Zone, &[ZONE_OUTAGE]));
     // RDS does not fail over behind a network ACL, so no cluster with a database could pass if the cut included it.
     let cut = "faults+=subnet.disrupt,zone=every,dependencies=false,duration=30m";
-    all.push(failure("subnet-cut", "a subnet cut", Reach::Zone, &[cut]));
+    all.push(failure("subnet-cut", "a subnet cut", Scope::Zone, &[cut]));
     if !model.cluster.network.nat_gateways.is_empty() {
         let sets = ["faults+=nat.loss,zone=every,duration=30m"];
-        all.push(failure("nat-outage", "a NAT gateway outage", Reach::NatGateway, &sets));
+        all.push(failure("nat-outage", "a NAT gateway outage", Scope::NatGateway, &sets));
     }
     let registries = ["faults+=registry.outage,duration=30m", "faults+=aws_api.outage,service=ecr.dkr,duration=30m"];
-    all.push(failure("registry-outage", "a registry outage", Reach::Cluster, &registries));
+    all.push(failure("registry-outage", "a registry outage", Scope::Cluster, &registries));
     let api_servers = [
         "faults+=apiserver.member_loss,zone=first,duration=30m",
         "faults+=apiserver.member_loss,zone=second,duration=30m",
@@ -191,13 +191,13 @@ fn infrastructure_failures(model: &Model) -> Vec<Incident> {
     ];
     // A node autoscaler exits when it cannot renew its Lease, and has nothing to do without the API anyway.
     let disabled_workloads = autoscaler_workloads(model).map(|index| model.workload_full_name(index)).collect();
-    all.push(Incident { disabled_workloads, ..failure("api-outage", "an API outage", Reach::Cluster, &api_servers) });
+    all.push(Incident { disabled_workloads, ..failure("api-outage", "an API outage", Scope::Cluster, &api_servers) });
     all
 }
 
 /// Returns the failover of each database and cache, and the loss of the pods of each workload that others need.
 fn component_failures(model: &Model, graph: &ServiceGraph) -> Vec<Incident> {
-    let failure = |name, title, set: String| Incident::new(name, title, Kind::Failure, Reach::Cluster, &[&set]);
+    let failure = |name, title, set: String| Incident::new(name, title, Kind::Failure, Scope::Cluster, &[&set]);
     let dependencies = model.objects.dependencies.iter().filter(|it| it.kind != DependencyKind::Regional);
     let failovers = dependencies.map(|dependency| &dependency.name).map(|name| {
         let set = format!("faults+=dependency.failover,dependency={name}");
@@ -220,17 +220,17 @@ fn component_failures(model: &Model, graph: &ServiceGraph) -> Vec<Incident> {
     failovers.chain(restarts).collect()
 }
 
-fn aggravations(model: &Model) -> Vec<Incident> {
-    let aggravation =
-        |name: &str, title: &str, set: &str| Incident::new(name, title, Kind::Aggravation, Reach::Cluster, &[set]);
-    let mut all = vec![aggravation("no-new-nodes", "no new nodes", "faults+=capacity.shortage,duration=30m")];
+fn stressors(model: &Model) -> Vec<Incident> {
+    let stressor =
+        |name: &str, title: &str, set: &str| Incident::new(name, title, Kind::Stressor, Scope::Cluster, &[set]);
+    let mut all = vec![stressor("no-new-nodes", "no new nodes", "faults+=capacity.shortage,duration=30m")];
     for name in autoscaler_workloads(model).map(|index| model.workload_full_name(index)) {
         let set = format!("faults+=pod.crash_loop,deployment={name},duration=30m");
-        let outage = aggravation(&format!("controller-outage:{name}"), &format!("an outage of {name}"), &set);
+        let outage = stressor(&format!("controller-outage:{name}"), &format!("an outage of {name}"), &set);
         all.push(Incident { disabled_workloads: vec![name], ..outage });
     }
     if !model.objects.measured.workloads.is_empty() {
-        all.push(aggravation(PEAK_LOAD, "peak load", scenarios::measured::AT_PEAK));
+        all.push(stressor(PEAK_LOAD, "peak load", scenarios::measured::AT_PEAK));
     }
     all
 }
@@ -240,7 +240,7 @@ fn node_group_losses(model: &Model) -> Vec<Incident> {
     let loss = |(index, group): (usize, &NodeGroup)| {
         let (name, set) = (&group.name, format!("faults+=node.terminate,node_group={}", group.name));
         let title = format!("the loss of all nodes of {name}");
-        Incident::new(format!("group-loss:{name}"), title, Kind::Unlikely, Reach::NodeGroup(index), &[&set])
+        Incident::new(format!("group-loss:{name}"), title, Kind::CorrelatedFailure, Scope::NodeGroup(index), &[&set])
     };
     let has_others = groups_with_nodes(model).count() > 1;
     groups_with_nodes(model).filter(|_| has_others).map(loss).collect()

@@ -22,7 +22,7 @@ fn advise(scenario: &str) -> (Value, String) {
 }
 
 #[test]
-fn unsafe_software_is_not_doubled_and_unknown_software_is_named() {
+fn unscalable_software_gets_no_more_replicas_and_unknown_software_is_named() {
     let (result, sets) = advise(&format!(
         "{ZONE_OUTAGE}{NODES}deployments = [{{ name = 'broker', more_replicas = 'unsafe' }},
 {{ name = 'proxy', more_replicas = 'safe' }}, {{ name = 'a', replicas_assumed = true }}, {{ name = 'b' }},
@@ -47,7 +47,7 @@ fn short_summary_keeps_the_drawback() {
 }
 
 #[test]
-fn operators_budget_is_neither_edited_nor_doubled() {
+fn operator_pdb_is_neither_edited_nor_duplicated() {
     let (_, sets) = advise(&format!(
         "duration = '25m'\n{NODES}deployments = [{{ name = 'db', replicas = 2, labels = {{ app = 'db' }} }}]
 disruption_budgets = [{{ name = 'db', selector = {{ app = 'db' }}, max_unavailable = '0', operator = 'Example' }}]
@@ -58,7 +58,7 @@ objectives = {{ 'node_groups.update' = '<= 20m' }}"
 }
 
 #[test]
-fn rehearsed_private_endpoint_stays_and_the_client_moves() {
+fn advice_keeps_the_private_endpoint_and_moves_the_client() {
     let (result, sets) = advise(&format!(
         "duration = '30m'\n{NODES}service_limits = true\nclients = [{{ name = 'pipeline', class = 'ci' }}]
 changes = [{{ kind = 'endpoint.access', access = 'private', at = '1m' }}]"
@@ -144,7 +144,7 @@ fn clients_in_the_public_access_cidrs_move_into_the_vpc() {
 }
 
 #[test]
-fn client_that_stands_in_for_unknown_users_gets_no_rule() {
+fn placeholder_client_gets_no_access_rule() {
     let result = advise_on_endpoint_switch("");
     assert_eq!(result["remedies"].as_array().map(Vec::len), Some(0), "{}", result["remedies"]);
     assert!(result["answer"].to_string().contains("Check first who connects"), "{}", result["answer"]);

@@ -163,7 +163,7 @@ fn replicas_on_one_node_and_in_one_zone_are_one_weakness() {
 }
 
 #[test]
-fn matrix_does_not_color_the_loss_of_a_group_as_deciding() {
+fn matrix_does_not_color_node_group_loss_as_failing_the_audit() {
     let dir = TestDir::new();
     let second = "[[cluster.node_groups]]\nname = \"batch\"\ndesired = 1\ntaints = [\"batch=true:NoSchedule\"]\n";
     dir.write("cluster.toml", &format!("{ONE_PUBLIC_REPLICA}{second}"));
@@ -185,7 +185,7 @@ fn run_that_ends_during_an_outage_is_not_met() {
 }
 
 #[test]
-fn pairs_decide_only_on_request() {
+fn incident_pairs_affect_the_verdict_only_on_request() {
     let dir = TestDir::new();
     let spot = ONE_PUBLIC_REPLICA
         .replace("desired = 3", "desired = 3\nspot = true")

@@ -216,7 +216,7 @@ fn milestones_of_a_real_control_plane_agree() {
 }
 
 #[test]
-fn total_alone_blames_no_parameter() {
+fn total_duration_alone_identifies_no_parameter() {
     let dir = TestDir::new();
     dir.write("drill.toml", SCENARIO);
     let result = run_study(&dir, "calibrate drill.toml 9m --replications 1 --set node_group.impaired_detection=100s");

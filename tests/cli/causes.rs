@@ -176,7 +176,7 @@ fn replicas_in_one_zone_name_the_setting_that_allows_it() {
 }
 
 #[test]
-fn first_screen_counts_the_warnings_that_play_no_part() {
+fn short_summary_counts_irrelevant_warnings() {
     let taint = "labels = { pool = 'apps' }\nstartup_taints = [{ taint = 'example.com/wait:NoSchedule' }]";
     let target = objective("api.availability", ">= 1%");
     let etcd_loss = "[[faults]]\nkind = 'etcd.member_loss'\nzone = 'leader'\nat = '2m'";

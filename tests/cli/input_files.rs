@@ -165,7 +165,7 @@ fn directory_is_read_like_the_list_of_its_files() {
 }
 
 #[test]
-fn file_that_is_not_read_is_named_and_fails_nothing() {
+fn skipped_file_is_reported_without_failing_the_command() {
     let expected = manifest_dir(&[]).run("check --strict -f in").0;
     for (name, text, reason) in [
         ("Cargo.toml", "[package]\nname = \"a\"\n[dependencies]\nserde = \"1\"\n", "the unknown key package"),

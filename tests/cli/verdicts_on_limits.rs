@@ -102,7 +102,7 @@ fn removing_the_objectives_removes_the_default_limits() {
 }
 
 #[test]
-fn deadlocked_rollout_is_missed() {
+fn deadlocked_rollout_gives_a_missed_verdict() {
     let mut web = workload("Deployment", "web", "web:1", 1);
     let pod = &mut web["spec"]["template"]["spec"];
     pod["volumes"] = json!([{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]);

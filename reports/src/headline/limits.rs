@@ -118,7 +118,7 @@ pub(super) fn over_limit_sentence(limits: &LimitResults, is_met: bool) -> Option
 }
 
 /// Returns a caveat that names the API clients that a change locks out, if no objective judges lockouts.
-pub(super) fn unjudged_lockout_sentence(report: &Report) -> Option<Sentence> {
+pub(super) fn lockout_caveat(report: &Report) -> Option<Sentence> {
     let is_judged = report.plan.objectives.iter().any(|objective| objective.measure == LOCKED_OUT_CLIENTS);
     if is_judged || report.spec().steps().all(|step| step.is_fault()) {
         return None;

@@ -32,7 +32,7 @@ impl StudyResult {
         }
         // A success without a fault says nothing about the architecture.
         let cells = self.columns.iter().zip(&row.cells).map(|(column, cell)| match cell.outcome {
-            Some(VerdictStatus::Met) if self.is_listed_as_not_exposed(row, column) => {
+            Some(VerdictStatus::Met) if self.runs_without_fault(row, column) => {
                 Cell { why: cell.why.clone(), ..Cell::words("n/a") }
             }
             _ => cell.clone(),
@@ -44,7 +44,7 @@ impl StudyResult {
         }
     }
 
-    fn is_listed_as_not_exposed(&self, row: &Row, column: &Column) -> bool {
+    fn runs_without_fault(&self, row: &Row, column: &Column) -> bool {
         let listed = self.named.get("not_exposed").and_then(|cells| cells.as_array());
         listed.is_some_and(|cells| cells.contains(&json!({ "row": row.name, "column": column.name })))
     }

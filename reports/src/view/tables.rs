@@ -88,7 +88,7 @@ pub(super) fn api_clients_table(report: &Report) -> Option<ViewTable> {
     let client_row = |(name, outage): (&str, &Estimate)| {
         let metric = |suffix: &str| match outage.name.strip_prefix("api.outage.") {
             Some(class) => format!("api.{suffix}.{class}"),
-            None if is_whole_class(report, name) => format!("api.{suffix}.{name}"),
+            None if is_only_client_of_class(report, name) => format!("api.{suffix}.{name}"),
             None => format!("client.{name}.{suffix}"),
         };
         let value = |suffix| format_mean(summary::find_estimate(&report.findings.total, &metric(suffix)));
@@ -122,7 +122,7 @@ pub(super) fn api_clients_table(report: &Report) -> Option<ViewTable> {
 
 /// Returns whether a client on the internet is the only one of its class, and is named after it. The metrics of the class
 /// are then the same quantities, and their estimates are the more precise ones that the objectives use.
-fn is_whole_class(report: &Report, name: &str) -> bool {
+fn is_only_client_of_class(report: &Report, name: &str) -> bool {
     let clients = &report.plan.clients;
     clients.iter().find(|client| client.name == name).is_some_and(|client| {
         matches!(client.place, ClientLocation::Internet(_))

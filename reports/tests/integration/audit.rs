@@ -1,6 +1,6 @@
 //! The page and the SARIF log of an audit.
 
-use reports::internal::{AuditData, AuditFinding, AuditedIncident, AuditedService, Harm, Pause, Weakness};
+use reports::internal::{AuditData, AuditFinding, AuditedIncident, AuditedService, Harm, OutageWithinLimit, Weakness};
 use reports::{StudyResult, WriteOptions, write_answer};
 use serde_json::{Value, json};
 
@@ -37,7 +37,11 @@ fn audit(count: usize) -> AuditData {
             finding(count - 1, &["rollout:s1"], "single-replica:web"),
             finding(count - 2, &["zone-outage", "no-new-nodes"], "full:web"),
         ],
-        within_limit: vec![Pause { service: name(0), incident: "zone-outage".to_owned(), downtime_s: 45.0 }],
+        within_limit: vec![OutageWithinLimit {
+            service: name(0),
+            incident: "zone-outage".to_owned(),
+            downtime_s: 45.0,
+        }],
         not_covered: vec!["Jobs".to_owned()],
     }
 }

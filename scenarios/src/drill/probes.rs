@@ -47,7 +47,7 @@ const SUCCESS_WORDS: [&str; 6] = ["ok", "success", "true", "up", "pass", "yes"];
 const FAILURE_WORDS: [&str; 12] =
     ["error", "err", "timed", "fail", "failed", "failure", "false", "down", "timeout", "refused", "reset", "no"];
 /// A failure is ignored as noise if no other failure is within this many seconds, and within ten requests.
-const ISOLATION_S: f64 = 60.0;
+const ISOLATED_FAILURE_GAP_S: f64 = 60.0;
 
 /// Returns the table, if the text has a header with a time and a status.
 pub(super) fn open<'t>(path: &'t Path, text: &'t str) -> Option<Table<'t>> {
@@ -66,7 +66,7 @@ pub(super) fn read(table: &Table<'_>, observations: &mut Observations) -> Result
     intervals.compact_sort_by(f64::total_cmp);
     let interval_s = intervals.get(intervals.len() / 2).copied().unwrap_or_default();
     let failures: Vec<f64> = results.iter().filter(|(_, succeeded)| !succeeded).map(|(at_s, _)| *at_s).collect();
-    let is_close = |pair: &[f64]| pair[1] - pair[0] <= ISOLATION_S.max(10.0 * interval_s);
+    let is_close = |pair: &[f64]| pair[1] - pair[0] <= ISOLATED_FAILURE_GAP_S.max(10.0 * interval_s);
     let mut isolated = 0_usize;
     for burst in failures.chunk_by(|a, b| is_close(&[*a, *b])) {
         match burst {

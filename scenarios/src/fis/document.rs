@@ -67,12 +67,12 @@ pub(super) struct Action {
     /// The names of the action's targets.
     pub targets: Vec<Text>,
     pub start_after: Vec<Text>,
-    pub recorded: Recorded,
+    pub recorded: RecordedAction,
 }
 
 /// What `aws fis get-experiment` says about an action. A template has none of it.
 #[derive(Default)]
-pub(super) struct Recorded {
+pub(super) struct RecordedAction {
     pub status: Option<Text>,
     pub start_unix_s: Option<i64>,
     pub end_unix_s: Option<i64>,
@@ -211,14 +211,14 @@ fn read_action(name: &Text, action: &Field<'_>, is_preview: bool) -> Action {
     if start_unix_s.zip(end_unix_s).is_some_and(|(start, end)| end < start) {
         action.findings.reject(name, "the endTime is before the startTime");
     }
-    let recorded = Recorded { status: action.status(), start_unix_s, end_unix_s };
+    let recorded = RecordedAction { status: action.status(), start_unix_s, end_unix_s };
     Action {
         name: name.clone(),
         id: action.required_text("actionId"),
         parameters: action.text_map("parameters"),
         targets: action.text_map("targets").into_iter().map(|(_, target)| target).collect(),
         start_after: action.texts("startAfter"),
-        recorded: if is_preview { Recorded::default() } else { recorded },
+        recorded: if is_preview { RecordedAction::default() } else { recorded },
     }
 }
 

@@ -11,34 +11,34 @@ pub(super) const FIRST_ACTION_TIME: SimDuration = SimDuration::from_mins(5);
 const ACTION_DURATION_MAX: SimDuration = SimDuration::from_mins(12 * 60);
 
 /// The parameters that say how long an action takes. An action without one is assumed to complete immediately.
-const LENGTH_PARAMETERS: [&str; 4] =
+const DURATION_PARAMETERS: [&str; 4] =
     ["duration", "startInstancesAfterDuration", "durationBeforeInterruption", "maxDuration"];
 
 /// The simulated times at which an action starts and completes.
 #[derive(Clone, Copy)]
-pub(super) struct Slot {
+pub(super) struct ActionTimes {
     pub start: SimDuration,
     pub end: SimDuration,
-    ending: Ending,
+    ending: EffectEnd,
 }
 
 /// What ends the effect of an action.
 #[derive(Clone, Copy)]
-enum Ending {
+enum EffectEnd {
     Planned,
     Recorded,
     /// An SSM document has its own timer, so its effect can end before the recorded end of the action.
     EarlierOfBoth,
 }
 
-impl Slot {
+impl ActionTimes {
     /// Returns how long an effect lasts that the action's parameters plan for `planned`.
     pub fn effect_duration(self, planned: SimDuration) -> SimDuration {
         let recorded = (self.end - self.start).max(SimDuration::from_secs(1));
         match self.ending {
-            Ending::Planned => planned,
-            Ending::Recorded => recorded,
-            Ending::EarlierOfBoth => recorded.min(planned),
+            EffectEnd::Planned => planned,
+            EffectEnd::Recorded => recorded,
+            EffectEnd::EarlierOfBoth => recorded.min(planned),
         }
     }
 }
@@ -50,20 +50,20 @@ pub(super) fn parse_action_duration(text: &str) -> Option<SimDuration> {
 }
 
 /// Returns the slot of each action, or `None` for an action that did not run. Rejects a cycle of `startAfter`.
-pub(super) fn slots(experiment: &Experiment, findings: &Findings<'_>) -> Vec<Option<Slot>> {
+pub(super) fn slots(experiment: &Experiment, findings: &Findings<'_>) -> Vec<Option<ActionTimes>> {
     let actions = &experiment.actions;
-    let mut slots: Vec<Option<Slot>> = vec![None; actions.len()];
-    let end_of = |slots: &[Option<Slot>], name: &str| {
+    let mut slots: Vec<Option<ActionTimes>> = vec![None; actions.len()];
+    let end_of = |slots: &[Option<ActionTimes>], name: &str| {
         Some(slots[actions.iter().position(|action| action.name.value == name)?]?.end)
     };
-    let ready_time = |slots: &[Option<Slot>], action: &Action| {
+    let ready_time = |slots: &[Option<ActionTimes>], action: &Action| {
         action.start_after.iter().try_fold(FIRST_ACTION_TIME, |time, name| Some(time.max(end_of(slots, &name.value)?)))
     };
     while let Some((index, ready)) = (0..actions.len())
         .filter(|index| slots[*index].is_none())
         .find_map(|index| Some((index, ready_time(&slots, &actions[index])?)))
     {
-        slots[index] = Some(slot_of(&actions[index], ready, experiment.first_start_unix_s()));
+        slots[index] = Some(times_of(&actions[index], ready, experiment.first_start_unix_s()));
     }
     let blocked = actions.iter().zip(&slots).filter(|(_, slot)| slot.is_none()).map(|(action, _)| &action.name);
     let blocked: Vec<_> = blocked.collect();
@@ -71,24 +71,26 @@ pub(super) fn slots(experiment: &Experiment, findings: &Findings<'_>) -> Vec<Opt
         let names: Vec<&str> = blocked.iter().map(|name| name.value.as_str()).collect();
         findings.reject(first, format!("startAfter forms a cycle, so these actions never start: {}", names.join(", ")));
     }
-    let if_run = |(action, slot): (&Action, Option<Slot>)| slot.filter(|_| check_has_run(experiment, action, findings));
+    let if_run =
+        |(action, slot): (&Action, Option<ActionTimes>)| slot.filter(|_| check_has_run(experiment, action, findings));
     actions.iter().zip(slots).map(if_run).collect()
 }
 
 /// `ready` is the time at which the actions in `startAfter` have completed.
-fn slot_of(action: &Action, ready: SimDuration, first_start_unix_s: Option<i64>) -> Slot {
+fn times_of(action: &Action, ready: SimDuration, first_start_unix_s: Option<i64>) -> ActionTimes {
     let simulated = |unix_s: Option<i64>| {
         Some(FIRST_ACTION_TIME + SimDuration::from_secs(u64::try_from(unix_s? - first_start_unix_s?).ok()?))
     };
     let start = simulated(action.recorded.start_unix_s);
     if let Some((start, end)) = start.zip(simulated(action.recorded.end_unix_s)) {
-        let ending = if action.id.value.starts_with("aws:ssm:") { Ending::EarlierOfBoth } else { Ending::Recorded };
-        return Slot { start, end, ending };
+        let ending =
+            if action.id.value.starts_with("aws:ssm:") { EffectEnd::EarlierOfBoth } else { EffectEnd::Recorded };
+        return ActionTimes { start, end, ending };
     }
-    let length = LENGTH_PARAMETERS.iter().find_map(|key| value_of(&action.parameters, key));
+    let length = DURATION_PARAMETERS.iter().find_map(|key| value_of(&action.parameters, key));
     let length = length.and_then(|length| parse_action_duration(&length.value)).unwrap_or_default();
     let start = start.unwrap_or(ready);
-    Slot { start, end: start + length, ending: Ending::Planned }
+    ActionTimes { start, end: start + length, ending: EffectEnd::Planned }
 }
 
 /// Returns whether an action ran or is still to run. Warns about an action that did not complete.

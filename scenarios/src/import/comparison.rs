@@ -27,7 +27,7 @@ use super::terraform::{self, ResourceChange};
 use super::{Filenames, Imported};
 use crate::problem::InputErrors;
 pub use broken_references::BrokenReference;
-use broken_references::settings_files_read_only_by;
+use broken_references::settings_files_valid_only_for;
 use edits::Edit;
 use inputs::ParsedFiles;
 use scenario_trees::ScenarioTrees;
@@ -124,11 +124,11 @@ impl Comparison {
                     (comparison.broken_references, comparison.unsimulated) =
                         broken_references::compare(&before.references, &after.references);
                 }
-                for subject in settings_files_read_only_by(before, after) {
+                for subject in settings_files_valid_only_for(before, after) {
                     let problem = "is invalid after the change. For details, pass it with -f".to_owned();
                     comparison.broken_references.push(BrokenReference { subject, problem });
                 }
-                for name in settings_files_read_only_by(after, before) {
+                for name in settings_files_valid_only_for(after, before) {
                     let reason = "is invalid before the change, so its settings apply to one side only";
                     comparison.unsimulated.push(unsimulated_changes::unsimulated_change(&name, reason));
                 }

@@ -220,7 +220,7 @@ impl<'a> Resolver<'a> {
             return unnamed(Problem::NotInInput);
         }
         let is_named = |pods: &PodSet| pods.name == name && pods.namespace == namespace && !std::ptr::eq(pods, caller);
-        match self.services.absence_in(namespace) {
+        match self.services.problem_if_missing_from(namespace) {
             Problem::Missing if self.services.pod_sets.iter().any(is_named) => {
                 (ObjectName::new("Service", namespace, name).to_string(), Problem::NoService)
             }

@@ -18,7 +18,7 @@ use super::set_overrides::KeyOverride;
 use super::tree::{Item, Node};
 use super::{Hooks, Overrides, ScenarioSource, build_from_tree};
 use crate::problem::{InputError, InputErrors, quoted};
-use examples::Adapted;
+use examples::AdaptedScenario;
 use sim_eks::Model;
 use sim_eks::plan::{Bound, Note, NoteKind, Objective};
 use sim_eks::spec::Spec;
@@ -59,7 +59,7 @@ pub(super) fn build(
         (true, _) => None,
         (false, true) => return builder.build_adapted(adapted),
         (false, false) => match builder.build_adapted(adapted) {
-            Ok(model) if replaces_clients && clients::judges_missing_ci_client(&model) => None,
+            Ok(model) if replaces_clients && clients::has_ci_objective_without_client(&model) => None,
             Ok(model) => return Ok(model),
             Err(errors) => Some(errors),
         },
@@ -79,7 +79,7 @@ struct Builder<'a> {
 }
 
 impl Builder<'_> {
-    fn build_adapted(&self, mut adapted: Adapted) -> Result<Model, InputErrors> {
+    fn build_adapted(&self, mut adapted: AdaptedScenario) -> Result<Model, InputErrors> {
         let user = self.overrides.imported.map(|imported| imported.tables);
         let conflict = user.and_then(|user| requirements::conflict_with_creation(&adapted, user));
         if let Some(reason) = requirements::missing_workload(&adapted).or(conflict) {
@@ -99,7 +99,7 @@ impl Builder<'_> {
             clients::derive_from_network(&mut adapted, &at_rest);
         }
         let mut model = build_from_tree(self.source, adapted.scenario, self.overrides.clone(), self.hooks)?;
-        model.objects.reports_zero_autoscaler_waits = scaling::judges_autoscaler_waits(&model);
+        model.objects.reports_zero_autoscaler_waits = scaling::has_autoscaler_wait_objective(&model);
         model.notes.extend(adapted.notes);
         if !adapted.subject.is_empty() {
             model.notes.push(note(NoteKind::Warning, Spec::SUBJECT_FIELD, &adapted.subject.join(". ")));
@@ -111,7 +111,7 @@ impl Builder<'_> {
         Ok(model)
     }
 
-    fn applies_without_settings(&self, adapted: &Adapted) -> bool {
+    fn applies_without_settings(&self, adapted: &AdaptedScenario) -> bool {
         !self.overrides.scenario_keys.is_empty()
             && self
                 .build_at_rest(adapted, |_| false, false)
@@ -122,7 +122,7 @@ impl Builder<'_> {
     /// command-line settings by their top-level key.
     fn build_at_rest(
         &self,
-        adapted: &Adapted,
+        adapted: &AdaptedScenario,
         keeps_setting: fn(&str) -> bool,
         is_linted: bool,
     ) -> Result<Model, InputErrors> {
@@ -136,7 +136,7 @@ impl Builder<'_> {
     }
 
     /// Builds a short run in which nothing happens. No run measures its only objective, so the verdict is unknown.
-    fn build_not_applicable(&self, adapted: &Adapted, reason: &str) -> Result<Model, InputErrors> {
+    fn build_not_applicable(&self, adapted: &AdaptedScenario, reason: &str) -> Result<Model, InputErrors> {
         let mut without_traffic = adapted.clone();
         without_traffic.scenario.remove("traffic");
         let usable = if adapted.lacks_target() { &without_traffic } else { adapted };

@@ -52,7 +52,7 @@ fn client_names(model: &Model) -> Vec<&str> {
 }
 
 #[test]
-fn no_built_in_passes_off_an_example_as_the_users() {
+fn built_in_scenarios_never_report_example_objects_as_user_input() {
     for built_in in library() {
         let model = load(built_in.name, "", &[]);
         let subject = Spec::of(&model).subject().unwrap_or_default();

@@ -237,7 +237,7 @@ fn most_specific_limit_of_the_teams_file_applies() {
 }
 
 #[test]
-fn teams_limits_apply_to_an_own_scenario_only_on_request() {
+fn limits_file_applies_to_a_custom_scenario_only_on_request() {
     let limit =
         |scenario, sets: &[&str]| limit_of_web(scenario, "[service_limits]\npublic = \"30s\"", sets).map(|it| it.1);
     assert_eq!(limit("own.toml", &[]), Ok(None));

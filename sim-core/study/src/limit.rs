@@ -128,12 +128,12 @@ mod tests {
     }
 
     #[test]
-    fn few_runs_decide_only_if_they_agree() {
+    fn few_runs_give_a_verdict_only_if_they_agree() {
         assert_eq!([0, 2, 3].map(|failed| verdict(3, failed, 0, true)), [Met, Open, Missed]);
     }
 
     #[test]
-    fn runs_that_end_too_early_decide_nothing() {
+    fn runs_that_end_too_early_are_inconclusive() {
         assert_eq!(verdict(18, 0, 18, true), Open);
     }
 }

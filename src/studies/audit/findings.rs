@@ -4,19 +4,19 @@
 //! The evidence is either the placements in which the command was simulated, or those that expose a service which was
 //! harmed in every simulated exposure.
 
-use super::harm::{Injury, RootCause};
+use super::harm::{Impact, RootCause};
 use super::schedule::PlannedRun;
 use super::survey::Survey;
-use crate::studies::cluster_incidents::{Reach, node_failure_of};
+use crate::studies::cluster_incidents::{Scope, node_failure_of};
 use reports::diagnosis::Cause;
 use reports::internal::Harm;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::internal::misses_limit;
 
 /// A limit must hold in 9 placements of 10, so harm with at most this chance is rare.
-const RARE_CHANCE: f64 = 0.1;
+const RARE_PROBABILITY_MAX: f64 = 0.1;
 /// The number of tests among which the command divides its significance level: two objectives in four interim analyses.
-const COMMAND_TESTS: f64 = 8.0;
+const SIGNIFICANCE_TEST_COUNT: f64 = 8.0;
 
 /// What distinguishes findings: the index of the case, the service, the harm and the root service.
 type FindingKey<'a> = (usize, &'a str, Harm, &'a str);
@@ -25,7 +25,7 @@ type FindingKey<'a> = (usize, &'a str, Harm, &'a str);
 #[derive(Clone, Debug)]
 pub(super) struct Finding {
     /// The harm in the worst run.
-    pub injury: Injury,
+    pub impact: Impact,
     /// The worst run. Its `sets` reproduce the harm in other placements too.
     pub run: PlannedRun,
     /// The first placement in which the harm occurred.
@@ -70,7 +70,7 @@ impl Sample {
     }
 
     fn misses_limit(&self) -> bool {
-        misses_limit(self.harmful.len() as u32, self.size, 1.0 - RARE_CHANCE, COMMAND_TESTS)
+        misses_limit(self.harmful.len() as u32, self.size, 1.0 - RARE_PROBABILITY_MAX, SIGNIFICANCE_TEST_COUNT)
     }
 
     fn add(&mut self, other: &Sample) {
@@ -87,18 +87,18 @@ impl Finding {
 }
 
 fn is_likely(chance: f64) -> bool {
-    chance > RARE_CHANCE + f64::EPSILON
+    chance > RARE_PROBABILITY_MAX + f64::EPSILON
 }
 
 /// Returns the harm for which no smaller set of incidents does the same.
 pub(super) fn smallest(survey: &Survey) -> Vec<Finding> {
     let cases = &survey.cluster.cases;
-    let mut hits: SortedMap<FindingKey<'_>, Vec<(&PlannedRun, &Injury)>> = SortedMap::new();
+    let mut hits: SortedMap<FindingKey<'_>, Vec<(&PlannedRun, &Impact)>> = SortedMap::new();
     for (run, outcome) in &survey.runs {
         let is_by_definition =
-            |injury: &&Injury| cases[run.case].incidents().any(|it| it.disabled_workloads.contains(&injury.service));
-        for injury in outcome.injuries.iter().filter(|injury| !is_by_definition(injury)) {
-            hits.entry((run.case, &injury.service, injury.harm, &injury.root)).or_default().push((run, injury));
+            |impact: &&Impact| cases[run.case].incidents().any(|it| it.disabled_workloads.contains(&impact.service));
+        for impact in outcome.impacts.iter().filter(|impact| !is_by_definition(impact)) {
+            hits.entry((run.case, &impact.service, impact.harm, &impact.root)).or_default().push((run, impact));
         }
     }
     let ignores_requests = survey.loses_requests_at_rest();
@@ -107,14 +107,14 @@ pub(super) fn smallest(survey: &Survey) -> Vec<Finding> {
     confirm(survey, &mut findings);
     let mut alone: SortedMap<(&str, &str, Harm), Vec<&Finding>> = SortedMap::new();
     for finding in findings.iter().filter(|finding| survey.case_of(finding).second.is_none()) {
-        let key = (&survey.case_of(finding).first.name[..], &finding.injury.service[..], finding.injury.harm);
+        let key = (&survey.case_of(finding).first.name[..], &finding.impact.service[..], finding.impact.harm);
         alone.entry(key).or_default().push(finding);
     }
     let is_smallest = |finding: &&Finding| {
-        let (case, injury) = (survey.case_of(finding), &finding.injury);
+        let (case, impact) = (survey.case_of(finding), &finding.impact);
         let halves = case.incidents().filter(|_| case.second.is_some());
         let incidents = halves.chain((finding.run.case > 0).then(|| &cases[0].first));
-        let smaller = incidents.filter_map(|it| alone.get(&(&it.name[..], &injury.service[..], injury.harm)));
+        let smaller = incidents.filter_map(|it| alone.get(&(&it.name[..], &impact.service[..], impact.harm)));
         !smaller.flatten().any(|smaller| makes_redundant(survey, smaller, finding))
     };
     findings.iter().filter(is_smallest).cloned().collect()
@@ -123,7 +123,7 @@ pub(super) fn smallest(survey: &Survey) -> Vec<Finding> {
 /// Returns whether the same harm from fewer incidents makes a finding redundant. Accepted or rare harm stands only for
 /// its own root, and rare harm does not stand for harm that is much more likely.
 fn makes_redundant(survey: &Survey, smaller: &Finding, finding: &Finding) -> bool {
-    let has_same_root = smaller.injury.root == finding.injury.root;
+    let has_same_root = smaller.impact.root == finding.impact.root;
     match smaller.is_confirmed {
         true => has_same_root || !survey.is_accepted(smaller),
         false => has_same_root && finding.chance <= 2.0 * smaller.chance,
@@ -154,10 +154,10 @@ fn confirm(survey: &Survey, findings: &mut [Finding]) {
 }
 
 /// Reduces the runs in which one case does the same harm to a finding, which is not confirmed yet.
-fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Injury)]) -> Option<Finding> {
-    let &(worst, injury) = hits.iter().rev().max_by(|a, b| a.1.downtime_s.total_cmp(&b.1.downtime_s))?;
+fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding> {
+    let &(worst, impact) = hits.iter().rev().max_by(|a, b| a.1.downtime_s.total_cmp(&b.1.downtime_s))?;
     let (cluster, case) = (&survey.cluster, &survey.cluster.cases[worst.case]);
-    let root = cluster.graph.find(&injury.root);
+    let root = cluster.graph.find(&impact.root);
     let exposing = |run: &PlannedRun| run.workload_of_exposed(root?);
     let hit_runs = || hits.iter().map(|(run, _)| *run);
     let fraction_hit = |is_counted: &dyn Fn(&PlannedRun) -> bool| {
@@ -172,7 +172,7 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Injury)]) -> Option<Finding
     let mut run = worst.clone();
     // A random node may have been the root's by chance. With another seed, only naming the root finds that node.
     let exposed_root = root.filter(|_| exposure.chance() > 0.0).map(|root| cluster.graph.services()[root].members[0]);
-    if let Some(workload) = exposing(worst).or(exposed_root).filter(|_| case.first.reach == Reach::Node) {
+    if let Some(workload) = exposing(worst).or(exposed_root).filter(|_| case.first.scope == Scope::Node) {
         run.sets = case.sets_with(node_failure_of(&cluster.model, workload));
     }
     let size = simulated_placements(survey, &run);
@@ -188,12 +188,12 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Injury)]) -> Option<Finding
     };
     let is_certain_if_exposed = hit_if_exposed >= 1.0;
     let predicted = if is_certain_if_exposed { exposure } else { Sample { harmful: SortedSet::new(), ..exposure } };
-    let mut injury = injury.clone();
-    if let (Reach::NodeGroup(group), true) = (case.first.reach, injury.cause.kind == Cause::ReplicasOnOneNode.name()) {
-        injury.cause = RootCause::one_node_group(&cluster.model.cluster.node_groups[group].name);
+    let mut impact = impact.clone();
+    if let (Scope::NodeGroup(group), true) = (case.first.scope, impact.cause.kind == Cause::ReplicasOnOneNode.name()) {
+        impact.cause = RootCause::one_node_group(&cluster.model.cluster.node_groups[group].name);
     }
     Some(Finding {
-        injury,
+        impact,
         run,
         first_replication: hit_runs().map(|hit| hit.replication).min()?,
         chance,

@@ -8,7 +8,7 @@ use super::survey::{Cluster, Simulator, Survey};
 use super::weaknesses::{self, Weakness};
 use crate::studies::Recommendation;
 use crate::studies::advice::AccumulatedChanges;
-use crate::studies::cluster_incidents::{Kind, Reach, SCENARIO};
+use crate::studies::cluster_incidents::{Kind, SCENARIO, Scope};
 use reports::diagnosis::Cause;
 use sim_eks::spec::Spec;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
@@ -52,7 +52,7 @@ pub(super) fn search(
             let changed: SortedSet<String> = changes.recommendations().into_iter().flat_map(|it| it.objects).collect();
             let is_addressed = |finding: &Finding| {
                 survey.case_of(finding).first.kind == Kind::Failure
-                    && display_names(&finding.injury.root, &survey.cluster).iter().any(|name| changed.contains(name))
+                    && display_names(&finding.impact.root, &survey.cluster).iter().any(|name| changed.contains(name))
             };
             if round == 0 && survey.findings.iter().filter(|it| it.run.sets == run.sets).all(is_addressed) {
                 continue;
@@ -69,7 +69,9 @@ pub(super) fn search(
         let after = Survey::run(&cluster, simulator)?;
         let remaining = weaknesses::group(&after, pairs_decide);
         let removes_any = fixes.remaining.iter().any(|it| it.decides && is_removed(it, survey, &after));
-        if !removes_any || harm_score(&after, &remaining) >= harm_score(survey, &fixes.remaining) {
+        if !removes_any
+            || expected_finding_count(&after, &remaining) >= expected_finding_count(survey, &fixes.remaining)
+        {
             break;
         }
         fixes.changes = changes.recommendations();
@@ -82,12 +84,12 @@ pub(super) fn search(
 /// change edits. An object with an accepted weakness is changed only for a weakness of another kind.
 fn is_accepted(cause: Cause, object: &str, weaknesses: &[Weakness], cluster: &Cluster) -> bool {
     let is_about_object = |weakness: &Weakness| {
-        let name = weakness.main().injury.cause.object.as_deref();
+        let name = weakness.main().impact.cause.object.as_deref();
         name.is_some_and(|name| display_names(name, cluster).iter().any(|it| it == object))
     };
     let needs_fix = weaknesses.iter().any(|weakness| weakness.decides && is_about_object(weakness));
     weaknesses.iter().filter(|weakness| weakness.accepted.is_some()).any(|weakness| {
-        let accepted = &weakness.main().injury.cause;
+        let accepted = &weakness.main().impact.cause;
         let is_same_kind = accepted.kind == cause.name();
         if accepted.object.is_some() { is_about_object(weakness) && (is_same_kind || !needs_fix) } else { is_same_kind }
     })
@@ -118,7 +120,7 @@ fn runs_to_fix(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> 
         (
             finding.run.case > 0,
             case.is_secondary(),
-            case.first.reach != Reach::Zone,
+            case.first.scope != Scope::Zone,
             case.needs_target(),
             Reverse(count),
         )
@@ -133,9 +135,9 @@ fn runs_to_fix(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> 
 }
 
 /// Returns the expected number of deciding findings. Changes are kept only if they lower it.
-fn harm_score(survey: &Survey, weaknesses: &[Weakness]) -> f64 {
+fn expected_finding_count(survey: &Survey, weaknesses: &[Weakness]) -> f64 {
     let deciding = weaknesses.iter().filter(|weakness| weakness.decides);
-    deciding.flat_map(|weakness| weakness.leading_findings(survey)).map(|finding| finding.chance).sum()
+    deciding.flat_map(|weakness| weakness.primary_findings(survey)).map(|finding| finding.chance).sum()
 }
 
 /// Returns whether `after` has none of the leading findings of a weakness. A service that still fails in the same
@@ -143,13 +145,13 @@ fn harm_score(survey: &Survey, weaknesses: &[Weakness]) -> f64 {
 fn is_removed(weakness: &Weakness, before: &Survey, after: &Survey) -> bool {
     let remains = |old: &Finding| {
         after.findings.iter().chain(after.rare.iter().filter(|new| new.is_likely())).any(|new| {
-            (&new.injury.root, new.injury.harm) == (&old.injury.root, old.injury.harm)
+            (&new.impact.root, new.impact.harm) == (&old.impact.root, old.impact.harm)
                 && after.case_of(new).title() == before.case_of(old).title()
-                && (new.injury.cause.name() == weakness.name
-                    || old.injury.cause.object.as_ref() == Some(&old.injury.root))
+                && (new.impact.cause.name() == weakness.name
+                    || old.impact.cause.object.as_ref() == Some(&old.impact.root))
         })
     };
-    !weakness.leading_findings(before).any(remains)
+    !weakness.primary_findings(before).any(remains)
 }
 
 impl Fixes {
@@ -162,8 +164,8 @@ impl Fixes {
     /// its incidents.
     pub fn changes_for(&self, weakness: &Weakness, before: &Survey) -> Vec<&Recommendation> {
         let model = &before.cluster.model;
-        let roots = weakness.findings.iter().map(|finding| &finding.injury.root);
-        let objects: SortedSet<&String> = roots.chain(&weakness.main().injury.cause.object).collect();
+        let roots = weakness.findings.iter().map(|finding| &finding.impact.root);
+        let objects: SortedSet<&String> = roots.chain(&weakness.main().impact.cause.object).collect();
         let own: Vec<String> = objects.iter().flat_map(|name| display_names(name, &before.cluster)).collect();
         let is_own = |name: &String| own.contains(name);
         let is_workload = |name: &String| {

@@ -2,10 +2,10 @@
 //! and outages that suggest harm in other placements.
 
 use super::findings::Finding;
-use super::harm::Pause;
+use super::harm::OutageWithinLimit;
 use super::schedule::{FIRST_PLACEMENTS, PlannedRun};
 use super::survey::{Simulator, Survey};
-use crate::studies::cluster_incidents::{Reach, node_failure_of};
+use crate::studies::cluster_incidents::{Scope, node_failure_of};
 use sim_eks::plan::ZoneId;
 use sim_kernel::internal::{SortedMap, SortedSet};
 
@@ -69,34 +69,35 @@ fn suspicious_incidents(survey: &Survey, findings: &[Finding]) -> SortedSet<(usi
     let cluster = &survey.cluster;
     let name_of = |case: usize| &cluster.cases[case].first.name[..];
     let singles = || findings.iter().filter(|finding| !survey.case_of(finding).is_secondary());
-    let fragile: SortedSet<&str> = singles().map(|finding| &finding.injury.service[..]).collect();
-    let harmed: SortedSet<(usize, &str)> = findings.iter().map(|it| (it.run.case, &it.injury.service[..])).collect();
+    let fragile: SortedSet<&str> = singles().map(|finding| &finding.impact.service[..]).collect();
+    let harmed: SortedSet<(usize, &str)> = findings.iter().map(|it| (it.run.case, &it.impact.service[..])).collect();
     // A pair adds nothing to a service that its first half harms, or nearly does.
     let mut known: SortedSet<(&str, &str)> =
-        singles().map(|it| (name_of(it.run.case), &it.injury.service[..])).collect();
+        singles().map(|it| (name_of(it.run.case), &it.impact.service[..])).collect();
     for (run, outcome) in survey.runs.iter().filter(|(run, _)| cluster.cases[run.case].second.is_none()) {
-        let near_limit = outcome.pauses.iter().filter(|pause| pause.is_near_limit);
-        known.extend(near_limit.map(|pause| (name_of(run.case), &pause.service[..])));
+        let near_limit = outcome.outages_within_limit.iter().filter(|outage| outage.is_near_limit);
+        known.extend(near_limit.map(|outage| (name_of(run.case), &outage.service[..])));
     }
     // Each entry is a suspicious outage. It has no arguments if its service already has a finding in the case.
     let mut by_case: SortedMap<usize, Vec<Option<Vec<String>>>> = SortedMap::new();
     for (run, outcome) in &survey.runs {
         let case = &cluster.cases[run.case];
         let exposure = &survey.exposure[&run.case];
-        let exposed_root = |pause: &Pause| cluster.graph.find(&pause.root).filter(|root| exposure.contains_key(root));
-        let is_suspicious = |pause: &&Pause| {
-            let service = &pause.service[..];
+        let exposed_root =
+            |outage: &OutageWithinLimit| cluster.graph.find(&outage.root).filter(|root| exposure.contains_key(root));
+        let is_suspicious = |outage: &&OutageWithinLimit| {
+            let service = &outage.service[..];
             match case.second {
-                Some(_) => pause.is_near_limit && !known.contains(&(name_of(run.case), service)),
-                None if pause.is_near_limit => true,
-                None => case.first.reach == Reach::Zone && fragile.contains(service) && exposed_root(pause).is_none(),
+                Some(_) => outage.is_near_limit && !known.contains(&(name_of(run.case), service)),
+                None if outage.is_near_limit => true,
+                None => case.first.scope == Scope::Zone && fragile.contains(service) && exposed_root(outage).is_none(),
             }
         };
         let mut by_root: SortedMap<&str, Option<Vec<String>>> = SortedMap::new();
-        for pause in outcome.pauses.iter().filter(is_suspicious) {
-            let sets = by_root.entry(&pause.root).or_default();
-            if !harmed.contains(&(run.case, &pause.service[..])) {
-                let root = exposed_root(pause).filter(|_| case.first.reach == Reach::Node);
+        for outage in outcome.outages_within_limit.iter().filter(is_suspicious) {
+            let sets = by_root.entry(&outage.root).or_default();
+            if !harmed.contains(&(run.case, &outage.service[..])) {
+                let root = exposed_root(outage).filter(|_| case.first.scope == Scope::Node);
                 let target = root.map(|it| node_failure_of(&cluster.model, cluster.graph.services()[it].members[0]));
                 *sets = Some(target.map_or_else(|| run.sets.clone(), |target| case.sets_with(target)));
             }

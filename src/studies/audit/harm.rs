@@ -23,7 +23,7 @@ const NEAR_LIMIT_FRACTION: f64 = 0.75;
 
 /// The harm to one service in one run.
 #[derive(Clone, Debug)]
-pub(super) struct Injury {
+pub(super) struct Impact {
     pub service: String,
     pub harm: Harm,
     pub downtime_s: f64,
@@ -47,9 +47,9 @@ pub(super) struct RootCause {
 
 /// An outage within its limit.
 #[derive(Clone, Debug)]
-pub(super) struct Pause {
+pub(super) struct OutageWithinLimit {
     pub service: String,
-    /// The same as [`Injury::root`].
+    /// The same as [`Impact::root`].
     pub root: String,
     pub downtime_s: f64,
     pub is_near_limit: bool,
@@ -58,8 +58,8 @@ pub(super) struct Pause {
 /// What one run shows.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Outcome {
-    pub injuries: Vec<Injury>,
-    pub pauses: Vec<Pause>,
+    pub impacts: Vec<Impact>,
+    pub outages_within_limit: Vec<OutageWithinLimit>,
     /// The workloads whose rollout was in progress at the end of the run.
     pub unfinished_rollouts: Vec<usize>,
     pub has_failed_requests: bool,
@@ -73,18 +73,22 @@ impl Outcome {
     pub fn of(model: &Model, graph: &ServiceGraph, record: &DetailedRecord) -> Outcome {
         let downtimes = outages_by_root(&record.details.service_downtimes, graph, model.end());
         let outages = diagnose_outages(model, record, &downtimes);
-        let mut injuries: Vec<Injury> = outages.iter().map(|outage| outage_injury(model, graph, outage)).collect();
+        let mut impacts: Vec<Impact> = outages.iter().map(|outage| outage_impact(model, graph, outage)).collect();
         for (metric, harm) in OPERATION_METRICS {
             if model.objectives.iter().any(|objective| objective.measure == metric) && is_positive(record, metric) {
-                injuries.extend(operation_injuries(model, graph, record, metric, harm));
+                impacts.extend(operation_impacts(model, graph, record, metric, harm));
             }
         }
-        let pauses = record.details.service_downtimes.iter().filter(|it| it.limit.is_some() && !exceeds_limit(it));
+        let outages_within_limit =
+            record.details.service_downtimes.iter().filter(|it| it.limit.is_some() && !exceeds_limit(it));
         Outcome {
-            injuries,
-            pauses: pauses.clone().map(|downtime| Pause::of(model, downtime)).collect(),
+            impacts,
+            outages_within_limit: outages_within_limit
+                .clone()
+                .map(|downtime| OutageWithinLimit::of(model, downtime))
+                .collect(),
             unfinished_rollouts: record.details.unfinished_rollouts.iter().map(|(workload, _)| *workload).collect(),
-            undecided_service: pauses.clone().find(|it| it.is_down_at_end).map(|it| it.service.clone()),
+            undecided_service: outages_within_limit.clone().find(|it| it.is_down_at_end).map(|it| it.service.clone()),
             has_failed_requests: is_positive(record, FAILED_REQUESTS),
             has_unfinished_upgrade: record.unfinished.iter().any(|metric| metric == "node_groups.update")
                 && !is_positive(record, FAILED_NODE_GROUP_UPDATES),
@@ -94,15 +98,16 @@ impl Outcome {
     /// Clears the harm from a run that combines several incidents. Returns the roots of that harm, and of the outages
     /// near their limit.
     pub fn take_suspect_roots(&mut self) -> Vec<String> {
-        let near_limit = self.pauses.extract_if(.., |pause| pause.is_near_limit).map(|pause| pause.root);
-        self.injuries.drain(..).map(|injury| injury.root).chain(near_limit).collect()
+        let near_limit =
+            self.outages_within_limit.extract_if(.., |outage| outage.is_near_limit).map(|outage| outage.root);
+        self.impacts.drain(..).map(|impact| impact.root).chain(near_limit).collect()
     }
 }
 
-impl Pause {
-    fn of(model: &Model, downtime: &ServiceDowntime) -> Pause {
+impl OutageWithinLimit {
+    fn of(model: &Model, downtime: &ServiceDowntime) -> OutageWithinLimit {
         let counted_s = downtime.down.as_secs_f64() - downtime.excused.as_secs_f64();
-        Pause {
+        OutageWithinLimit {
             service: downtime.service.clone(),
             root: recorded_root(downtime, model.end()).to_owned(),
             downtime_s: downtime.down.as_secs_f64(),
@@ -115,7 +120,7 @@ fn is_positive(record: &DetailedRecord, metric: &str) -> bool {
     record.measures.iter().any(|measure| measure.name == metric && measure.value.is_some_and(|value| value > 0.0))
 }
 
-fn outage_injury(model: &Model, graph: &ServiceGraph, outage: &OutageDiagnosis<'_>) -> Injury {
+fn outage_impact(model: &Model, graph: &ServiceGraph, outage: &OutageDiagnosis<'_>) -> Impact {
     let root = &outage.root.service;
     let members = graph.find(root).map_or(&[][..], |index| &graph.services()[index].members);
     let workloads = || members.iter().copied().filter(|member| *member < model.deployments.len());
@@ -147,7 +152,7 @@ fn outage_injury(model: &Model, graph: &ServiceGraph, outage: &OutageDiagnosis<'
     if cause.object.as_ref() == Some(root) {
         cause.source = cause.source.or_else(|| source_of(model, root, workloads().next()));
     }
-    Injury {
+    Impact {
         service: outage.downtime.service.clone(),
         harm: Harm::Outage,
         downtime_s: outage.downtime.down.as_secs_f64(),
@@ -166,17 +171,17 @@ fn source_of(model: &Model, name: &str, workload: Option<usize>) -> Option<Strin
 }
 
 /// Returns the services that block an operation or lose requests in it, by the main cause of `metric`.
-fn operation_injuries(
+fn operation_impacts(
     model: &Model,
     graph: &ServiceGraph,
     record: &DetailedRecord,
     metric: &str,
     harm: Harm,
-) -> Vec<Injury> {
+) -> Vec<Impact> {
     let diagnosis = Diagnosis::of_metric(model, record, metric).unwrap_or_default();
     let updated = Spec::of(model).steps().find_map(StepSpec::updated_workload);
     let served = model.traffic.sources.first().map(|source| model.traffic.servers[source.server].deployment);
-    let injury = |part: Option<&Part>| {
+    let impact = |part: Option<&Part>| {
         let named = part.and_then(|part| match &part.subject {
             Subject::Workload(name) => Some(name),
             _ => part.workload.as_ref(),
@@ -195,11 +200,11 @@ fn operation_injuries(
         let mut cause = part.map_or_else(unknown, RootCause::of);
         cause.source = cause.source.or_else(|| source_of(model, &service, workload));
         let explanation = cause.text.clone();
-        Injury { root: service.clone(), service, harm, downtime_s: 0.0, is_unfinished: false, cause, explanation }
+        Impact { root: service.clone(), service, harm, downtime_s: 0.0, is_unfinished: false, cause, explanation }
     };
     match diagnosis.main_cause() {
-        Some(main) => main.parts.iter().map(|part| injury(Some(part))).collect(),
-        None => vec![injury(None)],
+        Some(main) => main.parts.iter().map(|part| impact(Some(part))).collect(),
+        None => vec![impact(None)],
     }
 }
 

@@ -6,7 +6,7 @@
 use super::harm::Outcome;
 use super::schedule::PlannedRun;
 use super::survey::Cluster;
-use crate::studies::cluster_incidents::Reach;
+use crate::studies::cluster_incidents::Scope;
 
 /// One run stops at most one node in this many.
 const NODES_PER_FAILURE: u32 = 20;
@@ -22,7 +22,7 @@ pub(super) struct Batch {
 /// Splits `runs` into the batches of node failures, and the runs that are simulated as they are.
 pub(super) fn combine(runs: Vec<PlannedRun>, cluster: &Cluster) -> (Vec<Batch>, Vec<PlannedRun>) {
     let size = (cluster.node_count() / NODES_PER_FAILURE).min(BATCH_SIZE_MAX) as usize;
-    let is_targeted = |run: &PlannedRun| cluster.cases[run.case].first.reach == Reach::Node && !run.exposed.is_empty();
+    let is_targeted = |run: &PlannedRun| cluster.cases[run.case].first.scope == Scope::Node && !run.exposed.is_empty();
     let (targeted, mut single): (Vec<_>, Vec<_>) = runs.into_iter().partition(|run| size > 1 && is_targeted(run));
     let mut batches = Vec::new();
     for same_placement in targeted.chunk_by(|a, b| (a.case, a.replication) == (b.case, b.replication)) {

@@ -11,7 +11,9 @@ use super::wording::{self, list};
 use crate::RunOptions;
 use crate::replays::record_for_audit;
 use crate::studies::diff::REGRESSION_PREFIX;
-use reports::internal::{self as data, AuditData, AuditFinding, AuditedIncident, AuditedService, Harm, Label, Pause};
+use reports::internal::{
+    self as data, AuditData, AuditFinding, AuditedIncident, AuditedService, Harm, Label, OutageWithinLimit,
+};
 use reports::{Cell, Column, Detail, Row, Sentence, StudyResult, VerdictStatus};
 use serde_json::json;
 use sim_eks::quantity::counted;
@@ -34,7 +36,7 @@ pub(super) fn build(
         incidents: incidents(survey),
         weaknesses: weaknesses.iter().map(|weakness| describe_weakness(audit, weakness, survey, fixes)).collect(),
         findings: describe_findings(audit, weaknesses, survey),
-        within_limit: pauses(survey),
+        within_limit: outages_within_limit(survey),
         not_covered: wording::not_covered(survey),
     };
     for (weakness, described) in weaknesses.iter().zip(&mut data.weaknesses).take(REPLAYED_WEAKNESSES_MAX) {
@@ -105,9 +107,9 @@ fn undecided_outage(survey: &Survey, pairs_decide: bool) -> Option<(&Case, &str)
 
 fn headline(verdict: VerdictStatus, survey: &Survey, weaknesses: &[Weakness], service_count: usize) -> String {
     let deciding: Vec<&Weakness> = weaknesses.iter().filter(|weakness| weakness.decides).collect();
-    let findings = || deciding.iter().flat_map(|weakness| weakness.leading_findings(survey));
-    let outages = findings().filter(|finding| finding.injury.harm == Harm::Outage);
-    let down: SortedSet<&str> = outages.map(|finding| finding.injury.service.as_str()).collect();
+    let findings = || deciding.iter().flat_map(|weakness| weakness.primary_findings(survey));
+    let outages = findings().filter(|finding| finding.impact.harm == Harm::Outage);
+    let down: SortedSet<&str> = outages.map(|finding| finding.impact.service.as_str()).collect();
     let services = counted(service_count, "service");
     let mut harms =
         Vec::from_iter((!down.is_empty()).then(|| format!("take {} of {services} down for too long", down.len())));
@@ -115,7 +117,7 @@ fn headline(verdict: VerdictStatus, survey: &Survey, weaknesses: &[Weakness], se
         (Harm::BlockedOperation, "block a routine operation"),
         (Harm::LostRequests, "lose requests in routine operations"),
     ];
-    let occurring = others.into_iter().filter(|(harm, _)| findings().any(|finding| finding.injury.harm == *harm));
+    let occurring = others.into_iter().filter(|(harm, _)| findings().any(|finding| finding.impact.harm == *harm));
     harms.extend(occurring.map(|(_, text)| text.to_owned()));
     let unaccepted =
         if weaknesses.iter().any(|it| it.accepted.is_some()) { ", apart from what you accept" } else { "" };
@@ -198,20 +200,20 @@ fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, fixes: &Fixes) -> Ve
 
 /// Returns whether two weaknesses have the same name, or are about the same object.
 fn has_same_subject(one: &Weakness, other: &Weakness) -> bool {
-    let [object, other_object] = [one, other].map(|weakness| &weakness.main().injury.cause.object);
+    let [object, other_object] = [one, other].map(|weakness| &weakness.main().impact.cause.object);
     one.name == other.name || object.is_some() && object == other_object
 }
 
 fn caveats(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> Vec<Sentence> {
     let mut sentences = Vec::new();
-    let is_unlisted = |finding: &&Finding| weaknesses.iter().all(|it| it.name != finding.injury.cause.name());
+    let is_unlisted = |finding: &&Finding| weaknesses.iter().all(|it| it.name != finding.impact.cause.name());
     let rare: Vec<&Finding> = rare_findings(survey, pairs_decide).filter(is_unlisted).collect();
     if let Some(first) = rare.first() {
-        let services: SortedSet<&str> = rare.iter().map(|finding| finding.injury.service.as_str()).collect();
+        let services: SortedSet<&str> = rare.iter().map(|finding| finding.impact.service.as_str()).collect();
         let (services, incident) = (list(services.iter()), survey.case_of(first).title());
         let text = format!(
             "Some placements harm {services}, too few to call a miss. In {incident}, {}",
-            first.injury.explanation
+            first.impact.explanation
         );
         sentences.push(Label::Caveat.sentence(text));
     }
@@ -226,7 +228,7 @@ fn caveats(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> Vec<
     }
     let accepted = survey.cluster.model.objects.service_limits.iter().flat_map(|limits| limits.accepted.keys());
     let accepted = accepted.filter(|name| !name.starts_with(REGRESSION_PREFIX));
-    let found = || survey.findings.iter().chain(&survey.rare).map(|finding| finding.injury.cause.name());
+    let found = || survey.findings.iter().chain(&survey.rare).map(|finding| finding.impact.cause.name());
     let unused: Vec<&String> = accepted.filter(|name| found().all(|other| other != **name)).collect();
     if !unused.is_empty() {
         sentences
@@ -241,9 +243,9 @@ fn columns() -> Vec<Column> {
 
 fn row(weakness: &Weakness, described: &data::Weakness, survey: &Survey) -> Row {
     let services = weakness.services(survey).len();
-    let titles = wording::case_titles(survey, weakness.leading_findings(survey));
-    let findings = weakness.leading_findings(survey);
-    let longest = findings.reduce(|a, b| if b.injury.downtime_s > a.injury.downtime_s { b } else { a });
+    let titles = wording::case_titles(survey, weakness.primary_findings(survey));
+    let findings = weakness.primary_findings(survey);
+    let longest = findings.reduce(|a, b| if b.impact.downtime_s > a.impact.downtime_s { b } else { a });
     let incident = survey.case_of(longest.unwrap_or(weakness.main())).title();
     let more = if titles.len() > 1 { format!(" (+{})", titles.len() - 1) } else { String::new() };
     let source = described.source.as_deref().unwrap_or_default();
@@ -254,26 +256,26 @@ fn row(weakness: &Weakness, described: &data::Weakness, survey: &Survey) -> Row 
         outcome: weakness.decides.then_some(VerdictStatus::Missed),
         cells: vec![
             Cell::figure(Unit::Count, services as f64, services.to_string()),
-            Cell::words(wording::worst_harm(weakness.leading_findings(survey))),
+            Cell::words(wording::worst_harm(weakness.primary_findings(survey))),
             Cell::words(source.rsplit('/').next().unwrap_or_default()),
             Cell::words(format!("{}{more}", incident.trim_start_matches("a ").trim_start_matches("an "))),
         ],
         why: Some(format!(
             "{}. {effect}.{accepted} Fix: {fix}. Reproduce: {command}",
-            weakness.main().injury.explanation
+            weakness.main().impact.explanation
         )),
         ..Row::default()
     }
 }
 
 fn describe_weakness(audit: &Audit<'_>, weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> data::Weakness {
-    let Finding { injury, run, .. } = weakness.main();
+    let Finding { impact, run, .. } = weakness.main();
     data::Weakness {
         name: weakness.name.clone(),
-        cause: injury.cause.kind.clone(),
-        title: injury.cause.text.clone(),
+        cause: impact.cause.kind.clone(),
+        title: impact.cause.text.clone(),
         effect: wording::effect(weakness, survey),
-        source: locate(&injury.cause, &survey.cluster, &audit.source),
+        source: locate(&impact.cause, &survey.cluster, &audit.source),
         command: (audit.format_command)(&run.sets),
         fix: wording::fix(weakness, survey, fixes),
         is_fixed: fixes.removes(weakness, survey),
@@ -286,13 +288,13 @@ fn describe_weakness(audit: &Audit<'_>, weakness: &Weakness, survey: &Survey, fi
 /// Returns one entry for each service and case. It is that of the root cause with the longest downtime.
 fn describe_findings(audit: &Audit<'_>, weaknesses: &[Weakness], survey: &Survey) -> Vec<AuditFinding> {
     let describe = |weakness: &Weakness, finding: &Finding| AuditFinding {
-        service: finding.injury.service.clone(),
+        service: finding.impact.service.clone(),
         incidents: survey.case_of(finding).incidents().map(|incident| incident.name.clone()).collect(),
-        harm: finding.injury.harm,
-        downtime_s: finding.injury.downtime_s,
-        is_unfinished: finding.injury.is_unfinished,
+        harm: finding.impact.harm,
+        downtime_s: finding.impact.downtime_s,
+        is_unfinished: finding.impact.is_unfinished,
         chance: (finding.chance * 1e3).round() / 1e3,
-        explanation: finding.injury.explanation.clone(),
+        explanation: finding.impact.explanation.clone(),
         command: (audit.format_command)(&finding.run.sets),
         weakness: weakness.name.clone(),
         is_secondary: !audit.pairs_decide && survey.case_of(finding).is_secondary(),
@@ -302,7 +304,7 @@ fn describe_findings(audit: &Audit<'_>, weaknesses: &[Weakness], survey: &Survey
     let mut indices: SortedMap<(&str, usize), usize> = SortedMap::new();
     for (weakness, finding) in weaknesses.iter().flat_map(|it| it.findings.iter().map(move |finding| (it, finding))) {
         let mut described = describe(weakness, finding);
-        let index = *indices.entry((&finding.injury.service, finding.run.case)).or_insert(findings.len());
+        let index = *indices.entry((&finding.impact.service, finding.run.case)).or_insert(findings.len());
         let Some(longest) = findings.get_mut(index) else {
             findings.push(described);
             continue;
@@ -338,19 +340,19 @@ fn incidents(survey: &Survey) -> Vec<AuditedIncident> {
         .collect()
 }
 
-fn pauses(survey: &Survey) -> Vec<Pause> {
+fn outages_within_limit(survey: &Survey) -> Vec<OutageWithinLimit> {
     let cases = &survey.cluster.cases;
     let mut longest: SortedMap<(usize, &str), f64> = SortedMap::new();
     for (run, outcome) in survey.runs.iter().filter(|(run, _)| cases[run.case].second.is_none()) {
-        for pause in &outcome.pauses {
-            let known = longest.entry((run.case, &pause.service)).or_default();
-            *known = known.max(pause.downtime_s);
+        for outage in &outcome.outages_within_limit {
+            let known = longest.entry((run.case, &outage.service)).or_default();
+            *known = known.max(outage.downtime_s);
         }
     }
-    let pause = |((case, service), downtime_s): ((usize, &str), f64)| Pause {
+    let outage = |((case, service), downtime_s): ((usize, &str), f64)| OutageWithinLimit {
         service: service.to_owned(),
         incident: cases[case].first.name.clone(),
         downtime_s,
     };
-    longest.into_iter().map(pause).collect()
+    longest.into_iter().map(outage).collect()
 }

@@ -6,7 +6,7 @@
 
 use super::survey::Cluster;
 use crate::studies::cluster_incidents::{
-    Incident, Kind, Placement, Reach, groups_with_nodes, node_failure_in, node_failure_of, rollout_of,
+    Incident, Kind, Placement, Scope, groups_with_nodes, node_failure_in, node_failure_of, rollout_of,
     running_workloads,
 };
 use scenarios::is_application;
@@ -66,12 +66,12 @@ impl Case {
 
     /// Returns whether the case is listed after the single incidents, and decides the verdict only on request.
     pub fn is_secondary(&self) -> bool {
-        self.second.is_some() || self.first.kind == Kind::Unlikely
+        self.second.is_some() || self.first.kind == Kind::CorrelatedFailure
     }
 
     /// Returns whether [`Case::sets`] lacks the node or workload to act on.
     pub fn needs_target(&self) -> bool {
-        matches!(self.first.reach, Reach::Node | Reach::Rollout)
+        matches!(self.first.scope, Scope::Node | Scope::Rollout)
     }
 
     pub fn sets(&self) -> Vec<String> {
@@ -142,22 +142,22 @@ fn possible_runs(cluster: &Cluster, index: usize, replication: u32, placement: &
     };
     let whole = |exposed| vec![(run(case.sets(), None, exposed), false)];
     let in_zone = |zone: &ZoneId| (run(case.sets(), Some(*zone), exposed_by(&|pod| pod.zone == *zone)), false);
-    match case.first.reach {
-        Reach::Cluster => whole(Vec::new()),
-        Reach::Zone => cluster.zones.iter().map(in_zone).collect(),
-        Reach::NatGateway => {
+    match case.first.scope {
+        Scope::Cluster => whole(Vec::new()),
+        Scope::Zone => cluster.zones.iter().map(in_zone).collect(),
+        Scope::NatGateway => {
             let has_gateway = |zone: &&ZoneId| model.cluster.network.nat_gateways.iter().any(|it| it.zone == **zone);
             cluster.zones.iter().filter(has_gateway).map(in_zone).collect()
         }
-        Reach::Spot => whole(exposed_by(&|pod| pod.is_on_spot)),
-        Reach::NodeGroup(group) => whole(exposed_by(&|pod| pod.node_group == Some(group))),
-        Reach::Drain(group) => {
+        Scope::Spot => whole(exposed_by(&|pod| pod.is_on_spot)),
+        Scope::NodeGroup(group) => whole(exposed_by(&|pod| pod.node_group == Some(group))),
+        Scope::Drain(group) => {
             let exposed = exposed_by_node(cluster, placement).into_values().flatten();
             whole(
                 exposed.filter(|(_, pod)| pod.node_group == Some(group)).map(|(it, pod)| (it, pod.workload)).collect(),
             )
         }
-        Reach::Node => {
+        Scope::Node => {
             let targeted = exposed_by_node(cluster, placement).into_values().map(|exposed| {
                 let sets = case.sets_with(node_failure_of(model, exposed[0].1.workload));
                 (run(sets, None, exposed.iter().map(|(service, pod)| (*service, pod.workload)).collect()), true)
@@ -168,7 +168,7 @@ fn possible_runs(cluster: &Cluster, index: usize, replication: u32, placement: &
             targeted.chain(random).collect()
         }
         // All workloads roll out at once. `survey` repeats the rollouts that show harm, one at a time.
-        Reach::Rollout => {
+        Scope::Rollout => {
             let rollouts = running_workloads(model).map(|workload| rollout_of(model, workload));
             vec![(run(rollouts.chain(case.sets()).collect(), None, Vec::new()), false)]
         }

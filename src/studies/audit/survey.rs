@@ -6,7 +6,7 @@ use super::schedule::{Case, FIRST_PLACEMENTS, PlannedRun, Schedule};
 use super::{follow_up, node_batches};
 use crate::run_source::with_metric_collection;
 use crate::studies::cluster_incidents::{
-    Kind, Reach, SCENARIO, ZONE_OUTAGE, draw_placements, incidents_of, rollout_of, running_workloads,
+    Kind, SCENARIO, Scope, ZONE_OUTAGE, draw_placements, incidents_of, rollout_of, running_workloads,
 };
 use crate::studies::{Runner, Source};
 use crate::trial::Task;
@@ -198,7 +198,7 @@ impl Survey {
     /// Returns whether the team's limits file accepts the root cause of a finding.
     pub fn is_accepted(&self, finding: &Finding) -> bool {
         let limits = self.cluster.model.objects.service_limits.as_ref();
-        limits.is_some_and(|limits| limits.accepted.contains_key(&finding.injury.cause.name()))
+        limits.is_some_and(|limits| limits.accepted.contains_key(&finding.impact.cause.name()))
     }
 
     /// Returns whether requests fail without any incident. Failed requests then say nothing about an operation.
@@ -227,7 +227,7 @@ impl Survey {
     fn separate_rollouts(&mut self, simulator: &Simulator<'_>) -> Vec<PlannedRun> {
         let judges_requests = !self.loses_requests_at_rest();
         let Cluster { model, graph, cases, .. } = &self.cluster;
-        let Some(case) = cases.iter().position(|case| case.first.reach == Reach::Rollout) else { return Vec::new() };
+        let Some(case) = cases.iter().position(|case| case.first.scope == Scope::Rollout) else { return Vec::new() };
         let mut suspects: SortedSet<usize> = SortedSet::new();
         for (_, outcome) in self.runs.iter_mut().filter(|(run, _)| run.case == case) {
             let roots = outcome.take_suspect_roots().into_iter().filter_map(|root| graph.find(&root));

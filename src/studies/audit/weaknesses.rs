@@ -29,12 +29,12 @@ impl Weakness {
     }
 
     /// Returns the findings that are as easy to cause as the main one: those of single incidents, if there are any.
-    pub fn leading_findings<'w>(&'w self, survey: &'w Survey) -> impl Iterator<Item = &'w Finding> + Clone {
+    pub fn primary_findings<'w>(&'w self, survey: &'w Survey) -> impl Iterator<Item = &'w Finding> + Clone {
         self.findings.iter().filter(|finding| survey.case_of(finding).is_secondary() == self.is_secondary)
     }
 
     pub fn services<'w>(&'w self, survey: &'w Survey) -> SortedSet<&'w str> {
-        self.leading_findings(survey).map(|finding| finding.injury.service.as_str()).collect()
+        self.primary_findings(survey).map(|finding| finding.impact.service.as_str()).collect()
     }
 }
 
@@ -43,19 +43,19 @@ impl Weakness {
 pub(super) fn group(survey: &Survey, pairs_decide: bool) -> Vec<Weakness> {
     let mut by_name: SortedMap<String, Vec<Finding>> = SortedMap::new();
     for finding in &survey.findings {
-        by_name.entry(finding.injury.cause.name()).or_default().push(finding.clone());
+        by_name.entry(finding.impact.cause.name()).or_default().push(finding.clone());
     }
     merge_spread_weaknesses(&mut by_name, survey);
     let limits = survey.cluster.model.objects.service_limits.as_ref();
     let weakness = |(name, mut findings): (String, Vec<Finding>)| {
         findings.compact_sort_by_key(|it| {
-            let is_merged = it.injury.cause.name() != name;
+            let is_merged = it.impact.cause.name() != name;
             (
                 survey.case_of(it).is_secondary(),
                 is_merged,
                 it.run.case,
-                it.injury.harm,
-                it.injury.service != it.injury.root,
+                it.impact.harm,
+                it.impact.service != it.impact.root,
             )
         });
         let is_secondary = survey.case_of(&findings[0]).is_secondary();
@@ -73,13 +73,13 @@ pub(super) fn group(survey: &Survey, pairs_decide: bool) -> Vec<Weakness> {
 fn merge_spread_weaknesses(by_name: &mut SortedMap<String, Vec<Finding>>, survey: &Survey) {
     let is_open = |finding: &&Finding| !survey.is_accepted(finding);
     let zonal = survey.findings.iter().filter(is_open).filter(|finding| {
-        finding.injury.cause.kind == Cause::ReplicasInOneZone.name() && !survey.case_of(finding).is_secondary()
+        finding.impact.cause.kind == Cause::ReplicasInOneZone.name() && !survey.case_of(finding).is_secondary()
     });
     for finding in zonal {
-        let on_one_node = RootCause { kind: Cause::ReplicasOnOneNode.name(), ..finding.injury.cause.clone() }.name();
+        let on_one_node = RootCause { kind: Cause::ReplicasOnOneNode.name(), ..finding.impact.cause.clone() }.name();
         if by_name.get(&on_one_node).is_some_and(|findings| is_open(&&findings[0])) {
             let merged = by_name.remove(&on_one_node).unwrap_or_default();
-            by_name.entry(finding.injury.cause.name()).or_default().extend(merged);
+            by_name.entry(finding.impact.cause.name()).or_default().extend(merged);
         }
     }
 }
@@ -87,9 +87,9 @@ fn merge_spread_weaknesses(by_name: &mut SortedMap<String, Vec<Finding>>, survey
 fn rank(weakness: &Weakness, survey: &Survey) -> (bool, bool, usize, u64) {
     let graph = &survey.cluster.graph;
     let mut expected_downtime: SortedMap<&str, f64> = SortedMap::new();
-    for finding in weakness.leading_findings(survey).filter(|finding| finding.injury.harm == Harm::Outage) {
-        let longest = expected_downtime.entry(&finding.injury.service).or_default();
-        *longest = longest.max(finding.injury.downtime_s * finding.chance);
+    for finding in weakness.primary_findings(survey).filter(|finding| finding.impact.harm == Harm::Outage) {
+        let longest = expected_downtime.entry(&finding.impact.service).or_default();
+        *longest = longest.max(finding.impact.downtime_s * finding.chance);
     }
     let is_public = |name: &&&str| graph.find(name).is_some_and(|index| graph.services()[index].is_public);
     let public = expected_downtime.keys().filter(is_public).count();

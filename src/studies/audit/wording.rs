@@ -7,7 +7,7 @@ use super::survey::{Cluster, Survey};
 use super::weaknesses::Weakness;
 use crate::studies::Recommendation;
 use crate::studies::advice::looks_like_singleton;
-use crate::studies::cluster_incidents::{Kind, Reach, groups_with_nodes};
+use crate::studies::cluster_incidents::{Kind, Scope, groups_with_nodes};
 use reports::diagnosis::Cause;
 use reports::internal::Harm;
 use reports::show_value;
@@ -27,8 +27,8 @@ pub(super) fn list<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String 
 
 /// Returns the longest outage of some findings, or else the harm that they do instead.
 pub(super) fn worst_harm<'f>(findings: impl Iterator<Item = &'f Finding>) -> String {
-    let injuries = findings.map(|finding| &finding.injury);
-    let Some(worst) = injuries.max_by(|a, b| a.downtime_s.total_cmp(&b.downtime_s)) else { return String::new() };
+    let impacts = findings.map(|finding| &finding.impact);
+    let Some(worst) = impacts.max_by(|a, b| a.downtime_s.total_cmp(&b.downtime_s)) else { return String::new() };
     match worst.harm {
         Harm::Outage if worst.is_unfinished => "does not recover".to_owned(),
         Harm::Outage => format!("down {}", show_value(Unit::Seconds, worst.downtime_s.round())),
@@ -46,8 +46,8 @@ pub(super) fn case_titles<'f>(survey: &Survey, findings: impl Iterator<Item = &'
 
 /// Returns a sentence on the incidents that expose a weakness, and on their harm.
 pub(super) fn effect(weakness: &Weakness, survey: &Survey) -> String {
-    let harm = weakness.main().injury.harm;
-    let findings = weakness.leading_findings(survey).filter(|finding| finding.injury.harm == harm);
+    let harm = weakness.main().impact.harm;
+    let findings = weakness.primary_findings(survey).filter(|finding| finding.impact.harm == harm);
     let mut titles = case_titles(survey, findings.clone());
     if titles.len() > LISTED_INCIDENTS_MAX {
         let others = titles.split_off(LISTED_INCIDENTS_MAX - 1).len();
@@ -56,10 +56,10 @@ pub(super) fn effect(weakness: &Weakness, survey: &Survey) -> String {
     let last = titles.pop().unwrap_or_default();
     let incidents = if titles.is_empty() { last } else { format!("{} or {last}", titles.join(", ")) };
     let services = list(weakness.services(survey).iter());
-    let longest = findings.clone().map(|finding| finding.injury.downtime_s).fold(0.0, f64::max);
+    let longest = findings.clone().map(|finding| finding.impact.downtime_s).fold(0.0, f64::max);
     let chance = findings.clone().map(|finding| finding.chance).fold(0.0, f64::max);
     let harm = match harm {
-        Harm::Outage if findings.clone().any(|it| it.injury.is_unfinished) => {
+        Harm::Outage if findings.clone().any(|it| it.impact.is_unfinished) => {
             format!("{services} can go down and stay down")
         }
         Harm::Outage => format!("{services} can go down for up to {}", show_value(Unit::Seconds, longest.round())),
@@ -75,7 +75,7 @@ pub(super) fn effect(weakness: &Weakness, survey: &Survey) -> String {
 pub(super) fn fix(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String {
     let changes = fixes.changes_for(weakness, survey);
     let cautions = changes.iter().flat_map(|change| &change.check_first).map(|caution| format!("; {caution}"));
-    let own = display_names(&weakness.main().injury.root, &survey.cluster);
+    let own = display_names(&weakness.main().impact.root, &survey.cluster);
     // The name of a change lists only its first few objects.
     let name = |change: &&Recommendation| match change.objects.iter().find(|object| own.contains(*object)) {
         Some(object) if !change.name.contains(object.as_str()) => format!("{} (including {object})", change.name),
@@ -96,8 +96,8 @@ pub(super) fn fix(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String
 }
 
 fn why_not_fixed(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String {
-    let (Cluster { model, graph, .. }, root) = (&survey.cluster, &weakness.main().injury.root);
-    if let Some(reason) = manual_fix(model, &weakness.main().injury.cause) {
+    let (Cluster { model, graph, .. }, root) = (&survey.cluster, &weakness.main().impact.root);
+    if let Some(reason) = manual_fix(model, &weakness.main().impact.cause) {
         return reason;
     }
     let remaining = fixes.remaining.iter().find(|it| it.name == weakness.name).zip(fixes.after.as_ref());
@@ -105,7 +105,7 @@ fn why_not_fixed(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String 
     if let Some(left) = left.filter(|left| left.len() < weakness.services(survey).len()) {
         return format!("with the changes, it still harms {}", list(left.iter()));
     }
-    let is_own = weakness.main().injury.cause.object.as_ref() == Some(root);
+    let is_own = weakness.main().impact.cause.object.as_ref() == Some(root);
     let service = graph.find(root).map(|index| &graph.services()[index]).filter(|it| is_own && !it.is_dependency);
     let workload = service.map(|service| Spec::of(model).workload(service.members[0]));
     match workload {
@@ -159,12 +159,12 @@ pub(super) fn not_covered(survey: &Survey) -> Vec<String> {
     let mut unfinished: Vec<String> = unfinished.map(|(run, _)| cases[run.case].title()).collect();
     unfinished.dedup();
     gaps.extend(unfinished.iter().map(|title| format!("{title} after its first 90 minutes")));
-    let harmless = survey.runs.iter().map(|(_, outcome)| outcome).filter(|outcome| outcome.injuries.is_empty());
+    let harmless = survey.runs.iter().map(|(_, outcome)| outcome).filter(|outcome| outcome.impacts.is_empty());
     let slow: SortedSet<usize> = harmless.flat_map(|outcome| outcome.unfinished_rollouts.iter().copied()).collect();
     let slow = list(slow.iter().map(|workload| model.workload_full_name(*workload)));
     gaps.extend((!slow.is_empty()).then(|| format!("the rollout of {slow} after its first 20 minutes")));
     let is_upgrade_blocked = survey.findings.iter().any(|finding| {
-        finding.injury.harm == Harm::BlockedOperation && matches!(survey.case_of(finding).first.reach, Reach::Drain(_))
+        finding.impact.harm == Harm::BlockedOperation && matches!(survey.case_of(finding).first.scope, Scope::Drain(_))
     });
     let has_self_managed = groups_with_nodes(model).any(|(_, group)| !group.managed && group.pool.is_none());
     let conditional = [
@@ -174,7 +174,7 @@ pub(super) fn not_covered(survey: &Survey) -> Vec<String> {
         (!model.objects.dependencies.is_empty(), "a cut of the databases' own subnets"),
         (is_upgrade_blocked, "the rest of a node upgrade after the drain that is blocked"),
         (has_self_managed, "more than one drain in a self-managed node group"),
-        (cases.iter().all(|case| case.first.kind != Kind::Unlikely), "the loss of all nodes at once"),
+        (cases.iter().all(|case| case.first.kind != Kind::CorrelatedFailure), "the loss of all nodes at once"),
         (true, "overload, slow or partial failures, bad releases, DaemonSet rollouts and the loss of two zones"),
     ];
     gaps.extend(conditional.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));

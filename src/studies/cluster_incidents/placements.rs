@@ -18,11 +18,11 @@ const INCIDENT_DELAY: SimDuration = SimDuration::from_mins(1);
 /// The serving pods of one replication, just before the incident.
 pub(crate) struct Placement {
     pods_by_workload: Vec<Vec<ServingPod>>,
-    needs: Arc<[Needs]>,
+    needs: Arc<[AvailabilityRequirements]>,
 }
 
 /// What a workload needs besides one serving pod.
-struct Needs {
+struct AvailabilityRequirements {
     quorum: Option<QuorumSpec>,
     has_primary: bool,
 }
@@ -34,8 +34,8 @@ pub(crate) fn draw_placements(
     runner: &Runner<'_>,
 ) -> Result<Vec<Placement>, StudyError> {
     let workloads = Spec::of(model).workloads().take(model.deployments.len());
-    let needs: Arc<[Needs]> = workloads
-        .map(|workload| Needs {
+    let needs: Arc<[AvailabilityRequirements]> = workloads
+        .map(|workload| AvailabilityRequirements {
             quorum: workload.quorum(),
             has_primary: matches!(
                 workload.software().availability,

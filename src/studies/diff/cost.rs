@@ -7,7 +7,7 @@ use super::statistics::{MIN_RUNS_FOR_INTERVAL, PairedLosses};
 /// The probability that a difference in cost is stated although there is none.
 const COST_ERROR_RATE: f64 = 0.01;
 /// Costs are shown in whole dollars, so a smaller difference counts as none.
-pub(super) const SMALLEST_STATED_USD: f64 = 0.5;
+pub(super) const REPORTED_DIFFERENCE_MIN_USD: f64 = 0.5;
 
 /// Returns whether the monthly costs of the two sides differ only by chance. For example, a node autoscaler needs one
 /// more node in some placements.
@@ -24,7 +24,7 @@ fn is_noise(costs: &PairedLosses) -> bool {
         _ if costs.0.len() >= MIN_RUNS_FOR_INTERVAL => false,
         _ => [costs, &costs.swapped()].iter().any(|it| it.increase_significantly_exceeds(0.0, COST_ERROR_RATE)),
     };
-    !is_significant && costs.mean_increase().abs() >= SMALLEST_STATED_USD
+    !is_significant && costs.mean_increase().abs() >= REPORTED_DIFFERENCE_MIN_USD
 }
 
 #[cfg(test)]

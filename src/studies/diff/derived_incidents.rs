@@ -6,7 +6,7 @@
 
 use super::incidents::{Incident, IncidentKind, IncidentLoader};
 use crate::studies::cluster_incidents::{
-    self, Kind, Reach, SCENARIO, incidents_of, node_failure_of, rollout_of, running_workloads,
+    self, Kind, SCENARIO, Scope, incidents_of, node_failure_of, rollout_of, running_workloads,
 };
 use sim_eks::Model;
 use sim_eks::objects::ServiceLimits;
@@ -93,9 +93,9 @@ impl IncidentLoader<'_> {
         let mut edited = all.clone();
         edited.retain(|index| self.edited_workloads.contains(&model.workload_full_name(*index)));
         let mut incidents = Vec::new();
-        for cluster_incidents::Incident { name, title, reach, sets, .. } in &at_rest.common_incidents {
-            match reach {
-                Reach::Rollout => {
+        for cluster_incidents::Incident { name, title, scope, sets, .. } in &at_rest.common_incidents {
+            match scope {
+                Scope::Rollout => {
                     let workloads = if at_rest.edits_only_applications { &edited } else { &all };
                     let target = match workloads[..] {
                         [] => continue,
@@ -105,12 +105,12 @@ impl IncidentLoader<'_> {
                     let rollouts = workloads.iter().map(|index| rollout_of(model, *index));
                     incidents.push(load(name, format!("{title} of {target}"), rollouts.chain(sets.clone()).collect()));
                 }
-                Reach::Node => incidents.extend(edited.iter().take(NODE_FAILURES_MAX).map(|&index| {
+                Scope::Node => incidents.extend(edited.iter().take(NODE_FAILURES_MAX).map(|&index| {
                     let title = format!("{title} under {}", model.workload_full_name(index));
                     load(name, title, [sets.clone(), vec![node_failure_of(model, index)]].concat())
                 })),
                 // The suite has no consolidation, and its Spot wave spares some nodes.
-                _ if at_rest.edits_only_applications && *reach != Reach::Spot && name != "consolidation" => {}
+                _ if at_rest.edits_only_applications && *scope != Scope::Spot && name != "consolidation" => {}
                 _ => incidents.push(load(name, title.clone(), sets.clone())),
             }
         }

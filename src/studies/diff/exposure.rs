@@ -23,7 +23,7 @@ impl FailureDomain {
     pub const ALL: [FailureDomain; 4] = [Self::Node, Self::SpotInstances, Self::Zone, Self::TwoZones];
 
     /// Returns the largest number of `pods` that one failure of this kind takes.
-    fn most_lost(self, pods: &[&ServingPod]) -> usize {
+    fn max_pods_lost(self, pods: &[&ServingPod]) -> usize {
         let in_fullest = |count: usize, place_of: fn(&ServingPod) -> usize| -> usize {
             let mut pods_by_place: SortedMap<usize, usize> = SortedMap::new();
             pods.iter().for_each(|pod| *pods_by_place.entry(place_of(pod)).or_default() += 1);
@@ -71,7 +71,7 @@ pub(super) fn draw_exposures(
         let in_placement = |pods_by_workload: &SortedMap<usize, Vec<ServingPod>>| {
             let pods: Vec<&ServingPod> = workloads.iter().filter_map(|it| pods_by_workload.get(it)).flatten().collect();
             FailureDomain::ALL.map(|domain| {
-                let lost = domain.most_lost(&pods);
+                let lost = domain.max_pods_lost(&pods);
                 Exposure { lost_fraction: lost as f64 / pods.len().max(1) as f64, is_down: pods.len() - lost < needed }
             })
         };

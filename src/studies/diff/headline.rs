@@ -2,7 +2,7 @@
 
 use super::Diff;
 use super::classification::MetricFinding;
-use super::cost::SMALLEST_STATED_USD;
+use super::cost::REPORTED_DIFFERENCE_MIN_USD;
 use super::incident_comparison::IncidentResult;
 use super::incidents::IncidentKind;
 use reports::{Cell, Sentence};
@@ -97,12 +97,12 @@ impl Diff<'_> {
                     _ if is_cost_difference_noise(rows) && limit.is_none() => {
                         Some(format!("has no clear effect on the cost{scope}"))
                     }
-                    more if more >= SMALLEST_STATED_USD => {
+                    more if more >= REPORTED_DIFFERENCE_MIN_USD => {
                         Some(format!("costs {} more a month{limit_note}{scope}", usd(more)))
                     }
                     // A cluster that does not work needs fewer nodes and less traffic, which is no saving.
                     _ if rows[0].most_severe_finding() <= MetricFinding::Accepted => None,
-                    less if less <= -SMALLEST_STATED_USD => Some(format!("saves {} a month{scope}", usd(less))),
+                    less if less <= -REPORTED_DIFFERENCE_MIN_USD => Some(format!("saves {} a month{scope}", usd(less))),
                     _ => Some(format!("costs the same{scope}")),
                 };
                 let clauses: Vec<String> =

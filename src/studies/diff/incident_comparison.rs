@@ -11,7 +11,7 @@ use super::runs::RunsByZone;
 use super::screening::agrees;
 use super::statistics::{FALSE_POSITIVE_RATE, FalsePositiveRates};
 use super::table_lines::{ComparedMetric, TableLine, mean_cell};
-use super::trade_offs::Balance;
+use super::trade_offs::GainsAndLosses;
 use super::workload_losses::Impairment;
 use crate::studies::Runner;
 use crate::{RunOptions, StoppingRule};
@@ -56,7 +56,7 @@ pub(super) struct IncidentResult {
     pub safer_update_advice: Option<String>,
     /// The names by which the user accepts regressions of this incident.
     pub accepted_names: Vec<String>,
-    pub balance: Balance,
+    pub gains_and_losses: GainsAndLosses,
     /// The sentence that explains why the incident's regression is a trade-off.
     pub trade_off: Option<String>,
 }
@@ -141,7 +141,7 @@ impl Diff<'_> {
                 break (count, sides, compared, accepted_names);
             }
         };
-        let balance = Balance::of(incident.kind, &sides, &compared);
+        let gains_and_losses = GainsAndLosses::of(incident.kind, &sides, &compared);
         select_reported_metrics(&mut compared);
         if let Some(first) = compared.first_mut().filter(|first| first.line.finding == MetricFinding::Worse) {
             let [before, after] = sides.each_ref().map(|side| side.losses(&first.metric, usize::MAX).worst_zone);
@@ -161,7 +161,7 @@ impl Diff<'_> {
                 .flatten(),
             safer_update_advice: None,
             accepted_names,
-            balance,
+            gains_and_losses,
             trade_off: None,
         })
     }

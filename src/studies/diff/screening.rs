@@ -28,9 +28,9 @@ use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::StudyError;
 
 /// The number of replications after which an incident can end if no mean differs.
-const FEW_REPLICATIONS: u32 = MIN_RUNS_FOR_INTERVAL as u32;
+const EARLY_STOP_REPLICATIONS: u32 = MIN_RUNS_FOR_INTERVAL as u32;
 /// The number of replications after which an incident that fails each zone in turn can end, if no pair of runs differs.
-const FEWEST_REPLICATIONS: u32 = 3;
+const ZONAL_EARLY_STOP_REPLICATIONS: u32 = 3;
 
 /// The numbers of replications after which an incident ends if both sides agree, for an incident that affects no zone,
 /// one zone and two zones.
@@ -82,18 +82,20 @@ impl Diff<'_> {
         let representative = |counts: &[u32], domains: &[FailureDomain]| -> Vec<u32> {
             let is_representative = |count: &u32| {
                 let mut services = after.iter().filter_map(|(name, after)| Some([before.get(name)?, after]));
-                services.all(|sides| domains.iter().all(|domain| represents(*count as usize, sides, *domain, margin)))
+                services.all(|sides| {
+                    domains.iter().all(|domain| is_representative_sample(*count as usize, sides, *domain, margin))
+                })
             };
             counts.iter().copied().filter(is_representative).collect()
         };
         // An incident without a zone hits nodes at random, so a few runs may never hit an edited pod.
         let fails_each_edited_workload =
             self.has_suite && self.comparison.edited_workloads().len() <= NODE_FAILURES_MAX;
-        let without_zone: &[u32] = if fails_each_edited_workload { &[FEW_REPLICATIONS] } else { &[] };
+        let without_zone: &[u32] = if fails_each_edited_workload { &[EARLY_STOP_REPLICATIONS] } else { &[] };
         Ok(Screening([
             representative(without_zone, &[FailureDomain::Node, FailureDomain::SpotInstances]),
-            representative(&[FEWEST_REPLICATIONS, FEW_REPLICATIONS], &[FailureDomain::Zone]),
-            representative(&[FEWEST_REPLICATIONS, FEW_REPLICATIONS], &[FailureDomain::TwoZones]),
+            representative(&[ZONAL_EARLY_STOP_REPLICATIONS, EARLY_STOP_REPLICATIONS], &[FailureDomain::Zone]),
+            representative(&[ZONAL_EARLY_STOP_REPLICATIONS, EARLY_STOP_REPLICATIONS], &[FailureDomain::TwoZones]),
         ]))
     }
 }
@@ -118,7 +120,12 @@ fn keeps_capacity(at_rest: &ClusterAtRest) -> bool {
 /// - The service goes down no more often than before.
 /// - If it goes down in some placements, it does so in one of the first, because its outages may have become longer.
 /// - Its loss of pods grows no more in all placements than in the first.
-fn represents(count: usize, [before, after]: [&Exposures; 2], domain: FailureDomain, margin: f64) -> bool {
+fn is_representative_sample(
+    count: usize,
+    [before, after]: [&Exposures; 2],
+    domain: FailureDomain,
+    margin: f64,
+) -> bool {
     let paired = |count: usize, value: fn(&Exposure) -> f64| {
         let pairs = before.iter().zip(after).take(count);
         PairedLosses(pairs.map(|(before, after)| [before, after].map(|it| value(&it[domain as usize]))).collect())

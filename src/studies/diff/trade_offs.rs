@@ -31,7 +31,7 @@ const TESTED_GAINS_MAX: usize = 2;
 
 /// What one incident contributes to a trade-off.
 #[derive(Debug, Default)]
-pub(super) struct Balance {
+pub(super) struct GainsAndLosses {
     /// The size of the incident's regressions in seconds; `None` if it has none, or if they cannot be a trade-off.
     loss_s: Option<f64>,
     /// Whether a service exceeds its limit more often, or may do so.
@@ -40,15 +40,15 @@ pub(super) struct Balance {
     gains_s: Vec<(Metric, f64)>,
 }
 
-impl Balance {
-    pub fn of(kind: IncidentKind, sides: &[RunsByZone; 2], compared: &[ComparedMetric]) -> Balance {
+impl GainsAndLosses {
+    pub fn of(kind: IncidentKind, sides: &[RunsByZone; 2], compared: &[ComparedMetric]) -> GainsAndLosses {
         let models = sides.each_ref().map(|side| &*side.0[0].model);
         let has_service_newly_over_limit = compared.iter().any(|it| {
             matches!(it.metric.value_source, ValueSource::PerWorkload(Impairment::OverLimit, _))
                 && it.line.finding <= MetricFinding::Accepted
         });
         if !matches!(kind, IncidentKind::Fault | IncidentKind::Derived) {
-            return Balance { has_service_newly_over_limit, ..Balance::default() };
+            return GainsAndLosses { has_service_newly_over_limit, ..GainsAndLosses::default() };
         }
         let gain = |metric: Metric| {
             let seconds =
@@ -56,7 +56,7 @@ impl Balance {
             Some((metric, seconds))
         };
         let gains_s: Vec<(Metric, f64)> = outage_metrics(models).into_iter().filter_map(gain).collect();
-        Balance { loss_s: small_loss_s(models[1], compared, &gains_s), has_service_newly_over_limit, gains_s }
+        GainsAndLosses { loss_s: small_loss_s(models[1], compared, &gains_s), has_service_newly_over_limit, gains_s }
     }
 }
 
@@ -106,7 +106,7 @@ fn small_loss_s(model: &Model, compared: &[ComparedMetric], gains_s: &[(Metric, 
 /// Returns whether there are regressions, and each of them could be a trade-off.
 pub(super) fn has_only_small_losses(rows: &[IncidentResult]) -> bool {
     let worse = || rows.iter().filter(|row| row.most_severe_finding() == MetricFinding::Worse);
-    worse().next().is_some() && worse().all(|row| row.balance.loss_s.is_some())
+    worse().next().is_some() && worse().all(|row| row.gains_and_losses.loss_s.is_some())
 }
 
 /// Returns the sets of changes that cause the regressions of an incident, or `None` if they are not all known.
@@ -129,12 +129,12 @@ fn causes_of(row: &IncidentResult, change_count: usize) -> Option<Vec<Vec<usize>
 impl Diff<'_> {
     /// Turns the regressions that are trade-offs into [`MetricFinding::TradeOff`].
     pub(super) fn mark_trade_offs(&self, rows: &mut [IncidentResult], runner: &Runner<'_>) -> Result<(), StudyError> {
-        if !has_only_small_losses(rows) || rows.iter().any(|row| row.balance.has_service_newly_over_limit) {
+        if !has_only_small_losses(rows) || rows.iter().any(|row| row.gains_and_losses.has_service_newly_over_limit) {
             return Ok(());
         }
         let change_count = self.comparison.changes().len();
         let losses: Vec<Option<(f64, Vec<Vec<usize>>)>> =
-            rows.iter().map(|row| Some((row.balance.loss_s?, causes_of(row, change_count)?))).collect();
+            rows.iter().map(|row| Some((row.gains_and_losses.loss_s?, causes_of(row, change_count)?))).collect();
         let mut loss_by_cause: SortedMap<&Vec<usize>, f64> = SortedMap::new();
         for (seconds, causes) in losses.iter().flatten() {
             causes.iter().for_each(|cause| *loss_by_cause.entry(cause).or_default() += seconds);
@@ -168,7 +168,7 @@ impl Diff<'_> {
     ) -> Result<Option<String>, StudyError> {
         let mut candidates: Vec<(usize, Metric, f64)> = Vec::new();
         for (index, row) in rows.iter().enumerate() {
-            let notable = row.balance.gains_s.iter().filter(|(_, seconds)| seconds.abs() > loss_s);
+            let notable = row.gains_and_losses.gains_s.iter().filter(|(_, seconds)| seconds.abs() > loss_s);
             candidates.extend(notable.map(|(metric, seconds)| (index, metric.clone(), *seconds)));
         }
         // Any of these differences could have been the largest gain by chance.

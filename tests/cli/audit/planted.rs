@@ -18,18 +18,18 @@ const OWN_POOL: &str =
 const KARPENTER: &str = "[autoscaler]\nkind = \"karpenter\"\n";
 
 /// A kind of weakness, as the keys of a workload called `NAME` and the tables that follow it.
-struct Plant {
+struct PlantedWeakness {
     kind: &'static str,
     toml: &'static [&'static str],
     /// The start of the name of an incident that must be reported.
     incident: &'static str,
 }
 
-const fn plant(kind: &'static str, incident: &'static str, toml: &'static [&'static str]) -> Plant {
-    Plant { kind, toml, incident }
+const fn plant(kind: &'static str, incident: &'static str, toml: &'static [&'static str]) -> PlantedWeakness {
+    PlantedWeakness { kind, toml, incident }
 }
 
-const PLANTS: [Plant; 24] = [
+const PLANTED_WEAKNESSES: [PlantedWeakness; 24] = [
     plant("public with one replica", "node-failure", &["replicas = 1\n", PUBLIC]),
     plant(
         "public in one zone",
@@ -134,21 +134,23 @@ fn healthy_cluster(cluster: usize) -> String {
 }
 
 /// Returns the one or two plants of a cluster. The first dozen clusters have every kind between them.
-fn plants_of(cluster: usize) -> Vec<&'static Plant> {
-    let half = PLANTS.len() / 2;
+fn planted_weaknesses_of(cluster: usize) -> Vec<&'static PlantedWeakness> {
+    let half = PLANTED_WEAKNESSES.len() / 2;
     let [first, second] = match cluster < half {
         true => [cluster, cluster + half],
-        false => {
-            [draw(cluster, "first", PLANTS.len()), draw(cluster, "second", 2 * half + half) % (PLANTS.len() + half)]
-        }
+        false => [
+            draw(cluster, "first", PLANTED_WEAKNESSES.len()),
+            draw(cluster, "second", 2 * half + half) % (PLANTED_WEAKNESSES.len() + half),
+        ],
     };
-    let has_autoscaler = |index: usize| PLANTS[index].toml.contains(&KARPENTER);
-    let fits = second < PLANTS.len() && second != first && !(has_autoscaler(first) && has_autoscaler(second));
-    [first].into_iter().chain(fits.then_some(second)).map(|index| &PLANTS[index]).collect()
+    let has_autoscaler = |index: usize| PLANTED_WEAKNESSES[index].toml.contains(&KARPENTER);
+    let fits =
+        second < PLANTED_WEAKNESSES.len() && second != first && !(has_autoscaler(first) && has_autoscaler(second));
+    [first].into_iter().chain(fits.then_some(second)).map(|index| &PLANTED_WEAKNESSES[index]).collect()
 }
 
 fn planted_cluster(cluster: usize) -> String {
-    let tables = plants_of(cluster).into_iter().enumerate().map(|(index, plant)| {
+    let tables = planted_weaknesses_of(cluster).into_iter().enumerate().map(|(index, plant)| {
         format!("[[deployments]]\nname = \"NAME\"\n{}", plant.toml.concat()).replace("NAME", &format!("weak{index}"))
     });
     healthy_cluster(cluster) + &tables.collect::<String>()
@@ -168,10 +170,10 @@ fn audit_of(toml: &str, options: &str) -> (TestDir, Value) {
 #[test]
 fn audit_finds_planted_weaknesses() {
     let (mut planted, mut missed) = (0, Vec::new());
-    for cluster in 0..cluster_count("EKSSIM_AUDIT_CLUSTERS", PLANTS.len() / 2) {
-        let options = if cluster < PLANTS.len() / 2 { "" } else { "--no-fixes" };
+    for cluster in 0..cluster_count("EKSSIM_AUDIT_CLUSTERS", PLANTED_WEAKNESSES.len() / 2) {
+        let options = if cluster < PLANTED_WEAKNESSES.len() / 2 { "" } else { "--no-fixes" };
         let (_, result) = audit_of(&planted_cluster(cluster), options);
-        for (index, plant) in plants_of(cluster).into_iter().enumerate() {
+        for (index, plant) in planted_weaknesses_of(cluster).into_iter().enumerate() {
             let is_planted = |(service, incidents): &(String, String)| {
                 service.contains(&format!("weak{index}")) && incidents.contains(plant.incident)
             };
@@ -181,13 +183,13 @@ fn audit_finds_planted_weaknesses() {
     }
     println!("{} of {planted} found; missed: {missed:?}", planted - missed.len());
     assert!(
-        missed.len() * 20 <= planted && missed.iter().all(|(cluster, _)| *cluster >= PLANTS.len() / 2),
+        missed.len() * 20 <= planted && missed.iter().all(|(cluster, _)| *cluster >= PLANTED_WEAKNESSES.len() / 2),
         "{missed:?}"
     );
 }
 
 #[test]
-fn healthy_twins_have_no_finding() {
+fn clusters_without_planted_weaknesses_have_no_finding() {
     for cluster in 0..cluster_count("EKSSIM_AUDIT_CLUSTERS", 3) {
         let (_, result) = audit_of(&healthy_cluster(cluster), "");
         assert_eq!(findings_of(&result), BTreeSet::new(), "cluster {cluster}: {}", result["answer"]);
@@ -196,7 +198,7 @@ fn healthy_twins_have_no_finding() {
 }
 
 #[test]
-fn shortcuts_lose_no_outage() {
+fn default_audit_finds_every_outage_of_an_exhaustive_audit() {
     let mut lost = Vec::new();
     for cluster in 0..cluster_count("EKSSIM_AUDIT_EXHAUSTIVE", 1) {
         let [quick, all] = ["--no-fixes", "--no-fixes --exhaustive"]
@@ -234,7 +236,7 @@ fn outage_near_its_limit_is_followed_into_other_placements() {
 }
 
 #[test]
-fn harm_that_its_command_would_not_call_a_miss_is_no_finding() {
+fn outage_too_rare_to_fail_ekssim_run_is_not_a_finding() {
     // Zone rebalancing evicts all replicas of weak0 together in about 1 placement of 10.
     let (_, result) = audit_of(&planted_cluster(20), "--no-fixes");
     assert!(findings_of(&result).iter().all(|(_, incidents)| incidents.contains("rollout")), "{}", result["answer"]);

@@ -85,7 +85,7 @@ fn traffic_does_not_bypass_a_broken_ingress_through_an_assumed_load_balancer() {
 }
 
 #[test]
-fn deletion_leads_the_result_and_fails_on_request() {
+fn deletion_is_listed_first_and_fails_the_diff_on_request() {
     let dir = shop_with_edit("# Renders", "apiVersion: v1\nkind: Secret\nmetadata: {name: token}\n---\n# Renders");
     let result = run_diff(&dir, "new.yaml old.yaml -f cluster.yaml");
     let start = "This change removes 1 resource whose loss is not checked, and nothing was simulated\n\

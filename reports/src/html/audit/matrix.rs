@@ -62,10 +62,10 @@ pub(super) fn build_matrix(audit: &AuditData) -> Matrix {
     let single_count = columns.list.len();
     let deciding: BTreeSet<&str> =
         audit.weaknesses.iter().filter(|weakness| weakness.decides).map(|weakness| weakness.name.as_str()).collect();
-    let pauses = audit.within_limit.iter().map(|pause| {
-        let text = show(Unit::Seconds, pause.downtime_s);
-        let cell = Cell { severity: Severity::WithinLimit, text, finding: None, downtime_s: pause.downtime_s };
-        (&pause.service, std::slice::from_ref(&pause.incident), cell)
+    let pauses = audit.within_limit.iter().map(|outage| {
+        let text = show(Unit::Seconds, outage.downtime_s);
+        let cell = Cell { severity: Severity::WithinLimit, text, finding: None, downtime_s: outage.downtime_s };
+        (&outage.service, std::slice::from_ref(&outage.incident), cell)
     });
     let findings = audit.findings_by_cause().enumerate().map(|(index, finding)| {
         let decides = !finding.is_secondary && deciding.contains(finding.weakness.as_str());

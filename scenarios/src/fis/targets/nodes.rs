@@ -8,7 +8,7 @@ use sim_eks::plan::{NodeGroup, ZoneId};
 use std::collections::BTreeMap;
 
 /// A share so small that a fault selects its minimum of one instance.
-const SHARE_OF_ONE_INSTANCE: &str = "0.001%";
+const ONE_INSTANCE_FRACTION: &str = "0.001%";
 
 impl<'a> Resolver<'a> {
     /// Returns the keys of the faults that cover a target of type `aws:ec2:instance`.
@@ -22,7 +22,7 @@ impl<'a> Resolver<'a> {
             let Some((_, count)) = keys.pop_if(|(key, _)| *key == "count") else { return Some(keys) };
             let share = match (count.parse::<u32>().ok()?, size) {
                 (count, Some(size)) => format!("{:.3}%", 100.0 * f64::from(count) / f64::from(size.max(count))),
-                (1, None) => SHARE_OF_ONE_INSTANCE.to_owned(),
+                (1, None) => ONE_INSTANCE_FRACTION.to_owned(),
                 (_, None) => {
                     let problem = "COUNT(n) needs the number of Spot Instances; add the output of kubectl get nodes -o json with -f, or use PERCENT(n)";
                     self.context.findings.reject(&self.target.name, problem);

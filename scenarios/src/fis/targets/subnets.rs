@@ -54,7 +54,7 @@ impl<'a> Resolver<'a> {
     /// assumed to cover all zones.
     fn zones_of_subnets(&self, all: &Subnets<'a>) -> Option<Vec<ZoneId>> {
         let (context, zones) = (self.context, self.zones()?);
-        if zones.len() == 1 || self.has_zone_filter() || !self.leaves_zone_open(all) {
+        if zones.len() == 1 || self.has_zone_filter() || !self.has_unknown_zone(all) {
             return Some(zones);
         }
         if context.settings.zone.is_some() {
@@ -72,7 +72,7 @@ impl<'a> Resolver<'a> {
     }
 
     /// Whether the target selects its subnets only by their kind, or by IDs and tags that the files lack.
-    fn leaves_zone_open(&self, all: &Subnets<'a>) -> bool {
+    fn has_unknown_zone(&self, all: &Subnets<'a>) -> bool {
         if self.mapped_names().is_some() {
             return self.mapped_kind_is_public().is_some();
         }

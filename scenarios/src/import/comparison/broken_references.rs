@@ -29,13 +29,13 @@ enum Outcome<'r> {
 }
 
 /// The references of one side, by their source and kind.
-type BySource<'r> = SortedMap<(&'r str, ReferenceKind), Vec<&'r Reference>>;
+type ReferencesBySource<'r> = SortedMap<(&'r str, ReferenceKind), Vec<&'r Reference>>;
 
 struct Sides<'r> {
     before: &'r References,
     after: &'r References,
-    old_by_source: BySource<'r>,
-    new_by_source: BySource<'r>,
+    old_by_source: ReferencesBySource<'r>,
+    new_by_source: ReferencesBySource<'r>,
     /// The name of each target that worked before, by its key.
     working_targets: SortedMap<(ReferenceKind, &'r str), &'r str>,
     old_problems: SortedSet<(&'r str, Problem)>,
@@ -76,8 +76,8 @@ pub(super) fn compare(before: &References, after: &References) -> (Vec<BrokenRef
     (broken.chain(lost_entry_points(before, after)).collect(), unverified)
 }
 
-fn group_by_source(references: &References) -> BySource<'_> {
-    let mut groups = BySource::new();
+fn group_by_source(references: &References) -> ReferencesBySource<'_> {
+    let mut groups = ReferencesBySource::new();
     references.all.iter().for_each(|it| groups.entry((it.source.as_str(), it.kind)).or_default().push(it));
     groups
 }
@@ -146,7 +146,7 @@ fn lost_entry_points(before: &References, after: &References) -> Vec<BrokenRefer
 
 /// Returns the names of the settings files that `reading` reads, and that are invalid for the input of `skipping`.
 /// Their traffic, calls and other settings would apply to one side only.
-pub(super) fn settings_files_read_only_by(reading: &Imported, skipping: &Imported) -> Vec<String> {
+pub(super) fn settings_files_valid_only_for(reading: &Imported, skipping: &Imported) -> Vec<String> {
     let names = |paths: &[PathBuf]| -> SortedSet<String> {
         paths.iter().filter_map(|path| Some(path.file_name()?.to_string_lossy().into_owned())).collect()
     };

@@ -20,11 +20,11 @@ use sim_kernel::internal::SortedSet;
 /// The kinds whose objects change between two snapshots without user action.
 const TRANSIENT_KINDS: [&str; 6] = ["Pod", "Node", "NodeClaim", "ReplicaSet", "Job", "PersistentVolume"];
 /// The endings of the kinds whose deletion is harmless, or fully shows in the simulation or as a broken reference.
-const SAFELY_DELETED_KIND_ENDINGS: &str = "ConfigMap HorizontalPodAutoscaler ScaledObject PodDisruptionBudget \
+const SAFELY_DELETED_KIND_SUFFIXES: &str = "ConfigMap HorizontalPodAutoscaler ScaledObject PodDisruptionBudget \
     ResourceQuota LimitRange PriorityClass NodePool NodeClass Snapshot Monitor PrometheusRule Dashboard Event Lease \
     Endpoints EndpointSlice ControllerRevision";
 /// The endings of the annotations that decide which IAM role a pod has, or who can reach a load balancer.
-const ACCESS_ANNOTATION_ENDINGS: &str = "/role-arn /scheme -scheme load-balancer-internal /certificate-arn -ssl-cert \
+const ACCESS_ANNOTATION_SUFFIXES: &str = "/role-arn /scheme -scheme load-balancer-internal /certificate-arn -ssl-cert \
     /inbound-cidrs security-groups /subnets -subnets /listen-ports /group.name -source-range -source-ranges";
 const UNKNOWN_USERS_REASON: &str = "and only the references to it in the input are checked";
 /// The fields of an eksctl file that concern only descriptions, logs and logins.
@@ -137,7 +137,7 @@ pub(super) fn kubernetes_object_changes(sides: &ComparisonInputs<'_>) -> Vec<Uns
             _ if annotation.is_some() => {
                 format!("and the effect of {} is not simulated", annotation.unwrap_or_default())
             }
-            _ if verb == ChangeVerb::Deleted && !has_ending(kind, SAFELY_DELETED_KIND_ENDINGS) => {
+            _ if verb == ChangeVerb::Deleted && !has_any_suffix(kind, SAFELY_DELETED_KIND_SUFFIXES) => {
                 UNKNOWN_USERS_REASON.to_owned()
             }
             [Some(_), Some(_)] if kind.ends_with("NodeClass") && old.zip(new).is_some() => {
@@ -158,7 +158,7 @@ pub(super) fn kubernetes_object_changes(sides: &ComparisonInputs<'_>) -> Vec<Uns
     changes
 }
 
-fn has_ending(name: &str, endings: &str) -> bool {
+fn has_any_suffix(name: &str, endings: &str) -> bool {
     endings.split_whitespace().any(|ending| name.ends_with(ending))
 }
 
@@ -166,7 +166,7 @@ fn changed_access_annotation<'n>(old: &'n Node, new: &'n Node) -> Option<&'n str
     let value = |object, key| text_in(object, &["metadata", "annotations", key]);
     let annotations = [old, new].into_iter().filter_map(|object| object.peek("metadata")?.peek("annotations"));
     let mut keys = annotations.flat_map(Node::peek_entries).map(|entry| entry.key.as_str());
-    keys.find(|&key| has_ending(key, ACCESS_ANNOTATION_ENDINGS) && value(old, key) != value(new, key))
+    keys.find(|&key| has_any_suffix(key, ACCESS_ANNOTATION_SUFFIXES) && value(old, key) != value(new, key))
 }
 
 fn has_same_content(old: &Node, new: &Node) -> bool {

@@ -22,7 +22,7 @@ const RENDER_COMMANDS: [(&str, &str); 6] = [
 
 /// The endings of the names of custom resources that describe data, access or monitoring. Such a resource creates no
 /// long-running pods, and no request passes through it.
-const PASSIVE_KIND_ENDINGS: [&str; 26] = [
+const PASSIVE_KIND_SUFFIXES: [&str; 26] = [
     "AccessEntry",
     "Alert",
     "Backup",
@@ -53,7 +53,7 @@ const PASSIVE_KIND_ENDINGS: [&str; 26] = [
 
 /// Returns whether the name of a custom resource's kind shows that it describes data, access or monitoring.
 pub(crate) fn is_passive_kind(kind: &str) -> bool {
-    PASSIVE_KIND_ENDINGS.iter().any(|ending| kind.ends_with(ending))
+    PASSIVE_KIND_SUFFIXES.iter().any(|ending| kind.ends_with(ending))
 }
 
 fn api_group_of(object: &Node) -> &str {

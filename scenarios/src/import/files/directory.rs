@@ -39,7 +39,7 @@ pub(super) struct DirectoryListing {
 }
 
 /// What happens to a file in a directory.
-enum Treatment {
+enum FileAction {
     Read,
     /// The file is read if it is valid. The field is its text.
     ReadIfValid(String),
@@ -63,11 +63,11 @@ impl DirectoryListing {
                 continue;
             }
             found.has_terraform_sources |= terraform::is_source_file(&path);
-            match treatment_of(&path) {
-                Treatment::Read => found.files.push(path),
-                Treatment::ReadIfValid(text) => found.optional_settings.push((path, text)),
-                Treatment::Warn(text) => found.skipped.push(SkippedFile { path, text }),
-                Treatment::Ignore => {}
+            match action_for_file(&path) {
+                FileAction::Read => found.files.push(path),
+                FileAction::ReadIfValid(text) => found.optional_settings.push((path, text)),
+                FileAction::Warn(text) => found.skipped.push(SkippedFile { path, text }),
+                FileAction::Ignore => {}
             }
         }
         Ok(found)
@@ -90,53 +90,53 @@ impl DirectoryListing {
     }
 }
 
-fn treatment_of(path: &Path) -> Treatment {
+fn action_for_file(path: &Path) -> FileAction {
     if terraform::is_source_file(path) {
         return match is_hidden(path) {
-            true => Treatment::Ignore,
-            false => Treatment::Warn("not read. For Terraform, pass the output of terraform show -json".to_owned()),
+            true => FileAction::Ignore,
+            false => FileAction::Warn("not read. For Terraform, pass the output of terraform show -json".to_owned()),
         };
     }
     if has_known_extension(path) {
-        return if is_own_result(path) { Treatment::Ignore } else { Treatment::Read };
+        return if is_own_result(path) { FileAction::Ignore } else { FileAction::Read };
     }
     if !path.is_file() {
-        return Treatment::Ignore;
+        return FileAction::Ignore;
     }
     if is_toml(path) {
-        return treatment_of_toml(path);
+        return action_for_toml(path);
     }
     let start = start_of(path);
     if path.extension().is_some_and(|extension| extension == "txt") && metrics::is_top_pods_output(&start) {
-        return treatment_of_kubectl_top(path, &start);
+        return action_for_kubectl_top(path, &start);
     }
     match !is_hidden(path) && looks_like_input(path, &start) {
-        true => Treatment::Warn("not read, but looks like input. To read it, pass it with -f".to_owned()),
-        false => Treatment::Ignore,
+        true => FileAction::Warn("not read, but looks like input. To read it, pass it with -f".to_owned()),
+        false => FileAction::Ignore,
     }
 }
 
-fn treatment_of_toml(path: &Path) -> Treatment {
-    let warn = |reason: &str| Treatment::Warn(format!("not read, because {reason}"));
+fn action_for_toml(path: &Path) -> FileAction {
+    let warn = |reason: &str| FileAction::Warn(format!("not read, because {reason}"));
     let Ok(text) = source::read(path, TOML_SIZE_MAX_MIB, "TOML") else {
         return warn("it is unreadable or too large. For details, pass it with -f");
     };
     // An error in the service limits fails the command, because the default limits may be looser than the team's.
     let tables = match tree::parse(&text) {
         Ok(tables) => tables,
-        Err(_) if text.contains("service_limits") => return Treatment::Read,
+        Err(_) if text.contains("service_limits") => return FileAction::Read,
         Err(error) => return warn(&format!("line {} is invalid TOML", error.line)),
     };
     if tables.get("duration").is_some() {
-        return Treatment::Warn(SKIPPED_SCENARIO_TEXT.to_owned());
+        return FileAction::Warn(SKIPPED_SCENARIO_TEXT.to_owned());
     }
     if tables.get("service_limits").is_some() {
-        return Treatment::Read;
+        return FileAction::Read;
     }
     let mut keys = tables.entries().iter().map(|entry| entry.key.as_str());
     match keys.find(|key| *key == "cluster" || !user_input::can_user_provide_key(key)) {
-        None if tables.entries().is_empty() => Treatment::Ignore,
-        None => Treatment::ReadIfValid(text),
+        None if tables.entries().is_empty() => FileAction::Ignore,
+        None => FileAction::ReadIfValid(text),
         Some("cluster") => warn("it defines a cluster. To use that cluster, pass the file with -f"),
         Some(key) if SCENARIO.key(key).is_some() => {
             warn(&format!("it has the scenario key {key}. To read its other keys, pass it with -f"))
@@ -150,14 +150,14 @@ fn treatment_of_toml(path: &Path) -> Treatment {
 
 /// A file that starts with the output of `date` is the log of a shell loop, and may have the output of other commands
 /// too. It is read only if it is valid.
-fn treatment_of_kubectl_top(path: &Path, start: &str) -> Treatment {
+fn action_for_kubectl_top(path: &Path, start: &str) -> FileAction {
     let is_valid = || {
         let text = source::read(path, super::KUBECTL_TOP_BYTES_MAX >> 20, "the output of kubectl top");
         text.is_ok_and(|text| metrics::read_top(path, &text).is_ok())
     };
     match !metrics::starts_with_timestamp(start) || is_valid() {
-        true => Treatment::Read,
-        false => Treatment::Warn(
+        true => FileAction::Read,
+        false => FileAction::Warn(
             "not read, because it has more than the output of kubectl top pods. For details, pass it with -f"
                 .to_owned(),
         ),

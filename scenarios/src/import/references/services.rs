@@ -48,7 +48,7 @@ impl<'a> Services<'a> {
     }
 
     /// Returns what it means that a Service or its pods are not among the objects of a namespace.
-    pub fn absence_in(&self, namespace: &str) -> Problem {
+    pub fn problem_if_missing_from(&self, namespace: &str) -> Problem {
         let is_described = self.described_namespaces.iter().any(|described| *described == namespace);
         if is_described { Problem::Missing } else { Problem::NotInInput }
     }
@@ -56,7 +56,7 @@ impl<'a> Services<'a> {
     /// Returns why a Service has no endpoints. A Service without a selector is assumed to get them in another way.
     pub fn problem(&self, service: &ObjectName) -> Option<Problem> {
         let Some(declaration) = self.declarations.get(service) else {
-            return Some(self.absence_in(&service.namespace));
+            return Some(self.problem_if_missing_from(&service.namespace));
         };
         match &self.selected_by(service)[..] {
             _ if declaration.selector.is_empty() => None,

@@ -151,7 +151,7 @@ const HARMLESS_TYPE_PREFIXES: &str = "null_resource terraform_data random_ time_
     aws_cloudtrail aws_prometheus_ aws_grafana_ grafana_ datadog_ newrelic_ pagerduty_";
 
 /// The prefixes of the resource types that are not simulated, and of which even a new resource can break a cluster.
-const INTRUSIVE_TYPE_PREFIXES: &str = "aws_eks_ aws_iam_role aws_iam_policy aws_iam_instance_profile aws_iam_openid_ aws_kms_key \
+const RISKY_TO_CREATE_TYPE_PREFIXES: &str = "aws_eks_ aws_iam_role aws_iam_policy aws_iam_instance_profile aws_iam_openid_ aws_kms_key \
     aws_kms_grant aws_ec2_ aws_instance aws_autoscaling_ aws_placement_group aws_vpc_ aws_vpn_ aws_dx_ aws_eip \
     aws_network_interface aws_networkfirewall_ aws_route53_ aws_lb aws_alb aws_elb aws_wafv2_ aws_cloudfront_distribution \
     aws_ecr_ aws_efs_ aws_ebs_ aws_sqs_queue aws_cloudwatch_event_ aws_db_ aws_rds_ aws_elasticache_ aws_docdb_ \
@@ -198,8 +198,8 @@ pub(super) fn schema_of_unsimulated_type(mode: ResourceMode, type_name: &str) ->
 }
 
 /// Whether a new resource of a type that is not imported can break a cluster, as a DNS record or a firewall can.
-pub(super) fn is_intrusive_type(type_name: &str) -> bool {
-    has_prefix(type_name, INTRUSIVE_TYPE_PREFIXES)
+pub(super) fn is_risky_to_create(type_name: &str) -> bool {
+    has_prefix(type_name, RISKY_TO_CREATE_TYPE_PREFIXES)
 }
 
 fn has_prefix(type_name: &str, prefixes: &str) -> bool {

@@ -331,7 +331,7 @@ fn unsimulated_resource_changes(before: &[(u32, PlanOrState)], after: &[(u32, Pl
     let change = |address: &String| {
         let type_name = allow_list::unsimulated_type_in_address(address);
         let action = match (old.get(address), new.get(address)) {
-            (None, _) => allow_list::is_intrusive_type(type_name).then_some(Action::Create)?,
+            (None, _) => allow_list::is_risky_to_create(type_name).then_some(Action::Create)?,
             (_, None) => Action::Delete,
             (old, new) => {
                 planned(address).filter(|it| it.is_replacement()).or((old != new).then_some(Action::Update))?

@@ -1,6 +1,6 @@
 //! The API clients of the user's cluster: those that its network settings imply, and those that a scenario assumes.
 
-use super::examples::Adapted;
+use super::examples::AdaptedScenario;
 use crate::scenario::fields::Fields;
 use crate::scenario::network::BUILT_IN_SECURITY_GROUPS;
 use crate::scenario::table_builder::Table;
@@ -35,7 +35,7 @@ pub fn is_stand_in_client(client: &Client) -> bool {
 
 /// Returns the names of the clients that a built-in scenario assumes, and moves those without a location to where they
 /// can reach the API server. The administrators of a private or restricted endpoint must have such a location.
-pub(crate) fn place_assumed(
+pub(crate) fn locate_assumed_clients(
     file: &Fields,
     clients: &mut [Client],
     network: &mut Network,
@@ -81,7 +81,7 @@ fn allowed_location(network: &mut Network) -> ClientLocation {
 
 /// Replaces the scenario's clients with those that `publicAccessCidrs` and the control plane's security groups imply,
 /// if the scenario sets `own_cluster.clients_from_network`.
-pub(super) fn derive_from_network(adapted: &mut Adapted, model: &Model) {
+pub(super) fn derive_from_network(adapted: &mut AdaptedScenario, model: &Model) {
     if !adapted.is_enabled("clients_from_network") {
         return;
     }
@@ -172,7 +172,7 @@ fn host_behind_nat_gateway() -> Table {
 }
 
 /// Returns whether an objective judges the CI clients, and the model has none.
-pub(super) fn judges_missing_ci_client(model: &Model) -> bool {
+pub(super) fn has_ci_objective_without_client(model: &Model) -> bool {
     let is_about_ci = |metric: &str| metric.starts_with("api.") && metric.ends_with(".ci");
     model.objectives.iter().any(|objective| is_about_ci(&objective.measure))
         && model.clients.iter().all(|client| client.class != ExternalClient::Ci)

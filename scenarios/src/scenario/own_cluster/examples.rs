@@ -33,7 +33,7 @@ const EVERY_DEPENDENCY: &str = "dependency.*.";
 
 /// A scenario that is being adapted to the user's cluster.
 #[derive(Clone)]
-pub(crate) struct Adapted {
+pub(crate) struct AdaptedScenario {
     pub scenario: Item,
     /// The `[own_cluster]` table.
     pub(super) settings: Item,
@@ -50,7 +50,7 @@ pub(crate) struct Adapted {
     pub(super) notes: Vec<Note>,
 }
 
-impl Adapted {
+impl AdaptedScenario {
     /// Returns whether the scenario acts on a workload, and the user's files have none that suits.
     pub(super) fn lacks_target(&self) -> bool {
         self.needs_target && self.target.is_none()
@@ -71,7 +71,7 @@ impl Adapted {
 
 /// Returns the scenario without its examples. Returns `None` if the scenario runs as it is written: it is not meant to
 /// be adapted, the user gave no files, or the files lack the workloads that the scenario acts on.
-pub(crate) fn replace(source: &ScenarioSource, original: &Item, overrides: &Overrides<'_>) -> Option<Adapted> {
+pub(crate) fn replace(source: &ScenarioSource, original: &Item, overrides: &Overrides<'_>) -> Option<AdaptedScenario> {
     let user = overrides.imported?.tables;
     let empty = Item { line: original.line, node: Node::Table(Vec::new()) };
     let settings = original.get("own_cluster").or(source.is_in_library().then_some(&empty))?.clone();
@@ -94,7 +94,7 @@ pub(crate) fn replace(source: &ScenarioSource, original: &Item, overrides: &Over
     let subject = Vec::from_iter(settings.text("note").map(str::to_owned));
     let has_proxy = user.list("routes").is_some_and(|routes| !routes.is_empty());
     let mut adapted =
-        Adapted { scenario, settings, target, lacks_backend: false, has_proxy, needs_target, subject, notes };
+        AdaptedScenario { scenario, settings, target, lacks_backend: false, has_proxy, needs_target, subject, notes };
     adapted.name_target();
     adapted.repeat_in_every_zone();
     adapted.prefer_user_load_balancer(user);
@@ -120,7 +120,7 @@ fn remove_examples(scenario: &mut Item, overrides: &Overrides<'_>) {
     }
 }
 
-impl Adapted {
+impl AdaptedScenario {
     /// Says which workload was chosen. A scenario with traffic already says so in its warning about the request rate.
     fn name_target(&mut self) {
         if let Some(target) = self.target.as_ref().filter(|_| self.scenario.get("traffic").is_none()) {

@@ -1,7 +1,7 @@
 //! Makes a scenario's new AMI reach the NodePools that pin their AMI. They would otherwise replace no node, and the
 //! scenario would test nothing.
 
-use super::examples::Adapted;
+use super::examples::AdaptedScenario;
 use crate::scenario::tree::{Item, Node};
 use sim_eks::Model;
 use sim_eks::internal::{ListStyle, short_list};
@@ -10,7 +10,7 @@ use sim_eks::internal::{ListStyle, short_list};
 const LISTED_MAX: usize = 3;
 
 /// Replaces the release of an AMI with one change for each NodePool, if any NodePool pins its AMI.
-pub(super) fn select_new_amis(adapted: &mut Adapted, model: &Model) {
+pub(super) fn select_new_amis(adapted: &mut AdaptedScenario, model: &Model) {
     let groups = model.cluster.node_groups.iter();
     let pools: Vec<&str> = groups.filter(|group| group.pool.is_some()).map(|group| group.name.as_str()).collect();
     let settings = &model.objects.node_autoscaling.pools;

@@ -1,6 +1,6 @@
 //! Decides whether a scenario applies to the user's cluster, and says why it does not.
 
-use super::examples::Adapted;
+use super::examples::AdaptedScenario;
 use crate::library::is_application;
 use crate::scenario::fargate;
 use crate::scenario::fields::{Errors, Fields, unknown_name_message};
@@ -21,7 +21,7 @@ pub(crate) fn check_names(file: &Fields, errors: &mut Errors) {
 }
 
 /// Returns the reason if the user's files lack a workload that the scenario acts on.
-pub(super) fn missing_workload(adapted: &Adapted) -> Option<&'static str> {
+pub(super) fn missing_workload(adapted: &AdaptedScenario) -> Option<&'static str> {
     if adapted.lacks_target() {
         return Some("your files have no application with replicas; add its manifest with -f");
     }
@@ -31,7 +31,7 @@ pub(super) fn missing_workload(adapted: &Adapted) -> Option<&'static str> {
 }
 
 /// Returns the reason if the scenario creates the cluster, and the user's files have something that is added later.
-pub(super) fn conflict_with_creation(adapted: &Adapted, user: &Item) -> Option<&'static str> {
+pub(super) fn conflict_with_creation(adapted: &AdaptedScenario, user: &Item) -> Option<&'static str> {
     let creates_cluster = adapted.scenario.get("created").is_some_and(|item| item.node == Node::Flag(true));
     (creates_cluster && (user.get("autoscaler").is_some() || user.get("clients").is_some())).then_some(
         "your files have a node autoscaler or API clients, which need an existing cluster; run `ekssim create --cluster FILE` with your eksctl file",
@@ -39,7 +39,7 @@ pub(super) fn conflict_with_creation(adapted: &Adapted, user: &Item) -> Option<&
 }
 
 /// Returns the reason for the first entry of `own_cluster.requires` that the cluster does not meet.
-pub(super) fn first_unmet(adapted: &Adapted, model: &Model) -> Option<&'static str> {
+pub(super) fn first_unmet(adapted: &AdaptedScenario, model: &Model) -> Option<&'static str> {
     adapted.settings.list("requires")?.iter().find_map(|item| {
         let Node::Text(name) = &item.node else { return None };
         let (is_met, reason) = check(name, adapted, model)?;
@@ -49,7 +49,7 @@ pub(super) fn first_unmet(adapted: &Adapted, model: &Model) -> Option<&'static s
 
 /// Returns whether a requirement is met, and what to tell the user if it is not. Returns `None` for an unknown name,
 /// which the validation of the scenario reports.
-fn check(requirement: &str, adapted: &Adapted, model: &Model) -> Option<(bool, &'static str)> {
+fn check(requirement: &str, adapted: &AdaptedScenario, model: &Model) -> Option<(bool, &'static str)> {
     let (cluster, network) = (&model.cluster, &model.cluster.network);
     let autoscaler = model.autoscaler.as_ref().map(|autoscaler| &autoscaler.kind);
     let has_karpenter = autoscaler == Some(&AutoscalerKind::Karpenter);
@@ -141,7 +141,7 @@ fn check(requirement: &str, adapted: &Adapted, model: &Model) -> Option<(bool, &
     })
 }
 
-impl Adapted {
+impl AdaptedScenario {
     /// Returns the index of the target among the model's workloads.
     pub(super) fn target_index(&self, model: &Model) -> Option<usize> {
         let (namespace, name) = self.target.as_ref()?.split_once('/')?;

@@ -1,6 +1,6 @@
 //! Sizes a scenario's scale-outs by `own_cluster.factor`, because the example's numbers mean nothing on another cluster.
 
-use super::examples::Adapted;
+use super::examples::AdaptedScenario;
 use super::steps_mut;
 use crate::scenario::set_overrides::KeyOverride;
 use crate::scenario::tree::Node;
@@ -13,7 +13,7 @@ use sim_eks::spec::Spec;
 const AUTOSCALER_WAITS: [&str; 2] = ["autoscaler.latency.max", "pods.ready.p99_without_room"];
 
 /// Makes the scenario's changes multiply the current size of the target and of the first node group.
-pub(super) fn apply_factor(adapted: &mut Adapted, model: &Model, sets: &[KeyOverride]) {
+pub(super) fn apply_factor(adapted: &mut AdaptedScenario, model: &Model, sets: &[KeyOverride]) {
     let Some(Node::Integer(factor)) = adapted.settings.get("factor").map(|item| &item.node) else { return };
     let Ok(factor) = factor.parse::<u32>() else { return };
     let sets_size = |set: &KeyOverride| {
@@ -26,19 +26,19 @@ pub(super) fn apply_factor(adapted: &mut Adapted, model: &Model, sets: &[KeyOver
 }
 
 /// Removes the objectives on waits for new nodes if the cluster has no node autoscaler, because nothing measures them.
-pub(super) fn remove_unmeasured_objectives(adapted: &mut Adapted, model: &Model) {
+pub(super) fn remove_unmeasured_objectives(adapted: &mut AdaptedScenario, model: &Model) {
     if model.autoscaler.is_none() {
         AUTOSCALER_WAITS.into_iter().for_each(|metric| adapted.remove_objective(metric));
     }
 }
 
 /// Returns whether the model has a node autoscaler, and an objective on the waits for it.
-pub(super) fn judges_autoscaler_waits(model: &Model) -> bool {
+pub(super) fn has_autoscaler_wait_objective(model: &Model) -> bool {
     model.autoscaler.is_some() && model.objectives.iter().any(|it| AUTOSCALER_WAITS.contains(&it.measure.as_str()))
 }
 
 /// Scales the target, up to the `maxReplicas` of its HorizontalPodAutoscaler, which would undo anything more.
-fn scale_target(adapted: &mut Adapted, model: &Model, factor: u32) {
+fn scale_target(adapted: &mut AdaptedScenario, model: &Model, factor: u32) {
     let Some(index) = adapted.target_index(model) else { return };
     let current = model.deployments[index].replicas;
     let wanted = current.max(1).saturating_mul(factor);
@@ -65,7 +65,7 @@ fn scale_target(adapted: &mut Adapted, model: &Model, factor: u32) {
 /// Adds the objective that a workload reaches `replicas`, if the scenario judges the scale-out. Otherwise a scale-out
 /// that stops at the HPA's limit would count as complete. A workload that cannot grow at all has no scale-out time, so
 /// the new objective then replaces the one on that time.
-fn require_replicas(adapted: &mut Adapted, model: &Model, index: usize, replicas: u32, can_grow: bool) {
+fn require_replicas(adapted: &mut AdaptedScenario, model: &Model, index: usize, replicas: u32, can_grow: bool) {
     let workload = &model.deployments[index];
     let metrics = replica_measures(&model.deployments);
     let names = [format!("{}/{}", workload.namespace, workload.name), workload.name.clone()];
@@ -79,7 +79,7 @@ fn require_replicas(adapted: &mut Adapted, model: &Model, index: usize, replicas
     }
 }
 
-fn scale_node_group(adapted: &mut Adapted, model: &Model, factor: u32) {
+fn scale_node_group(adapted: &mut AdaptedScenario, model: &Model, factor: u32) {
     let Some(group) = model.cluster.node_groups.iter().find(|group| group.pool.is_none()) else { return };
     let desired = group.desired.max(1).saturating_mul(factor);
     for step in steps_mut(&mut adapted.scenario).filter(|step| step.text("kind") == Some("node_group.scale")) {

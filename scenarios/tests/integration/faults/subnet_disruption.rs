@@ -49,7 +49,7 @@ fn pod_on_a_ready_node_is_not_replaced_and_does_not_serve() {
 }
 
 #[test]
-fn instance_joins_after_a_short_cut_and_never_after_a_long_one() {
+fn instance_joins_after_a_short_disruption_but_not_after_a_long_one() {
     let ready_nodes_at_end = |keys: &str| {
         let cut = format!("subnet.disrupt zone = 'b', at = '1m', {keys}");
         let record = run(model(20, PRIVATE_ENDPOINT, &[&cut, "node.terminate zone = 'b', at = '1m'"]));
@@ -74,7 +74,7 @@ fn bootstrap_reaches_an_ec2_endpoint_in_its_own_subnet() {
 }
 
 #[test]
-fn fargate_pods_do_not_serve_during_the_cut() {
+fn fargate_pods_do_not_serve_during_a_subnet_disruption() {
     let profile = "fargate_profiles = [{ name = 'apps', selectors = [{ namespace = 'default' }] }], node_groups";
     let cuts =
         ["a", "b", "c"].map(|zone| fault_table(&format!("subnet.disrupt zone = '{zone}', at = '1m', duration = '2m'")));

@@ -26,7 +26,7 @@ pub struct ServiceGraph {
     services: Vec<GraphService>,
     /// The services of each member. Those that are judged come first, and among them those with the fewest members.
     services_by_member: Vec<Vec<usize>>,
-    needs: Vec<CallNeed>,
+    needs: Vec<RequiredCall>,
     /// For each member, the indices of the entries of `needs` that the member can satisfy.
     needs_by_callee: Vec<Vec<usize>>,
     /// For each member, the workloads that may fail without it: by a guessed call, or by one of several alternatives.
@@ -65,7 +65,7 @@ pub struct GraphService {
 
 /// A required call. The caller works while any of the callees does.
 #[derive(Clone, Debug)]
-struct CallNeed {
+struct RequiredCall {
     caller: usize,
     callees: Vec<usize>,
 }

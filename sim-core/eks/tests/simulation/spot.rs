@@ -29,7 +29,7 @@ fn managed_group_drains_and_replaces_interrupted_instances_immediately() {
 }
 
 #[test]
-fn replacements_do_not_outrun_a_shortage_that_is_listed_after_the_reclaim() {
+fn simultaneous_shortage_blocks_spot_replacements_even_if_listed_later() {
     let shortage =
         Change::CapacityShortage { zone: None, node_group: None, instance_type: None, spot: false, lasts: None };
     let record = spot_interruption_scenario(true).at(10, shortage).run_to_end();

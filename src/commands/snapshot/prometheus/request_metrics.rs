@@ -164,7 +164,7 @@ fn http_server_metric(id: &str, counter: &str) -> RequestMetric {
     const PROBES: &str = "(?i)(.*/)?(health|healthz|healthcheck|ready|readyz|livez|ping|metrics|actuator)(/.*)?";
     // A scraped series has the labels of its pod. A series that came through OTLP has the job `NAMESPACE/SERVICE` or
     // `SERVICE`. If a collector exports it, `pod` and `namespace` are the collector's, and an empty group clears them.
-    const COPIES: &[(&str, &str, &str)] = &[
+    const LABEL_COPIES: &[(&str, &str, &str)] = &[
         ("serving_pod", "kubernetes_pod_name", WHOLE),
         ("serving_pod", "pod", WHOLE),
         ("serving_workload", "job", WHOLE),
@@ -184,7 +184,7 @@ fn http_server_metric(id: &str, counter: &str) -> RequestMetric {
     ];
     let filter = ["http_route", "uri", "handler", "route", "path"].map(|label| format!(r#"{label}!~"{PROBES}""#));
     let title = format!("applications ({})", counter.trim_end_matches("_count"));
-    RequestMetric { label_copies: COPIES, ..RequestMetric::new(id, &title, counter, &filter.join(","), SERVICE) }
+    RequestMetric { label_copies: LABEL_COPIES, ..RequestMetric::new(id, &title, counter, &filter.join(","), SERVICE) }
 }
 
 fn ingress_nginx() -> RequestMetricSource {

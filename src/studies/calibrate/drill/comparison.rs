@@ -2,7 +2,7 @@
 
 use super::milestones::{MILESTONES, Milestone};
 use super::timeline::{RESOLUTION_S, Stage, Timeline};
-use reports::internal::{Agreement, Spread};
+use reports::internal::{Agreement, MedianAndRange};
 use scenarios::drill::Observations;
 use sim_eks::internal::Transition::{self, *};
 use sim_kernel::internal::CompactSort;
@@ -14,12 +14,12 @@ const RANGE_MARGIN: f64 = 0.5;
 /// Controllers poll, so a duration must also be outside the range by more than this many seconds.
 const POLLING_MARGIN_S: f64 = 5.0;
 /// A difference is minor if it is below this many seconds, and below `MINOR_FRACTION` of the largest difference.
-const MINOR_S: f64 = 60.0;
+const MINOR_DIFFERENCE_MAX_S: f64 = 60.0;
 const MINOR_FRACTION: f64 = 0.25;
 /// A probe can miss the start and the end of a partial outage by about this many requests.
 const PROBE_MARGIN_REQUESTS: f64 = 5.0;
 /// The transitions from which an unknown fault time is estimated, the most reliable first.
-const SIGNS_OF_A_FAULT: [Transition; 6] =
+const FAULT_INDICATORS: [Transition; 6] =
     [RequestFailed, NodeNotReady, DatabaseFailedOver, PodEvicted, InstanceLaunched, PodCreated];
 
 /// The time of a drill's fault, in seconds since 1970.
@@ -40,7 +40,7 @@ impl FaultTime {
             Some(FaultTime { at_s: first_s - delay.median, estimated_from: Some(sign) })
         };
         let known = observations.fault_s.map(|at_s| FaultTime { at_s, estimated_from: None });
-        known.or_else(|| SIGNS_OF_A_FAULT.into_iter().find_map(estimate))
+        known.or_else(|| FAULT_INDICATORS.into_iter().find_map(estimate))
     }
 }
 
@@ -60,11 +60,11 @@ pub(super) struct ComparedStage {
 }
 
 impl ComparedStage {
-    pub fn predicted_time(&self) -> Option<Spread> {
+    pub fn predicted_time(&self) -> Option<MedianAndRange> {
         spread(self.predicted.iter().map(|stage| stage.to_s))
     }
 
-    pub fn predicted_duration(&self) -> Option<Spread> {
+    pub fn predicted_duration(&self) -> Option<MedianAndRange> {
         spread(self.comparable.iter().map(|stage| stage.duration_s()))
     }
 
@@ -75,7 +75,8 @@ impl ComparedStage {
 
     /// Returns whether the stage is outside the range of the runs by an amount that matters, but maybe by chance.
     pub fn is_doubtful(&self) -> bool {
-        matches!(self.agreement, Agreement::Close) && self.deviation_s().is_some_and(|found| found >= MINOR_S)
+        matches!(self.agreement, Agreement::Close)
+            && self.deviation_s().is_some_and(|found| found >= MINOR_DIFFERENCE_MAX_S)
     }
 
     /// Returns the time at which someone who watched the drill would have seen the difference.
@@ -133,7 +134,7 @@ impl Comparison {
     /// Returns whether a difference is so small that it must not hide the largest one.
     pub fn is_minor(&self, stage: &ComparedStage) -> bool {
         let largest_s = self.differences().filter_map(ComparedStage::deviation_s).fold(0.0, f64::max);
-        stage.deviation_s().is_some_and(|found| found < MINOR_S.min(MINOR_FRACTION * largest_s))
+        stage.deviation_s().is_some_and(|found| found < MINOR_DIFFERENCE_MAX_S.min(MINOR_FRACTION * largest_s))
     }
 
     fn simulated_stages(&self, milestone: &Milestone, starts: &BTreeSet<Transition>) -> Vec<Stage> {
@@ -187,7 +188,7 @@ impl Comparison {
 }
 
 /// Compares an observed duration with the range of the runs.
-pub(super) fn judge(observed_s: f64, predicted: Spread, resolution_s: f64) -> Agreement {
+pub(super) fn judge(observed_s: f64, predicted: MedianAndRange, resolution_s: f64) -> Agreement {
     match (predicted.low - observed_s).max(observed_s - predicted.high) {
         distance if distance <= resolution_s => Agreement::Agrees,
         distance if distance <= margin_s(predicted, resolution_s) => Agreement::Close,
@@ -196,14 +197,14 @@ pub(super) fn judge(observed_s: f64, predicted: Spread, resolution_s: f64) -> Ag
     }
 }
 
-fn margin_s(predicted: Spread, resolution_s: f64) -> f64 {
+fn margin_s(predicted: MedianAndRange, resolution_s: f64) -> f64 {
     resolution_s + POLLING_MARGIN_S.max(RANGE_MARGIN * (predicted.high - predicted.low))
 }
 
 /// Returns the lowest, median and highest of some values.
-pub(super) fn spread(values: impl Iterator<Item = f64>) -> Option<Spread> {
+pub(super) fn spread(values: impl Iterator<Item = f64>) -> Option<MedianAndRange> {
     let mut values: Vec<f64> = values.collect();
     values.compact_sort_by(f64::total_cmp);
     let (low, high) = (*values.first()?, *values.last()?);
-    Some(Spread { low, median: (values[(values.len() - 1) / 2] + values[values.len() / 2]) / 2.0, high })
+    Some(MedianAndRange { low, median: (values[(values.len() - 1) / 2] + values[values.len() / 2]) / 2.0, high })
 }

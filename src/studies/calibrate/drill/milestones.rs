@@ -125,7 +125,7 @@ pub(super) fn rule_of(transition: Transition) -> StageRule {
 
 impl Milestone {
     /// Returns whether the stage starts with the fault, whatever else has happened since.
-    pub fn follows_the_fault(&self) -> bool {
+    pub fn starts_at_fault(&self) -> bool {
         self.transition == RequestFailed && !self.is_last
     }
 }

@@ -4,7 +4,7 @@ use super::DrillComparison;
 use super::comparison::{ComparedStage, Comparison};
 use super::milestones::rule_of;
 use super::proposals::{Proposal, transitions_within};
-use reports::internal::{Agreement, ComparedMilestone, Label, Spread};
+use reports::internal::{Agreement, ComparedMilestone, Label, MedianAndRange};
 use reports::{Cell, Column, Detail, Row, Sentence, StudyResult, set_flags, show_value};
 use scenarios::source::show_time;
 use serde_json::json;
@@ -194,11 +194,11 @@ fn stored_milestone(stage: &ComparedStage) -> ComparedMilestone {
     }
 }
 
-fn range_cell(spread: Spread) -> Cell {
+fn range_cell(spread: MedianAndRange) -> Cell {
     Cell::figure(Unit::Seconds, spread.median, range(spread))
 }
 
-fn range(spread: Spread) -> String {
+fn range(spread: MedianAndRange) -> String {
     match [spread.low, spread.high].map(seconds) {
         [low, high] if low == high => low,
         [low, high] => format!("{low} to {high}"),

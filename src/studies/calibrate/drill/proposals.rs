@@ -5,7 +5,7 @@ use super::milestones::rule_of;
 use super::{DrillComparison, simulate};
 use crate::studies::calibrate::parameter_scaling::scale_value;
 use crate::studies::runner::Runner;
-use reports::internal::{Agreement, Spread};
+use reports::internal::{Agreement, MedianAndRange};
 use sim_eks::Declaration;
 use sim_eks::internal::Transition;
 use sim_eks::parameters::DECLARATIONS;
@@ -24,7 +24,7 @@ const SEARCH_TOLERANCE: f64 = 0.05;
 /// `--set` arguments that reproduce a stage, and the duration of the stage with them.
 pub(super) struct Proposal {
     pub sets: Vec<String>,
-    pub duration: Spread,
+    pub duration: MedianAndRange,
     pub description: &'static str,
 }
 
@@ -128,7 +128,7 @@ impl Search<'_> {
     }
 
     /// Returns the stage's duration with additional settings; `None` if they are invalid or no run has the stage.
-    fn duration_with(&self, sets: &[String], runs: u32) -> Result<Option<Spread>, StudyError> {
+    fn duration_with(&self, sets: &[String], runs: u32) -> Result<Option<MedianAndRange>, StudyError> {
         let model = self.study.source.model_variation(self.study.scenario, sets);
         let Some(model) = model.ok().filter(|_| !sets.is_empty()) else { return Ok(None) };
         let runs = simulate(self.runner, &Arc::new(model), runs)?;
@@ -140,7 +140,7 @@ impl Search<'_> {
 /// Returns the transition that ends a stage, and the simulated transitions within the stage that the files do not show.
 pub(super) fn transitions_within(comparison: &Comparison, stage: &ComparedStage) -> Vec<Transition> {
     let (mut within, mut next) = (vec![stage.milestone.transition], 0);
-    while let Some(&transition) = within.get(next).filter(|_| !stage.milestone.follows_the_fault()) {
+    while let Some(&transition) = within.get(next).filter(|_| !stage.milestone.starts_at_fault()) {
         for earlier in comparison.drill.waits_for(transition) {
             if !comparison.shared.contains(&earlier) && !within.contains(&earlier) {
                 within.push(earlier);

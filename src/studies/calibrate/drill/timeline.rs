@@ -73,7 +73,7 @@ impl Timeline {
         let mut all = self.occurrences_of(milestone.transition);
         let end = if milestone.is_last { all.next_back() } else { all.next() }?;
         let (mut stage, mut visited) = (Stage { after: None, from_s: 0.0, to_s: end.at_s }, vec![end.transition]);
-        let mut pending = if milestone.follows_the_fault() { Vec::new() } else { self.waits_for(end.transition) };
+        let mut pending = if milestone.starts_at_fault() { Vec::new() } else { self.waits_for(end.transition) };
         while let Some(transition) = pending.pop() {
             if visited.contains(&transition) {
                 continue;

@@ -139,7 +139,7 @@ fn consistent_renames_and_removals_break_nothing() {
 }
 
 #[test]
-fn workload_must_agree_with_itself() {
+fn inconsistent_fields_within_a_workload_break_a_reference() {
     let with = |selector: &str, port: &str| {
         let container = format!(
             "{{name: a, ports: [{{name: http, containerPort: 80}}], readinessProbe: {{httpGet: {{port: {port}}}}}}}"

@@ -1,6 +1,6 @@
 //! Adds the edges of the service graph: entry points with their proxies, and calls.
 
-use super::{CallNeed, ServiceGraph};
+use super::{RequiredCall, ServiceGraph};
 use crate::model::Model;
 use crate::objects::ServiceCall;
 use std::collections::BTreeMap;
@@ -88,13 +88,13 @@ impl ServiceGraph {
             self.dns_clients.extend(call.needs_dns.then_some((caller, call.dependency.is_some())));
             if let Some(dns) = self.dns.filter(|dns| call.needs_dns && *dns != caller) {
                 self.needs_by_callee[dns].push(self.needs.len());
-                self.needs.push(CallNeed { caller, callees: vec![dns] });
+                self.needs.push(RequiredCall { caller, callees: vec![dns] });
             }
             let next = self.needs.len();
             let need =
                 call.one_of.as_deref().map_or(next, |group| *need_by_group.entry((caller, group)).or_insert(next));
             if need == next {
-                self.needs.push(CallNeed { caller, callees: Vec::new() });
+                self.needs.push(RequiredCall { caller, callees: Vec::new() });
             }
             callees.iter().for_each(|callee| self.needs_by_callee[*callee].push(need));
             self.needs[need].callees.extend(callees);

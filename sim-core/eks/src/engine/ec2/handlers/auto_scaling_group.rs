@@ -343,7 +343,7 @@ impl World {
                 self.cluster.nodes[node.index()].story = event.or(cause);
             }
         }
-        self.terminate_instance_without_notice(now, node, calendar);
+        self.terminate_instance_externally(now, node, calendar);
     }
 }
 

@@ -23,7 +23,7 @@ const HEALTH_CHECK_PHASE_STREAM: StreamId = StreamId::new("instance/health-check
 impl World {
     /// Terminates an instance on behalf of someone other than its Auto Scaling group, such as a user or EC2. The group
     /// launches no replacement before its next health check.
-    pub(crate) fn terminate_instance_without_notice(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(crate) fn terminate_instance_externally(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let group = self.cluster.nodes[node.index()].group;
         let needs_replacement = self.counts_toward_auto_scaling_group(node);
         if needs_replacement {

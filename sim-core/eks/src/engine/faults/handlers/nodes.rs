@@ -63,7 +63,7 @@ impl World {
         self.cluster.nodes[node.index()].is_taken_back = true;
         self.report_instance_state_change(node);
         if !self.begin_graceful_shutdown(now, node, calendar) {
-            self.terminate_instance_without_notice(now, node, calendar);
+            self.terminate_instance_externally(now, node, calendar);
         }
     }
 

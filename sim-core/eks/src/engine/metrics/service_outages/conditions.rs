@@ -146,7 +146,7 @@ impl Conditions {
         let is_idle = workloads.deployments[workload].wanted() == 0 && !is_still_needed;
         let is_starting = is_handover || matches!(previous, Condition::Idle | Condition::Starting(_));
         let promoted_at = self.installation_of(workload).map_or(now, |installation| installation.promoted_at);
-        let condition = match self.lasting_failure(workload, workloads) {
+        let condition = match self.persistent_failure(workload, workloads) {
             _ if is_idle => Condition::Idle,
             Some(failure) if is_starting => Condition::Starting(failure),
             Some(failure) => Condition::Down(failure),
@@ -168,7 +168,7 @@ impl Conditions {
     }
 
     /// Returns the failure of a workload that does not end by itself, as a failover does.
-    fn lasting_failure(&self, workload: usize, workloads: Workloads<'_>) -> Option<OwnFailure> {
+    fn persistent_failure(&self, workload: usize, workloads: Workloads<'_>) -> Option<OwnFailure> {
         if workloads.deployments[workload].serving == 0 {
             return Some(OwnFailure::NoServingPod);
         }

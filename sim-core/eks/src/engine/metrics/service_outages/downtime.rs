@@ -111,7 +111,7 @@ struct Period {
 
 /// The downtime of one service so far.
 #[derive(Clone, Debug, Default)]
-struct Tally {
+struct AccumulatedDowntime {
     down: SimDuration,
     excused: SimDuration,
     never_ran: bool,
@@ -129,7 +129,7 @@ pub(super) fn service_downtimes(
     changes.compact_sort_by_key(|change| change.at);
     let idle = |member| MemberChange::new(SimTime::ZERO, member, MemberState::Idle);
     let mut members: Vec<MemberChange> = (0..graph.member_count()).map(idle).collect();
-    let mut tallies = vec![Tally::default(); graph.services().len()];
+    let mut tallies = vec![AccumulatedDowntime::default(); graph.services().len()];
     for (position, change) in changes.iter().enumerate() {
         members[change.member] = *change;
         let (from, until) = (change.at.max(start), changes.get(position + 1).map_or(end, |next| next.at.min(end)));
@@ -168,7 +168,7 @@ fn add_interval(
     members: &[MemberChange],
     lookups: FailingLookups,
     (from, until): (SimTime, SimTime),
-    all: &mut [Tally],
+    all: &mut [AccumulatedDowntime],
 ) {
     let failures = graph.failures(&members.iter().map(|member| member.state).collect::<Vec<_>>());
     let without_failovers = members.iter().any(|member| member.is_documented_failover).then(|| {
@@ -205,7 +205,7 @@ fn add_interval(
     }
 }
 
-impl Tally {
+impl AccumulatedDowntime {
     fn add(&mut self, period: Period) {
         self.down += period.until - period.from;
         self.was_down_on_its_own |= matches!(period.reason, Reason::Own(_));

@@ -56,13 +56,13 @@ impl ServiceGraphMetrics {
         self.conditions.on_serving_changed(now, pod, workload, loss);
         self.conditions.update(now, workload.index(), workloads, loss.is_some_and(|loss| loss.has_ready_replacement));
         let is_lost = loss.is_some_and(|loss| !workloads.nodes[loss.node.index()].is_emptied_by_will());
-        self.update_recovery_around(now, workload.index(), workloads, is_lost);
+        self.update_recovery_with_related_workloads(now, workload.index(), workloads, is_lost);
     }
 
     /// Records that the desired replicas of a workload have changed.
     pub fn on_scaled(&mut self, now: SimTime, workload: WorkloadId, workloads: Workloads<'_>) {
         self.conditions.update(now, workload.index(), workloads, false);
-        self.update_recovery_around(now, workload.index(), workloads, false);
+        self.update_recovery_with_related_workloads(now, workload.index(), workloads, false);
     }
 
     /// Records that a zone has failed or returned.
@@ -101,7 +101,13 @@ impl ServiceGraphMetrics {
     }
 
     /// Updates the missing replicas of a workload, and of the workloads whose service may have changed with it.
-    fn update_recovery_around(&mut self, now: SimTime, workload: usize, workloads: Workloads<'_>, is_lost: bool) {
+    fn update_recovery_with_related_workloads(
+        &mut self,
+        now: SimTime,
+        workload: usize,
+        workloads: Workloads<'_>,
+        is_lost: bool,
+    ) {
         self.update_recovery(now, workload, workloads, is_lost);
         if !workloads.failed_zones.is_empty() {
             let observers = self.conditions.observers_of(workload).iter().copied();
