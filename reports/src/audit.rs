@@ -14,7 +14,7 @@ pub struct AuditData {
     pub incidents: Vec<AuditedIncident>,
     /// The root causes of the findings, the most harmful first.
     pub weaknesses: Vec<Weakness>,
-    /// One entry for each service and smallest set of incidents that harms it.
+    /// One entry for each combination of a service and a minimal set of incidents that harms it.
     pub findings: Vec<AuditFinding>,
     /// The outages in single incidents that stay within their limit.
     pub within_limit: Vec<OutageWithinLimit>,
@@ -56,7 +56,7 @@ pub struct Weakness {
     pub cause: String,
     /// A clause that states the weakness.
     pub title: String,
-    /// A sentence on the incidents and their harm, without a final period.
+    /// A sentence that describes the incidents and their impact, without a final period.
     pub effect: String,
     /// The file and line to change, such as `web.yaml:12`; `None` if unknown.
     pub source: Option<String>,
@@ -76,13 +76,14 @@ pub struct Weakness {
     pub replay: Option<Value>,
 }
 
-/// The harm that a smallest set of incidents does to one service.
+/// The impact of a minimal set of incidents on one service.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AuditFinding {
     /// The service. For an operation that never finishes, it is the service that blocks the operation.
     pub service: String,
-    /// The names of one or two incidents. The second of a pair, such as `no-new-nodes`, may not be listed alone.
+    /// The names of one or two incidents. The second of a pair, such as `no-new-nodes`, might not appear in
+    /// [`AuditData::incidents`].
     pub incidents: Vec<String>,
     /// The kind of harm.
     pub harm: Harm,
@@ -92,15 +93,16 @@ pub struct AuditFinding {
     pub is_unfinished: bool,
     /// The estimated fraction of placements in which the incidents do this harm.
     pub chance: f64,
-    /// The sentences that follow the cause to its root, without a final period.
+    /// The sentences that trace the failure to its root cause, without a final period.
     pub explanation: String,
     /// The `ekssim run` command that reproduces the finding.
     pub command: String,
     /// The [`Weakness::name`] of the root cause.
     pub weakness: String,
-    /// Whether the finding needs two failures or the loss of a node group, and those do not decide the verdict.
+    /// Whether the finding is excluded from the verdict because it needs two failures or the loss of a node group.
     pub is_secondary: bool,
-    /// The harm that the same incidents do to the same service through other root causes. It is no longer than this one.
+    /// The findings for the same incidents and service that have other root causes. None has a longer downtime than
+    /// this finding.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub other_causes: Vec<AuditFinding>,
 }

@@ -41,7 +41,7 @@ pub enum Agreement {
     InSomeRuns,
     /// The time of the fault was estimated from this milestone.
     Assumed,
-    /// The files cannot show the milestone.
+    /// The drill's files have no data on this milestone.
     NoData,
 }
 
@@ -70,9 +70,9 @@ impl Agreement {
 /// An item of `milestones` in `result.json`. Times are in seconds since the fault.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ComparedMilestone {
-    /// The name for programs.
+    /// The machine-readable name.
     pub id: String,
-    /// The name for people.
+    /// The display name.
     pub name: String,
     /// How the stage compares.
     pub result: Agreement,

@@ -134,7 +134,8 @@ fn evaluate_objective(findings: &Findings, objective: &Objective) -> Judgement {
 }
 
 /// Returns the number of placements that miss an objective in their worst zone, and the number of placements. The
-/// stored runs are those of one zone, so the result is `None` unless the decision or the range of the values tells.
+/// stored runs are those of one zone, so the result is `None` unless the count follows from the decision or from the
+/// range of the values.
 fn missed_placements(decision: &Decision, estimate: &Estimate) -> Option<(u32, u32)> {
     if decision.objective.share_of_runs.is_some() {
         return Some((((1.0 - decision.value?) * f64::from(decision.runs)).round() as u32, decision.runs));

@@ -64,7 +64,7 @@ pub(crate) fn uses_example_workloads(plan: &Plan) -> bool {
     warnings_of(plan).any(|note| note.field == NO_WORKLOADS_FIELD)
 }
 
-/// Returns the phrase that restricts a met verdict if routes or calls of the input lead to no pod.
+/// Returns the caveat to add to a MET verdict if routes or calls of the input lead to no pod.
 pub(crate) fn broken_reference_caveat(plan: &Plan, outcome: Option<VerdictStatus>) -> Option<String> {
     let count = warnings_of(plan).filter(|note| note.field == BROKEN_REFERENCE_FIELD).count();
     (count > 0 && outcome == Some(VerdictStatus::Met))

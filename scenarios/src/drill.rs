@@ -31,7 +31,7 @@ const DATA_EXTENSIONS: [&str; 7] = ["json", "jsonl", "yaml", "yml", "csv", "tsv"
 pub struct Observations {
     /// The transitions, including those from before and after the drill.
     pub occurrences: Vec<Occurrence>,
-    /// The transitions that the files would show if they had happened.
+    /// The kinds of transition that the files are able to show.
     pub covered: BTreeSet<Transition>,
     /// The latest time in any file.
     pub end_s: f64,

@@ -126,7 +126,8 @@ struct Importer {
     missing_workload_hint: Option<WorkloadHint>,
     resource_ids: ResourceIds,
     references: references::ReferenceIndex,
-    /// Whether this is one side of a comparison, which judges broken routes itself.
+    /// Whether the input is one side of a comparison. The comparison then reports broken routes instead of the
+    /// importer.
     is_compared: bool,
 }
 

@@ -1,7 +1,7 @@
 //! The references between the objects of an input, such as that of an Ingress to its Service, and whether they work.
 //!
-//! An input rarely has all objects of a cluster, so a missing target proves little. It proves much if the same
-//! reference worked before a change, which is what `ekssim diff` looks for.
+//! An input rarely has all objects of a cluster, so a missing target is not necessarily an error. It very likely is one
+//! if the same reference worked before a change, which is what `ekssim diff` looks for.
 
 use crate::scenario::tree::Line;
 use sim_eks::internal::{ListStyle, short_list};
@@ -10,7 +10,7 @@ use sim_kernel::internal::{SortedMap, SortedSet};
 /// The maximum number of objects that a message names as needing a broken target.
 pub(crate) const LISTED_SOURCES_MAX: usize = 3;
 
-/// All references of one input. Objects have their names for messages, such as `Service shop/cart`.
+/// All references of one input. Objects are identified by their display names, such as `Service shop/cart`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct References {
     pub all: Vec<Reference>,
@@ -22,7 +22,7 @@ pub(crate) struct References {
     pub workloads_by_entry_point: SortedMap<String, SortedSet<String>>,
 }
 
-/// One object's need for another.
+/// A reference from one object to another that it depends on.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Reference {
     pub source: String,
@@ -87,7 +87,7 @@ impl Reference {
 }
 
 impl Problem {
-    /// Whether the reference fails whatever the input leaves out.
+    /// Whether the reference is broken even if the input is incomplete.
     pub fn is_certain(self) -> bool {
         matches!(self, Problem::NoSuchPort | Problem::NoNamedPort | Problem::NoSubnets | Problem::NoPublicAddress)
     }

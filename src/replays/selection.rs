@@ -50,7 +50,8 @@ impl<'t> ReplaySelection<'t> {
         let select_by_objective = |judgement: &&Judgement| {
             let objective = &judgement.objective;
             let reported = trial.model_and_findings_for_metric(Some(&objective.measure));
-            // A verdict on placements takes the worst zone of each, so the reported zone may have no run that misses.
+            // The verdict uses the worst zone of each pod placement, so the run that misses the objective may be in
+            // another zone than the reported one.
             let others = trial.other_zones.iter().map(|zone| (&zone.model, &zone.findings));
             let mut zones = std::iter::once(reported).chain(others);
             let select = |zone, runs| ReplaySelection::from_metric(&objective.measure, Some(objective), zone, runs);
@@ -87,7 +88,7 @@ impl<'t> ReplaySelection<'t> {
             values.extend(run.values[column].map(|value| ReplicationValue { replication, value, is_unfinished }));
         }
         if candidates == Candidates::Misses {
-            // A duration that never ends is a miss, but a count of services is unfinished if it is undecided.
+            // An unfinished duration misses the objective. An unfinished count of services is only inconclusive.
             let never_ends = |run: &ReplicationValue| run.is_unfinished && estimate.unit == Unit::Seconds;
             values.retain(|run| objective.is_some_and(|it| !it.keeps(run.value) || it.is_upper() && never_ends(run)));
         }

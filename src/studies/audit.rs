@@ -5,9 +5,13 @@
 //!                    placements -----^
 //! ```
 //!
-//! `schedule`, `node_batches` and `follow_up` choose the runs, `survey` simulates them, `harm` and `roots` read one run,
-//! and `findings` reduces the runs to findings. `weaknesses` groups and ranks those, `fixes` searches for changes, and
-//! `location`, `wording` and `result` write the output.
+//! A *case* is one incident or a pair of incidents. A *placement* is the assignment of pods to nodes in one
+//! replication. A case *exposes* a service in a placement if it removes the service's last pod, quorum or primary.
+//! *Harm* is an outage over the service's downtime limit, a blocked operation, or failed requests during an operation.
+//!
+//! `schedule`, `node_batches` and `follow_up` choose the runs, `survey` simulates them, `harm` and `roots` read one
+//! run, and `findings` reduces the runs to findings. `weaknesses` groups and ranks those, `fixes` searches for changes,
+//! and `location`, `wording` and `result` write the output.
 
 mod findings;
 mod fixes;
@@ -91,8 +95,8 @@ impl<'a> Audit<'a> {
         Audit { searches_fixes, ..self }
     }
 
-    /// Returns the runs of the cluster without an incident. They identify the audit, and are quicker to list than
-    /// [`StudyDefinition::work`].
+    /// Returns the baseline runs, which have no incident. They are enough to identify the audit, and are quicker to
+    /// list than [`StudyDefinition::work`].
     pub fn identity(&self, options: &RunOptions<'_>) -> PlannedRuns {
         PlannedRuns::of_independent_tasks(vec![Task::new(&self.cluster.model, options)])
     }

@@ -1,8 +1,8 @@
 //! Derives the incidents that can happen to a cluster from its model.
 //!
-//! An incident is a list of `--set` arguments for [`SCENARIO`], so `ekssim run` can repeat it. Each has a stated size:
-//! a zone, NAT gateway, registry or the API fails for 30 minutes, a database fails over, and a component loses its
-//! pods once. `placements` tells which services an incident can take down in a given placement of the pods.
+//! An incident is a list of `--set` arguments for [`SCENARIO`], so `ekssim run` can repeat it. Each has a fixed
+//! severity: a zone, NAT gateway, registry or the API fails for 30 minutes, a database fails over, and a component
+//! loses its pods once. `placements` tells which services an incident can take down in a given placement of the pods.
 
 mod placements;
 
@@ -15,7 +15,7 @@ use sim_eks::plan::NodeGroup;
 use sim_eks::record::DRAIN_BLOCKERS;
 use sim_eks::spec::{ServiceGraph, Spec};
 
-/// The built-in scenario to which incidents are added. It has service limits, and nothing happens in it.
+/// The built-in scenario to which incidents are added. It has service limits, but no faults or changes.
 pub const SCENARIO: &str = "incidents/audit";
 /// The metric for the application requests that fail.
 pub(crate) const FAILED_REQUESTS: &str = "traffic.failed";
@@ -33,11 +33,11 @@ pub(crate) struct Incident {
     pub scope: Scope,
     /// The `--set` arguments. [`Scope::Node`] and [`Scope::Rollout`] need one more, which names their target.
     pub sets: Vec<String>,
-    /// The workloads, as `namespace/name`, that the incident keeps down by definition. Their outage is no finding.
+    /// The workloads, as `namespace/name`, that the incident keeps down by definition. Their outage is not reported.
     pub disabled_workloads: Vec<String>,
 }
 
-/// The role of an incident, in descending order of its assumed frequency.
+/// The category of an incident. The variants are in descending order of assumed frequency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Kind {
     /// Nothing happens. This shows the services that are down without any incident.
@@ -46,11 +46,11 @@ pub(crate) enum Kind {
     Failure,
     /// A state in which the cluster cannot repair other failures, or needs more capacity. It is paired with failures.
     Stressor,
-    /// A failure of many nodes with a common cause. It is listed with the pairs.
+    /// A failure of many nodes with a common cause. Reports list it with the pairs of incidents.
     CorrelatedFailure,
 }
 
-/// The pods that an incident takes away.
+/// The pods that an incident disrupts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Scope {
     /// The effect does not depend on where the pods are.
@@ -80,7 +80,7 @@ impl Incident {
         self.name == PEAK_LOAD
     }
 
-    /// Returns whether the two can do more harm together than apart. `other` is a [`Kind::Stressor`].
+    /// Returns whether the two incidents can do more harm together than apart. `other` is a [`Kind::Stressor`].
     pub fn pairs_with(&self, other: &Incident) -> bool {
         let needs_new_nodes = self.scope != Scope::Cluster;
         self.kind == Kind::Failure && other.kind == Kind::Stressor && (needs_new_nodes || other.is_peak_load())
@@ -174,7 +174,7 @@ fn infrastructure_failures(model: &Model) -> Vec<Incident> {
         all.push(failure("spot-wave", "a Spot wave", Scope::Spot, &["faults+=spot.reclaim"]));
     }
     all.push(failure("zone-outage", "a zone outage", Scope::Zone, &[ZONE_OUTAGE]));
-    // RDS does not fail over behind a network ACL, so no cluster with a database could pass if the cut included it.
+    // Exclude the databases. RDS does not fail over behind a network ACL, so every cluster with one would fail.
     let cut = "faults+=subnet.disrupt,zone=every,dependencies=false,duration=30m";
     all.push(failure("subnet-cut", "a subnet cut", Scope::Zone, &[cut]));
     if !model.cluster.network.nat_gateways.is_empty() {

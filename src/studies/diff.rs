@@ -151,7 +151,8 @@ impl StudyDefinition for Diff<'_> {
         let runner_study = RunOptions { finished: Some(study.finished.unwrap_or(&memory_store)), ..*study };
         let runner = Runner::new(&runner_study)?;
         let rows = self.run_incidents(&runner)?;
-        // The scenarios that the user names may show only the loss of a trade-off.
+        // The user's scenarios may show only the downside of a trade-off, so look for its benefit in the derived
+        // incidents.
         if !self.has_suite && !self.comparison.edits_only_workloads() && trade_offs::has_only_small_losses(&rows) {
             let mut wider = self.clone();
             wider.incidents.extend(IncidentLoader::new(self.comparison, self.source).load_derived());

@@ -1,4 +1,4 @@
-//! Tests that `Cause` and `check` name the responsible setting, and that the first screen keeps to the question.
+//! Tests that `Cause` and `check` name the responsible setting, and that the short summary omits unrelated warnings.
 
 use crate::support::TestDir;
 

@@ -588,7 +588,7 @@ fn size_with_too_many_failing_runs_is_rejected_before_its_batch_ends() {
     let (result, runs) = choose_among(&[(3, missed_twice), (4, 780.0), (5, 780.0)], StoppingRule::default());
     assert_eq!(result.named["best"]["nodes"], 4);
     assert!(result.rows[0].why.as_ref().is_some_and(|why| why.contains("9 runs of 10")), "{:?}", result.rows[0]);
-    // The comparison is with a size that is accepted at once, after a whole batch.
+    // For reference, count the runs when the smallest size is accepted after its first full batch.
     let (_, runs_without_smallest) = choose_among(&[(4, 780.0), (5, 780.0)], StoppingRule::default());
     assert!(runs - runs_without_smallest <= 18 + 10, "18 runs up to the fault, and 10 whole runs: {runs}");
 }

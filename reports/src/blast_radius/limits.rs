@@ -43,7 +43,7 @@ pub struct ServiceResult {
     pub never_ran: bool,
     /// The number of placements in which the failure of some zone causes the outage.
     pub affected_placements: u32,
-    /// The number of placements that `affected_placements` is out of.
+    /// The total number of pod placements, including the unaffected ones.
     pub placements: u32,
     /// The zones whose failure causes the outage in some placement. Empty if the faults do not target a zone.
     pub zones: Vec<String>,
@@ -51,9 +51,9 @@ pub struct ServiceResult {
     pub zone_varies: bool,
     /// A short description of the cause.
     pub cause: String,
-    /// Sentences that follow the cause to its root and name the setting behind it, without a final period.
+    /// Sentences that trace the outage to its root cause and name the setting behind it, without a final period.
     pub explanation: String,
-    /// The service whose outage takes this one down; `None` if this one is down for a reason of its own.
+    /// The service whose outage takes this one down; `None` if the failure originates in this service.
     pub root: Option<String>,
     /// The callers that probably fail too. The calls are guessed from their configuration.
     pub probably_affected: Vec<String>,
@@ -124,12 +124,12 @@ fn severity(status: LimitStatus) -> u8 {
 fn summarize(model: &Model, zones: &[ZoneRuns<'_>], mut outages: Vec<Outage<'_>>) -> Option<ServiceResult> {
     let worst = *outages.iter().rev().max_by_key(|it| (severity(it.downtime.status), it.downtime.down))?;
     let ServiceDowntime { status, down: longest, .. } = *worst.downtime;
-    // Within the limit, much shorter outages probably have a different cause.
+    // If the limit is not exceeded, ignore much shorter outages, which probably have a different cause.
     let is_comparable = |outage: &Outage<'_>| {
         outage.downtime.down.as_secs_f64() * super::COMPARABLE_DOWNTIME_RATIO_MAX >= longest.as_secs_f64()
     };
     outages.retain(|it| it.downtime.status == status && (status == LimitStatus::Over || is_comparable(it)));
-    // Some zones can have more runs than others. Those runs count only if the outage occurs in no other.
+    // Some zones can have more runs than others. Count the extra runs only if the outage occurs in none of the rest.
     let run_counts = || zones.iter().map(|zone| zone.impacts.run_count);
     let mut placements = run_counts().min()?;
     if outages.iter().any(|outage| outage.replication < placements) {
@@ -166,7 +166,7 @@ fn summarize(model: &Model, zones: &[ZoneRuns<'_>], mut outages: Vec<Outage<'_>>
     })
 }
 
-/// Returns the downtime, in the same run, of the service at the end of the chain of needs.
+/// Returns the downtime of the root-cause service in the same run.
 fn root_of<'a>(model: &Model, outage: Outage<'a>) -> &'a ServiceDowntime {
     let reason = outage.downtime.longest_period(model.end()).map(|period| &period.reason);
     let Some(DownReason::Needs { root, .. }) = reason else { return outage.downtime };

@@ -1,5 +1,5 @@
-//! Explains why a service did not work. The explanation follows the service graph to the service that failed for a
-//! reason of its own, and then names the setting behind that failure.
+//! Explains why a service did not work. The explanation follows the service graph to the service in which the failure
+//! originated, and then names the setting behind that failure.
 
 use super::metrics::workload_part;
 use super::pods::IndexedRun;
@@ -33,7 +33,7 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
     let roots: BTreeSet<String> = counted.iter().map(|downtime| root_of(downtime)).collect();
     let (run, mut parts) = (IndexedRun::new(model, record), Vec::new());
     for root in roots.iter().take(DIAGNOSED_SERVICES_MAX).filter_map(|root| record.details.downtime_of(root)) {
-        // A count has an equal share for each service, and a duration is that of the longest outage.
+        // For a count of services, each service has the same weight. For a duration, only the longest outage counts.
         let weight = match metric {
             SERVICES_OVER_LIMIT => {
                 counted.iter().filter(|it| root_of(it) == root.service).count() as f64 / root.down.as_secs_f64()
@@ -51,11 +51,11 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
 pub struct OutageDiagnosis<'r> {
     /// The downtime of the service.
     pub downtime: &'r ServiceDowntime,
-    /// The downtime of the service that failed for a reason of its own. It can be the same as `downtime`.
+    /// The downtime of the service in which the failure originated. It can be the same as `downtime`.
     pub root: &'r ServiceDowntime,
     /// The condition that made the root's outage possible, followed by the cause that prolonged it. Either can be absent.
     pub causes: Vec<Part>,
-    /// The sentences that follow the cause to its root, without a final period.
+    /// The sentences that trace the outage to its root cause, without a final period.
     pub explanation: String,
 }
 
@@ -101,7 +101,8 @@ fn dns_fault_cause(model: &Model, record: &DetailedRecord, downtime: &ServiceDow
     Some(Part { workload: Some(downtime.service.clone()), ..part.scaled(downtime.down.as_secs_f64()) })
 }
 
-/// Blames the scenario's change if a service went down while it was scaled to zero. Only cluster DNS is down then.
+/// Blames the scenario's change if a service went down while it was scaled to zero. Only cluster DNS counts as down at
+/// zero replicas.
 fn scaled_to_zero_cause(model: &Model, downtime: &ServiceDowntime) -> Option<Part> {
     let from = downtime.longest_period(model.end())?.from;
     let earlier = Spec::of(model).steps().filter(|step| step.start_time() <= from);
@@ -113,8 +114,8 @@ fn scaled_to_zero_cause(model: &Model, downtime: &ServiceDowntime) -> Option<Par
     (replicas == 0).then(|| part.scaled(downtime.down.as_secs_f64()))
 }
 
-/// Returns a short label for the cause of a service's downtime. `root` is the downtime of the service that failed for a
-/// reason of its own, and can be the same as `downtime`.
+/// Returns a short label for the cause of a service's downtime. `root` is the downtime of the service in which the
+/// failure originated, and can be the same as `downtime`.
 pub(crate) fn label_service_downtime(
     model: &Model,
     downtime: &ServiceDowntime,

@@ -1,5 +1,5 @@
-//! The sentences of a scenario with service limits: who is over a limit, who is affected otherwise, and how the
-//! Kubernetes API and the requests fare.
+//! The headline sentences for a scenario with service limits: the services over their limits, the other affected
+//! services, and the state of the Kubernetes API and of application requests.
 
 use crate::blast_radius::{LimitResults, ServiceResult, format_outage_duration};
 use crate::numbers::{format_chance, show};
@@ -16,12 +16,12 @@ use std::collections::BTreeSet;
 const LISTED_NAMES_MAX: usize = 3;
 /// The classes of API clients that can represent the Kubernetes API. The first one that sent requests is used.
 const API_CLIENT_CLASSES: [&str; 2] = ["admin", "kubelet"];
-/// The time after the last fault or change starts that counts as "during", if that step has no duration. In seconds.
+/// The assumed length, in seconds, of the last fault or change if it has no duration. It bounds the "during" window.
 const INSTANT_STEP_WINDOW_S: f64 = 600.0;
-/// The request success rate below which services that are up are said to keep running, instead of working.
+/// The minimum success rate at which the report says that services keep "working". Below it, the word is "running".
 const WORKING_SUCCESS_RATE_MIN: f64 = 0.99;
 
-/// Returns a clause on the services that decide the verdict `outcome` on the limits, which is missed or open.
+/// Returns a clause that names the services responsible for `outcome`, which is missed or inconclusive.
 pub(crate) fn describe_unmet_limits(limits: &LimitResults, outcome: VerdictStatus) -> Option<String> {
     let over = limits.with_status(LimitStatus::Over);
     let Some(first) = over.first() else {
@@ -101,8 +101,8 @@ fn longest_downtime(services: &[&ServiceResult]) -> String {
     format!("{bound}{}", show(Unit::Seconds, seconds))
 }
 
-/// Returns the sentence that names the services over their limits. `is_met` tells whether the limits are met all the
-/// same, because that happens rarely enough.
+/// Returns the sentence that names the services over their limits. `is_met` tells whether the limits are met anyway,
+/// because they are exceeded rarely enough.
 pub(super) fn over_limit_sentence(limits: &LimitResults, is_met: bool) -> Option<Sentence> {
     let describe = |service: &&ServiceResult| {
         let time = format_outage_duration(service.downtime_s, service.is_unfinished);

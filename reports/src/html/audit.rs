@@ -1,5 +1,5 @@
-//! The part of an audit's page that other studies lack: the matrix of services and incidents, and the weaknesses with
-//! their findings, fixes and replays.
+//! The audit section of the HTML report: the matrix of services and incidents, and the weaknesses with their findings,
+//! fixes and replays.
 
 mod matrix;
 

@@ -82,7 +82,7 @@ impl StudyResult {
         let timeline =
             drill_timeline::chart(self).map(|chart| (chart.title.clone(), render_inline_gantt(&chart, false)));
         let audit = AuditData::of(self);
-        // The section of an audit lists what its notes say.
+        // Omit an audit's notes, because the audit section has the same content.
         let notes = self.notes.iter().filter(|_| audit.is_none()).cloned();
         let page = StudyPage {
             style: STYLESHEET,

@@ -123,7 +123,7 @@ fn render_table(table_ref: BorrowedTable<'_>, max_items: usize) -> String {
     lines.push(format!("|{}", " --- |".repeat(1 + columns.len())));
     let text = |row: &Row, column: usize| row.cells.get(column).map(|cell| cell.display_text()).unwrap_or_default();
     for (index, row) in rows.iter().enumerate().take(max_items) {
-        // A cause can be a long resource address.
+        // Do not repeat the previous row's cause, which can be a long resource address.
         let repeats_cause = |column: usize| {
             let cause = text(row, column);
             table_ref.columns[column].name == "cause"

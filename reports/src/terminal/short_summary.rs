@@ -116,7 +116,8 @@ impl View {
         steps.extend(sentences(first_main, 1).into_iter().chain(sentences(other_fixes, 1)));
         steps.extend(self.leading_rows(TableKind::Overview, |_| true));
         steps.extend(self.leading_rows(TableKind::ServiceOutages, |row| row.is_over_limit).take(ROW_LIMITS[0]));
-        // So far, a long fix is abridged. Its full text takes priority over every warning but the first.
+        // The steps above show a long fix in abridged form. Its full text takes priority over every warning but the
+        // first.
         let first_warning = caveats.iter().find(|note| self.notes[**note].sentence_label == Some(Label::Warning));
         steps.extend(sentences(first_warning.copied().as_slice(), 1).into_iter().chain(sentences(&fixes, 2)));
         if self.tables.iter().any(|table| table.kind == TableKind::Overview) {
@@ -133,7 +134,7 @@ impl View {
         steps
     }
 
-    /// Returns the steps that show as many rows of the table of this kind as `is_counted` accepts.
+    /// Returns the steps that add the first N rows of the table of this kind, where N rows satisfy `is_counted`.
     fn leading_rows(&self, kind: TableKind, is_counted: fn(&ViewRow) -> bool) -> impl Iterator<Item = ContentAddition> {
         let tables = self.tables.iter().enumerate().filter(move |(_, table)| table.kind == kind);
         tables.flat_map(move |(table, ViewTable { rows, .. })| {

@@ -6,7 +6,7 @@ use sim_eks::record::{
 };
 use sim_study::{Decision, Findings, InterimAnalysis, Objective};
 
-/// The metric that [`SERVICE_RECOVERY`] stands in for.
+/// The metric that [`SERVICE_RECOVERY`] replaces.
 pub(crate) const RECOVERY: &str = "workload.recovery";
 
 /// Returns whether an objective is one of those that the service limits add.

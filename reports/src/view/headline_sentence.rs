@@ -100,7 +100,7 @@ fn headline_clauses(report: &Report, focus: &SummaryFocus<'_>) -> Vec<String> {
         .collect()
 }
 
-/// Describes the recovery time of a run with service limits, by the values that are judged.
+/// Describes the recovery time of a run with service limits, using the same values as the verdict.
 fn describe_recovery(report: &Report) -> Option<String> {
     let limits = report.blast_radius.limits.as_ref()?;
     let estimate = Estimate { name: RECOVERY.to_owned(), ..report.judged_estimate(RECOVERY)?.clone() };

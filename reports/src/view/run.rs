@@ -35,7 +35,7 @@ impl Report {
         let radius = &self.blast_radius;
         let has_outage = radius.down.iter().chain(&radius.dependencies).any(|service| !service.is_brief());
         let is_about_services = focus.topic == Topic::Services && self.variants.is_empty();
-        // If the limits are met although one is exceeded now and then, a caveat says so instead of the table.
+        // If a limit is exceeded so rarely that the verdict is still MET, a caveat replaces the table.
         let is_shown = match &radius.limits {
             Some(limits) => {
                 verdict.outcome() != Some(VerdictStatus::Met) || limits.with_status(LimitStatus::Over).is_empty()

@@ -219,7 +219,8 @@ pub(super) fn objectives_table(report: &Report, verdict: &Verdict) -> Option<Vie
     let is_shown = |judgement: &&Judgement| !is_limit(&judgement.objective) || judgement.outcome != VerdictStatus::Met;
     let mut rows: Vec<ViewRow> = verdict.objectives.iter().filter(is_shown).map(objective_row).collect();
     rows.compact_sort_by_key(|row| row.drop_priority);
-    // An objective is open because its interval includes the target, so the interval then matters more than the remark.
+    // An objective is inconclusive when its interval includes the target, so the interval then matters more than the
+    // remark.
     let is_open = verdict.objectives.iter().any(|it| it.outcome == VerdictStatus::Open && !is_limit(&it.objective));
     let columns = vec![
         ViewColumn::new_text("objective", 0),

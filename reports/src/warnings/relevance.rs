@@ -1,4 +1,4 @@
-//! Decides whether a warning about the input lies on the causal path of a scenario.
+//! Decides whether a warning about the input can affect the result of a scenario.
 //!
 //! The input field of a warning says which mechanism it concerns. The warning is relevant if a step of the scenario can
 //! set off that mechanism, or if the runs show that the mechanism acted. A warning about any other field is relevant.

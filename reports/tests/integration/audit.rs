@@ -5,7 +5,7 @@ use reports::{StudyResult, WriteOptions, write_answer};
 use serde_json::{Value, json};
 
 /// Returns an audit of `count` services with a rollout each. The last service has a finding, the one before it has a
-/// finding that needs two failures, and the first pauses within its limit.
+/// finding that needs two failures, and the first has an outage within its limit.
 fn audit(count: usize) -> AuditData {
     let name = |index: usize| format!("s{index}");
     let incident = |name: String| AuditedIncident { title: format!("a {name}"), name, runs: 3 };

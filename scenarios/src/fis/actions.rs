@@ -30,7 +30,7 @@ impl Step {
         self.kind == ZONAL_SHIFT
     }
 
-    /// Whether an equal step at the same time stands for the same effect. The zone scenarios of FIS have one action for
+    /// Whether a duplicate of this step at the same time adds no effect. The zone scenarios of FIS have one action for
     /// each kind of compute, and several of them can resolve to the same nodes or zone.
     pub fn is_idempotent(&self) -> bool {
         let is_random = self.keys.iter().any(|(key, _)| ["count", "share"].contains(key));

@@ -70,7 +70,7 @@ pub(super) struct Action {
     pub recorded: RecordedAction,
 }
 
-/// What `aws fis get-experiment` says about an action. A template has none of it.
+/// The state of an action in the output of `aws fis get-experiment`. Templates do not have these fields.
 #[derive(Default)]
 pub(super) struct RecordedAction {
     pub status: Option<Text>,

@@ -32,7 +32,7 @@ enum EffectEnd {
 }
 
 impl ActionTimes {
-    /// Returns how long an effect lasts that the action's parameters plan for `planned`.
+    /// Returns the actual duration of an effect. `planned` is the duration in the action's parameters.
     pub fn effect_duration(self, planned: SimDuration) -> SimDuration {
         let recorded = (self.end - self.start).max(SimDuration::from_secs(1));
         match self.ending {
@@ -49,7 +49,7 @@ pub(super) fn parse_action_duration(text: &str) -> Option<SimDuration> {
     parse_duration(text).ok().filter(|duration| text.starts_with("PT") && range.contains(duration))
 }
 
-/// Returns the slot of each action, or `None` for an action that did not run. Rejects a cycle of `startAfter`.
+/// Returns the start and end of each action, or `None` for an action that did not run. Rejects a cycle of `startAfter`.
 pub(super) fn slots(experiment: &Experiment, findings: &Findings<'_>) -> Vec<Option<ActionTimes>> {
     let actions = &experiment.actions;
     let mut slots: Vec<Option<ActionTimes>> = vec![None; actions.len()];
@@ -76,7 +76,7 @@ pub(super) fn slots(experiment: &Experiment, findings: &Findings<'_>) -> Vec<Opt
     actions.iter().zip(slots).map(if_run).collect()
 }
 
-/// `ready` is the time at which the actions in `startAfter` have completed.
+/// Returns the start and end of an action. `ready` is the time at which the actions in `startAfter` have completed.
 fn times_of(action: &Action, ready: SimDuration, first_start_unix_s: Option<i64>) -> ActionTimes {
     let simulated = |unix_s: Option<i64>| {
         Some(FIRST_ACTION_TIME + SimDuration::from_secs(u64::try_from(unix_s? - first_start_unix_s?).ok()?))

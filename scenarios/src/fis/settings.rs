@@ -1,4 +1,4 @@
-//! The `--set fis.*` settings, which say what the files leave open about an experiment.
+//! The `--set fis.*` settings, which supply the details of an experiment that the input files lack.
 
 use super::document::Experiment;
 use super::findings::Findings;
@@ -15,7 +15,7 @@ pub(crate) fn is_setting(set: &str) -> bool {
 
 #[derive(Default)]
 pub(super) struct Settings {
-    /// `fis.skip`: the actions that only take their time.
+    /// `fis.skip`: the actions that inject no fault, but keep their duration in the schedule.
     pub skipped_actions: Vec<String>,
     /// `fis.targets.NAME`: the resources of a target, which replace its ARNs and tags.
     pub targets: BTreeMap<String, Vec<String>>,

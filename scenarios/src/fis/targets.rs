@@ -1,7 +1,7 @@
 //! Finds the resources of a target in the user's cluster.
 //!
-//! A target that the files cannot resolve never becomes empty or complete silently. An unknown ID or name is an error.
-//! An unknown tag or a placeholder is assumed to match, with a warning.
+//! A target that the files cannot resolve never silently selects all resources or none. An unknown ID or name is an
+//! error. An unknown tag or a placeholder is assumed to match, with a warning.
 
 mod nodes;
 mod services;
@@ -74,7 +74,7 @@ impl Context<'_> {
             return Some(zone);
         }
         if !self.input.has_cluster && mapped.is_none() {
-            // The last letter or digit keeps different zones of the experiment apart.
+            // Map by the last letter or digit, so that different zones of the experiment stay different.
             let position = ["a1", "b2", "c3"].iter().position(|ends| name.ends_with(|last: char| ends.contains(last)));
             let zone = ZoneId(position.unwrap_or(0).min(cluster.zones.len() - 1) as u8);
             self.findings.warn(text, format!("{} stands for {name} in the example cluster", self.zone_name(zone)));
@@ -162,7 +162,7 @@ impl<'a> Resolver<'a> {
         let mut zones: Vec<ZoneId> = self.context.cluster_zones().collect();
         let mut limits = self.attribute_values(&ZONE_ATTRIBUTES);
         limits.retain(|values| values.iter().all(|zone| zone.value != "all"));
-        // A mapped target has lost the zone that its ARNs or subnet filter implied.
+        // `--set fis.targets.NAME` replaces the ARNs or subnet filter that implied a zone, so use `fis.zone` instead.
         let has_ids = !self.target.arns.is_empty() || !self.attribute_values(&["SubnetId"]).is_empty();
         if limits.is_empty() && has_ids && self.mapped_names().is_some() && self.context.settings.zone.is_some() {
             limits.push(vec![self.target.name.clone()]);
@@ -183,7 +183,7 @@ impl<'a> Resolver<'a> {
     }
 
     /// Rejects the filters and parameters that neither this module nor the caller evaluates. The caller evaluates those
-    /// in `handled`. A mapped target needs none of them.
+    /// in `handled`. A target that `--set fis.targets.NAME` maps needs none of them.
     fn check_attributes(&self, handled: &[&str]) {
         let is_handled =
             |name: &str| ZONE_ATTRIBUTES.contains(&name) || handled.contains(&name) || self.mapped_names().is_some();
@@ -218,8 +218,8 @@ impl<'a> Resolver<'a> {
 
     /// Returns the candidates that the target's ARNs and tags identify, or that the user has mapped the target to.
     ///
-    /// `has_arn` tests a candidate against an ARN. `has_tag` decides the tags that AWS or Kubernetes sets, and returns
-    /// `None` for other tags.
+    /// `has_arn` tests a candidate against an ARN. `has_tag` evaluates the tags that AWS or Kubernetes sets, and
+    /// returns `None` for other tags.
     fn identify<T>(
         &self,
         noun: &str,
@@ -282,8 +282,8 @@ impl<'a> Resolver<'a> {
         self.warn(at, format!("{condition} is assumed to select {names}; change that with {}", self.mapping_flag()));
     }
 
-    /// Removes the candidates that lack a tag. Files may omit tags, so the tags of the files count only if some
-    /// candidate has the key.
+    /// Removes the candidates that lack a tag. Files may omit tags, so their tags are used only if at least one
+    /// candidate has this key.
     fn keep_tagged<T>(
         &self,
         noun: &str,
@@ -358,7 +358,7 @@ impl<'a> Resolver<'a> {
         Some(self.with_counts(populations, count))
     }
 
-    /// Returns the populations that get a part of `count`, with that part among their keys.
+    /// Divides `count` among the populations. Returns those with a nonzero part, which is added to their keys.
     fn with_counts(&self, populations: Vec<Population>, count: u32) -> Vec<Population> {
         self.warn_if_shared();
         if populations.len() > 1 {

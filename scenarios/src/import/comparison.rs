@@ -119,7 +119,8 @@ impl Comparison {
                 let (edits, no_op_eksctl_edits) = trees.effective_and_no_op_edits();
                 comparison.changes = grouping::group_into_changes(&trees, edits, &resources);
                 comparison.scenario_trees = Some(trees);
-                // A replaced cluster loses everything, which its transition reports.
+                // Replacing the cluster deletes all its objects. The transition for the replacement already reports
+                // that.
                 if sides.cluster_deletion_or_replacement().is_none() {
                     (comparison.broken_references, comparison.unsimulated) =
                         broken_references::compare(&before.references, &after.references);

@@ -28,7 +28,7 @@ const KARPENTER_SETTINGS: [&str; 10] = [
 const AUTOSCALER_STRING_FLAGS: [&str; 6] =
     ["cloud-provider", "estimator", "expander", "namespace", "node-group-auto-discovery", "nodes"];
 
-/// The words of which a probe's path may consist to be kept. Any other path can hold a token.
+/// A probe's path is kept only if it consists of these words. Any other path could contain a token.
 const HEALTH_PATH_WORDS: [&str; 24] = [
     "",
     "actuator",

@@ -32,7 +32,7 @@ pub(super) fn resolve(file: &Fields, source: &ScenarioSource, overrides: &[KeyOv
     }
 }
 
-/// Returns the metric of the limits, followed by a metric for each kind of change that the scenario rehearses.
+/// Returns the metric of the limits, followed by a metric for each kind of change that the scenario makes.
 fn metrics_to_judge(file: &Fields, model: &Model) -> Vec<&'static str> {
     let changes = || Spec::of(model).steps().filter(|step| !step.is_fault()).filter_map(StepSpec::as_change);
     let has_declared_client =

@@ -25,7 +25,7 @@ use sim_eks::spec::Spec;
 use sim_kernel::SimDuration;
 use std::path::Path;
 
-/// The scenario keys that say what happens during a run. A cluster at rest has none of them.
+/// The scenario keys that say what happens during a run. The baseline model omits them.
 const EVENT_KEYS: [&str; 5] = ["faults", "changes", "variants", "base", "created"];
 
 /// The length of the run if the scenario does not apply. The run only supplies the files of the report.
@@ -87,7 +87,8 @@ impl Builder<'_> {
         }
         if ["requires", "factor", "clients_from_network"].iter().any(|key| adapted.settings.get(key).is_some()) {
             let at_rest = self.build_at_rest(&adapted, |key| !["objectives", "clients"].contains(&key), false)?;
-            // A setting that removes the weakness under test is a fix, so the scenario must still run with it.
+            // Run the scenario anyway if only a command-line setting makes it inapplicable. Such a setting is a fix for
+            // the weakness under test.
             if let Some(reason) = requirements::first_unmet(&adapted, &at_rest)
                 && !self.applies_without_settings(&adapted)
             {

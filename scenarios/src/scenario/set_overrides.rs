@@ -168,7 +168,7 @@ fn set_in_table(
         });
     };
     if rest.is_empty() {
-        // A table already means `true`, and keeps its keys.
+        // An existing table already implies `true`, so do not overwrite its keys.
         let is_table = table.get(name).is_some_and(|item| matches!(item.node, Node::Table(_)));
         if matches!(key.kind, ValueType::FlagOrTable(_)) && value == "true" && is_table {
             return Ok(());

@@ -1,4 +1,4 @@
-//! Tests that the built-in scenarios answer about the cluster in the user's files, or say why they do not apply.
+//! Tests that the built-in scenarios simulate the cluster in the user's files, or say why they do not apply.
 
 use scenarios::{Extras, Filenames, Request, import, library, load_model};
 use sim_eks::Model;

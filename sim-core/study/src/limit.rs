@@ -62,7 +62,8 @@ impl Decision {
     }
 }
 
-/// The runs that have a value for a limit's metric. A run that neither passed nor failed ended too early to tell.
+/// The counts of the runs that have a value for a limit's metric. A run that neither passed nor failed ended too early
+/// to tell.
 #[derive(Default)]
 struct RunCounts {
     all: u32,

@@ -145,7 +145,7 @@ pub fn collect(arguments: &Snapshot, collector: &mut Collector) -> Result<(), Fa
                 collector.record_failure("all Kubernetes objects", &call, problem)?;
                 return Ok(());
             }
-            // The credentials were valid for the first call.
+            // The credentials were valid for the first call, so the login must have expired since.
             Err(CallError::NoCredentials) => collector.record_failure(resource, &call, CallError::LoginExpired)?,
             Err(problem) => collector.record_failure(short_name(resource), &call, problem)?,
         }

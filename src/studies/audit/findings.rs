@@ -1,8 +1,9 @@
-//! Reduces the runs of a survey to findings.
+//! Derives findings from the results of an audit's runs.
 //!
-//! Harm is a finding if the placements show that its `ekssim run` command misses a limit, by the rule of that command.
-//! The evidence is either the placements in which the command was simulated, or those that expose a service which was
-//! harmed in every simulated exposure.
+//! Each finding has an `ekssim run` command that reproduces it. The finding is confirmed if that command's statistical
+//! test shows a missed limit on either of two samples of pod placements. One sample has the placements in which the
+//! command was simulated. The other predicts harm wherever the service would lose its last pod, quorum or primary, and
+//! is used only if every simulated loss of that kind harmed the service.
 
 use super::harm::{Impact, RootCause};
 use super::schedule::PlannedRun;
@@ -13,42 +14,44 @@ use reports::internal::Harm;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::internal::misses_limit;
 
-/// A limit must hold in 9 placements of 10, so harm with at most this chance is rare.
+/// The highest probability at which harm counts as rare. A limit must hold in 9 out of 10 pod placements.
 const RARE_PROBABILITY_MAX: f64 = 0.1;
-/// The number of tests among which the command divides its significance level: two objectives in four interim analyses.
+/// The number of tests among which `ekssim run` divides its significance level: two objectives in four interim
+/// analyses.
 const SIGNIFICANCE_TEST_COUNT: f64 = 8.0;
 
-/// What distinguishes findings: the index of the case, the service, the harm and the root service.
+/// The identity of a finding: the case index, the affected service, the kind of harm and the root-cause service.
 type FindingKey<'a> = (usize, &'a str, Harm, &'a str);
 
-/// The harm that one case does to one service, through one root cause.
+/// The impact of one incident, or pair of incidents, on one service through one root cause.
 #[derive(Clone, Debug)]
 pub(super) struct Finding {
-    /// The harm in the worst run.
+    /// The impact in the worst run.
     pub impact: Impact,
-    /// The worst run. Its `sets` reproduce the harm in other placements too.
+    /// The worst run. Its `--set` arguments also reproduce the finding in other pod placements.
     pub run: PlannedRun,
     /// The first placement in which the harm occurred.
     pub first_replication: u32,
     pub chance: f64,
     /// Whether the evidence is enough to report the harm as a finding.
     pub is_confirmed: bool,
-    /// Whether the harm occurred in one run only, and the placements do not explain it.
+    /// Whether the harm occurred in only one run, and that run's pod placement did not predict it.
     pub is_isolated: bool,
-    /// Whether the harm occurred exactly in the runs that expose its root.
+    /// Whether the harm occurred in exactly the runs in which the root-cause service lost its last pod, quorum or
+    /// primary.
     pub is_predicted: bool,
     /// The evidence for this finding alone.
     own: Evidence,
-    /// The evidence for all harm that the command shows.
+    /// The combined evidence of all findings that the same `ekssim run` command reproduces.
     pub command: Evidence,
 }
 
-/// The placements in which a command does harm.
+/// The pod placements in which the incident of an `ekssim run` command harms a service.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Evidence {
-    /// Among the first placements, which were simulated in every zone.
+    /// The results for the first placements, in which the incident was simulated in every zone.
     pub simulated: Sample,
-    /// Among all drawn placements, by their exposure.
+    /// The predictions for all sampled placements, based on which pods the incident would remove.
     pub predicted: Sample,
     /// Whether either sample shows that a limit is missed.
     pub is_missed: bool,
@@ -90,7 +93,7 @@ fn is_likely(chance: f64) -> bool {
     chance > RARE_PROBABILITY_MAX + f64::EPSILON
 }
 
-/// Returns the harm for which no smaller set of incidents does the same.
+/// Returns the minimal findings: those that do not also occur with only a subset of their incidents.
 pub(super) fn smallest(survey: &Survey) -> Vec<Finding> {
     let cases = &survey.cluster.cases;
     let mut hits: SortedMap<FindingKey<'_>, Vec<(&PlannedRun, &Impact)>> = SortedMap::new();
@@ -120,8 +123,9 @@ pub(super) fn smallest(survey: &Survey) -> Vec<Finding> {
     findings.iter().filter(is_smallest).cloned().collect()
 }
 
-/// Returns whether the same harm from fewer incidents makes a finding redundant. Accepted or rare harm stands only for
-/// its own root, and rare harm does not stand for harm that is much more likely.
+/// Returns whether `finding` is redundant because `smaller` reports the same harm with fewer incidents. If `smaller` is
+/// accepted or rare, both must have the same root-cause service. If it is rare, `finding` must also be at most twice as
+/// likely.
 fn makes_redundant(survey: &Survey, smaller: &Finding, finding: &Finding) -> bool {
     let has_same_root = smaller.impact.root == finding.impact.root;
     match smaller.is_confirmed {
@@ -130,8 +134,8 @@ fn makes_redundant(survey: &Survey, smaller: &Finding, finding: &Finding) -> boo
     }
 }
 
-/// Combines the evidence of the findings that share a command, and confirms them if it shows a miss. Accepted harm is no
-/// evidence for other harm.
+/// Pools the evidence of the findings that share an `ekssim run` command, and confirms them if it shows a missed limit.
+/// Accepted findings are pooled separately, so that they cannot confirm the others.
 fn confirm(survey: &Survey, findings: &mut [Finding]) {
     let mut by_command: SortedMap<(Vec<String>, bool), Vec<&mut Finding>> = SortedMap::new();
     for finding in findings {
@@ -153,7 +157,7 @@ fn confirm(survey: &Survey, findings: &mut [Finding]) {
     }
 }
 
-/// Reduces the runs in which one case does the same harm to a finding, which is not confirmed yet.
+/// Builds an unconfirmed finding from the runs in which one case caused the same harm.
 fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding> {
     let &(worst, impact) = hits.iter().rev().max_by(|a, b| a.1.downtime_s.total_cmp(&b.1.downtime_s))?;
     let (cluster, case) = (&survey.cluster, &survey.cluster.cases[worst.case]);
@@ -170,7 +174,8 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding
     let exposure = root.and_then(|root| survey.exposure[&worst.case].get(&root)).cloned().unwrap_or_default();
     let exposure = Sample { harmful: exposure, size: survey.drawn_placements };
     let mut run = worst.clone();
-    // A random node may have been the root's by chance. With another seed, only naming the root finds that node.
+    // A random node failure may have hit the root-cause service by chance. Target its workload explicitly, so that the
+    // command also reproduces the finding with another seed.
     let exposed_root = root.filter(|_| exposure.chance() > 0.0).map(|root| cluster.graph.services()[root].members[0]);
     if let Some(workload) = exposing(worst).or(exposed_root).filter(|_| case.first.scope == Scope::Node) {
         run.sets = case.sets_with(node_failure_of(&cluster.model, workload));
@@ -178,7 +183,8 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding
     let size = simulated_placements(survey, &run);
     let counted = hit_runs().filter(|hit| hit.has_same_command(&run) && hit.replication < size);
     let simulated = Sample { harmful: counted.map(|hit| hit.replication).collect(), size };
-    // The runs that expose a service are chosen for that, so they stand only for the placements that expose it.
+    // Runs in which the service loses its pods were selected on purpose. Their failure rate therefore applies only to
+    // such placements, not to all.
     let hit_if_exposed = fraction_hit(&|run| exposing(run).is_some());
     let unexposed: Vec<&PlannedRun> = hit_runs().filter(|run| exposing(run).is_none()).collect();
     let chances = unexposed.iter().map(|hit| fraction_hit(&|run| run.has_same_command(hit)));
@@ -205,7 +211,7 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding
     })
 }
 
-/// Returns the number of first placements in which the command of `run` was simulated in every zone.
+/// Returns how many consecutive placements, from the first, were simulated in every zone with the arguments of `run`.
 fn simulated_placements(survey: &Survey, run: &PlannedRun) -> u32 {
     let runs = survey.runs.iter().map(|(other, _)| other).filter(|other| other.has_same_command(run));
     let done: SortedSet<_> = runs.map(|other| (other.replication, other.zone)).collect();

@@ -1,6 +1,6 @@
 //! Searches for the changes that remove the weaknesses, and audits the cluster again with all of them.
 //!
-//! The search is that of `ekssim advise`. It runs for one incident after another, on top of the changes so far.
+//! The search is the same as in `ekssim advise`. It handles one incident at a time, and keeps the changes found so far.
 
 use super::findings::Finding;
 use super::schedule::PlannedRun;
@@ -17,15 +17,15 @@ use std::cmp::Reverse;
 
 /// The maximum number of rounds. Each round searches for changes, and then audits the cluster with them.
 const ROUNDS_MAX: usize = 2;
-/// The maximum number of incidents for which one round searches.
+/// The maximum number of incidents to search fixes for in one round.
 const SEARCHES_PER_ROUND_MAX: usize = 12;
-/// The minimum number of placements on which a search starts.
+/// The minimum number of pod placements that a search starts with.
 const SEARCH_PLACEMENTS_MIN: u32 = 2;
 
 #[derive(Default)]
 pub(super) struct Fixes {
     pub changes: Vec<Recommendation>,
-    /// The `--set` arguments of each incident for which changes were searched, and those that the search added.
+    /// Maps the `--set` arguments of each searched incident to the `--set` arguments of the fixes found for it.
     pub searched: SortedMap<Vec<String>, Vec<String>>,
     /// The audit of the cluster with all changes; `None` if there are none.
     pub after: Option<Survey>,
@@ -35,7 +35,7 @@ pub(super) struct Fixes {
     pub is_skipped: bool,
 }
 
-/// Searches for changes that remove the weaknesses that decide the verdict.
+/// Searches for fixes to the weaknesses that fail the audit.
 pub(super) fn search(
     before: &Survey,
     weaknesses: &[Weakness],
@@ -48,7 +48,7 @@ pub(super) fn search(
     for round in 0..ROUNDS_MAX {
         let survey = fixes.after.as_ref().unwrap_or(before);
         for run in runs_to_fix(survey, &fixes.remaining, pairs_decide) {
-            // A change to a workload usually helps in other failures too. If not, the next round searches those.
+            // A fix to a workload usually covers its other failures too. If it does not, the next round handles them.
             let changed: SortedSet<String> = changes.recommendations().into_iter().flat_map(|it| it.objects).collect();
             let is_addressed = |finding: &Finding| {
                 survey.case_of(finding).first.kind == Kind::Failure
@@ -80,8 +80,9 @@ pub(super) fn search(
     Ok(fixes)
 }
 
-/// Returns whether a change for `cause` would undo what the team has accepted. `object` is the display name of what the
-/// change edits. An object with an accepted weakness is changed only for a weakness of another kind.
+/// Returns whether a change for `cause` should be skipped because the team has accepted the weakness. `object` is the
+/// display name of what the change edits. An object with an accepted weakness is changed only for a weakness of another
+/// kind.
 fn is_accepted(cause: Cause, object: &str, weaknesses: &[Weakness], cluster: &Cluster) -> bool {
     let is_about_object = |weakness: &Weakness| {
         let name = weakness.main().impact.cause.object.as_deref();
@@ -107,8 +108,8 @@ pub(super) fn display_names(name: &str, Cluster { model, graph, .. }: &Cluster) 
     names
 }
 
-/// Returns one run for each incident with a finding to fix. Zonal incidents come first, because what keeps a service
-/// up through them usually does so through a node failure too. Among equals, the one with the most findings is first.
+/// Returns one run for each incident that has a finding to fix. Zonal incidents come first, because their fixes usually
+/// cover node failures too. Ties go to the incident with the most findings.
 fn runs_to_fix(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> Vec<PlannedRun> {
     let deciding = weaknesses.iter().filter(|weakness| weakness.decides).flat_map(|weakness| &weakness.findings);
     let mut findings: Vec<&Finding> =
@@ -134,14 +135,14 @@ fn runs_to_fix(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> 
     runs
 }
 
-/// Returns the expected number of deciding findings. Changes are kept only if they lower it.
+/// Returns the expected number of findings that fail the audit. Changes are kept only if they lower this number.
 fn expected_finding_count(survey: &Survey, weaknesses: &[Weakness]) -> f64 {
     let deciding = weaknesses.iter().filter(|weakness| weakness.decides);
     deciding.flat_map(|weakness| weakness.primary_findings(survey)).map(|finding| finding.chance).sum()
 }
 
-/// Returns whether `after` has none of the leading findings of a weakness. A service that still fails in the same
-/// incident for a reason of its own keeps its weakness, whatever that reason is now.
+/// Returns whether `after` has none of the weakness's primary findings. If the service itself still fails in the same
+/// incident, the weakness remains, even if the diagnosed cause has changed.
 fn is_removed(weakness: &Weakness, before: &Survey, after: &Survey) -> bool {
     let remains = |old: &Finding| {
         after.findings.iter().chain(after.rare.iter().filter(|new| new.is_likely())).any(|new| {
@@ -160,8 +161,8 @@ impl Fixes {
         self.after.as_ref().is_some_and(|after| is_removed(weakness, before, after))
     }
 
-    /// Returns the changes to the workloads that fail through the weakness, and the other changes that were found for
-    /// its incidents.
+    /// Returns the changes that address a weakness: those to the workloads that it makes fail, and those to other kinds
+    /// of object that were found for its incidents.
     pub fn changes_for(&self, weakness: &Weakness, before: &Survey) -> Vec<&Recommendation> {
         let model = &before.cluster.model;
         let roots = weakness.findings.iter().map(|finding| &finding.impact.root);

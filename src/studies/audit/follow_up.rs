@@ -1,5 +1,5 @@
-//! Chooses further runs where the first ones leave doubt: harm whose chance is undecided, harm that occurred only once,
-//! and outages that suggest harm in other placements.
+//! Schedules more runs where the first ones are inconclusive: for findings whose probability is still uncertain, for
+//! findings that occurred only once, and for outages that may exceed their limit in other pod placements.
 
 use super::findings::Finding;
 use super::harm::OutageWithinLimit;
@@ -9,13 +9,13 @@ use crate::studies::cluster_incidents::{Scope, node_failure_of};
 use sim_eks::plan::ZoneId;
 use sim_kernel::internal::{SortedMap, SortedSet};
 
-/// The number of placements after each round. The last is half of what the command may run, so that the command also
-/// decides a finding with another seed.
+/// The total number of placements after each round. The last value is half of the maximum of `ekssim run`, so that the
+/// command can still confirm a finding with another seed.
 const ROUNDS: [u32; 5] = [FIRST_PLACEMENTS, 6, 18, 36, 72];
-/// The number of placements below which the lack of harm in them does not end a follow-up.
+/// The minimum number of placements to simulate before a finding is dismissed as rare.
 const PLACEMENTS_MIN: u32 = 6;
-/// The number of suspicious outages after which a case has shown how long such outages get. A large cluster has as many
-/// in its first placements. The value is an assumption.
+/// A case with this many suspicious outages gets no follow-up runs, because they already show how long such outages
+/// last. A large cluster reaches the number in its first placements. The value is an assumption.
 const SUSPICIOUS_OUTAGES_MAX: usize = 18;
 
 /// Returns the number of placements after each round, in ascending order.
@@ -28,7 +28,7 @@ pub(super) fn needs_more_placements(findings: &[Finding]) -> bool {
     findings.iter().any(|it| it.is_predicted && !it.command.is_missed && it.command.predicted.is_likely())
 }
 
-/// Returns the runs that are missing among the first `count` placements.
+/// Returns the follow-up runs that are still needed in the first `count` placements.
 pub(super) fn runs(survey: &Survey, findings: &[Finding], count: u32, simulator: &Simulator<'_>) -> Vec<PlannedRun> {
     let mut incidents: SortedSet<(usize, Vec<String>, Option<ZoneId>)> = SortedSet::new();
     let mut add_in_all_zones = |case: usize, sets: &[String]| {
@@ -61,24 +61,27 @@ pub(super) fn runs(survey: &Survey, findings: &[Finding], count: u32, simulator:
     planned
 }
 
-/// Returns the case and the `--set` arguments of each incident with outages that suggest harm in other placements.
+/// Returns the case and the `--set` arguments of each incident with a suspicious outage: one that may exceed its limit
+/// in other pod placements.
 ///
-/// An outage does so if it is near its limit. It also does if a zone's failure takes down a service that it does not
-/// expose, as the drains of zone rebalancing can, and that service recovers too slowly in another incident.
+/// An outage is suspicious if it is near its limit. It is also suspicious if a zone failure unexpectedly takes down a
+/// service that recovers too slowly in another incident. The drains of zone rebalancing can cause such an outage,
+/// although the service has enough pods in other zones.
 fn suspicious_incidents(survey: &Survey, findings: &[Finding]) -> SortedSet<(usize, Vec<String>)> {
     let cluster = &survey.cluster;
     let name_of = |case: usize| &cluster.cases[case].first.name[..];
     let singles = || findings.iter().filter(|finding| !survey.case_of(finding).is_secondary());
     let fragile: SortedSet<&str> = singles().map(|finding| &finding.impact.service[..]).collect();
     let harmed: SortedSet<(usize, &str)> = findings.iter().map(|it| (it.run.case, &it.impact.service[..])).collect();
-    // A pair adds nothing to a service that its first half harms, or nearly does.
+    // Ignore a service's outage in a pair of incidents if the first incident alone already harms it, or nearly does.
     let mut known: SortedSet<(&str, &str)> =
         singles().map(|it| (name_of(it.run.case), &it.impact.service[..])).collect();
     for (run, outcome) in survey.runs.iter().filter(|(run, _)| cluster.cases[run.case].second.is_none()) {
         let near_limit = outcome.outages_within_limit.iter().filter(|outage| outage.is_near_limit);
         known.extend(near_limit.map(|outage| (name_of(run.case), &outage.service[..])));
     }
-    // Each entry is a suspicious outage. It has no arguments if its service already has a finding in the case.
+    // One entry per suspicious outage: the `--set` arguments to rerun, or `None` if the service already has a finding
+    // for this case.
     let mut by_case: SortedMap<usize, Vec<Option<Vec<String>>>> = SortedMap::new();
     for (run, outcome) in &survey.runs {
         let case = &cluster.cases[run.case];

@@ -1,4 +1,4 @@
-//! Reads the harm that one run does to the services.
+//! Extracts the impact on each service from the record of one run.
 
 use super::roots::{exceeds_limit, outages_by_root, recorded_root};
 use crate::studies::cluster_incidents::FAILED_REQUESTS;
@@ -10,7 +10,7 @@ use sim_eks::record::{
 };
 use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
 
-/// The metrics that judge a routine operation, if the model has an objective on them.
+/// The metrics that show a problem in a routine operation. Each is checked only if the model has an objective on it.
 const OPERATION_METRICS: [(&str, Harm); 4] = [
     (DEADLOCKED_ROLLOUTS, Harm::BlockedOperation),
     (FAILED_NODE_GROUP_UPDATES, Harm::BlockedOperation),
@@ -21,20 +21,20 @@ const OPERATION_METRICS: [(&str, Harm); 4] = [
 /// An outage is near its limit if it takes at least this fraction of the limit. The value is an assumption.
 const NEAR_LIMIT_FRACTION: f64 = 0.75;
 
-/// The harm to one service in one run.
+/// The impact on one service in one run.
 #[derive(Clone, Debug)]
 pub(super) struct Impact {
     pub service: String,
     pub harm: Harm,
     pub downtime_s: f64,
     pub is_unfinished: bool,
-    /// The service that fails for a reason of its own. It can be the same as `service`.
+    /// The service in which the failure originates. It can be the same as `service`.
     pub root: String,
     pub cause: RootCause,
     pub explanation: String,
 }
 
-/// The setting that lets an incident do harm.
+/// The setting that makes a service vulnerable to an incident.
 #[derive(Clone, Debug)]
 pub(super) struct RootCause {
     /// The kind, such as `single-replica`.
@@ -45,7 +45,7 @@ pub(super) struct RootCause {
     pub source: Option<String>,
 }
 
-/// An outage within its limit.
+/// An outage that stays within the service's downtime limit.
 #[derive(Clone, Debug)]
 pub(super) struct OutageWithinLimit {
     pub service: String,
@@ -55,7 +55,7 @@ pub(super) struct OutageWithinLimit {
     pub is_near_limit: bool,
 }
 
-/// What one run shows.
+/// The results of one run that the audit uses.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Outcome {
     pub impacts: Vec<Impact>,
@@ -95,8 +95,8 @@ impl Outcome {
         }
     }
 
-    /// Clears the harm from a run that combines several incidents. Returns the roots of that harm, and of the outages
-    /// near their limit.
+    /// Removes the impacts and the near-limit outages from a run that combines several incidents, and returns their
+    /// root-cause services.
     pub fn take_suspect_roots(&mut self) -> Vec<String> {
         let near_limit =
             self.outages_within_limit.extract_if(.., |outage| outage.is_near_limit).map(|outage| outage.root);
@@ -170,7 +170,8 @@ fn source_of(model: &Model, name: &str, workload: Option<usize>) -> Option<Strin
     source.filter(|source| !source.is_empty()).cloned()
 }
 
-/// Returns the services that block an operation or lose requests in it, by the main cause of `metric`.
+/// Returns the impact on each service that blocks an operation or loses requests during it. The services come from the
+/// diagnosed main cause of `metric`.
 fn operation_impacts(
     model: &Model,
     graph: &ServiceGraph,
@@ -223,7 +224,7 @@ impl RootCause {
         RootCause { kind: part.cause.name(), object, text: part.text.clone(), source: part.source.clone() }
     }
 
-    /// Returns the cause of an outage that took all replicas away with the nodes of one group.
+    /// Returns the root cause for a service whose replicas all ran in the lost node group.
     pub fn one_node_group(group: &str) -> RootCause {
         let text = format!("all replicas of a service run in {group}");
         RootCause { kind: "one-node-group".to_owned(), object: Some(group.to_owned()), text, source: None }

@@ -1,7 +1,8 @@
 //! Tests the failures of several nodes of a large cluster in one run.
 //!
-//! Both the number of nodes that expose a service and the cost of a run grow with the cluster. Losing a few of those
-//! nodes together is at least as harmful as losing one, so only the failures that show harm need a run of their own.
+//! Both the number of nodes whose loss can take a service down and the cost of a run grow with the cluster. Losing a
+//! few of those nodes together is at least as harmful as losing one, so only the failures that show harm need a run of
+//! their own.
 
 use super::harm::Outcome;
 use super::schedule::PlannedRun;
@@ -10,7 +11,7 @@ use crate::studies::cluster_incidents::Scope;
 
 /// One run stops at most one node in this many.
 const NODES_PER_FAILURE: u32 = 20;
-/// The maximum number of nodes that one run stops. Each delays the eviction from the next by 10 s.
+/// The maximum number of nodes that one run stops. Each stopped node delays pod eviction on the next one by 10 s.
 const BATCH_SIZE_MAX: u32 = 10;
 
 /// Node failures that are first simulated together.
@@ -45,7 +46,7 @@ impl Batch {
         Batch { combined: PlannedRun { sets, exposed, ..parts[0].clone() }, parts: parts.to_vec() }
     }
 
-    /// Clears the harm from the outcome of the combined run, and returns the parts that may have caused it.
+    /// Removes the impacts from the combined run's outcome, and returns the single-node runs that may have caused them.
     pub fn take_suspects(self, outcome: &mut Outcome, cluster: &Cluster) -> Vec<PlannedRun> {
         let roots: Vec<Option<usize>> =
             outcome.take_suspect_roots().iter().map(|root| cluster.graph.find(root)).collect();

@@ -72,14 +72,14 @@ pub(super) fn build(
     result.named.insert("remedies".to_owned(), changes.collect());
     result.named.insert("remaining".to_owned(), remaining.collect());
     result.named.insert(AuditData::KEY.to_owned(), json!(data));
-    // The warnings about single replicas predict what the findings show.
+    // Drop the warnings about single replicas, because the findings already cover them.
     let mut plan = survey.cluster.model.plan.clone();
     plan.notes.retain(|note| note.field != "deployments" || !note.place.is_empty());
     Ok(result.with_warnings(&[&plan]))
 }
 
-/// Harm that is too rare for a finding, a run that ends during an outage, or an incident that could not run, leaves the
-/// verdict inconclusive.
+/// Returns the audit's verdict. It can be inconclusive because a finding is too rare to confirm, a run ended during an
+/// outage, or an incident could not be simulated.
 fn verdict(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> VerdictStatus {
     let is_inconclusive = rare_findings(survey, pairs_decide).next().is_some()
         || undecided_outage(survey, pairs_decide).is_some()
@@ -91,13 +91,14 @@ fn verdict(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> Verd
     }
 }
 
-/// Returns the rare harm of the deciding incidents that the team has not accepted.
+/// Returns the rare findings that the team has not accepted, for the incidents that count toward the verdict.
 fn rare_findings(survey: &Survey, pairs_decide: bool) -> impl Iterator<Item = &Finding> {
     let decides = move |finding: &&Finding| pairs_decide || !survey.case_of(finding).is_secondary();
     survey.rare.iter().filter(decides).filter(|finding| !survey.is_accepted(finding))
 }
 
-/// Returns a deciding case whose run ended while a service was down within its limit, and that service.
+/// Returns a case and a service that was still down, but within its limit, when the run ended. Only cases that count
+/// toward the verdict are searched.
 fn undecided_outage(survey: &Survey, pairs_decide: bool) -> Option<(&Case, &str)> {
     survey.runs.iter().find_map(|(run, outcome)| {
         let case = Some(&survey.cluster.cases[run.case]).filter(|case| pairs_decide || !case.is_secondary())?;
@@ -150,7 +151,7 @@ fn explanations(weaknesses: &[Weakness], data: &AuditData) -> Vec<Sentence> {
     why.into_iter().chain(also).collect()
 }
 
-/// Returns the title and the effect of a weakness as one sentence, which names its only service once.
+/// Joins the title and the effect of a weakness into one sentence. If only one service is affected, it is named once.
 fn cause_and_effect(weakness: &data::Weakness) -> String {
     let effect = weakness.effect.trim_start_matches("In ");
     let object = weakness.name.split_once(':').map(|(_, object)| object).filter(|it| weakness.title.contains(it));
@@ -285,7 +286,8 @@ fn describe_weakness(audit: &Audit<'_>, weakness: &Weakness, survey: &Survey, fi
     }
 }
 
-/// Returns one entry for each service and case. It is that of the root cause with the longest downtime.
+/// Returns one entry for each service and case. Of several root causes, the entry describes the one with the longest
+/// downtime.
 fn describe_findings(audit: &Audit<'_>, weaknesses: &[Weakness], survey: &Survey) -> Vec<AuditFinding> {
     let describe = |weakness: &Weakness, finding: &Finding| AuditFinding {
         service: finding.impact.service.clone(),

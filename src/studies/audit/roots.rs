@@ -15,8 +15,8 @@ pub(super) fn exceeds_limit(downtime: &ServiceDowntime) -> bool {
         || downtime.limit.is_some() && downtime.is_down_at_end && downtime.down >= ServiceLimits::DEFAULT_OTHER
 }
 
-/// Returns the downtimes that exceed their limit. They are followed by the downtimes that each other root would have
-/// caused alone, if those exceed the limit too. `end` is the end of the run.
+/// Returns the downtimes that exceed their limit, followed by one entry for each additional root cause that would have
+/// exceeded the limit alone. `end` is the end of the run.
 pub(super) fn outages_by_root(
     downtimes: &[ServiceDowntime],
     graph: &ServiceGraph,
@@ -53,7 +53,7 @@ pub(super) fn recorded_root(downtime: &ServiceDowntime, end: SimTime) -> &str {
     }
 }
 
-/// Returns a period of the root's own failure, as `service` experiences it.
+/// Converts a period in which `root` itself was down to the resulting period of `service`.
 fn period_for(service: &ServiceDowntime, root: &ServiceDowntime, period: &DownPeriod) -> DownPeriod {
     let mut period = period.clone();
     if service.service != root.service {

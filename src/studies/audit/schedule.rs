@@ -1,8 +1,9 @@
 //! Chooses the runs of an audit.
 //!
-//! Every case runs in the first few placements, which shows the harm that does not depend on the placement. It also
-//! runs in further placements until each service that it can expose has been exposed twice, and each zone has exposed a
-//! service. Nodes whose loss exposes no service are treated as one for each node group.
+//! Every case runs in the first few pod placements, which finds the problems that do not depend on placement. A run
+//! *exposes* a service if it removes the service's last pod, quorum or primary. More placements are added until each
+//! service that can be exposed has been exposed twice, and each zone has had such a run. For the nodes whose loss
+//! exposes no service, one random node per node group is tested.
 
 use super::survey::Cluster;
 use crate::studies::cluster_incidents::{
@@ -16,12 +17,12 @@ use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The number of placements in which every case is simulated.
 pub(super) const FIRST_PLACEMENTS: u32 = 3;
-/// The number of nodes from which the spare capacity of a cluster is assumed to be alike in all placements.
+/// A cluster with at least this many nodes is assumed to have similar spare capacity in all pod placements.
 const LARGE_CLUSTER_NODES_MIN: u32 = 40;
-/// The number of runs that expose a service, after which further runs that expose it are left out.
+/// The number of runs to simulate in which a given service loses its last pod, quorum or primary.
 const EXPOSURES_PER_SERVICE: u32 = 2;
 
-/// An incident alone, or with a second one.
+/// A single incident, or a pair of incidents.
 #[derive(Clone, Debug)]
 pub(super) struct Case {
     pub first: Incident,
@@ -45,7 +46,8 @@ pub(super) struct PlannedRun {
 /// The runs of one case.
 pub(super) struct Schedule {
     pub runs: Vec<PlannedRun>,
-    /// The placements in which the case exposes each service, by index. Other services have no entry.
+    /// For each service index, the placements in which the service loses its last pod, quorum or primary. Services that
+    /// never do have no entry.
     pub exposure: SortedMap<usize, SortedSet<u32>>,
 }
 
@@ -64,7 +66,7 @@ impl Case {
         std::iter::once(&self.first).chain(&self.second)
     }
 
-    /// Returns whether the case is listed after the single incidents, and decides the verdict only on request.
+    /// Returns whether the case is listed after the single incidents, and counts toward the verdict only on request.
     pub fn is_secondary(&self) -> bool {
         self.second.is_some() || self.first.kind == Kind::CorrelatedFailure
     }
@@ -94,7 +96,7 @@ impl PlannedRun {
         self.case == other.case && self.sets == other.sets
     }
 
-    /// Returns the workload by which `node.stop` can select the lost node, if the run exposes a service.
+    /// Returns the workload that `node.stop` must name to select the lost node, if `service` is in `exposed`.
     pub fn workload_of_exposed(&self, service: usize) -> Option<usize> {
         self.exposed.iter().find(|(exposed, _)| *exposed == service).map(|(_, workload)| *workload)
     }
@@ -106,7 +108,8 @@ impl Schedule {
         let mut schedule = Schedule { runs: Vec::new(), exposure: SortedMap::new() };
         let mut simulated: SortedMap<usize, u32> = SortedMap::new();
         let mut exposing_zones: SortedSet<Option<ZoneId>> = SortedSet::new();
-        // The halves of a pair cover the placements of the control plane. The pair adds only the lack of new nodes.
+        // The runs of the two single incidents already cover the control plane's placements. Combining them only adds
+        // that no new nodes can launch.
         let lacks_new_nodes = cluster.cases[index].second.as_ref().is_some_and(|second| !second.is_peak_load());
         let is_large = cluster.node_count() >= LARGE_CLUSTER_NODES_MIN;
         let first_placements = if lacks_new_nodes && is_large { 1 } else { FIRST_PLACEMENTS };
@@ -131,8 +134,8 @@ impl Schedule {
     }
 }
 
-/// Returns the runs that a case can have in one placement. The flag says whether a run exists only for the services
-/// that it exposes.
+/// Returns the possible runs of a case in one placement. Each has a flag that is true if the run targets the node of
+/// specific services.
 fn possible_runs(cluster: &Cluster, index: usize, replication: u32, placement: &Placement) -> Vec<(PlannedRun, bool)> {
     let (case, model) = (&cluster.cases[index], &*cluster.model);
     let run = |sets, zone, exposed| PlannedRun { case: index, sets, zone, replication, exposed };
@@ -175,8 +178,8 @@ fn possible_runs(cluster: &Cluster, index: usize, replication: u32, placement: &
     }
 }
 
-/// Returns the services that the loss of each node exposes, each with one of its pods there. A service with a higher
-/// priority than some application counts too, because the replacement of its pod can preempt another service.
+/// Returns, for each node, the services that its loss can take down, each with one of its pods on the node. Services
+/// with a higher priority than some application are included, because their replacement pods can preempt other pods.
 fn exposed_by_node(cluster: &Cluster, placement: &Placement) -> SortedMap<u32, Vec<(usize, ServingPod)>> {
     let model = &*cluster.model;
     let applications = running_workloads(model).filter(|index| is_application(&model.deployments[*index]));

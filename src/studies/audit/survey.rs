@@ -39,14 +39,14 @@ pub(super) struct Progress<'a> {
     expected: AtomicU32,
 }
 
-/// What the surveys of one audit share.
+/// The inputs and settings that all runs of one audit share.
 pub(super) struct Simulator<'a> {
     pub source: Source<'a>,
     pub runner: &'a Runner<'a>,
     pub progress: &'a Progress<'a>,
-    /// The number of placements that are drawn at first.
+    /// The initial number of pod placements to sample.
     pub placements: u32,
-    /// The number of placements after which `ekssim run` leaves a verdict open.
+    /// The number of placements after which `ekssim run` stops with an inconclusive verdict.
     pub placements_max: u32,
     pub is_exhaustive: bool,
 }
@@ -56,7 +56,7 @@ pub(super) struct Survey {
     pub cluster: Cluster,
     pub runs: Vec<(PlannedRun, Outcome)>,
     pub findings: Vec<Finding>,
-    /// The harm that occurred, but too rarely to show that a limit is missed.
+    /// The findings that occurred too rarely to show that a limit is missed.
     pub rare: Vec<Finding>,
     /// The cases that cannot run on this cluster, by index, each with the reason.
     pub impossible: SortedMap<usize, String>,
@@ -64,7 +64,7 @@ pub(super) struct Survey {
     pub exposure: SortedMap<usize, SortedMap<usize, SortedSet<u32>>>,
     /// The number of placements that `exposure` covers.
     pub drawn_placements: u32,
-    /// The number of placements in which harm must occur every time to be a finding without further runs.
+    /// A finding is confirmed without further runs if it occurs in all of this many initial placements.
     pub first_placements: u32,
 }
 
@@ -176,7 +176,7 @@ impl Survey {
         Ok(survey)
     }
 
-    /// Extends the exposure of every case to `count` placements, without simulating the incidents there.
+    /// Extends `exposure` to `count` pod placements for every case, without simulating the incidents.
     fn draw_more_placements(&mut self, count: u32, simulator: &Simulator<'_>) -> Result<(), StudyError> {
         let placements = draw_placements(&self.cluster.model, count, simulator.runner)?;
         for index in 0..self.cluster.cases.len() {
@@ -222,8 +222,8 @@ impl Survey {
         Ok(())
     }
 
-    /// Clears the harm from the runs in which all workloads roll out at once, and returns a run for each workload that
-    /// may have caused it.
+    /// Removes the impacts from the runs in which all workloads roll out at once. Returns separate runs for each
+    /// workload that may have caused them.
     fn separate_rollouts(&mut self, simulator: &Simulator<'_>) -> Vec<PlannedRun> {
         let judges_requests = !self.loses_requests_at_rest();
         let Cluster { model, graph, cases, .. } = &self.cluster;

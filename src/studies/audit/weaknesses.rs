@@ -12,7 +12,7 @@ use std::cmp::Reverse;
 #[derive(Clone, Debug)]
 pub(super) struct Weakness {
     pub name: String,
-    /// The findings, those of the most frequent incident first. Never empty.
+    /// The findings, ordered from the most to the least frequent incident. Never empty.
     pub findings: Vec<Finding>,
     /// Whether all findings need two failures, or the loss of a whole node group.
     pub is_secondary: bool,
@@ -23,12 +23,12 @@ pub(super) struct Weakness {
 }
 
 impl Weakness {
-    /// Returns the finding that the weakness is reported by.
+    /// Returns the finding that represents the weakness in reports.
     pub fn main(&self) -> &Finding {
         &self.findings[0]
     }
 
-    /// Returns the findings that are as easy to cause as the main one: those of single incidents, if there are any.
+    /// Returns the findings of single incidents, or all findings if the weakness has only secondary ones.
     pub fn primary_findings<'w>(&'w self, survey: &'w Survey) -> impl Iterator<Item = &'w Finding> + Clone {
         self.findings.iter().filter(|finding| survey.case_of(finding).is_secondary() == self.is_secondary)
     }
@@ -38,8 +38,8 @@ impl Weakness {
     }
 }
 
-/// Returns the weaknesses of a survey. Those that decide come first, then those that harm more public services, then
-/// those with the longer expected downtime over all their services.
+/// Returns the weaknesses, with those that fail the audit first. Ties are ordered by the number of affected public
+/// services, and then by the total expected downtime.
 pub(super) fn group(survey: &Survey, pairs_decide: bool) -> Vec<Weakness> {
     let mut by_name: SortedMap<String, Vec<Finding>> = SortedMap::new();
     for finding in &survey.findings {
@@ -68,8 +68,8 @@ pub(super) fn group(survey: &Survey, pairs_decide: bool) -> Vec<Weakness> {
     ranked.into_iter().map(|(_, weakness)| weakness).collect()
 }
 
-/// Adds a workload's replicas on one node to its replicas in one zone, because a spread across zones removes both. A
-/// weakness that the team has accepted stays apart.
+/// Merges a workload's "replicas on one node" weakness into its "replicas in one zone" weakness, because spreading
+/// across zones fixes both. Accepted weaknesses are not merged.
 fn merge_spread_weaknesses(by_name: &mut SortedMap<String, Vec<Finding>>, survey: &Survey) {
     let is_open = |finding: &&Finding| !survey.is_accepted(finding);
     let zonal = survey.findings.iter().filter(is_open).filter(|finding| {

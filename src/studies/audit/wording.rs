@@ -1,4 +1,4 @@
-//! The sentences on one weakness, and on what an audit does not cover.
+//! Builds the sentences that describe a weakness, and those that list what an audit does not cover.
 
 use super::findings::Finding;
 use super::fixes::{Fixes, display_names};
@@ -25,7 +25,7 @@ pub(super) fn list<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String 
     short_list(names, 2, ListStyle::AndAllowingOneExtra)
 }
 
-/// Returns the longest outage of some findings, or else the harm that they do instead.
+/// Describes the longest outage among `findings`, or their other impact if none is an outage.
 pub(super) fn worst_harm<'f>(findings: impl Iterator<Item = &'f Finding>) -> String {
     let impacts = findings.map(|finding| &finding.impact);
     let Some(worst) = impacts.max_by(|a, b| a.downtime_s.total_cmp(&b.downtime_s)) else { return String::new() };
@@ -44,7 +44,7 @@ pub(super) fn case_titles<'f>(survey: &Survey, findings: impl Iterator<Item = &'
     titles
 }
 
-/// Returns a sentence on the incidents that expose a weakness, and on their harm.
+/// Returns a sentence that names the incidents that trigger a weakness, and their impact.
 pub(super) fn effect(weakness: &Weakness, survey: &Survey) -> String {
     let harm = weakness.main().impact.harm;
     let findings = weakness.primary_findings(survey).filter(|finding| finding.impact.harm == harm);
@@ -126,7 +126,7 @@ fn why_not_fixed(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String 
     }
 }
 
-/// Returns what to do about a cause that needs an edit which the search could not make.
+/// Returns instructions for a fix that the automatic search could not apply.
 fn manual_fix(model: &Model, cause: &RootCause) -> Option<String> {
     let object = cause.object.as_deref()?;
     if cause.kind == Cause::AdmissionWebhook.name() {

@@ -1,7 +1,7 @@
 //! Draws placements of a cluster's pods, and finds the services that the loss of some pods would take down.
 //!
-//! A placement is far cheaper to draw than an incident is to simulate. So many placements are checked, and incidents
-//! are simulated in those that expose a service.
+//! A placement is far cheaper to draw than an incident is to simulate. The audit therefore checks many placements, and
+//! simulates incidents in those where a service could go down.
 
 use crate::studies::Runner;
 use sim_eks::internal::{ServingPod, node_with_most_pods, serving_pods};
@@ -57,8 +57,7 @@ pub(crate) fn draw_placements(
 }
 
 impl Placement {
-    /// Returns the node that `node.stop` selects for a service, with the workload that the fault must name and one of
-    /// the workload's pods there.
+    /// Returns a pod of the service on the node that `node.stop` would select. The fault must name that pod's workload.
     pub fn busiest_node_of(&self, service: &GraphService) -> Option<ServingPod> {
         let pods = service.members.iter().map(|member| self.pods_of(*member)).find(|pods| !pods.is_empty())?;
         let node = node_with_most_pods(&pods.iter().map(|pod| pod.node).collect::<Vec<_>>())?;

@@ -17,8 +17,8 @@ pub(in crate::studies) const REGRESSION_PREFIX: &str = "regression:";
 const LISTED_NAMES_MAX: usize = 5;
 
 impl Diff<'_> {
-    /// Names the regression of a line, if it has one, and marks it if it is accepted. `subject` is a service or a
-    /// metric. Returns the name that accepts it.
+    /// If a table line is a regression, sets its name and marks whether the user accepts it. `subject` is a service or
+    /// a metric. Returns the accepted name that matches.
     pub(super) fn name_and_accept(&self, incident: &Incident, subject: &str, line: &mut TableLine) -> Option<String> {
         if line.finding != MetricFinding::Worse {
             return None;

@@ -65,7 +65,7 @@ impl Diff<'_> {
             )
         }));
         texts.extend(self.removed_services_caveat());
-        // A row that ends early has fewer replications by design.
+        // An incident whose comparison stops early has fewer replications by design.
         let most_replications = rows.iter().map(|row| row.replications).filter(|count| *count > 0).max();
         let has_both_clusters = self.comparison.before().is_some() && self.comparison.after().is_some();
         if let Some(count) =

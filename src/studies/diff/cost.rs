@@ -1,10 +1,10 @@
-//! The change in the monthly cost, and whether it is more than chance.
+//! The change in the monthly cost, and whether it is statistically significant.
 
 use super::metric::{Metric, ValueSource};
 use super::runs::RunsByZone;
 use super::statistics::{MIN_RUNS_FOR_INTERVAL, PairedLosses};
 
-/// The probability that a difference in cost is stated although there is none.
+/// The probability of reporting a cost difference where there is none.
 const COST_ERROR_RATE: f64 = 0.01;
 /// Costs are shown in whole dollars, so a smaller difference counts as none.
 pub(super) const REPORTED_DIFFERENCE_MIN_USD: f64 = 0.5;
@@ -17,7 +17,8 @@ pub(super) fn differs_by_chance(sides: &[RunsByZone; 2]) -> bool {
     is_noise(&before.paired_with(&after))
 }
 
-/// A sign test would not do here, because a few cents in every run would confirm a mean that one extra node decides.
+/// Returns whether the mean costs differ, but not significantly. A sign test is unsuitable: a few cents of difference
+/// in every run would make it confirm a mean that is mostly due to one extra node.
 fn is_noise(costs: &PairedLosses) -> bool {
     let is_significant = match costs.confidence_half_width(COST_ERROR_RATE) {
         Some(half_width) if half_width < costs.mean_increase().abs() => true,

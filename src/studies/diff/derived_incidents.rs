@@ -1,8 +1,8 @@
 //! Selects the incidents of an audit that a change can affect.
 //!
 //! A change to applications alone leaves the network, the control plane and the other components as they are, and the
-//! suite already fails zones and upgrades nodes. It therefore gets only the incidents that act on the edited workloads.
-//! Any other change gets every single incident that can happen on both sides.
+//! suite already fails zones and upgrades nodes. Such a change is therefore tested only with the incidents that act on
+//! the edited workloads. Any other change is tested with every unpaired incident that applies both before and after it.
 
 use super::incidents::{Incident, IncidentKind, IncidentLoader};
 use crate::studies::cluster_incidents::{
@@ -27,17 +27,18 @@ pub(super) struct ClusterAtRest {
     pub edited_services: SortedSet<String>,
     /// Whether the change edits only existing workloads, and none that is an add-on, proxy, webhook or autoscaler.
     pub edits_only_applications: bool,
-    /// The single incidents that can happen on both sides.
+    /// The unpaired incidents that apply both before and after the change.
     common_incidents: Vec<cluster_incidents::Incident>,
 }
 
 impl ClusterAtRest {
-    /// Returns the limits after the change. They judge both sides.
+    /// Returns the service limits after the change. They also apply to the cluster before the change.
     pub fn service_limits(&self) -> Option<&ServiceLimits> {
         self.models[1].objects.service_limits.as_ref()
     }
 
-    /// Returns the workloads that run on both sides, as indices after the change, with the fewest replicas first.
+    /// Returns the workloads that run both before and after the change, fewest replicas first. The indices refer to the
+    /// new model.
     fn common_workloads(&self) -> Vec<usize> {
         let [before, after] = &self.models;
         let earlier: SortedSet<String> = running_workloads(before).map(|it| before.workload_full_name(it)).collect();
@@ -109,7 +110,8 @@ impl IncidentLoader<'_> {
                     let title = format!("{title} under {}", model.workload_full_name(index));
                     load(name, title, [sets.clone(), vec![node_failure_of(model, index)]].concat())
                 })),
-                // The suite has no consolidation, and its Spot wave spares some nodes.
+                // Keep consolidation and Spot interruptions: the suite lacks the former, and interrupts only some Spot
+                // nodes.
                 _ if at_rest.edits_only_applications && *scope != Scope::Spot && name != "consolidation" => {}
                 _ => incidents.push(load(name, title.clone(), sets.clone())),
             }

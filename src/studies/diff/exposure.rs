@@ -1,4 +1,4 @@
-//! Draws the initial placements of a cluster's pods, and measures how much of each service one failure can take.
+//! Draws the initial placements of a cluster's pods, and measures how much of each service one failure can take down.
 //!
 //! No event is simulated, so a placement costs about a tenth of a run.
 
@@ -22,7 +22,7 @@ pub(super) enum FailureDomain {
 impl FailureDomain {
     pub const ALL: [FailureDomain; 4] = [Self::Node, Self::SpotInstances, Self::Zone, Self::TwoZones];
 
-    /// Returns the largest number of `pods` that one failure of this kind takes.
+    /// Returns the largest number of `pods` that one failure of this kind takes down.
     fn max_pods_lost(self, pods: &[&ServingPod]) -> usize {
         let in_fullest = |count: usize, place_of: fn(&ServingPod) -> usize| -> usize {
             let mut pods_by_place: SortedMap<usize, usize> = SortedMap::new();
@@ -49,7 +49,7 @@ pub(super) struct Exposure {
     pub is_down: bool,
 }
 
-/// The exposures of a service. There is one entry for each replication, which is indexed by [`FailureDomain`].
+/// The worst-case pod losses of a service: one array per replication, indexed by [`FailureDomain`].
 pub(super) type Exposures = Vec<[Exposure; 4]>;
 
 /// Returns the exposures of each service in the first `count` replications, by the service's name.

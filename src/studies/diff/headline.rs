@@ -100,7 +100,7 @@ impl Diff<'_> {
                     more if more >= REPORTED_DIFFERENCE_MIN_USD => {
                         Some(format!("costs {} more a month{limit_note}{scope}", usd(more)))
                     }
-                    // A cluster that does not work needs fewer nodes and less traffic, which is no saving.
+                    // A broken cluster uses fewer nodes and less traffic. Do not report that as a saving.
                     _ if rows[0].most_severe_finding() <= MetricFinding::Accepted => None,
                     less if less <= -REPORTED_DIFFERENCE_MIN_USD => Some(format!("saves {} a month{scope}", usd(less))),
                     _ => Some(format!("costs the same{scope}")),

@@ -92,7 +92,8 @@ impl Diff<'_> {
         self.comparison.transitions().get(index)
     }
 
-    /// Compares an incident. It ends early, after a number of replications in `screenings`, if both sides agree.
+    /// Compares an incident before and after the change. Stops early if the results match at one of the replication
+    /// counts in `screenings`.
     pub(super) fn run_incident(
         &self,
         incident: &Incident,
@@ -124,7 +125,7 @@ impl Diff<'_> {
         runner: &Runner<'_>,
     ) -> Result<IncidentResult, StudyError> {
         let analyses = self.replications_per_interim_analysis(incident, runner.options);
-        // A screening never finds a regression, so it takes no part of the error rate.
+        // The checks for an early stop never report a regression, so they use none of the allowed false positive rate.
         let mut counts = screenings.iter().filter(|count| **count < analyses[0]).chain(&analyses).copied().peekable();
         let (replications, sides, mut compared, accepted_names) = loop {
             let count = counts.next().expect("the last analysis ends the loop");

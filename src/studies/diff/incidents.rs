@@ -54,7 +54,7 @@ pub(super) struct Incident {
 }
 
 impl Incident {
-    /// `scenario` is the name or the path of a scenario.
+    /// Creates an incident. `scenario` is the name or the path of its scenario.
     fn new(
         scenario: &str,
         title: String,

@@ -23,7 +23,7 @@ const FLOOR_PODS: f64 = 1.0;
 /// still being measured.
 const FLOOR_UNFINISHED_RUN_FRACTION: f64 = 0.5;
 /// The [`Metric::min_reference_loss`] for the fraction of runs in which a service exceeds its limit. The default
-/// threshold then allows 1 placement of 10, as the limits do.
+/// threshold then allows 1 in 10 pod placements, as the limits do.
 pub(super) const FLOOR_OVER_LIMIT_FRACTION: f64 = 0.2;
 
 /// Returns the metrics to compare for an incident. The metrics of the scenario's objectives come first.
@@ -67,7 +67,7 @@ pub(super) fn metrics_to_compare(
     metrics
 }
 
-/// Returns the metrics of downtime and failed requests, in which a trade-off must show its gain.
+/// Returns the metrics of downtime and failed requests. Only these can count as the gain of a trade-off.
 pub(super) fn outage_metrics(models: [&Model; 2]) -> Vec<Metric> {
     [success_rate_metrics(models), downtime_metrics(models)].concat()
 }

@@ -104,8 +104,9 @@ impl PinnedScenario {
         match self.kind {
             IncidentKind::NormalOperation => convert_to_normal_operation(&mut model),
             IncidentKind::ScaleOut => model.objectives.clear(),
-            // Each service is compared with its own limit instead, so that one that is always over cannot hide another.
-            // An audit does not judge the success rate.
+            // Drop the count of services over their limits, in which a service that always exceeds its limit could hide
+            // another. Each service is compared separately instead. Also drop the success rate, which an audit does not
+            // check.
             IncidentKind::Derived => model
                 .objectives
                 .retain(|it| ![SERVICES_OVER_LIMIT, "traffic.availability"].contains(&it.measure.as_str())),

@@ -1,4 +1,4 @@
-//! What a change takes away: the references that it breaks, and the deletions whose effect is not simulated.
+//! Reports the references that a change breaks, and the deletions whose effect is not simulated.
 
 use super::Diff;
 use super::caveats::truncate_and_note_remainder;

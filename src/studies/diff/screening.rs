@@ -1,4 +1,4 @@
-//! Decides which incidents may end after a few replications in which both sides agree.
+//! Decides which incidents may stop early, after a few replications with matching results before and after the change.
 //!
 //! A few runs can miss a regression that appears only in some runs. So an incident ends early only after an edit of
 //! applications, and only if each source of randomness is checked separately:
@@ -27,29 +27,31 @@ use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::StudyError;
 
-/// The number of replications after which an incident can end if no mean differs.
+/// The number of replications after which a comparison can stop if no mean differs.
 const EARLY_STOP_REPLICATIONS: u32 = MIN_RUNS_FOR_INTERVAL as u32;
-/// The number of replications after which an incident that fails each zone in turn can end, if no pair of runs differs.
+/// The number of replications after which the comparison of a zonal incident can stop if no pair of runs differs. Each
+/// replication fails every zone in turn.
 const ZONAL_EARLY_STOP_REPLICATIONS: u32 = 3;
 
-/// The numbers of replications after which an incident ends if both sides agree, for an incident that affects no zone,
-/// one zone and two zones.
+/// The replication counts at which a comparison stops if the old and new results match. The array is indexed by the
+/// number of zones that the incident affects.
 #[derive(Default)]
 pub(super) struct Screening([Vec<u32>; 3]);
 
 impl Screening {
-    /// Returns the numbers of replications after which an incident ends if both sides agree.
+    /// Returns the replication counts at which the comparison of `incident` stops if the old and new results match.
     pub fn replications_for(&self, incident: &Incident) -> &[u32] {
         screened_zone_count(incident).map_or(&[], |zones| &self.0[zones.min(2)])
     }
 }
 
-/// Returns the number of zones that an incident affects, or `None` if the incident never ends early.
+/// Returns the number of zones that an incident affects, or `None` if its comparison must not stop early.
 fn screened_zone_count(incident: &Incident) -> Option<usize> {
     let model = incident.newest_model()?;
     let is_screened = match incident.kind {
         IncidentKind::Fault => Suite::second().questions.iter().any(|it| it.name == model.scenario),
-        // Consolidation has no step. It moves any pods, as the suite's node upgrade does.
+        // Of the derived incidents, only consolidation may stop early. It is the one without a fault or change. Like
+        // the suite's node upgrade, it moves arbitrary pods and does not target the edited ones.
         IncidentKind::Derived => Spec::of(model).steps().next().is_none(),
         _ => false,
     };
@@ -57,7 +59,7 @@ fn screened_zone_count(incident: &Incident) -> Option<usize> {
     is_screened.then_some(zones.len())
 }
 
-/// Returns whether a metric is the same on both sides, as far as the runs of a screening show.
+/// Returns whether the runs so far show the same value for a metric before and after the change.
 pub(super) fn agrees(compared: &ComparedMetric, threshold: f64) -> bool {
     let ComparedMetric { metric, pairs, line } = compared;
     let is_close =
@@ -77,7 +79,8 @@ impl Diff<'_> {
             draw_exposures(&at_rest.models[side], &at_rest.graphs[side], DEFAULT_REPLICATIONS_MAX, runner)
         };
         let (before, after) = (draw(0)?, draw(1)?);
-        // Half of the smallest regression in the runs over a limit, because the placements are a sample too.
+        // Use half of the smallest increase in over-limit runs that counts as a regression, because the placements have
+        // a sampling error too.
         let margin = self.limits.threshold * FLOOR_OVER_LIMIT_FRACTION / 2.0;
         let representative = |counts: &[u32], domains: &[FailureDomain]| -> Vec<u32> {
             let is_representative = |count: &u32| {
@@ -115,7 +118,8 @@ fn keeps_capacity(at_rest: &ClusterAtRest) -> bool {
     requests_no_more || after.autoscaler.is_some() && can_grow
 }
 
-/// Returns whether the first `count` placements show all that a failure of this kind does to a service, up to `margin`:
+/// Returns whether the first `count` placements are enough to compare the effect of this kind of failure on a service.
+/// These conditions must hold, within `margin`:
 ///
 /// - The service goes down no more often than before.
 /// - If it goes down in some placements, it does so in one of the first, because its outages may have become longer.

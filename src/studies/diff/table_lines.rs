@@ -20,7 +20,7 @@ pub(super) struct TableLine {
     pub responsible_changes: Vec<String>,
     /// The changes behind each entry of `responsible_changes`, if subsets of the changes were tested.
     pub causes: Vec<ResponsibleChanges>,
-    /// The name by which the user accepts the regression. Empty if the line is no regression.
+    /// The name by which the user accepts the regression. Empty if the line is not a regression.
     pub regression_name: String,
     /// The diagnosed problem in the runs after the change.
     pub diagnosis: Option<String>,
@@ -107,8 +107,8 @@ pub(super) fn mean_cell(metric: &Metric, losses: &ReplicationLosses<'_>) -> Cell
     }
 }
 
-/// Replaces an objective's value in the zone that is worst on average with the value that was tested, which takes the
-/// worst zone of each replication. The verdict stays only if it also holds for that value.
+/// Shows the tested value of an objective, which uses the worst zone of each replication, instead of the value in the
+/// zone that is worst on average. The cell keeps its verdict only if that also holds for the tested value.
 fn show_tested_value(cell: &mut Cell, metric: &Metric, losses: &ReplicationLosses<'_>) {
     let is_other = |tested: &f64| losses.mean.is_some_and(|shown| (tested - shown).abs() > f64::EPSILON);
     let Some((loss, allowed)) = losses.tested_mean().filter(is_other).zip(metric.allowed_loss()) else { return };

@@ -1,8 +1,8 @@
-//! Finds the regressions that are the small price of a large gain.
+//! Finds trade-offs: small regressions whose cause also brings a much larger improvement.
 //!
-//! Losses and gains are measured in seconds of downtime. Failed requests count as the time for which all requests
-//! would have to fail. A loss is a trade-off if no service newly exceeds its limit, and if the responsible changes,
-//! applied alone, gain over ten times as much in one incident as they lose in all.
+//! Losses and gains are measured in seconds of downtime. Failed requests count as the time for which all requests would
+//! have to fail. A loss is a trade-off if no service newly exceeds its limit, and if the responsible changes, applied
+//! alone, gain over ten times as much in one incident as they lose in all incidents together.
 
 use super::Diff;
 use super::classification::MetricFinding;
@@ -24,12 +24,12 @@ use std::sync::Arc;
 
 /// The factor by which a gain must exceed a loss.
 const GAIN_FACTOR: f64 = 10.0;
-/// No larger loss is a trade-off, because an incident lasts 30 minutes.
+/// The largest loss that can be a trade-off. An incident lasts 30 minutes, which bounds the possible gain.
 const LOSS_MAX_S: f64 = 30.0 * 60.0 / GAIN_FACTOR;
 /// The number of gains that are tested for one cause, the largest first.
 const TESTED_GAINS_MAX: usize = 2;
 
-/// What one incident contributes to a trade-off.
+/// The improvements and regressions in one incident.
 #[derive(Debug, Default)]
 pub(super) struct GainsAndLosses {
     /// The size of the incident's regressions in seconds; `None` if it has none, or if they cannot be a trade-off.
@@ -60,12 +60,12 @@ impl GainsAndLosses {
     }
 }
 
-/// Returns the paired values of a metric, in the order in which an improvement is an increase.
+/// Returns a metric's paired values, swapped so that an improvement appears as an increase.
 fn gains(metric: &Metric, [before, after]: [&RunsByZone; 2]) -> PairedLosses {
     before.losses(metric, usize::MAX).paired_with(&after.losses(metric, usize::MAX)).swapped()
 }
 
-/// Returns the seconds of downtime that one unit of a metric stands for, or `None` for any other kind of metric.
+/// Returns the factor that converts a metric to seconds of downtime, or `None` if the metric cannot be converted.
 fn seconds_per_unit(metric: &Metric, model: &Model) -> Option<f64> {
     match metric.value_source {
         ValueSource::PerWorkload(Impairment::Downtime, _) => Some(1.0),
@@ -171,7 +171,7 @@ impl Diff<'_> {
             let notable = row.gains_and_losses.gains_s.iter().filter(|(_, seconds)| seconds.abs() > loss_s);
             candidates.extend(notable.map(|(metric, seconds)| (index, metric.clone(), *seconds)));
         }
-        // Any of these differences could have been the largest gain by chance.
+        // Correct for multiple comparisons, because any candidate could have had the largest gain by chance.
         let error = FALSE_POSITIVE_RATE / candidates.len() as f64;
         candidates.compact_sort_by(|a, b| b.2.total_cmp(&a.2));
         for (index, metric, _) in candidates.into_iter().take(TESTED_GAINS_MAX).filter(|it| it.2 > 0.0) {

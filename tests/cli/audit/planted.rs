@@ -133,7 +133,7 @@ fn healthy_cluster(cluster: usize) -> String {
     toml + &PUBLIC.replace("NAME", "app0")
 }
 
-/// Returns the one or two plants of a cluster. The first dozen clusters have every kind between them.
+/// Returns the one or two weaknesses to plant in a cluster. Together, the first 12 clusters cover every kind.
 fn planted_weaknesses_of(cluster: usize) -> Vec<&'static PlantedWeakness> {
     let half = PLANTED_WEAKNESSES.len() / 2;
     let [first, second] = match cluster < half {

@@ -1,4 +1,4 @@
-//! The incidents that end after a few replications, and the regressions that this must not hide.
+//! Tests that comparisons stop early when they can, and that stopping early hides no regression.
 
 use super::{AUTOSCALER, CLUSTER, assert_has_regression, dir_with_old_and_new_config, run_diff};
 

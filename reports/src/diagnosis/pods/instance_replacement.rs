@@ -16,7 +16,8 @@ const MISSING_NODE_CAUSES: [Cause; 6] = [
 ];
 
 /// Adds Auto Scaling's health check to the explanation of an unschedulable pod, if the pod waited for the launch of a
-/// replacement instance. The cause stays, because with room on another node the pod would not have waited.
+/// replacement instance. The cause is unchanged, because with free capacity on another node the pod would not have
+/// waited.
 pub(super) fn add_wait_for_replacement(run: &IndexedRun<'_>, span: &PhaseSpan<'_>, part: &mut Part) {
     let lacks_node = part.stage != Stage::Precondition && MISSING_NODE_CAUSES.contains(&part.cause);
     if !lacks_node || part.predates_fault || span.next_phase() != Some(WaitPhase::NodeLaunch) {

@@ -6,8 +6,8 @@ use super::time_attribution::PhaseSpan;
 use crate::diagnosis::{Cause, Part};
 use sim_eks::record::EventKind;
 
-/// Returns the setting that needs one volume on two nodes at once. Returns `None` if the pod gets the volume, or if
-/// no running pod holds it.
+/// Returns the setting that requires one volume to be attached to two nodes at once. Returns `None` if the pod gets the
+/// volume, or if no running pod holds it.
 pub(super) fn claim_conflict_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Option<Part> {
     let (index, workload) = (span.workload(), run.spec().workload(span.workload()));
     let claim = workload.shared_volume_claims().first()?;

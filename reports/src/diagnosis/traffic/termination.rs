@@ -79,7 +79,7 @@ fn explain_deleted_pods(context: &TrafficContext<'_>, episode: &FailureEpisode<'
 }
 
 /// Returns whether the requests came from a load balancer with IP targets, and failed while it was still applying the
-/// first changes of a new leader of its controller.
+/// first target updates after its controller changed leader.
 fn follows_controller_handover(
     context: &TrafficContext<'_>,
     episode: &FailureEpisode<'_>,

@@ -52,7 +52,7 @@ struct Cell {
 #[serde(rename_all = "kebab-case")]
 enum Severity {
     WithinLimit,
-    /// A finding that does not decide the verdict.
+    /// A finding that does not affect the verdict.
     Listed,
     Decides,
 }

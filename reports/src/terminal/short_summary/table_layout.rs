@@ -12,7 +12,7 @@ const GAP: usize = 2;
 /// The smallest width to which a text column may be shortened, as a percentage of the line width. If the table is still
 /// too wide, a whole column is dropped.
 const TEXT_WIDTH_MIN_PERCENT: usize = 45;
-/// The same for the services table, whose other columns matter more than the end of a cause.
+/// Like `TEXT_WIDTH_MIN_PERCENT`, for the services table. Its other columns matter more than the full text of a cause.
 const SERVICES_TEXT_WIDTH_MIN_PERCENT: usize = 33;
 /// The maximum width of a wrapped heading, as a percentage of the line.
 const HEADING_WIDTH_MAX_PERCENT: usize = 30;

@@ -7,7 +7,7 @@ use sim_eks::objects::Node;
 use sim_eks::plan::{NodeGroup, ZoneId};
 use std::collections::BTreeMap;
 
-/// A share so small that a fault selects its minimum of one instance.
+/// A fraction so small that a fault selects its minimum of one instance.
 const ONE_INSTANCE_FRACTION: &str = "0.001%";
 
 impl<'a> Resolver<'a> {
@@ -131,7 +131,7 @@ impl<'a> Resolver<'a> {
         if self.target.arns.is_empty() {
             return self.select_random(populations);
         }
-        // A target with ARNs has no more instances than it lists, also after the user has mapped it.
+        // Select at most one instance per listed ARN, even if `--set fis.targets.NAME` maps the target to more.
         Some(self.with_counts(populations, self.selected_count(self.target.arns.len() as u32)?))
     }
 
@@ -211,7 +211,7 @@ impl<'a> Resolver<'a> {
     }
 }
 
-/// Decides a tag that EKS, eksctl or Karpenter puts on a group and its instances. Returns `None` for any other tag.
+/// Evaluates a tag that EKS, eksctl or Karpenter puts on a group and its instances. Returns `None` for any other tag.
 fn has_standard_tag(cluster: &str, group: &NodeGroup, key: &str, value: &str) -> Option<bool> {
     let is_pool = group.pool.is_some();
     match key {

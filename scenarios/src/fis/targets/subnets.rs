@@ -107,8 +107,9 @@ impl<'a> Resolver<'a> {
         self.identify("subnet", candidates, &has_arn, &has_tag)
     }
 
-    /// Decides a role tag, or a `Name` tag with the subnet's kind and zone. eksctl and the Terraform VPC module generate
-    /// such names, as in `SubnetPrivateEUWEST1A` and `shop-private-eu-west-1a`. Returns `None` for any other tag.
+    /// Evaluates a role tag, or a `Name` tag with the subnet's kind and zone. eksctl and the Terraform VPC module
+    /// generate such names, as in `SubnetPrivateEUWEST1A` and `shop-private-eu-west-1a`. Returns `None` for any other
+    /// tag.
     fn has_usual_tag(&self, subnet: &Subnet, key: &str, value: &str) -> Option<bool> {
         if let Some((_, is_public)) = ROLE_TAGS.iter().find(|(role, _)| *role == key) {
             return Some(subnet.public == *is_public);
@@ -118,7 +119,8 @@ impl<'a> Resolver<'a> {
         (key == "Name" && name.contains(kind_of(subnet)) && name.contains(&zone)).then_some(true)
     }
 
-    /// Whether a tag that no file lists fits a subnet. For example, `Tier=private` does not fit a public subnet.
+    /// Whether a subnet could plausibly have a tag that no file lists. For example, a public subnet would not have
+    /// `Tier=private`.
     fn may_have_tag(&self, subnet: &Subnet, key: &str, value: &str) -> bool {
         let cluster = &self.context.model.cluster;
         if key == DISCOVERY_TAG {

@@ -1,4 +1,4 @@
-//! Finds the references that a change breaks: those that worked before it, and lead nowhere after it.
+//! Finds the references that a change breaks: those that worked before it, and no longer resolve after it.
 
 use super::UnsimulatedChange;
 use super::unsimulated_changes::unsimulated_change;
@@ -120,7 +120,8 @@ impl<'r> Sides<'r> {
         }
     }
 
-    /// The port of a call is only a guess, so a new call to a port that does not exist is no proof.
+    /// The port of a call is only a guess, so a new call to a port that does not exist does not prove that anything is
+    /// broken.
     fn is_new_problem(&self, reference: &'r Reference, problem: Problem) -> bool {
         reference.kind != ReferenceKind::CallPort && !self.old_problems.contains(&(reference.target.as_str(), problem))
     }
@@ -131,7 +132,7 @@ fn bare_name(reference: &Reference) -> &str {
     reference.target.rsplit([' ', '/']).next().unwrap_or_default()
 }
 
-/// Returns the deleted Ingresses, routes and load balancers whose workload remains, with nothing else that leads to it.
+/// Returns the deleted Ingresses, routes and load balancers whose workload still exists but is no longer reachable.
 fn lost_entry_points(before: &References, after: &References) -> Vec<BrokenReference> {
     let mut lost = Vec::new();
     for (entry_point, workloads) in &before.workloads_by_entry_point {

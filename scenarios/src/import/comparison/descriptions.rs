@@ -13,7 +13,7 @@ use sim_kernel::internal::CompactSort;
 
 /// The maximum number of values or names in one sentence.
 const LISTED_VALUES_MAX: usize = 3;
-/// The workload keys that are named unlike the manifest's fields, each with the name that a Kubernetes user knows.
+/// The workload keys whose names differ from the manifest's fields, each with its Kubernetes name.
 const MANIFEST_NAMES: [(&str, &str); 21] = [
     ("answers_after", "startup time"),
     ("ends_after", "shutdown time"),

@@ -19,11 +19,11 @@ use sim_kernel::internal::SortedSet;
 
 /// The kinds whose objects change between two snapshots without user action.
 const TRANSIENT_KINDS: [&str; 6] = ["Pod", "Node", "NodeClaim", "ReplicaSet", "Job", "PersistentVolume"];
-/// The endings of the kinds whose deletion is harmless, or fully shows in the simulation or as a broken reference.
+/// The suffixes of the kinds whose deletion is harmless, or fully shows in the simulation or as a broken reference.
 const SAFELY_DELETED_KIND_SUFFIXES: &str = "ConfigMap HorizontalPodAutoscaler ScaledObject PodDisruptionBudget \
     ResourceQuota LimitRange PriorityClass NodePool NodeClass Snapshot Monitor PrometheusRule Dashboard Event Lease \
     Endpoints EndpointSlice ControllerRevision";
-/// The endings of the annotations that decide which IAM role a pod has, or who can reach a load balancer.
+/// The suffixes of the annotations that decide which IAM role a pod has, or who can reach a load balancer.
 const ACCESS_ANNOTATION_SUFFIXES: &str = "/role-arn /scheme -scheme load-balancer-internal /certificate-arn -ssl-cert \
     /inbound-cidrs security-groups /subnets -subnets /listen-ports /group.name -source-range -source-ranges";
 const UNKNOWN_USERS_REASON: &str = "and only the references to it in the input are checked";

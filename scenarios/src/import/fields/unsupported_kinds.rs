@@ -20,7 +20,7 @@ const RENDER_COMMANDS: [(&str, &str); 6] = [
     ("fleet.cattle.io/GitRepo", HELM_RENDER_COMMAND),
 ];
 
-/// The endings of the names of custom resources that describe data, access or monitoring. Such a resource creates no
+/// The name suffixes of custom resources that describe data, access or monitoring. Such a resource creates no
 /// long-running pods, and no request passes through it.
 const PASSIVE_KIND_SUFFIXES: [&str; 26] = [
     "AccessEntry",

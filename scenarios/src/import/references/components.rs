@@ -23,8 +23,8 @@ pub(super) enum Component {
     MetricsServer,
 }
 
-/// The endings of the add-on, chart, workload and image names that provide each component. Cilium is assumed to replace
-/// kube-proxy.
+/// The suffixes of the add-on, chart, workload and image names that provide each component. Cilium is assumed to
+/// replace kube-proxy.
 const PROVIDERS: [(Component, &[&str]); 10] = [
     (Component::Dns, &["coredns", "kube-dns", AUTO_MODE]),
     (
@@ -51,7 +51,7 @@ const PROVIDERS: [(Component, &[&str]); 10] = [
 ];
 
 impl Component {
-    /// The components that every cluster needs, each after a description of its users.
+    /// The components that every cluster needs, as (what needs it, component).
     pub const ALWAYS_NEEDED: [(&str, Component); 3] =
         [("every pod", Component::Dns), ("every pod", Component::Cni), ("every Service", Component::KubeProxy)];
 

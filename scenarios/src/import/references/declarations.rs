@@ -1,6 +1,6 @@
 //! Reads what a Kubernetes object needs from other objects, and what it provides to them.
 //!
-//! All fields are peeked at, so that the other importers still report the fields that they do not simulate.
+//! No field is marked as read, so that the other importers still report the fields that they do not simulate.
 
 use super::components::Component;
 use crate::import::fields::json_to_node;

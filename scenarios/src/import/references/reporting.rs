@@ -1,4 +1,4 @@
-//! Reports the references that are broken as far as one input can show.
+//! Reports the broken references that can be detected in a single input, without a comparison.
 
 use super::declarations::ObjectName;
 use super::services::Services;
@@ -10,7 +10,7 @@ use crate::scenario::tree::Line;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
-/// The field of the warnings about routes and calls that lead to no pod. Reports qualify a met verdict with them.
+/// The field of the warnings about routes and calls that lead to no pod. Reports add them as a caveat to a MET verdict.
 const BROKEN_REFERENCE_FIELD: &str = "broken reference";
 
 /// Adds one warning for each broken target. Missing ConfigMaps, classes and controllers get none, because most inputs

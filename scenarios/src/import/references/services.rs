@@ -11,7 +11,7 @@ pub(super) struct Services<'a> {
     pub pod_sets: &'a [PodSet],
     /// The workloads that each Service, PodDisruptionBudget and Istio Gateway selects.
     selections: SortedMap<&'a ObjectName, Vec<&'a PodSet>>,
-    /// The namespaces of which the input has both Services and workloads.
+    /// The namespaces for which the input has both Services and workloads.
     described_namespaces: SortedSet<&'a str>,
 }
 
@@ -47,7 +47,7 @@ impl<'a> Services<'a> {
         selected.cloned().unwrap_or_default()
     }
 
-    /// Returns what it means that a Service or its pods are not among the objects of a namespace.
+    /// Returns the problem to report if a Service or its pods are not found in `namespace`.
     pub fn problem_if_missing_from(&self, namespace: &str) -> Problem {
         let is_described = self.described_namespaces.iter().any(|described| *described == namespace);
         if is_described { Problem::Missing } else { Problem::NotInInput }
@@ -73,7 +73,7 @@ impl<'a> Services<'a> {
             |it: &&ServicePort| port.is_none_or(|port| it.number == port || it.name.as_deref() == Some(port));
         let selected = self.selected_by(service);
         let problems = ports.iter().filter(is_meant).map(|port| self.target_port_problem(&port.target, &selected));
-        // `None` is the least value, so one working port is enough.
+        // `None` sorts first, so one working port means that there is no problem.
         problems.min().unwrap_or(Some(Problem::NoSuchPort))
     }
 

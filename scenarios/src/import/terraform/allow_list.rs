@@ -150,7 +150,7 @@ const HARMLESS_TYPE_PREFIXES: &str = "null_resource terraform_data random_ time_
     aws_cloudwatch_log_ aws_cloudwatch_dashboard aws_cloudwatch_metric_alarm aws_cloudwatch_composite_alarm aws_flow_log \
     aws_cloudtrail aws_prometheus_ aws_grafana_ grafana_ datadog_ newrelic_ pagerduty_";
 
-/// The prefixes of the resource types that are not simulated, and of which even a new resource can break a cluster.
+/// The prefixes of the unsimulated resource types for which even creating a resource can break a cluster.
 const RISKY_TO_CREATE_TYPE_PREFIXES: &str = "aws_eks_ aws_iam_role aws_iam_policy aws_iam_instance_profile aws_iam_openid_ aws_kms_key \
     aws_kms_grant aws_ec2_ aws_instance aws_autoscaling_ aws_placement_group aws_vpc_ aws_vpn_ aws_dx_ aws_eip \
     aws_network_interface aws_networkfirewall_ aws_route53_ aws_lb aws_alb aws_elb aws_wafv2_ aws_cloudfront_distribution \

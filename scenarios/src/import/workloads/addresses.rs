@@ -34,7 +34,7 @@ pub(in crate::import) struct Address {
     pub host: String,
     /// The namespace and name of the Service that the host resolves to, if that Service is in the input.
     pub service: Option<NamespacedName>,
-    /// The ExternalName Service that leads to `host`, after the host name that the configuration has for it.
+    /// The host name in the configuration, and the ExternalName Service that resolves it to `host`.
     pub external_name_service: Option<(String, NamespacedName)>,
     /// The port in the address, or the default port of HTTP or HTTPS.
     pub port: Option<u16>,

@@ -87,7 +87,7 @@ fn workload_table(key: &WorkloadKey, name: String, workload: &mut Workload) -> T
     match key.kind {
         WorkloadKind::Deployment | WorkloadKind::StatefulSet => {
             table.set_text("kind", line, key.kind.name()).set_integer("replicas", line, workload.replicas.unwrap_or(1));
-            // An autoscaler that targets the workload has set the count by now.
+            // If an autoscaler targets the workload, `replicas` is already set here.
             table.set_flag("replicas_assumed", line, workload.replicas.is_none());
         }
         WorkloadKind::Job if workload.source == WorkloadSource::Pods => {

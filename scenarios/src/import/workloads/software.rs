@@ -23,7 +23,7 @@ use table::{ROWS, Row};
 /// The name of the row that the condition `@sentinel` looks for.
 const SENTINEL: &str = "Redis Sentinel";
 
-/// The longest failover time that is written, in seconds. A scenario accepts no longer one.
+/// The longest failover time that is written, in seconds. It is the maximum that a scenario accepts.
 const FAILOVER_SECONDS_MAX: u64 = 86_400;
 
 /// The namespace, the family and the values of the settings that identify an installation.
@@ -68,8 +68,8 @@ pub(super) fn write_keys(registry: &mut WorkloadRegistry, resolver: &AddressReso
     notes.flush_to(diagnostics);
 }
 
-/// Returns whether an image is that of a known server that keeps data. Unlike an imported workload, a workload in a
-/// scenario file shows nothing else about its software.
+/// Returns whether an image is that of a known server that keeps data. For a workload in a scenario file, unlike an
+/// imported one, the image is the only clue to its software.
 pub fn is_data_store_image(image: &str) -> bool {
     let mut names = ROWS.iter().filter(|row| !row.ports.is_empty()).flat_map(|row| &row.images);
     names.any(|name| strip_image_tag(image).ends_with(*name))

@@ -14,11 +14,11 @@ use sim_eks::plan::{
 use sim_eks::spec::Spec;
 use std::net::{IpAddr, Ipv4Addr};
 
-/// The name of the client that stands for all users of an open endpoint, while the files name none.
+/// The name of the placeholder client for an unrestricted endpoint, used if the files declare no client.
 const ANY_INTERNET_CLIENT: &str = "anyone on the internet";
-/// The name of the client that stands for all users of an endpoint that allows only the NAT gateways.
+/// The name of the placeholder client for an endpoint that allows only the NAT gateways.
 const ANY_VPC_CLIENT: &str = "a host in the VPC";
-/// The position of a client that the user's files imply: the first of those files as a whole.
+/// The source position of an inferred client: the user's first file, without a line number.
 const USER_FILE: Line = Line { file: 1, number: 0 };
 /// The number of ranges or networks that a sentence names.
 const LISTED_MAX: usize = 4;
@@ -27,8 +27,8 @@ const ASSUMED_NETWORK: &str = "assumed private access";
 /// The range of that network. RFC 2544 reserves it for tests, so no VPC uses it.
 const ASSUMED_RANGE: Ipv4Net = Ipv4Net::new_assert(Ipv4Addr::new(198, 18, 0, 0), 24);
 
-/// Returns whether a client only stands for the users of an endpoint, because the user's files name none. Its lockout is a
-/// miss, but its location is assumed.
+/// Returns whether a client is a placeholder, added because the user's files declare none. Locking it out misses the
+/// objective, although its location is only assumed.
 pub fn is_stand_in_client(client: &Client) -> bool {
     [ANY_INTERNET_CLIENT, ANY_VPC_CLIENT].contains(&client.name.as_str())
 }
@@ -89,8 +89,8 @@ pub(super) fn derive_from_network(adapted: &mut AdaptedScenario, model: &Model) 
     let (ranges, peers) = (public_ranges(network), private_peers(&model.cluster));
     let mut clients: Vec<Table> = ranges.iter().map(|range| internet_client(*range)).collect();
     let mut connected = Vec::new();
-    // With an allow list, the files do not say which public address another network uses before the switch. Hosts in the
-    // VPC use those of the NAT gateways.
+    // With an allow list, it is unknown which public address another network uses before the endpoint becomes private.
+    // Hosts in the VPC use the addresses of the NAT gateways.
     let is_open = network.access.admits_all();
     let has_known_path = |peer: &&Peer| is_open || ranges.is_empty() && is_in_vpc(peer, network);
     let known_peers = peers.iter().filter(has_known_path);
@@ -118,8 +118,8 @@ pub(super) fn derive_from_network(adapted: &mut AdaptedScenario, model: &Model) 
     adapted.subject.push(describe_access(network, &ranges, &peers));
 }
 
-/// Returns the ranges of `publicAccessCidrs` that stand for clients. The default range names nobody, and the addresses
-/// of the NAT gateways stand for the nodes.
+/// Returns the ranges of `publicAccessCidrs` that represent clients. This excludes the default range, which identifies
+/// no client, and the NAT gateway addresses, which the nodes use.
 fn public_ranges(network: &Network) -> Vec<IpNet> {
     let is_nat = |range: &IpNet| network.nat_gateways.iter().any(|nat| IpNet::from(nat.address) == *range);
     let is_private = |range: &IpNet| matches!(range, IpNet::V4(v4) if v4.network().is_private());
@@ -171,7 +171,7 @@ fn host_behind_nat_gateway() -> Table {
     table
 }
 
-/// Returns whether an objective judges the CI clients, and the model has none.
+/// Returns whether the model has an objective on CI clients, but no such client.
 pub(super) fn has_ci_objective_without_client(model: &Model) -> bool {
     let is_about_ci = |metric: &str| metric.starts_with("api.") && metric.ends_with(".ci");
     model.objectives.iter().any(|objective| is_about_ci(&objective.measure))
@@ -236,7 +236,7 @@ fn peer_name(peer: &Peer, network: &Network) -> String {
     }
 }
 
-/// Says who loses the public endpoint, and who can use the private one.
+/// Describes which clients lose access to the public endpoint, and which can use the private one.
 fn describe_access(network: &Network, ranges: &[IpNet], peers: &[Peer]) -> String {
     let list = |names: Vec<String>| short_list(names.iter().map(String::as_str), LISTED_MAX, ListStyle::Commas);
     let losers = match (network.access.admits_all(), ranges.is_empty()) {

@@ -82,7 +82,8 @@ pub(crate) fn replace(source: &ScenarioSource, original: &Item, overrides: &Over
     let mut scenario = original.clone();
     remove_examples(&mut scenario, overrides);
     if source.is_in_library() {
-        // A built-in scenario sets limits only for its examples. The default limits apply without the key.
+        // A built-in scenario's limits are meant for its example workloads. Removing the key selects the default
+        // limits.
         scenario.remove("service_limits");
     }
     for entry in settings.entries().iter().filter(|entry| REPLACED_KEYS.contains(&entry.key.as_str())) {
@@ -115,7 +116,7 @@ fn remove_examples(scenario: &mut Item, overrides: &Overrides<'_>) {
     if overrides.has_workloads() {
         EXAMPLE_WORKLOAD_KEYS.into_iter().for_each(|key| scenario.remove(key));
     } else if let Some(Node::List(examples)) = scenario.get_mut("deployments").map(|item| &mut item.node) {
-        // The example pods stand in for the user's, whose nodes lack the labels of the example cluster.
+        // The example pods run on the user's nodes, which lack the labels of the example cluster.
         examples.iter_mut().for_each(|example| example.remove("node_selector"));
     }
 }
@@ -185,7 +186,7 @@ impl AdaptedScenario {
         }
     }
 
-    /// Removes the variants that change an example which is gone. The variants in `[own_cluster]` are all kept.
+    /// Removes the variants that change a removed example object. The variants in `[own_cluster]` are all kept.
     fn remove_variants_of_examples(&mut self, user: &Item) {
         let exists = |list: &str, entry: &Item| {
             let mut known = [&self.scenario, user].into_iter().flat_map(|tables| tables.list(list).unwrap_or_default());

@@ -1,4 +1,4 @@
-//! Makes a scenario's new AMI reach the NodePools that pin their AMI. They would otherwise replace no node, and the
+//! Applies a scenario's new AMI to the NodePools that pin their AMI. They would otherwise replace no node, and the
 //! scenario would test nothing.
 
 use super::examples::AdaptedScenario;

@@ -62,9 +62,9 @@ fn scale_target(adapted: &mut AdaptedScenario, model: &Model, factor: u32) {
     }
 }
 
-/// Adds the objective that a workload reaches `replicas`, if the scenario judges the scale-out. Otherwise a scale-out
-/// that stops at the HPA's limit would count as complete. A workload that cannot grow at all has no scale-out time, so
-/// the new objective then replaces the one on that time.
+/// Adds the objective that a workload reaches `replicas`, if the scenario has an objective on the scale-out. Otherwise
+/// a scale-out that stops at the HPA's limit would count as complete. A workload that cannot grow at all has no
+/// scale-out time, so the new objective then replaces the one on that time.
 fn require_replicas(adapted: &mut AdaptedScenario, model: &Model, index: usize, replicas: u32, can_grow: bool) {
     let workload = &model.deployments[index];
     let metrics = replica_measures(&model.deployments);

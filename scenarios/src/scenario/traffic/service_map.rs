@@ -95,7 +95,7 @@ fn add_entry_point(target: usize, proxy: Option<String>, directory: &TargetDirec
     model.objects.service_map.entry_points.insert(entry);
 }
 
-/// Adds the calls that requests make and cannot do without. An address in or of a gateway indicates no such call.
+/// Adds the required calls. A call from or to a gateway is skipped if it was only guessed from a configured address.
 fn add_calls(
     file: &Fields,
     directory: &TargetDirectory,

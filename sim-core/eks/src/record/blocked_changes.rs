@@ -1,4 +1,4 @@
-//! The metrics that tell whether a rehearsed change can never succeed.
+//! The metrics that tell whether a planned change can never succeed.
 
 use super::{PodWait, WaitPhase, WorkloadWaits};
 use crate::objects::pod_wait_thresholds::{BLOCKED_AFTER, PROGRESS_DEADLINE};

@@ -53,7 +53,7 @@ pub struct ServiceDowntime {
     /// changes, so one period can start where another ends.
     pub periods: Vec<DownPeriod>,
     /// The services that probably failed too, because a guessed call leads from them to this service. They are not
-    /// counted as down. The list has the nearest 50, and is empty unless this service was down for a reason of its own.
+    /// counted as down. The list has the nearest 50, and is empty unless the failure originated in this service.
     #[serde(skip_serializing_if = "is_default")]
     pub probably_affected: Vec<String>,
 }
@@ -68,9 +68,9 @@ pub enum LimitStatus {
     Within,
     /// The service was down for longer than its limit.
     Over,
-    /// The run cannot tell. Either the run ended during an outage that had not reached the limit yet, or the service
-    /// had never worked before the fault and stayed within its limit. [`SERVICES_OVER_LIMIT`] does not count such a
-    /// service, but is listed in [`super::Record::unfinished`].
+    /// The run is inconclusive. Either the run ended during an outage that had not reached the limit yet, or the
+    /// service had never worked before the fault and stayed within its limit. [`SERVICES_OVER_LIMIT`] does not count
+    /// such a service, but is listed in [`super::Record::unfinished`].
     Undecided,
 }
 
@@ -114,7 +114,7 @@ pub enum DownReason {
         service: String,
         /// The role of that service.
         kind: NeedKind,
-        /// The service at the end of the chain of needs, which was down for a reason of its own. It can be the same as
+        /// The service at the end of the dependency chain, in which the failure originated. It can be the same as
         /// `service`.
         root: String,
     },
@@ -123,7 +123,7 @@ pub enum DownReason {
     LookupsFail,
 }
 
-/// The role in which one service needs another.
+/// The way in which one service depends on another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]

@@ -1,4 +1,4 @@
-//! Finds the rehearsed changes that can never succeed, from the record of a finished run.
+//! Finds the planned changes that can never succeed, from the record of a finished run.
 
 use crate::measures::count_metric;
 use crate::model::Model;
@@ -36,7 +36,7 @@ fn deadlocked_rollouts(model: &Model, record: &DetailedRecord, end: SimTime) -> 
     record.details.unfinished_rollouts.iter().filter(is_deadlocked).count()
 }
 
-/// Returns whether a rollout that should be replacing pods has not started one within the progress deadline. This
+/// Returns whether a rollout that should be replacing pods has started no pod within the progress deadline. This
 /// happens if a quota or webhook rejects its surge pod while all old pods still serve.
 fn is_idle(rollout: &Rollout, waits: Option<&WorkloadWaits>, start: SimTime, end: SimTime) -> bool {
     let is_automatic = matches!(rollout.strategy, UpdateStrategy::RollingUpdate | UpdateStrategy::Recreate);

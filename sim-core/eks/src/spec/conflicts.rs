@@ -29,7 +29,7 @@ impl Spec<'_> {
 
 impl WorkloadSpec<'_> {
     /// Returns whether a rolling update keeps an old pod on a ReadWriteOnce claim until a new pod is Ready. A new pod
-    /// on another node cannot attach the volume, so neither pod ever gives way.
+    /// on another node cannot attach the volume, so the rollout deadlocks.
     pub fn keeps_claim_during_rollout(&self) -> bool {
         let Some(planned) = self.planned_workload().filter(|_| !self.shared_volume_claims().is_empty()) else {
             return false;

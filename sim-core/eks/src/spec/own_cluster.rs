@@ -1,4 +1,4 @@
-//! What a scenario assumes, chooses or declines when it runs on the user's own cluster.
+//! The assumptions and targets of a scenario that runs on the user's own cluster, or the reason why it does not apply.
 
 use super::Spec;
 use crate::plan::Client;
@@ -8,7 +8,7 @@ impl<'m> Spec<'m> {
     pub const SUBJECT_FIELD: &'static str = "own_cluster";
     /// The `Note::field` of the note that says why the scenario does not apply to the user's cluster.
     pub const NOT_APPLICABLE_FIELD: &'static str = "own_cluster.requires";
-    /// The `Note::field` of the note that says that the variants only add to the answer for the user's cluster.
+    /// The `Note::field` of the note that marks the variants as secondary to the result for the user's cluster.
     pub const SECONDARY_VARIANTS_FIELD: &'static str = "own_cluster.variants";
 
     /// Returns whether the variants belong in the details of a report, because the question is about the user's cluster

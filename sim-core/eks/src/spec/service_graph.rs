@@ -24,12 +24,14 @@ use std::collections::VecDeque;
 #[derive(Clone, Debug, Default)]
 pub struct ServiceGraph {
     services: Vec<GraphService>,
-    /// The services of each member. Those that are judged come first, and among them those with the fewest members.
+    /// The services of each workload or dependency. Those with `is_judged` come first, and ties go to the fewest
+    /// members.
     services_by_member: Vec<Vec<usize>>,
     needs: Vec<RequiredCall>,
     /// For each member, the indices of the entries of `needs` that the member can satisfy.
     needs_by_callee: Vec<Vec<usize>>,
-    /// For each member, the workloads that may fail without it: by a guessed call, or by one of several alternatives.
+    /// For each member, the workloads that may fail without it, because they have a call to it that is guessed or is
+    /// one of several alternatives.
     possible_callers: Vec<Vec<usize>>,
     /// The CoreDNS workload; `None` if DNS runs on each node.
     dns: Option<usize>,
@@ -54,8 +56,8 @@ pub struct GraphService {
     pub is_judged: bool,
     /// Whether a load balancer, Ingress or route leads to the service, or the limits say that it is public.
     pub is_public: bool,
-    /// The workloads through which outside requests arrive, of which one is enough. The list is empty if some requests
-    /// arrive without a proxy.
+    /// The proxy workloads through which external requests arrive. One working proxy is enough. The list is empty if
+    /// some requests arrive without a proxy.
     pub proxies: Vec<usize>,
     /// The accepted downtime; `None` if there is no limit, or if the scenario has no service limits.
     pub limit: Option<SimDuration>,

@@ -163,7 +163,8 @@ fn http_server_metric(id: &str, counter: &str) -> RequestMetric {
     const SERVICE: KeyFields = &[("namespace", &["serving_namespace"]), ("name", &["serving_workload"])];
     const PROBES: &str = "(?i)(.*/)?(health|healthz|healthcheck|ready|readyz|livez|ping|metrics|actuator)(/.*)?";
     // A scraped series has the labels of its pod. A series that came through OTLP has the job `NAMESPACE/SERVICE` or
-    // `SERVICE`. If a collector exports it, `pod` and `namespace` are the collector's, and an empty group clears them.
+    // `SERVICE`. If a collector exports it, `pod` and `namespace` are the collector's, and an empty capture group
+    // clears them.
     const LABEL_COPIES: &[(&str, &str, &str)] = &[
         ("serving_pod", "kubernetes_pod_name", WHOLE),
         ("serving_pod", "pod", WHOLE),

@@ -44,13 +44,13 @@ impl FaultTime {
     }
 }
 
-/// One milestone on both sides.
+/// The observed and the simulated timing of one milestone.
 pub(super) struct ComparedStage {
     pub milestone: &'static Milestone,
     pub observed: Option<Stage>,
     /// The stage in each run that reaches the milestone.
     pub predicted: Vec<Stage>,
-    /// The simulated stages with whose durations the observed one is compared.
+    /// The simulated stages that the observed duration is compared with.
     comparable: Vec<Stage>,
     /// The transitions that can start the stage in a run.
     pub starts: BTreeSet<Transition>,
@@ -68,12 +68,13 @@ impl ComparedStage {
         spread(self.comparable.iter().map(|stage| stage.duration_s()))
     }
 
-    /// Returns how far the observed duration is from the predicted median, if both sides have the stage.
+    /// Returns how far the observed duration is from the predicted median, if both the drill and the simulation have
+    /// the stage.
     pub fn deviation_s(&self) -> Option<f64> {
         Some((self.observed?.duration_s() - self.predicted_duration()?.median).abs())
     }
 
-    /// Returns whether the stage is outside the range of the runs by an amount that matters, but maybe by chance.
+    /// Returns whether the observed duration deviates noticeably from the simulated ones, but chance could explain it.
     pub fn is_doubtful(&self) -> bool {
         matches!(self.agreement, Agreement::Close)
             && self.deviation_s().is_some_and(|found| found >= MINOR_DIFFERENCE_MAX_S)
@@ -95,9 +96,9 @@ pub(super) struct Comparison {
     pub fault: Option<FaultTime>,
     pub runs: Vec<Timeline>,
     pub drill: Timeline,
-    /// The transitions that both sides have. Only these can start a stage.
+    /// The transitions that occur in both the drill and the simulation. Only these can start a stage.
     pub shared: BTreeSet<Transition>,
-    /// The milestones that either side reaches, in the predicted order.
+    /// The milestones that the drill or the simulation reaches, in the predicted order.
     pub stages: Vec<ComparedStage>,
 }
 
@@ -131,7 +132,7 @@ impl Comparison {
         self.stages.iter().filter(|stage| stage.agreement.is_difference())
     }
 
-    /// Returns whether a difference is so small that it must not hide the largest one.
+    /// Returns whether a difference is too small to be reported ahead of the largest one.
     pub fn is_minor(&self, stage: &ComparedStage) -> bool {
         let largest_s = self.differences().filter_map(ComparedStage::deviation_s).fold(0.0, f64::max);
         stage.deviation_s().is_some_and(|found| found < MINOR_DIFFERENCE_MAX_S.min(MINOR_FRACTION * largest_s))
@@ -141,8 +142,9 @@ impl Comparison {
         self.runs.iter().filter_map(|run| run.stage(milestone, starts)).collect()
     }
 
-    /// Narrows the comparison to the runs whose stage starts as the drill's does, if most do. If none does, and the
-    /// durations differ, measures the runs from the transition that starts the drill's stage.
+    /// Aligns the start of the simulated stages with the drill's. If most runs start the stage at the same transition
+    /// as the drill, only those runs are compared. If none does and the durations differ, the runs are measured again
+    /// from the drill's starting transition.
     fn align_start(&self, stage: &mut ComparedStage) {
         let (Some(observed), Some(duration)) = (stage.observed, stage.predicted_duration()) else { return };
         let alike = Vec::from_iter(stage.predicted.iter().copied().filter(|found| found.after == observed.after));
@@ -174,8 +176,8 @@ impl Comparison {
         Some(stage)
     }
 
-    /// Judges a milestone that only the simulation reaches. That is a difference only if every run reaches it, and if
-    /// the files are of the right kind and go on for long enough to show it.
+    /// Classifies a milestone that only the simulation reaches. It counts as a difference only if every run reaches it,
+    /// and the drill's files have the right kind of data and cover enough time to show it.
     fn judge_absence(&self, stage: &ComparedStage, observations: &Observations) -> Agreement {
         let due_s = stage.predicted_time().map_or(0.0, |time| time.high + margin_s(time, stage.resolution_s));
         let is_overdue = self.fault.is_some_and(|fault| observations.end_s > fault.at_s + due_s);

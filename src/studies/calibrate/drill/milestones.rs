@@ -1,4 +1,4 @@
-//! The milestones of a drill. A milestone's stage is the time since the last thing that the milestone waits for.
+//! The milestones of a drill. A milestone's stage is the time from its last prerequisite to the milestone.
 
 use sim_eks::internal::Transition::{self, *};
 
@@ -43,9 +43,9 @@ pub(super) static MILESTONES: [Milestone; 19] = [
     last("requests-last-fail", "requests last fail", RequestFailed),
 ];
 
-/// What decides the time of a transition.
+/// The prerequisites and settings that determine when a transition happens.
 pub(super) struct StageRule {
-    /// The transition's name, where it starts another stage.
+    /// The name to show when this transition is the start of another stage.
     pub name: &'static str,
     /// The transitions that may come before this one. If none has happened, the stage starts with the fault.
     pub waits_for: &'static [Transition],

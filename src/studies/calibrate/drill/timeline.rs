@@ -1,5 +1,5 @@
 //! Finds the milestones and their stages among the transitions of a drill or of a simulated run. Both go through the
-//! same code, so that the rules for what belongs to the drill treat them alike.
+//! same code, so that their transitions are filtered by the same rules.
 
 use super::milestones::{Milestone, is_pod_startup, rule_of};
 use sim_eks::internal::Occurrence;
@@ -105,9 +105,9 @@ impl Timeline {
     }
 }
 
-/// Returns the new pods that replace lost ones: for each owner, the first as many as it lost. This excludes the pods of
-/// a rollout or a scale-up during the drill, and all from before the first loss. If no pod is known to be lost, all
-/// new pods count.
+/// Returns the new pods that replace lost ones: if an owner lost N pods, its first N new pods. This excludes the pods
+/// of a rollout or scale-up during the drill, and pods created before the first loss. If no pod is known to be lost,
+/// all new pods count.
 fn replacement_pods<'a>(occurrences: &[&'a Occurrence]) -> BTreeSet<&'a str> {
     let mut lost: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     let is_loss = |found: &Occurrence| matches!(found.transition, PodLost | PodEvicted);

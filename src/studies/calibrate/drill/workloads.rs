@@ -7,8 +7,8 @@ use sim_eks::internal::Transition::{PodCreated, PodLost, PodReady};
 use sim_eks::quantity::counted;
 use std::collections::BTreeSet;
 
-/// Returns the observations without the pods whose names start with that of no simulated workload. If that is true of
-/// all new pods, the scenario uses other names, and all are kept.
+/// Removes the pods whose names do not start with the name of a simulated workload. If that would remove every new pod,
+/// the scenario must use different names, so all pods are kept.
 pub(super) fn keep_simulated_pods(observations: &Observations, model: &Model) -> Observations {
     let names = (0..model.plan.deployments.len()).map(|index| model.plan.workload_name(index));
     let prefixes = Vec::from_iter(names.map(|name| format!("{}-", without_namespace(name))));

@@ -52,7 +52,7 @@ impl DependencyCandidates {
         DependencyCandidates { all, vpc }
     }
 
-    /// Returns the name for messages of the database or cache behind each endpoint.
+    /// Returns the display name of the database or cache behind each endpoint.
     pub fn names_by_host(&self) -> SortedMap<&str, String> {
         let mut names = SortedMap::new();
         for candidate in &self.all {

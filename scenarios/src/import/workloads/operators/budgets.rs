@@ -25,8 +25,9 @@ impl StatefulSetBuilder<'_> {
         };
         let name = self.name;
         match (group, kind) {
-            // One budget protects the primary, and another lets one replica go at a time. The operator moves the primary
-            // off a cordoned node if there is a replica. Source: cloudnative-pg, pkg/specs/poddisruptionbudget.go.
+            // One budget protects the primary, and another allows one replica to be evicted at a time. The operator
+            // moves the primary off a cordoned node if there is a replica. Source: cloudnative-pg,
+            // pkg/specs/poddisruptionbudget.go.
             ("postgresql.cnpg.io", "Cluster") if self.spec.flag("enablePDB") != Some(false) => {
                 let has_replica = self.spec.count("instances").unwrap_or(1) > 1;
                 let limit = (if has_replica { "max_unavailable" } else { "min_available" }, "1".to_owned());

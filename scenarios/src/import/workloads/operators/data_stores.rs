@@ -20,7 +20,7 @@ pub(super) struct Layout {
     kind: &'static str,
     /// The path in `spec` of a set of pods, or of a list of such sets. The other paths are relative to a set.
     part: &'static str,
-    /// The ending of the StatefulSet's name.
+    /// The suffix of the StatefulSet's name.
     suffix: &'static str,
     /// The name of the main container, which identifies the software.
     container: &'static str,

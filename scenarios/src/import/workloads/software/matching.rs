@@ -32,7 +32,7 @@ const CLIENT_PROGRAMS: [&str; 20] = [
     "valkey-cli",
 ];
 
-/// What the input shows about the software of a workload.
+/// The properties of a workload that identify its software.
 pub(super) struct Evidence<'a> {
     pub key: &'a WorkloadKey,
     pub pod: &'a Pod,

@@ -1,5 +1,5 @@
-//! Reduces the configuration of a pod to what the table of known software asks about, so that `ekssim snapshot` can drop
-//! the rest.
+//! Reduces the configuration of a pod to the settings that the table of known software checks, so that
+//! `ekssim snapshot` can drop the rest.
 
 use super::super::addresses::ConfigurationText;
 use super::super::lifecycle::strip_image_tag;

@@ -171,7 +171,7 @@ fn backend_without_a_known_caller_is_needed_while_its_service_or_a_rule_remains(
         &without("Service, metadata: {name: cart"),
         "Service shop/cart no longer exists, but DestinationRule",
     );
-    // If the known callers are removed too, the Service is only left over.
+    // If the known callers are removed too, the Service is merely unused.
     assert_eq!(broken(&compare_shop(&[workload], &[without_call])), [""; 0]);
 }
 

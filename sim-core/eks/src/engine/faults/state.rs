@@ -133,7 +133,7 @@ impl Faults {
     pub fn new(model: &Model) -> Self {
         let steps = compile(model);
         let mut order: Vec<u32> = (0..steps.len() as u32).collect();
-        // A Spot reclaim launches replacements at once, and must not outrun a shortage that begins at the same instant.
+        // Start capacity shortages first, so that they also block the replacements of a simultaneous Spot reclaim.
         order.sort_by_key(|index| (steps[*index as usize].start, !steps[*index as usize].restricts_launches()));
         Faults {
             plan_steps: Arc::new(steps),

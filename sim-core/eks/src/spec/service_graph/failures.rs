@@ -9,7 +9,7 @@ use std::collections::VecDeque;
 pub enum MemberState {
     /// The member can serve requests.
     Works,
-    /// The member is scaled to zero. It is not down, but it cannot stand in for a member that is.
+    /// The member is scaled to zero. It does not count as down, but cannot keep its service up either.
     Idle,
     /// The member cannot serve requests.
     Down,
@@ -26,13 +26,13 @@ pub enum ServiceFailure {
         member: usize,
         /// The role of that member.
         kind: NeedKind,
-        /// The member at the end of the chain of needs, which is down itself.
+        /// The workload or dependency at the end of the dependency chain, in which the failure originates.
         root: usize,
     },
 }
 
 impl ServiceFailure {
-    /// Returns the member that is down itself, and causes this failure.
+    /// Returns the workload or dependency in which this failure originates.
     pub fn root(self) -> usize {
         match self {
             ServiceFailure::Own(root) | ServiceFailure::Needs { root, .. } => root,

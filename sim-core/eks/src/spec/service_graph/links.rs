@@ -51,7 +51,7 @@ impl ServiceGraph {
         let services = self.services.iter_mut().zip(is_reached_directly);
         services.filter(|(_, is_direct)| *is_direct).for_each(|(service, _)| service.proxies.clear());
         // Simulated traffic can arrive through a load balancer that is only assumed. That makes its service public, but
-        // is no way around the service's real proxies.
+        // does not bypass the service's real proxies.
         let members = if model.traffic.load_balancers.is_empty() { Vec::new() } else { model.service_members() };
         for balancer in &model.traffic.load_balancers {
             let servers = members[balancer.server].iter().chain([&balancer.server]);
@@ -74,7 +74,8 @@ impl ServiceGraph {
         exact.map_or_else(|| most_specific.collect(), |index| vec![index])
     }
 
-    /// Adds a need for each required call. Alternative calls form one need, which fails only if all of them fail.
+    /// Adds a dependency edge for each required call. Alternative calls share one edge, which fails only if all of them
+    /// fail.
     pub(super) fn add_calls(&mut self, model: &Model, names: &MemberNames) {
         let mut need_by_group: BTreeMap<(usize, &str), usize> = BTreeMap::new();
         for call in &model.objects.service_map.calls {

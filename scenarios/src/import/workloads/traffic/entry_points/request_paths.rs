@@ -204,7 +204,7 @@ impl RequestPaths {
         for Balancer { origin, name, service, line, scenario_keys: keys } in &self.balancers {
             let first = *first_origins.entry(service).or_insert(*origin);
             if first != *origin && *name == service.1 {
-                // Traffic takes the load balancer of its own name, so only the preferred one may have the Service's name.
+                // Traffic uses the load balancer named after its Service, so reserve that name for the preferred one.
                 taken.insert(service.clone());
             }
             let name = reserve_unique_name(name, &service.0, &mut taken);

@@ -77,7 +77,7 @@ impl World {
         self.continue_node_drain(now, node, calendar);
     }
 
-    /// Returns whether anyone is evicting the pods of a node.
+    /// Returns whether any component is evicting the pods of a node.
     pub(crate) fn is_being_drained(&self, node: NodeId) -> bool {
         self.cluster.kubectl_drain.current() == Some(node)
             || self.cluster_autoscaler.is_draining(node)

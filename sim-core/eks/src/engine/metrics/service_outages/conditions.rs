@@ -37,7 +37,7 @@ pub(super) enum Condition {
 #[derive(Clone, Debug, Default)]
 struct Requirements {
     quorum: Option<QuorumSpec>,
-    /// The index of the installation whose primary the workload needs.
+    /// The index of the installation, such as a database cluster, whose primary the workload needs.
     installation: Option<usize>,
     has_fixed_primary: bool,
     /// Whether the workload is cluster DNS, which is down instead of idle if it is scaled to zero during the run.
@@ -46,7 +46,7 @@ struct Requirements {
     observers: Vec<usize>,
 }
 
-/// The pods among which software fails over.
+/// The pods of one replicated installation, such as a database cluster, among which the primary fails over.
 #[derive(Clone, Debug, Default)]
 struct Installation {
     failover_time: SimDuration,
@@ -84,7 +84,7 @@ impl Conditions {
         conditions
     }
 
-    /// Collects the pods of installations. The input does not say which pod is the primary, so it is drawn.
+    /// Collects the pods of installations. The input does not say which pod is the primary, so one is chosen at random.
     fn add_initial_pods(&mut self, workloads: Workloads<'_>, key: RunKey) {
         for (id, pod) in (0..).map(PodId).zip(workloads.pods.iter()) {
             let workload = pod.deployment.index();
@@ -113,8 +113,8 @@ impl Conditions {
         }
     }
 
-    /// Records the condition of a workload whose replicas have changed, and of the workloads that observe it.
-    /// `is_handover` means that a Ready pod is about to take over from the pod that was lost.
+    /// Records the condition of a workload whose replicas have changed, and of the workloads whose condition depends on
+    /// it. `is_handover` means that a Ready pod is about to take over from the pod that was lost.
     pub fn update(&mut self, now: SimTime, workload: usize, workloads: Workloads<'_>, is_handover: bool) {
         if self.histories.get(workload).is_none_or(Vec::is_empty) {
             return;
@@ -167,7 +167,7 @@ impl Conditions {
         Some(&self.installations[self.requirements.get(workload)?.installation?])
     }
 
-    /// Returns the failure of a workload that does not end by itself, as a failover does.
+    /// Returns a workload's failure, if any. Failovers are excluded, because they end by themselves.
     fn persistent_failure(&self, workload: usize, workloads: Workloads<'_>) -> Option<OwnFailure> {
         if workloads.deployments[workload].serving == 0 {
             return Some(OwnFailure::NoServingPod);
@@ -199,8 +199,8 @@ impl Installation {
     }
 }
 
-/// Returns the failure if too few voters are serving. Voters that were scaled in are assumed to have changed their
-/// membership, and then need a majority of the new size.
+/// Returns the failure if too few voters are serving. After a scale-in, the removed voters are assumed to have left the
+/// membership, so a majority of the new size is enough.
 fn lost_quorum(quorum: &QuorumSpec, workloads: Workloads<'_>) -> Option<OwnFailure> {
     let voters = || quorum.workloads.iter().filter_map(|workload| workloads.deployments.get(*workload));
     let desired: u32 = voters().map(|voter| voter.wanted()).sum();

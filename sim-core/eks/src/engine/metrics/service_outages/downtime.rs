@@ -21,7 +21,7 @@ pub(super) enum FailingLookups {
     All,
 }
 
-/// The state of a member from a given time.
+/// The new state of a workload or dependency, and the time of the change.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct MemberChange {
     at: SimTime,
@@ -45,7 +45,7 @@ impl MemberChange {
     }
 }
 
-/// Converts a workload's history to changes. While the wait for a workload to start is no outage, the workload is idle.
+/// Converts a workload's history to state changes. A starting workload is idle until its startup counts as an outage.
 pub(super) fn workload_changes(
     member: usize,
     history: &[(SimTime, Condition)],
@@ -162,7 +162,7 @@ fn with_failed_dns_clients(
     members
 }
 
-/// Adds an interval in which no member changes to the services that are down during that interval.
+/// Adds an interval without state changes to the downtime of each service that is down during it.
 fn add_interval(
     graph: &ServiceGraph,
     members: &[MemberChange],

@@ -117,7 +117,7 @@ impl ServiceGraphMetrics {
     }
 
     fn update_recovery(&mut self, now: SimTime, workload: usize, workloads: Workloads<'_>, is_lost: bool) {
-        // A failover ends by itself, so it does not keep the service from working without the waiting replicas.
+        // Treat a failover as working, because it completes without the replicas that wait for their zone.
         let works = |peer: usize| {
             matches!(
                 self.conditions.condition_at(now, peer),

@@ -1,4 +1,4 @@
-//! The time to restore replicas, without the replicas that can only wait for their zone.
+//! The time to restore replicas, excluding those that must wait for a failed zone to recover.
 //!
 //! A pod with a zonal volume cannot move to another zone. If its service works without it, the wait reduces redundancy,
 //! but nothing in the cluster has failed to recover. The wait counts again from the time at which the zone returns.

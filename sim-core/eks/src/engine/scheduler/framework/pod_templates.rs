@@ -155,7 +155,8 @@ pub(super) fn compile(model: &Model) -> CompiledWorkloads {
         compiler.add_spread(&workload);
         compiler.add_affinity(&workload);
         if has_node_pools && !workload.is_daemon_set() {
-            // A DaemonSet causes no launches, so neither may the anti-affinity of the pods that serve its requests.
+            // A DaemonSet never triggers a node launch, so ignore the anti-affinity of the pods that serve requests on
+            // its behalf.
             let ignores_preferences =
                 model.objects.node_autoscaling.karpenter.ignores_preferences || workload.serves_daemon_set();
             compiler.add_karpenter_constraints(&workload, !ignores_preferences);
