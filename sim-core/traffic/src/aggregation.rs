@@ -14,12 +14,14 @@
 //! A sample without failures cannot rule out a rare failure. Extrapolation therefore has more conditions. No route or
 //! connection may be able to fail (see `routes`), the load must be far from timeouts and overload (see `margins`), and
 //! the distributions must rule out long waits (see `stalls`). If failures are frequent enough for the sample to measure
-//! their rate, only overload and waits are checked.
+//! their rate, only overload and waits are checked. Deep overload is steady too, and has its own conditions (see
+//! `overload`).
 //!
 //! The state machine advances only at whole seconds, so its state does not depend on when the caller reads the results.
 
 mod extrapolation;
 mod margins;
+mod overload;
 mod resumption;
 mod routes;
 mod sample;
@@ -155,10 +157,11 @@ impl Traffic {
     }
 
     /// Restarts the wait for steady traffic if the new `rate` of `source` differs from its steady rate by more than
-    /// `STEADY_RATE_TOLERANCE`.
+    /// `STEADY_RATE_TOLERANCE`. Overload has no tolerance, because its throughput does not follow the rate.
     pub(crate) fn on_rate_change(&mut self, now: SimTime, source: SourceId, rate: f64) {
         let Some(&steady) = self.aggregator.rates_at_last_change.get(source.index()) else { return };
-        if (rate - steady).abs() > STEADY_RATE_TOLERANCE * steady {
+        let changes_overload = self.is_aggregating_overload() && rate != self.arrivals[source.index()].rate();
+        if changes_overload || (rate - steady).abs() > STEADY_RATE_TOLERANCE * steady {
             self.restart_wait_for_steady_state(now);
             self.aggregator.rates_at_last_change[source.index()] = rate;
         }
@@ -185,6 +188,15 @@ impl Traffic {
         }
     }
 
+    /// Returns whether steady overload is being sampled or extrapolated.
+    pub(crate) fn is_aggregating_overload(&self) -> bool {
+        match &self.aggregator.state {
+            State::Waiting => false,
+            State::Sampling(sample) => sample.is_overloaded,
+            State::Extrapolating(period) => period.is_overloaded,
+        }
+    }
+
     /// Advances the aggregation state machine at a whole second.
     pub(crate) fn advance_aggregation(&mut self, now: SimTime) {
         self.aggregator.next_tick_at = Some(now + SECOND);
@@ -201,9 +213,10 @@ impl Traffic {
         if !is_worthwhile || now < self.aggregator.earliest_sample_start || now < self.connection_pools_steady_at() {
             return;
         }
-        match self.has_backlogged_pod(now) {
+        let is_overloaded = self.is_steadily_overloaded(now);
+        match !is_overloaded && self.has_backlogged_pod(now) {
             true => self.aggregator.earliest_sample_start = now + SAMPLING_RESTART_DELAY,
-            false => self.aggregator.state = State::Sampling(Box::new(TrafficSample::start(self, now))),
+            false => self.aggregator.state = State::Sampling(Box::new(TrafficSample::start(self, now, is_overloaded))),
         }
     }
 

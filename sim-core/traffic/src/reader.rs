@@ -30,9 +30,11 @@ impl Traffic {
 
     /// Returns the time that an HTTP probe would wait for a pod's response, or `None` if the pod is not serving. While
     /// request counts are being extrapolated, queues are not simulated and the wait is reported as zero. This is close
-    /// enough, because extrapolation starts only if queueing times are short.
+    /// enough, because extrapolation starts only if queueing times are short. In steady overload, the wait is that of
+    /// the paused queue.
     pub(crate) fn probe_wait(&self, server: &Server) -> Option<SimDuration> {
         match self.requests_paused_at() {
+            Some(paused_at) if self.is_aggregating_overload() => server.probe_wait(paused_at),
             Some(_) => (server.process == Process::Serving).then_some(SimDuration::ZERO),
             None => server.probe_wait(self.now),
         }

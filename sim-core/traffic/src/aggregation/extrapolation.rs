@@ -36,6 +36,8 @@ const FRACTION_BITS: u32 = 32;
 #[derive(Clone, Debug)]
 pub struct ExtrapolatedPeriod {
     pub started_at: SimTime,
+    /// Whether the sample was taken in steady overload.
+    pub is_overloaded: bool,
     /// The time at which extrapolation ends and traffic is sampled again.
     pub next_sample_at: SimTime,
     /// The time at which a client replaces a dead connection. Extrapolation must end by then, because routes change.
@@ -58,15 +60,17 @@ pub struct ExtrapolatedPeriod {
 impl ExtrapolatedPeriod {
     pub fn start(traffic: &Traffic, now: SimTime, mut sample: TrafficSample) -> Self {
         // By chance, more or fewer requests were sampled than the rate predicts. That would bias the CPU usage that
-        // autoscalers see, so the usage is scaled to the expected number of requests.
+        // autoscalers see, so the usage is scaled to the expected number of requests. The usage of overloaded pods does
+        // not depend on that number.
         let expected = traffic.arrivals.iter().map(ArrivalProcess::rate).sum::<f64>() * sample.seconds.len() as f64;
-        let correction = expected / sample.sent_request_count(traffic) as f64;
+        let correction = if sample.is_overloaded { 1.0 } else { expected / sample.sent_request_count(traffic) as f64 };
         for (_, usage) in sample.seconds.iter_mut().flat_map(|second| &mut second.usage_by_pod) {
             usage.cpu_ns = (usage.cpu_ns as f64 * correction) as u64;
         }
         let arrivals = traffic.arrivals.iter().map(arrival_count_if_timed_individually);
         let mut period = Self {
             started_at: now,
+            is_overloaded: sample.is_overloaded,
             next_sample_at: now
                 + SECOND * (sample.sent_request_count(traffic) / SAMPLED_REQUESTS_PER_EXTRAPOLATED_SECOND).min(1 << 30),
             valid_until: sample.valid_until,

@@ -22,7 +22,7 @@ use crate::traffic::Traffic;
 pub(super) const IGNORED_TAIL_PROBABILITY: f64 = 1e-8;
 /// The maximum utilization of workers, CPU limits and nodes at which traffic is extrapolated. At higher utilization,
 /// latency fluctuates too slowly for a sampling period to capture.
-const MAX_UTILIZATION: f64 = 0.75;
+pub(super) const MAX_UTILIZATION: f64 = 0.75;
 /// For traffic to be extrapolated, each timeout must be at least the worst-case service time plus this factor times the
 /// longest sampled latency.
 const LATENCY_SAFETY_FACTOR: f64 = 3.0;
@@ -95,7 +95,7 @@ impl Traffic {
         limits.into_iter().flatten().fold(f64::INFINITY, f64::min)
     }
 
-    fn node_core_count(&self, node: NodeId) -> Option<f64> {
+    pub(super) fn node_core_count(&self, node: NodeId) -> Option<f64> {
         Some(self.cores_by_node.get(node.index())?.as_ref()?.fractional_count())
     }
 

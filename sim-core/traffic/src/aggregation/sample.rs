@@ -38,6 +38,8 @@ const EVALUATION_INTERVAL_SECONDS: usize = 5;
 #[derive(Clone, Debug)]
 pub struct TrafficSample {
     pub start: SimTime,
+    /// Whether steady overload was predicted at `start`, so that full queues are expected.
+    pub is_overloaded: bool,
     /// The next time at which a client replaces a dead connection. Requests then take different routes, so the
     /// measurements of this sample stop being valid.
     pub valid_until: SimTime,
@@ -104,7 +106,7 @@ impl PodUsage {
 }
 
 impl TrafficSample {
-    pub fn start(traffic: &Traffic, now: SimTime) -> Self {
+    pub fn start(traffic: &Traffic, now: SimTime, is_overloaded: bool) -> Self {
         let in_flight_windows = traffic
             .attempts
             .iter()
@@ -124,6 +126,7 @@ impl TrafficSample {
         });
         Self {
             start: now,
+            is_overloaded,
             valid_until: traffic.next_dead_connection_expiry(now),
             first_reporting_window: first_window,
             counts_at_start: traffic.flows.iter().map(|flow| flow.windows.iter().skip(first_window).sum()).collect(),
@@ -201,11 +204,11 @@ impl Traffic {
         let (aggregator, requests, failures) =
             (&self.aggregator, sample.sent_request_count(self), sample.failed_attempt_count());
         if failures > 0
-            && (!self.can_extrapolate_failures(sample) || (failures as f64) < MIN_FAILURE_RATIO * requests as f64)
+            && (!self.can_extrapolate_failures(sample.start) || (failures as f64) < MIN_FAILURE_RATIO * requests as f64)
         {
             return SampleVerdict::Restart;
         }
-        if self.has_backlogged_pod(now) {
+        if !sample.is_overloaded && self.has_backlogged_pod(now) {
             return if sample.start < aggregator.last_change_at + MAX_TRANSIENT_DURATION {
                 SampleVerdict::Restart
             } else {
@@ -235,10 +238,10 @@ impl Traffic {
 
     /// Returns whether the sampled failures may be extrapolated. This is never allowed with outlier detection or with
     /// gRPC's DNS resolver. Both react to failures over several minutes, so the failure rate keeps changing.
-    fn can_extrapolate_failures(&self, sample: &TrafficSample) -> bool {
+    pub(super) fn can_extrapolate_failures(&self, sample_start: SimTime) -> bool {
         let mut upstreams = self.senders.iter().filter_map(|sender| sender.upstream.as_deref());
         !self.aggregator.settings.simulates_failures
-            && sample.start >= self.failure_rate_steady_at()
+            && sample_start >= self.failure_rate_steady_at()
             && !upstreams.any(|upstream| upstream.detects_outliers() || upstream.resolves_by_dns())
     }
 
@@ -258,6 +261,9 @@ impl Traffic {
         };
         if !self.is_sample_large_enough(now, sample, counts) || !is_representative() {
             return SampleVerdict::KeepSampling;
+        }
+        if sample.is_overloaded {
+            return if sample.has_steady_failure_rate() { SampleVerdict::Accept } else { SampleVerdict::Reject };
         }
         let (worst_case, imbalances) = (self.worst_case_durations(), self.load_imbalance_factors(sample, counts));
         let queues = self.queue_model(sample, &imbalances);

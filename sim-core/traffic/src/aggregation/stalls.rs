@@ -125,10 +125,15 @@ impl Traffic {
         total
     }
 
+    /// Returns the shortest timeout that a probe or an HTTP health check can have.
+    pub(super) fn shortest_probe_timeout(&self) -> SimDuration {
+        let checks = self.layout.groups.iter().filter(|group| group.check.http).map(|group| group.check.timeout);
+        checks.fold(MIN_PROBE_TIMEOUT, SimDuration::min)
+    }
+
     /// Returns whether no probe or health check can time out in a queue, and backlogs are too rare to affect latency.
     pub(super) fn is_far_from_stalls(&self, model: &QueueModel) -> bool {
-        let checks = self.layout.groups.iter().filter(|group| group.check.http).map(|group| group.check.timeout);
-        let probe_timeout = checks.fold(MIN_PROBE_TIMEOUT, SimDuration::min);
+        let probe_timeout = self.shortest_probe_timeout();
         let limits = [(IGNORED_TAIL_PROBABILITY, probe_timeout), (MAX_BACKLOG_PROBABILITY, BACKLOG_WAIT_THRESHOLD)];
         limits.into_iter().all(|(probability, limit)| {
             model.waits(probability).into_iter().zip(&self.handler_settings).all(|((own, called), handler)| {

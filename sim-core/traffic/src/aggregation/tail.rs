@@ -34,8 +34,14 @@ impl Tail {
     }
 
     /// Returns the mean time that a request's work lasts beyond `seconds`.
-    fn mean_excess(&self, seconds: f64) -> f64 {
+    pub fn mean_excess(&self, seconds: f64) -> f64 {
         self.0.iter().map(|(count, duration)| count * (duration - seconds).max(0.0)).sum()
+    }
+
+    /// Returns the standard deviation of the work, divided by its mean.
+    pub fn coefficient_of_variation(&self) -> f64 {
+        let mean = self.mean_excess(0.0);
+        self.0.iter().map(|(count, seconds)| count * (seconds - mean) * (seconds - mean)).sum::<f64>().sqrt() / mean
     }
 
     /// Returns the time, in seconds, for which slow requests block at least half of the spare workers and leave the
@@ -73,6 +79,27 @@ impl Tail {
         let residual = mean_residual + mean * (1.0 - 1.0 / steps).max(0.0) / 2.0;
         self.stall(rate, workers, probability) - libm::log(probability) * residual / (workers - busy)
     }
+
+    /// Returns Chernoff's upper bound on the probability that a request waits more than `seconds` behind `queued`
+    /// others. The queued and running requests must then occupy all workers throughout, each for at most `seconds`.
+    pub fn slow_drain_probability(&self, queued: u32, workers: u32, seconds: f64) -> f64 {
+        if seconds <= 0.0 {
+            return 1.0;
+        }
+        let mean = self.mean_excess(0.0);
+        // Every exponent gives a bound. The largest one tried stays clear of overflow.
+        let bounds = (0..10).map(|step| f64::from(1 << step)).map(|exponent| {
+            let (mut queued_moment, mut running_moment) = (0.0, 0.0);
+            for (probability, duration) in &self.0 {
+                let term = probability * libm::exp(exponent * (duration / seconds).min(1.0));
+                queued_moment += term;
+                // The chance of finding a request running is proportional to its duration.
+                running_moment += term * duration / mean;
+            }
+            f64::from(queued) * libm::log(queued_moment) + f64::from(workers) * (libm::log(running_moment) - exponent)
+        });
+        libm::exp(bounds.fold(0.0, f64::min))
+    }
 }
 
 /// Returns Chernoff's upper bound on the probability that a Poisson variable is at least `count`.
@@ -95,6 +122,16 @@ mod tests {
         for load in [0.1, 0.5, 0.75] {
             let exact = libm::log(load / 1e-6) * 0.01 / (1.0 - load);
             assert!((1.0..2.5).contains(&(tail.wait(load / 0.01, 1.0, 1e-6) / exact)), "load {load}");
+        }
+    }
+
+    #[test]
+    fn slow_drain_probability_bounds_the_erlang_wait_of_exponential_workers() {
+        let tail = Tail::from_quantiles(|p| Distribution::exponential(0.01).quantile(p));
+        for (queued, workers) in [(20, 1), (100, 8), (511, 32)] {
+            let exact = Distribution::gamma(f64::from(queued + 1), 0.01 / f64::from(workers)).quantile(1.0 - 1e-6);
+            assert!(tail.slow_drain_probability(queued, workers, exact) > 1e-6, "{workers} workers");
+            assert!(tail.slow_drain_probability(queued, workers, 1.5 * exact) < 1e-6, "{workers} workers");
         }
     }
 

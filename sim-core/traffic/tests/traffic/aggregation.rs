@@ -1,6 +1,8 @@
 //! Compares aggregated traffic, whose request counts are extrapolated, with the same traffic simulated request by
 //! request.
 
+mod overload;
+
 use sim_kernel::{Distribution, SimDuration};
 use sim_traffic::*;
 
