@@ -15,7 +15,7 @@ test("a finding in the matrix opens its fix, command and replay", async (context
     rmSync(folder, { recursive: true });
   });
   const inputs = ["cluster.yaml", "manifests"].flatMap((name) => ["-f", join(import.meta.dirname, "../../examples/shop", name)]);
-  await ekssim("audit", ...inputs, "--replications", "2", "--quiet", "--out", folder);
+  await ekssim("audit", ...inputs, "--quiet", "--out", folder);
   const { audit } = JSON.parse(readFileSync(join(folder, "result.json"), "utf8"));
   const page = await browser.newPage();
   const problems = watchForProblems(page);
