@@ -42,6 +42,7 @@ mod metric_selection;
 mod output;
 mod pinned_scenario;
 mod removals;
+mod renames;
 mod runs;
 mod screening;
 mod statistics;

@@ -3,6 +3,7 @@
 use super::Diff;
 use super::incident_comparison::IncidentResult;
 use super::incidents::{Incident, IncidentKind};
+use super::renames::former_names;
 use super::statistics::MIN_RUNS_FOR_INTERVAL;
 use reports::internal::Label;
 use reports::{Sentence, show_value};
@@ -64,7 +65,7 @@ impl Diff<'_> {
                 "the {heading} is only {value} before the change and without a fault, which can hide regressions{why}"
             )
         }));
-        texts.extend(self.removed_services_caveat());
+        texts.extend(self.renamed_services_caveat().into_iter().chain(self.removed_services_caveat()));
         // An incident whose comparison stops early has fewer replications by design.
         let most_replications = rows.iter().map(|row| row.replications).filter(|count| *count > 0).max();
         let has_both_clusters = self.comparison.before().is_some() && self.comparison.after().is_some();
@@ -113,12 +114,26 @@ impl Diff<'_> {
         Some(model)
     }
 
-    /// Returns a sentence that lists the deleted and renamed services. These services cannot be compared, because they
-    /// exist only before the change.
+    /// Returns a sentence that lists the services that are compared under two names.
+    fn renamed_services_caveat(&self) -> Option<String> {
+        let [Ok(before), Ok(after)] = &self.incidents.first()?.models else { return None };
+        let renames = former_names([before, after]);
+        let pairs = renames.iter().map(|(new, old)| format!("{old} to {new}"));
+        (!renames.is_empty()).then(|| {
+            format!(
+                "the change seems to rename {}. Outages are compared across the rename, but rollouts are not",
+                short_list(pairs, LISTED_CAVEATS_MAX, ListStyle::AndAllowingOneExtra)
+            )
+        })
+    }
+
+    /// Returns a sentence that lists the services that exist only before the change, and so cannot be compared.
     fn removed_services_caveat(&self) -> Option<String> {
         let [Ok(before), Ok(after)] = &self.incidents.first()?.models else { return None };
         let names = |model: &Model| model.monitored_services().into_iter().map(|it| it.name).collect::<SortedSet<_>>();
         let mut removed: Vec<String> = names(before).difference(&names(after)).cloned().collect();
+        let renamed: SortedSet<String> = former_names([before, after]).into_values().collect();
+        removed.retain(|name| !renamed.contains(name));
         removed.retain(|name| !self.deletions().any(|deletion| deletion.subject.ends_with(&format!(" {name}"))));
         let verb = if removed.len() == 1 { "is" } else { "are" };
         (!removed.is_empty()).then(|| {

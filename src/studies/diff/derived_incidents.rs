@@ -3,6 +3,7 @@
 //! A change to applications alone leaves the network, the control plane and the other components as they are, and the
 //! suite already fails zones and upgrades nodes. Such a change is therefore tested only with the incidents that act on
 //! the edited workloads. Any other change is tested with every unpaired incident that applies both before and after it.
+//! Node failures target only edited workloads, because the suite fails a random node.
 
 use super::incidents::{Incident, IncidentKind, IncidentLoader};
 use crate::studies::cluster_incidents::{

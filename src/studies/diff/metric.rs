@@ -26,6 +26,8 @@ pub(super) struct Metric {
     /// The metric's name as the metric reference lists it; empty for a value that only the diff computes.
     pub name: String,
     pub value_source: ValueSource,
+    /// The name that the service of a per-workload value had before the change, if the change renames it.
+    pub former_service_name: Option<String>,
     pub aggregation: Aggregation,
     /// The unit of the values.
     pub unit: Unit,
@@ -77,6 +79,7 @@ impl Metric {
         Metric {
             name,
             value_source: ValueSource::MetricValueOrPerfect,
+            former_service_name: None,
             aggregation: Aggregation::WorstZone,
             unit,
             higher_is_better,
@@ -148,7 +151,8 @@ impl Metric {
     pub fn losses(&self, zone: &ZoneRuns) -> Vec<Option<Loss>> {
         let findings = &zone.findings;
         if let ValueSource::PerWorkload(kind, name) = &self.value_source {
-            return zone.workload_losses.iter().map(|run| Some(run.get(name, *kind))).collect();
+            let names = || std::iter::once(name).chain(&self.former_service_name);
+            return zone.workload_losses.iter().map(|run| Some(run.get(names(), *kind))).collect();
         }
         let column = findings.total.iter().position(|estimate| estimate.name == self.name);
         let losses = findings.runs.iter().map(|run| {

@@ -3,6 +3,7 @@
 
 use super::incidents::IncidentKind;
 use super::metric::{Aggregation, FLOOR_DOWNTIME_S, FLOOR_FAILED_REQUEST_FRACTION, Metric, ValueSource};
+use super::renames::former_names;
 use super::runs::{RunsByZone, ZoneRuns, is_suite_scenario};
 use super::workload_losses::{Impairment, WorkloadLosses, drain_blocking_workloads};
 use sim_eks::Model;
@@ -64,12 +65,21 @@ pub(super) fn metrics_to_compare(
     let objective_metric_names: SortedSet<String> = metrics.iter().map(|metric| metric.name.clone()).collect();
     metrics.extend(additional.into_iter().filter(|metric| !objective_metric_names.contains(&metric.name)));
     metrics.extend(over_limit_metrics(sides));
+    with_former_names(metrics, models)
+}
+
+/// Makes the metrics of each renamed service also read its values from before the change.
+fn with_former_names(mut metrics: Vec<Metric>, models: [&Model; 2]) -> Vec<Metric> {
+    let former_names = former_names(models);
+    for metric in &mut metrics {
+        metric.former_service_name = former_names.get(metric.subject()).cloned();
+    }
     metrics
 }
 
 /// Returns the metrics of downtime and failed requests. Only these can count as the gain of a trade-off.
 pub(super) fn outage_metrics(models: [&Model; 2]) -> Vec<Metric> {
-    [success_rate_metrics(models), downtime_metrics(models)].concat()
+    with_former_names([success_rate_metrics(models), downtime_metrics(models)].concat(), models)
 }
 
 /// Returns a metric for each service or dependency that exceeds its limit in any run of either side.
@@ -79,7 +89,8 @@ fn over_limit_metrics(sides: &[RunsByZone; 2]) -> Vec<Metric> {
     if over.is_empty() {
         return Vec::new();
     }
-    let names = names_in_both_models(sides.each_ref().map(|side| &*side.0[0].model), |model| {
+    let models = sides.each_ref().map(|side| &*side.0[0].model);
+    let names = names_in_both_models(models, |model| {
         let dependencies = model.objects.dependencies.iter().map(|it| it.name.clone());
         model.monitored_services().into_iter().map(|it| it.name).chain(dependencies).collect()
     });
@@ -88,7 +99,8 @@ fn over_limit_metrics(sides: &[RunsByZone; 2]) -> Vec<Metric> {
         unit: Unit::Share,
         ..Metric::new("", FLOOR_OVER_LIMIT_FRACTION)
     };
-    names.into_iter().filter(|name| over.contains(&name)).map(metric).collect()
+    let renamed = former_names(models).into_iter().filter(|(new, old)| over.contains(&new) || over.contains(&old));
+    names.into_iter().filter(|name| over.contains(&name)).chain(renamed.map(|(new, _)| new)).map(metric).collect()
 }
 
 /// Returns whether the model runs the traffic peak scenario of a benchmark suite. That scenario tests scaling and
@@ -179,8 +191,9 @@ fn metric_names_by_service(model: &Model) -> SortedMap<String, [String; 2]> {
 }
 
 fn services_in_both_models([before, after]: [&Model; 2]) -> impl Iterator<Item = ServiceMetricNames> {
-    let earlier = metric_names_by_service(before);
-    metric_names_by_service(after).into_iter().filter(move |(name, _)| earlier.contains_key(name))
+    let (earlier, renamed) = (metric_names_by_service(before), former_names([before, after]));
+    let later = metric_names_by_service(after).into_iter();
+    later.filter(move |(name, _)| earlier.contains_key(name) || renamed.contains_key(name))
 }
 
 /// Returns the metrics for API server access by administrators, CI and nodes.
@@ -208,7 +221,9 @@ fn workload_health_metrics(after: &Model) -> Vec<Metric> {
 }
 
 fn blocked_drain_metrics(models: [&Model; 2]) -> Vec<Metric> {
-    let names: SortedSet<String> = models.into_iter().flat_map(drain_blocking_workloads).collect();
+    let new_names: SortedMap<String, String> = former_names(models).into_iter().map(|(new, old)| (old, new)).collect();
+    let blocking = models.into_iter().flat_map(drain_blocking_workloads);
+    let names: SortedSet<String> = blocking.map(|name| new_names.get(&name).cloned().unwrap_or(name)).collect();
     let metric = |name| Metric {
         value_source: ValueSource::PerWorkload(Impairment::BlocksDrains, name),
         ..Metric::new("", 1.0)

@@ -54,8 +54,9 @@ impl WorkloadLosses {
         losses
     }
 
-    pub fn get(&self, name: &str, kind: Impairment) -> Loss {
-        self.0.get(name).map(|losses| losses[kind as usize]).unwrap_or_default()
+    /// Returns the impairment of the workload that has one of `names` in this run.
+    pub fn get<'n>(&self, mut names: impl Iterator<Item = &'n String>, kind: Impairment) -> Loss {
+        names.find_map(|name| self.0.get(name)).map(|losses| losses[kind as usize]).unwrap_or_default()
     }
 
     pub fn services_over_limit(&self) -> impl Iterator<Item = &String> {

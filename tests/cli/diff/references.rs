@@ -148,3 +148,17 @@ fn every_deletion_and_misspelled_reference_in_the_shop_fails() {
         assert_eq!(code, 99, "{out}{err}{mutant}");
     }
 }
+
+#[test]
+fn renamed_workload_is_compared_with_its_former_self() {
+    let cart = |name: &str, replicas: u32| format!("name: {name}\n  namespace: shop\nspec:\n  replicas: {replicas}");
+    for (replicas, verdict) in [(3, "open"), (1, "missed")] {
+        let dir = shop_with_edit(&cart("cart", 3), &cart("cart-v2", replicas));
+        dir.write("outage.toml", super::OUTAGE);
+        let options = "--scenario outage.toml --set network.nat=HighlyAvailable --replications 3";
+        let result = run_diff(&dir, &format!("old.yaml new.yaml -f cluster.yaml {options}"));
+        assert!(summary_text(&result).contains("seems to rename shop/cart to shop/cart-v2"), "{result}");
+        assert_eq!(result["verdict"], verdict, "{result}");
+        assert_eq!(result["regression_names"].to_string().contains("shop/cart-v2"), replicas == 1, "{result}");
+    }
+}
