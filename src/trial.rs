@@ -143,6 +143,13 @@ impl Trial {
         }
     }
 
+    /// Drops the detailed records, which take most of the memory.
+    pub fn without_records(mut self) -> Trial {
+        self.records = Vec::new();
+        self.other_zones.iter_mut().for_each(|zone| zone.records = Vec::new());
+        self
+    }
+
     /// Returns the diagnoses of all zones, starting with those of the worst zone.
     pub fn all_diagnoses(&self) -> impl Iterator<Item = &Diagnosis> {
         self.diagnoses.iter().chain(self.other_zones.iter().flat_map(|zone| &zone.diagnoses))

@@ -655,3 +655,15 @@ fn largest_size_is_accepted_despite_service_outages_in_one_zone() {
     assert!(code == 0 && out.starts_with("Every objective is met with 6 × m5.large"), "{out}{errors}");
     assert!(out.replace("\n  ", " ").contains("default/web down completely"), "{out}");
 }
+
+#[test]
+fn search_ends_once_the_node_eviction_rate_misses_the_target() {
+    // A third of 60 nodes is tainted in 190 s. With detection and the toleration of 5 minutes, that is over 8 minutes.
+    let workloads = format!("deployments = [{}]", web_deployment(180, "100m", ""));
+    let options = "--nodes 60,66,72,120 --set objectives=null --objective workload.recovery<=8m \
+                   --set node_group.impaired_detection=30m";
+    run_size_on_node_groups(&[THREE_M5_LARGE_NODES], &workloads, options)
+        .assert_value("/capacity/nodes", 60)
+        .assert_summary_contains("(the node eviction rate). More nodes do not help (66 × m5.large also misses)")
+        .assert_summary_contains("Try fewer, larger nodes");
+}

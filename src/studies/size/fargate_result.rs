@@ -1,6 +1,7 @@
 //! Compares running on Fargate with the best cluster size on EC2 nodes. Fargate is never reported in the JSON field
 //! `best`, because a migration to Fargate involves more than changing a node count.
 
+use super::failing_runs::FailingRuns;
 use super::output::format_usd;
 use super::pricing::monthly_cost;
 use super::rejection_reason::RejectionReason;
@@ -84,16 +85,23 @@ impl FargateResult<'_> {
         })
     }
 
-    /// Returns the reason for rejecting Fargate if it misses no objective, but takes down a service that must stay up.
-    pub fn outage_rejection(&self) -> Option<RejectionReason> {
+    /// Returns the reason for rejecting Fargate if it misses no objective, but takes down a service that must stay up
+    /// or fails in more than 1 run of 10.
+    pub fn rejection_beyond_objectives(&self) -> Option<RejectionReason> {
+        if run_analysis::missed_objectives(&self.trial).next().is_some() {
+            return None;
+        }
+        let frequent_failures = || FailingRuns::of(&self.trial, &[]).filter(FailingRuns::are_frequent);
+        self.outage_rejection().or_else(|| Some(frequent_failures()?.rejection_reason()))
+    }
+
+    fn outage_rejection(&self) -> Option<RejectionReason> {
         let down = run_analysis::services_down(&self.trial, true);
         let mut text = format!("the fault takes {}", run_analysis::describe_outages(&down));
         if has_zone_failure(&self.candidate.model) {
             text = format!("{text}. {UNEVEN_ZONES}");
         }
-        let is_only_reason = run_analysis::missed_objectives(&self.trial).next().is_none();
-        (self.requires_services_up && is_only_reason && !down.is_empty())
-            .then(|| RejectionReason::new("downtime", text))
+        (self.requires_services_up && !down.is_empty()).then(|| RejectionReason::new("downtime", text))
     }
 
     fn monthly_cost_usd(&self) -> Option<f64> {
@@ -105,7 +113,7 @@ impl FargateResult<'_> {
     fn failure_reason(&self) -> Option<String> {
         match run_analysis::missed_objectives(&self.trial).next() {
             Some(miss) => Some(format!("it misses an objective: {}", miss.rejection_reason(self.candidate).text)),
-            None => self.outage_rejection().map(|reason| reason.text),
+            None => self.rejection_beyond_objectives().map(|reason| reason.text),
         }
     }
 }

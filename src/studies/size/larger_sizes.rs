@@ -1,9 +1,11 @@
 //! Finds out what more nodes achieve, by running larger sizes of a candidate's family.
 //!
-//! The largest size shows which outages and missed objectives no size avoids. It cannot show the same for failing
-//! runs, because a cluster may fail for being large: Kubernetes evicts the nodes of a lost zone at a fixed rate. So a
-//! candidate with failing runs is compared with the next sizes instead.
+//! The largest size shows which outages and missed objectives no size avoids. But a cluster may also fail for being
+//! large, because Kubernetes evicts the nodes of a lost zone at a fixed rate. So a candidate with failing runs is
+//! compared with the next sizes instead. And if that rate already slows the candidate, the largest size that it is
+//! compared with is the first that can lose a zone without needing new nodes.
 
+use super::capacity_check::CapacityCheck;
 use super::failing_runs::FailingRuns;
 use super::run_analysis::{self, MissedObjective};
 use super::search::SearchState;
@@ -82,27 +84,41 @@ impl SearchState<'_> {
         }
         let has_outages = self.search.rejects_avoidable_outages && !run_analysis::services_down(trial, true).is_empty();
         if has_outages || !suspects.is_empty() {
-            self.run_largest(at, has_outages && run_analysis::are_outages_rare(trial))?;
+            self.run_largest(
+                self.largest_useful_size(at, trial),
+                has_outages && run_analysis::are_outages_rare(trial),
+            )?;
             self.exempt_if_missed_by_largest(at, &suspects);
         }
         self.try_next_sizes(at, trial)
     }
 
-    /// Runs the largest size of the candidate's family, unless its earlier runs are enough. To show that it avoids a
-    /// rare outage, it needs more runs than usual.
-    fn run_largest(&mut self, at: usize, is_outage_rare: bool) -> Result<(), StudyError> {
-        let largest = self.largest_of_family(at);
+    /// Returns the size beyond which more nodes are not expected to improve on `trial`.
+    fn largest_useful_size(&self, at: usize, trial: &Trial) -> usize {
+        let can_lose_a_zone = |index: &usize| {
+            let candidate = self.candidate_states[*index].candidate;
+            let check = CapacityCheck::of(&candidate.model);
+            check.shortage_after_zone_loss(&check.configured_node_counts(&candidate.sized_groups)).is_none()
+        };
+        let larger = if run_analysis::is_slowed_by_its_size(trial) { self.larger_candidates(at) } else { Vec::new() };
+        larger.into_iter().find(can_lose_a_zone).unwrap_or_else(|| self.largest_of_family(at))
+    }
+
+    /// Runs the size `largest`, unless the family's earlier runs are enough. To show that it avoids a rare outage, it
+    /// needs more runs than usual.
+    fn run_largest(&mut self, largest: usize, is_outage_rare: bool) -> Result<(), StudyError> {
         let candidate = self.candidate_states[largest].candidate;
         let task = self.search.task(candidate, self.runner.options);
         let batches = if is_outage_rare { RARE_OUTAGE_RUNS_FACTOR } else { 1 };
         let runs = task.first_batch_size().saturating_mul(batches).min(task.max_runs());
-        let is_known = |(_, known): &(usize, Trial)| {
-            known.findings.replications >= runs || !run_analysis::services_down(known, true).is_empty()
+        let is_known = |(size, known): &(usize, Trial)| {
+            *size >= largest
+                && (known.findings.replications >= runs || !run_analysis::services_down(known, true).is_empty())
         };
         let family = self.families.entry(candidate.family_id).or_default();
         if !family.largest.as_ref().is_some_and(is_known) {
             let task = Task::new(&candidate.model, self.runner.options).with_exact_runs(runs);
-            family.largest = Some((largest, self.runner.run_task(&task)?));
+            family.largest = Some((largest, self.runner.run_task(&task)?.without_records()));
         }
         Ok(())
     }
@@ -154,22 +170,30 @@ impl SearchState<'_> {
         unavoided.max_by_key(|metric| missed.iter().filter(|missed| missed.contains(metric)).count()).cloned()
     }
 
-    /// Runs the sizes above the candidate, up to the first that works in every run.
+    /// Runs the sizes above the candidate, up to the first that works in every run, or until several fail for being
+    /// too large.
     fn run_next_sizes(&self, at: usize) -> Result<Vec<Trial>, StudyError> {
         let (sizes, batch) = (self.larger_candidates(at), self.first_batch_size(at));
         let (mut runs_left, mut trials, mut rarely_failing) = (SINGLE_STEP_BATCHES_MAX * batch, Vec::new(), Vec::new());
+        let is_too_large = |trial: &Trial| {
+            let failing = self.counted_failures(at, trial).filter(FailingRuns::are_frequent);
+            run_analysis::is_slowed_by_its_size(trial)
+                && failing.and_then(|failing| failing.main_miss(trial)).is_some_and(|miss| miss.is_size_independent())
+        };
         for (step, &size) in (1_usize..).zip(&sizes) {
             if runs_left == 0 && !step.is_power_of_two() && step < sizes.len() {
                 continue;
             }
-            let mut larger = self.run_until_it_fails_often(size, batch)?;
-            larger.records.clear(); // only the metrics are compared
+            let larger = self.run_until_it_fails_often(size, batch)?.without_records();
             runs_left = runs_left.saturating_sub(larger.findings.replications);
             let fails_often = self.counted_failures(at, &larger).map(|failing| failing.are_frequent());
             rarely_failing.extend((fails_often == Some(false)).then_some((trials.len(), size)));
             trials.push(larger);
             if fails_often.is_none() {
                 return Ok(trials);
+            }
+            if trials.last_chunk::<SIZES_TO_EXEMPT_TARGET>().is_some_and(|last| last.iter().all(is_too_large)) {
+                break;
             }
         }
         // Among many sizes that fail often, one may have been lucky.

@@ -176,11 +176,9 @@ fn table_rows(searcher: &SearchState<'_>, comparisons: &ComparisonResults<'_>) -
     };
     let mut rows: Vec<Row> = entries.iter().enumerate().filter_map(of_entry).collect();
     let tested = comparisons.fargate.iter().filter(|fargate| !fargate.has_untested_objectives);
-    rows.extend(
-        tested.map(|fargate| {
-            candidate_row(search, fargate.candidate, &fargate.trial, fargate.outage_rejection().as_ref())
-        }),
-    );
+    rows.extend(tested.map(|fargate| {
+        candidate_row(search, fargate.candidate, &fargate.trial, fargate.rejection_beyond_objectives().as_ref())
+    }));
     rows
 }
 
@@ -297,17 +295,20 @@ impl<'c> ChosenSize<'c> {
         let credits = if surplus_credit_cost(&self.trial.findings) > 0.0 { " with surplus CPU credits" } else { "" };
         let size = format!("{}, at {} a month{credits}", summary.name, summary.cost_text());
         let unsure = "too many pods lack resource requests to size this cluster";
+        let has_inconclusive =
+            self.searcher.candidate_states.iter().any(|state| state.outcome() == Some(VerdictStatus::Open));
+        let none = if has_inconclusive { "No size is shown to meet" } else { "No size meets" };
         let text = match (self.searcher.are_objectives_met(), request_range.and_then(SizeRange::describe)) {
             (true, Some(range)) => format!("{range}. The results below are for {size}, without those assumptions"),
-            (false, Some(range)) => format!(
-                "No size meets every objective. {range}. That covers only capacity. The results below are for {size}"
-            ),
+            (false, Some(range)) => {
+                format!("{none} every objective. {range}. That covers only capacity. The results below are for {size}")
+            }
             (true, None) if lacks_requests => format!("Every objective is met with {size}, but {unsure}"),
             (false, None) if lacks_requests => {
-                format!("No size meets every objective, and {unsure}. The results are for {size}")
+                format!("{none} every objective, and {unsure}. The results are for {size}")
             }
             (true, None) => self.headline_for_met_objectives(&size),
-            (false, None) => format!("No size meets every objective, although there is enough capacity with {size}"),
+            (false, None) => format!("{none} every objective, although there is enough capacity with {size}"),
         };
         Sentence::answer(self.state.outcome(), text)
     }
@@ -363,15 +364,16 @@ impl<'c> ChosenSize<'c> {
                 misses.push(miss);
             }
         }
-        let sentence = |miss: &MissedObjective<'_>| {
-            let largest = self
-                .largest_size()
-                .map(|(candidate, _)| format!(" ({} also misses)", candidate.name))
-                .unwrap_or_default();
-            let problem = self.describe_miss(miss);
-            Sentence::why(format!("{problem}. More nodes do not help{largest}. Run `ekssim advise` to find a fix"))
+        let next_step = match run_analysis::is_slowed_by_its_size(self.trial) {
+            true => "Try fewer, larger nodes with --types, or run `ekssim advise` to find another fix",
+            false => "Run `ekssim advise` to find a fix",
         };
-        misses.iter().map(sentence).collect()
+        let largest = self.largest_size().map(|(it, _)| format!(" ({} also misses)", it.name)).unwrap_or_default();
+        let mut problems: Vec<String> = misses.iter().map(|miss| self.describe_miss(miss)).collect();
+        if let Some(first) = problems.first_mut() {
+            *first += &format!(". More nodes do not help{largest}. {next_step}");
+        }
+        problems.into_iter().map(Sentence::why).collect()
     }
 
     fn describe_miss(&self, miss: &MissedObjective<'_>) -> String {

@@ -12,6 +12,7 @@ use reports::blast_radius::{BlastRadius, DownService, ServiceResult};
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
 use reports::internal::judged_metric;
 use reports::{Cell, Column};
+use sim_eks::Model;
 use sim_eks::objects::{Availability, MeasuredLoad};
 use sim_eks::quantity::counted;
 use sim_eks::record::{LimitStatus, UnschedulablePods, unit_of};
@@ -39,6 +40,19 @@ pub(super) struct MissedObjective<'t> {
     pub objective: &'t Objective,
     pub findings: &'t Findings,
     pub diagnosis: Option<&'t Diagnosis>,
+    pub model: &'t Model,
+}
+
+/// Returns whether a cause gets worse with more nodes. The nodes of a failed zone are tainted one at a time.
+fn grows_with_size(cause: Cause, model: &Model) -> bool {
+    cause == Cause::NodeEvictionRate && has_zone_failure(model)
+}
+
+/// Returns whether a cause that gets worse with more nodes has a significant part in any objective's metric.
+pub(super) fn is_slowed_by_its_size(trial: &Trial) -> bool {
+    let mut causes = trial.all_diagnoses().flat_map(Diagnosis::causes);
+    causes
+        .any(|it| grows_with_size(it.cause, &trial.model) && !it.is_ordinary && it.share >= LIMITING_CAUSE_MIN_FRACTION)
 }
 
 /// Returns whether a different number or type of nodes can remove a cause.
@@ -60,8 +74,8 @@ fn depends_on_size(cause: Cause) -> bool {
     )
 }
 
-fn has_size_independent_cause(part: &Part) -> bool {
-    part.cause != Cause::Other && !depends_on_size(part.cause)
+fn persists_with_more_nodes(part: &Part, model: &Model) -> bool {
+    part.cause != Cause::Other && !depends_on_size(part.cause) || grows_with_size(part.cause, model)
 }
 
 fn non_precondition_parts(diagnosis: &Diagnosis) -> impl Iterator<Item = &Part> {
@@ -86,14 +100,15 @@ fn count_unfinished_runs(objective: &Objective, findings: &Findings) -> u32 {
 /// missed if some run ended while its metric, such as a recovery time, was still being measured. More runs could not
 /// make that objective pass.
 pub(super) fn missed_objectives(trial: &Trial) -> impl Iterator<Item = MissedObjective<'_>> {
-    results_by_zone(trial).flat_map(|(findings, diagnoses)| {
+    results_by_zone(trial).flat_map(move |(findings, diagnoses)| {
         let missed = findings.decisions.iter().filter(|decision| match decision.outcome {
             VerdictStatus::Open => count_unfinished_runs(&decision.objective, findings) > 0,
             outcome => outcome == VerdictStatus::Missed,
         });
         missed.map(move |decision| {
             let objective = &decision.objective;
-            MissedObjective { objective, findings, diagnosis: Diagnosis::find(diagnoses, &objective.measure) }
+            let diagnosis = Diagnosis::find(diagnoses, &objective.measure);
+            MissedObjective { objective, findings, diagnosis, model: &trial.model }
         })
     })
 }
@@ -108,24 +123,24 @@ pub(super) fn are_more_runs_futile(trial: &Trial, first_batch: u32) -> bool {
 }
 
 impl MissedObjective<'_> {
-    /// Returns whether the objective would be missed at any cluster size, because the causes that do not depend on size
-    /// exceed its error budget on their own.
+    /// Returns whether the objective would be missed at any larger size too, because the causes that more nodes do not
+    /// remove exceed its error budget on their own.
     pub fn is_size_independent(&self) -> bool {
         let Some((diagnosis, allowed)) = self.diagnosis.and_then(|it| Some((it, it.allowed_loss?))) else {
             return false;
         };
         let total: f64 = non_precondition_parts(diagnosis).map(|part| part.impact).sum();
         let persistent: f64 = non_precondition_parts(diagnosis)
-            .filter(|part| has_size_independent_cause(part))
+            .filter(|part| persists_with_more_nodes(part, self.model))
             .map(|part| part.impact)
             .sum();
         total > 0.0 && diagnosis.loss * persistent / total > allowed
     }
 
-    /// Describes the main cause that no other cluster size would remove. The text can follow "because".
+    /// Describes the main cause that no larger size would remove. The text can follow "because".
     pub fn size_independent_cause(&self) -> Option<String> {
         let mut persistent = self.diagnosis?.clone();
-        persistent.parts.retain(has_size_independent_cause);
+        persistent.parts.retain(|part| persists_with_more_nodes(part, self.model));
         persistent.summary()
     }
 
@@ -233,11 +248,11 @@ pub(super) fn objects_waiting_for_node_capacity<'t>(
         let is_usual = |part: &&Part| f64::from(part.runs) > LIMITING_CAUSE_MIN_FRACTION * f64::from(diagnosis.runs);
         for (subject, mut parts) in by_subject {
             parts.retain(is_usual);
-            let size_related = || parts.iter().copied().filter(|part| depends_on_size(part.cause));
+            let persists = |part: &Part| persists_with_more_nodes(part, &trial.model);
+            let size_related = || parts.iter().copied().filter(|part| depends_on_size(part.cause) && !persists(part));
             let total: f64 = parts.iter().map(time).sum();
             let for_capacity: f64 = size_related().map(|part| time(&part)).sum();
-            let unusual: f64 =
-                parts.iter().filter(|part| has_size_independent_cause(part) && !part.is_ordinary).map(time).sum();
+            let unusual: f64 = parts.iter().filter(|part| persists(part) && !part.is_ordinary).map(time).sum();
             if total > diagnosis.allowed_loss.unwrap_or(f64::INFINITY)
                 && for_capacity > unusual.max(LIMITING_CAUSE_MIN_FRACTION * total)
             {

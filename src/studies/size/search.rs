@@ -373,6 +373,11 @@ impl<'s> SearchState<'s> {
             if !had_exemptions && task.checks_for_early_miss {
                 trial = self.run_again(at, trial, &unscreened)?;
             }
+            // A larger size misses an objective, so this one is unlikely to pass. It is decided only on request.
+            let is_requested = self.runner.options.runs != StoppingRule::default();
+            if is_requested && may_continue && trial.verdict == Some(VerdictStatus::Open) {
+                trial = self.run_again(at, trial, &task)?;
+            }
         } else if may_continue && self.rejection_reason_beyond_objectives(at, &trial).is_none() {
             if self.step_past_if_borderline(at, &trial)? {
                 return Ok(trial);
@@ -388,6 +393,7 @@ impl<'s> SearchState<'s> {
             .rejection_reason_for_missed_objective(at, &trial)
             .or_else(|| self.rejection_reason_beyond_objectives(at, &trial));
         let rejection_reason = match rejection_reason {
+            None if may_continue && self.step_past_if_borderline(at, &trial)? => return Ok(trial),
             None if may_continue => self.confirm_failures_are_rare(at, &trial, task)?,
             decided => decided,
         };
@@ -440,7 +446,7 @@ impl<'s> SearchState<'s> {
     /// runs gets the decision.
     fn step_past_if_borderline(&mut self, at: usize, trial: &Trial) -> Result<bool, StudyError> {
         let is_undecided = trial.verdict != Some(VerdictStatus::Missed);
-        let failing = self.avoidable_failures(at, trial).filter(|_| is_undecided);
+        let failing = self.avoidable_failures(at, trial).filter(|it| is_undecided && !it.are_shown_to_be_rare());
         let Some(failing) = failing.filter(|_| self.runner.options.runs == StoppingRule::default()) else {
             return Ok(false);
         };
@@ -590,9 +596,11 @@ impl<'s> SearchState<'s> {
         }
         let task =
             Task { correction: MultipleTestCorrection::SINGLE_PLAN, ..self.search.task(choice, self.runner.options) };
+        let first_batch = task.clone().first_batch_only();
+        let first_batch = if task.checks_for_early_miss { FailingRuns::limit(first_batch, &[]) } else { first_batch };
         let mut result = FargateResult {
             candidate: choice,
-            trial: self.runner.run_task(&task.clone().first_batch_only())?,
+            trial: self.runner.run_task(&first_batch)?,
             best_ec2_cost_usd,
             requires_services_up,
             has_untested_objectives: false,
