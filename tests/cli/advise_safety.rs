@@ -200,3 +200,20 @@ vpc: {clusterEndpoints: {publicAccess: false, privateAccess: true}}\nmanagedNode
         assert!(code != 0 && out.is_empty() && err.contains("private"), "{out}{err}");
     }
 }
+
+#[test]
+fn fix_does_not_claim_a_rare_outage_that_its_runs_lack() {
+    // With this seed, db exceeds its limit in the runs for the verdict, but not in the few that confirm the fix.
+    let dir = TestDir::new();
+    dir.write(
+        "case.toml",
+        &format!(
+            "duration = '30m'\nservice_limits = {{ other = '10m', services = {{ web = '1m' }} }}
+faults = [{{ kind = 'zone.power_loss', zone = 'every', at = '1m' }}]
+{NODES}deployments = [{{ name = 'web' }}, {{ name = 'db', kind = 'StatefulSet' }}]"
+        ),
+    );
+    let text = dir.run("run case.toml --seed 2 --sensitivity off").1.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(text.contains("The rarer long outages of default/db may remain"), "{text}");
+    assert!(!text.contains("every service stays within its limit"), "{text}");
+}

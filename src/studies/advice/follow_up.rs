@@ -16,7 +16,8 @@ use crate::studies::Runner;
 use crate::trial::{MultipleTestCorrection, Task, Trial, run_to_verdict};
 use crate::{Report, RunOptions, RunResults, StoppingRule};
 use reports::{Figure, Fix, TrialSummary, VerdictStatus, judge_all};
-use sim_eks::record::SERVICES_DOWN;
+use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::record::{SERVICES_DOWN, SERVICES_OVER_LIMIT};
 use sim_eks::{Model, Run};
 use sim_study::{Estimate, Objective, ReplicableModel, StudyError};
 use std::sync::Arc;
@@ -30,6 +31,8 @@ const EVENT_BUDGET: u64 = 12_000_000;
 const FOLLOW_UP_RUNS: u32 = 6;
 /// The number of drawbacks that the suggested fix states. A drawback with something to check first is always stated.
 const STATED_DRAWBACKS_MAX: usize = 2;
+/// The number of services that a caveat of the suggested fix names.
+const LISTED_SERVICES_MAX: usize = 2;
 /// The number of time slices into which a single run is divided. Cancellation and the event budget are checked once per
 /// slice.
 const TIME_SLICES: u32 = 100;
@@ -221,6 +224,12 @@ fn find_fix(
     let mut terms = describe_terms(&changes, search.added_monthly_cost_usd);
     if !(is_confirmed || prevents_outage) {
         terms += ". These few runs cannot tell its benefit from chance";
+    }
+    let untested = comparison.untested_limits(&report.blast_radius);
+    if !untested.is_empty() {
+        change.figures.retain(|it| it.estimate.name != SERVICES_OVER_LIMIT || it.outcome == VerdictStatus::Missed);
+        let names = short_list(untested, LISTED_SERVICES_MAX, ListStyle::And);
+        terms += &format!(". The rarer long outages of {names} may remain");
     }
     if !quorums_in_too_few_zones(&changed.model).is_empty() {
         terms += ". A quorum still needs nodes in a third zone";

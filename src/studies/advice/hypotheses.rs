@@ -72,6 +72,17 @@ impl Hypothesis {
             .sum()
     }
 
+    /// Adds affected objects, and returns whether any of them is new.
+    fn add_objects<'s>(&mut self, objects: impl IntoIterator<Item = &'s Subject>) -> bool {
+        let known = self.affected_objects.len();
+        for object in objects {
+            if !self.affected_objects.contains(object) {
+                self.affected_objects.push(object.clone());
+            }
+        }
+        self.affected_objects.len() > known
+    }
+
     /// Adds the workloads that the hypothesis's metrics measure to `subjects`, such as `web` for
     /// `workload.web.availability`. This is needed for a cause in a node or the cluster, whose diagnosis names no
     /// workload. Does nothing if `subjects` already has a workload, or if any metric is not about a single workload.
@@ -187,21 +198,20 @@ impl Hypotheses {
         if !hypothesis.metrics.iter().any(|known| known == metric) {
             hypothesis.metrics.push(metric.to_owned());
         }
-        for subject in subjects {
-            if !hypothesis.affected_objects.contains(subject) {
-                hypothesis.affected_objects.push((*subject).clone());
-            }
-        }
+        hypothesis.add_objects(subjects.iter().copied());
     }
 
-    /// Extends the affected objects (`subjects`) of each hypothesis with those that `others` lists for the same cause.
-    /// `others` is based on more runs, so it may list more objects.
+    /// Extends the affected objects of each hypothesis with those that `others` lists for the same cause. `others` is
+    /// based on more runs, so it may list more objects.
+    ///
+    /// If it does, chance decides which of the services with this weakness misses the objective. All that go down for
+    /// the same cause are then added.
     pub fn add_affected_objects_from(&mut self, others: &Hypotheses) {
-        for (key, hypothesis) in &mut self.0 {
-            let more = others.0.get(key).into_iter().flat_map(|other| &other.affected_objects);
-            let more: Vec<Subject> =
-                more.filter(|subject| !hypothesis.affected_objects.contains(subject)).cloned().collect();
-            hypothesis.affected_objects.extend(more);
+        let objects_of = |urgency, cause| others.0.get(&(urgency, cause)).map_or(&[][..], |it| &it.affected_objects);
+        for hypothesis in self.0.values_mut() {
+            if hypothesis.add_objects(objects_of(hypothesis.urgency, hypothesis.cause)) {
+                hypothesis.add_objects(objects_of(Urgency::ServiceOutage, hypothesis.cause));
+            }
         }
     }
 
@@ -279,4 +289,29 @@ fn masked_failing_workloads(diagnosis: &Diagnosis) -> SortedMap<&Subject, f64> {
     let exceeds_allowed = |loss: f64, runs: u32| loss * f64::from(diagnosis.runs) > allowed * f64::from(runs);
     let masked = losses.into_iter().filter(|(_, (loss, runs, is_hidden))| *is_hidden && exceeds_allowed(*loss, *runs));
     masked.map(|(subject, (loss, ..))| (subject, loss)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn single_replicas(over_limit: &[&str], down: &[&str]) -> Hypotheses {
+        let mut hypotheses = Hypotheses::default();
+        for (urgency, names) in [(Urgency::MissedObjective, over_limit), (Urgency::ServiceOutage, down)] {
+            for name in names {
+                let workload = Subject::Workload((*name).to_owned());
+                hypotheses.add(urgency, Cause::SingleReplica, SERVICES_OVER_LIMIT, &[&workload], 1.0);
+            }
+        }
+        hypotheses
+    }
+
+    #[test]
+    fn fix_covers_all_exposed_services_if_chance_decides_which_one_misses() {
+        for (over_limit_in_all_runs, expected) in [(&["a"][..], 1), (&["a", "b"], 3)] {
+            let mut sampled = single_replicas(&["a"], &[]);
+            sampled.add_affected_objects_from(&single_replicas(over_limit_in_all_runs, &["a", "b", "c"]));
+            assert_eq!(sampled.0[&(Urgency::MissedObjective, Cause::SingleReplica)].affected_objects.len(), expected);
+        }
+    }
 }

@@ -4,6 +4,7 @@
 use super::Assessment;
 use super::goals::{Goal, MIN_GAP_REDUCTION};
 use super::modified_cluster::{names_of_down_services, services_over_limit};
+use reports::blast_radius::BlastRadius;
 use reports::internal::{is_judged_by_placement, judged_metric};
 use reports::{VerdictStatus, judge_all};
 use sim_eks::Model;
@@ -71,6 +72,16 @@ impl Comparison<'_> {
         let is_over = |name: &String| services_over_limit(&self.changed.blast_radius).any(|it| it.name == *name);
         let over_before = services_over_limit(&self.unchanged.blast_radius).map(|service| service.name.clone());
         over_before.filter(|name| !is_over(name)).collect()
+    }
+
+    /// Returns the services that exceed their limit in the `earlier` runs and still go down with the changes, but
+    /// exceed it on neither side of this comparison. These runs therefore say nothing about their limits.
+    pub fn untested_limits(&self, earlier: &BlastRadius) -> Vec<String> {
+        let sides = [self.unchanged, self.changed].map(|side| &side.blast_radius);
+        let is_tested = |name: &String| sides.into_iter().flat_map(services_over_limit).any(|it| it.name == *name);
+        let still_down: Vec<String> = names_of_down_services(&self.changed.blast_radius).collect();
+        let over_limit = services_over_limit(earlier).map(|service| service.name.clone());
+        over_limit.filter(|name| still_down.contains(name) && !is_tested(name)).collect()
     }
 
     /// Returns whether these runs confirm every difference between `before`, which has another seed, and the changed
