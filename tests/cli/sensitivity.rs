@@ -218,3 +218,18 @@ fn explain_shows_the_plausible_range() {
     assert!(dir.run("explain service_nlb.deregistration_time").1.contains("plausible   10s to 3m"));
     assert!(dir.run("explain deployments.web.on_sigterm").1.contains("plausible   ignore, or exit"));
 }
+
+#[test]
+fn instance_replacement_is_not_rerun_if_no_node_fails() {
+    let dir = TestDir::new();
+    dir.write(
+        "grow.toml",
+        "duration = '5m'\ncluster.node_groups = [{ name = 'main', desired = 2 }]
+deployments = [{ name = 'web', replicas = 2, cpu = '1' }]
+changes = [{ kind = 'deployment.scale', deployment = 'web', replicas = 9, at = '1m' }]
+objectives = { 'pods.pending.end' = '<= 0' }",
+    );
+    let (code, out, err) = dir.run("run grow.toml");
+    let text = out.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(code == 99 && text.contains("check: ") && !text.contains("a failed instance"), "{out}{err}");
+}

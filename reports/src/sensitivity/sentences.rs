@@ -53,8 +53,9 @@ impl Sensitivity {
             _ => "is too close to call".to_owned(),
         };
         let TestedAssumption { title, assumed, look_up, .. } = assumption;
+        let prefix = if reference.objective.share_of_runs.is_some() { "the fraction of " } else { "" };
         let value_text = format!(
-            "{} is {} ({})",
+            "{prefix}{} is {} ({})",
             reference.heading(),
             reference.format_effect(effect),
             format_rerun_count(end.runs, end.runs)

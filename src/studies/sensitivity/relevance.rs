@@ -140,6 +140,8 @@ pub(super) fn rank_assumptions(
         let score = match scored.iter().rfind(|(other, _)| other.assumption.mechanism == mechanism) {
             Some((_, previous)) => previous * SAME_MECHANISM_DISCOUNT,
             None if mechanism == Mechanism::ControlPlaneMaintenance && updates_without_upgrade(baseline) => 0.0,
+            // A lack of capacity points to this mechanism only if a node has failed.
+            None if mechanism == Mechanism::NodeReplacement && !has_any_event(baseline, NODE_FAILURE_EVENTS) => 0.0,
             None => relevance_score(&relevance_criteria_of(mechanism), deciding, baseline),
         };
         scored.push((one, score));
@@ -156,9 +158,12 @@ fn updates_without_upgrade(baseline: &Baseline<'_>) -> bool {
         && !steps.any(|step| matches!(step.as_change(), Some(Change::UpgradeControlPlane)))
 }
 
+fn has_any_event(baseline: &Baseline<'_>, kinds: &[EventKind]) -> bool {
+    baseline.records.iter().flat_map(|record| &record.timeline).any(|event| event.is_any(kinds))
+}
+
 fn relevance_score(path: &RelevanceCriteria, deciding: &[&Judgement], baseline: &Baseline<'_>) -> f64 {
-    let mut events = baseline.records.iter().flat_map(|record| &record.timeline);
-    let is_exercised = path.events.is_empty() || events.any(|event| event.is_any(path.events));
+    let is_exercised = path.events.is_empty() || has_any_event(baseline, path.events);
     let for_objective = |judgement: &&Judgement| {
         let metric = judgement.objective.measure.as_str();
         let diagnosed = Diagnosis::find(baseline.diagnoses, metric).map_or(0.0, |diagnosis| {
