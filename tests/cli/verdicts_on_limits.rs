@@ -256,3 +256,10 @@ fn zonal_shift_drill_is_missed_only_if_the_other_zones_lack_capacity() {
         assert!(!screen.contains("pods in the shifted zone"), "{screen}");
     }
 }
+
+#[test]
+fn lockout_of_unknown_clients_gets_a_manual_fix() {
+    let (code, screen, _) =
+        run("private-endpoint-switch --replications 2", &[workload("Deployment", "web", "web:1", 3)]);
+    assert!(code == 99 && screen.contains("Fix Before the change, give each client a route"), "{screen}");
+}

@@ -3,20 +3,29 @@
 use super::{clause, format_cost_change};
 use crate::numbers::format_run_count;
 use crate::summary::{count_with_noun, shell_quote};
-use crate::{Figure, Fix, RunResults, Sentence, VerdictStatus};
+use crate::{Figure, Fix, RunResults, Sentence, Verdict, VerdictStatus};
 use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::record::LOCKED_OUT_CLIENTS;
 
 /// The maximum number of `--set` flags that the `fix` sentence lists. If the fix needs more flags, the sentence refers
 /// to `ekssim advise` instead.
 const LISTED_SETTINGS_MAX: usize = 3;
+/// The advice for a lockout. It names no address, because the input may not say who the clients are.
+const LOCKOUT_FIX: &str = "before the change, give each client a route to the endpoint, such as a VPN or a bastion \
+    host, and a rule that allows it on TCP 443 (not simulated)";
 
 /// Formats settings as shell-quoted flags: `--set network.nat=HighlyAvailable`.
 pub fn set_flags(sets: &[String]) -> String {
     sets.iter().map(|set| format!("--set {}", shell_quote(set))).collect::<Vec<_>>().join(" ")
 }
 
-/// Describes the result of the search for a fix, if one was run.
-pub(super) fn suggested_fix_sentence(results: &RunResults) -> Option<Sentence> {
+/// Describes the result of the search for a fix, if one was run. A lockout without a simulated fix gets a manual step.
+pub(super) fn suggested_fix_sentence(results: &RunResults, verdict: &Verdict) -> Option<Sentence> {
+    let mut missed = verdict.objectives.iter().filter(|it| it.outcome == VerdictStatus::Missed);
+    let has_fix = matches!(results.follow_up.fix, Some(Fix::Found { .. }));
+    if !has_fix && missed.any(|it| it.objective.measure == LOCKED_OUT_CLIENTS) {
+        return Some(Sentence::fix(LOCKOUT_FIX));
+    }
     let fix = results.follow_up.fix.as_ref()?;
     let next_step = match fix {
         Fix::Found { sets, .. } if sets.len() <= LISTED_SETTINGS_MAX => format!(". Try it with {}", set_flags(sets)),

@@ -250,11 +250,7 @@ fn describe_access(network: &Network, ranges: &[IpNet], peers: &[Peer]) -> Strin
         ),
     };
     let allowed = match peers.is_empty() {
-        true => {
-            "Only your nodes can reach the private endpoint. First set up a VPN or bastion, and allow TCP 443 from \
-            it in the control plane's security group"
-                .to_owned()
-        }
+        true => "Only your nodes can reach the private endpoint".to_owned(),
         false => format!(
             "Your security groups allow {} to reach the private endpoint, if routed to the VPC",
             list(peers.iter().map(|peer| peer_name(peer, network)).collect())
