@@ -106,7 +106,7 @@ pub(super) fn attribute_time_to_pods<'w>(
     rule: BlameRule,
 ) -> TimeAttribution<'w> {
     let mut candidates: Vec<PhaseSpan<'w>> = workloads.iter().flat_map(|waits| spans_of(waits)).collect();
-    candidates.compact_sort_by_key(|span| {
+    candidates.compact_sort_by_cached_key(|span| {
         let ends = i128::from(span.wait.until.as_nanos());
         (waits_for_predecessor(span), if rule == BlameRule::FirstReady { ends } else { -ends }, span.wait.from())
     });
