@@ -72,7 +72,7 @@ impl Traffic {
                 if hops.any(|(from, to)| self.fabric.round_trip_if_healthy(from, to).is_none()) {
                     return None;
                 }
-                *rates.entry(server.index()).or_default() += self.arrivals[flow].rate() / targets.len() as f64;
+                *rates.entry(server.index()).or_default() += self.arrivals.get(flow)?.rate() / targets.len() as f64;
             }
         }
         rates.retain(|_, rate| *rate > 0.0);
