@@ -667,3 +667,13 @@ fn search_ends_once_the_node_eviction_rate_misses_the_target() {
         .assert_summary_contains("(the node eviction rate). More nodes do not help (66 × m5.large also misses)")
         .assert_summary_contains("Try fewer, larger nodes");
 }
+
+#[test]
+fn node_eviction_rate_does_not_hide_a_lack_of_capacity() {
+    // The total CPU of 81 nodes is enough after a zone fails. But a web pod needs a node without any pod of b.
+    let workloads =
+        format!("deployments = [{}, {{ name = 'b', replicas = 36, cpu = '700m' }}]", web_deployment(36, "1200m", ""));
+    let options = "--nodes 81,84,120 --set objectives=null --objective workload.recovery<=7m \
+                   --set node_group.impaired_detection=30m";
+    run_size_on_node_groups(&[THREE_M5_LARGE_NODES], &workloads, options).assert_value("/capacity/nodes", 120);
+}

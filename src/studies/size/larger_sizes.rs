@@ -2,8 +2,8 @@
 //!
 //! The largest size shows which outages and missed objectives no size avoids. But a cluster may also fail for being
 //! large, because Kubernetes evicts the nodes of a lost zone at a fixed rate. So a candidate with failing runs is
-//! compared with the next sizes instead. And if that rate already slows the candidate, the largest size that it is
-//! compared with is the first that can lose a zone without needing new nodes.
+//! compared with the next sizes instead. And if that rate already slows the candidate, the first size that can lose
+//! a zone without a wait for capacity stands in for the largest.
 
 use super::capacity_check::CapacityCheck;
 use super::failing_runs::FailingRuns;
@@ -25,8 +25,8 @@ const SIZES_TO_EXEMPT_TARGET: usize = 3;
 /// The results that are shared by a family, which is a set of candidates that differ only in size.
 #[derive(Default)]
 pub(super) struct FamilyResults {
-    /// The index in `SearchState::candidate_states` and the simulation results of the family's largest size, once it
-    /// has been run.
+    /// The index in `SearchState::candidate_states` and the simulation results of the family's largest size or its
+    /// stand-in, once it has been run.
     pub largest: Option<(usize, Trial)>,
     /// The metrics whose objectives are missed even at the largest size, for causes that do not depend on size. A
     /// candidate is not rejected for missing these objectives.
@@ -84,24 +84,27 @@ impl SearchState<'_> {
         }
         let has_outages = self.search.rejects_avoidable_outages && !run_analysis::services_down(trial, true).is_empty();
         if has_outages || !suspects.is_empty() {
-            self.run_largest(
-                self.largest_useful_size(at, trial),
-                has_outages && run_analysis::are_outages_rare(trial),
-            )?;
+            if has_outages || !self.try_smaller_stand_in_for_largest(at, trial)? {
+                self.run_largest(self.largest_of_family(at), has_outages && run_analysis::are_outages_rare(trial))?;
+            }
             self.exempt_if_missed_by_largest(at, &suspects);
         }
         self.try_next_sizes(at, trial)
     }
 
-    /// Returns the size beyond which more nodes are not expected to improve on `trial`.
-    fn largest_useful_size(&self, at: usize, trial: &Trial) -> usize {
+    /// If more nodes slow the candidate's recovery, runs the first larger size that can lose a zone in place of the
+    /// largest. Returns whether that size has enough capacity to stand in for it.
+    fn try_smaller_stand_in_for_largest(&mut self, at: usize, trial: &Trial) -> Result<bool, StudyError> {
         let can_lose_a_zone = |index: &usize| {
             let candidate = self.candidate_states[*index].candidate;
             let check = CapacityCheck::of(&candidate.model);
             check.shortage_after_zone_loss(&check.configured_node_counts(&candidate.sized_groups)).is_none()
         };
         let larger = if run_analysis::is_slowed_by_its_size(trial) { self.larger_candidates(at) } else { Vec::new() };
-        larger.into_iter().find(can_lose_a_zone).unwrap_or_else(|| self.largest_of_family(at))
+        let Some(size) = larger.into_iter().find(can_lose_a_zone) else { return Ok(false) };
+        self.run_largest(size, false)?;
+        let result = self.family_of(at).and_then(|family| family.largest.as_ref());
+        Ok(result.is_some_and(|(_, trial)| !run_analysis::may_lack_capacity(trial)))
     }
 
     /// Runs the size `largest`, unless the family's earlier runs are enough. To show that it avoids a rare outage, it

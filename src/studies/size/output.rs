@@ -368,7 +368,8 @@ impl<'c> ChosenSize<'c> {
             true => "Try fewer, larger nodes with --types, or run `ekssim advise` to find another fix",
             false => "Run `ekssim advise` to find a fix",
         };
-        let largest = self.largest_size().map(|(it, _)| format!(" ({} also misses)", it.name)).unwrap_or_default();
+        let largest = self.largest_size().filter(|(largest, _)| largest.name != self.state.candidate.name);
+        let largest = largest.map(|(it, _)| format!(" ({} also misses)", it.name)).unwrap_or_default();
         let mut problems: Vec<String> = misses.iter().map(|miss| self.describe_miss(miss)).collect();
         if let Some(first) = problems.first_mut() {
             *first += &format!(". More nodes do not help{largest}. {next_step}");

@@ -74,8 +74,24 @@ fn depends_on_size(cause: Cause) -> bool {
     )
 }
 
-fn persists_with_more_nodes(part: &Part, model: &Model) -> bool {
-    part.cause != Cause::Other && !depends_on_size(part.cause) || grows_with_size(part.cause, model)
+fn has_size_independent_cause(part: &Part) -> bool {
+    part.cause != Cause::Other && !depends_on_size(part.cause)
+}
+
+fn shrinks_with_size(cause: Cause, model: &Model) -> bool {
+    depends_on_size(cause) && !grows_with_size(cause, model)
+}
+
+/// Returns whether more nodes might improve on a size: it lacks capacity, or its runs end too early to tell.
+pub(super) fn may_lack_capacity(trial: &Trial) -> bool {
+    let is_shortage = |diagnosis: &Diagnosis| {
+        let mut causes = diagnosis.causes().into_iter();
+        causes.any(|it| shrinks_with_size(it.cause, &trial.model) && it.share >= LIMITING_CAUSE_MIN_FRACTION)
+    };
+    let metrics: Vec<String> = trial.model.objectives.iter().map(|it| it.measure.clone()).collect();
+    trial.all_diagnoses().any(is_shortage)
+        || !objects_waiting_for_node_capacity(trial, &metrics).is_empty()
+        || missed_objectives(trial).any(|miss| !miss.recovers_in_every_run())
 }
 
 fn non_precondition_parts(diagnosis: &Diagnosis) -> impl Iterator<Item = &Part> {
@@ -131,16 +147,26 @@ impl MissedObjective<'_> {
         };
         let total: f64 = non_precondition_parts(diagnosis).map(|part| part.impact).sum();
         let persistent: f64 = non_precondition_parts(diagnosis)
-            .filter(|part| persists_with_more_nodes(part, self.model))
+            .filter(|part| self.persists_with_more_nodes(part))
             .map(|part| part.impact)
             .sum();
         total > 0.0 && diagnosis.loss * persistent / total > allowed
     }
 
+    fn recovers_in_every_run(&self) -> bool {
+        count_unfinished_runs(self.objective, self.findings) == 0
+    }
+
+    /// A run that ends before the cluster recovers may hide a wait for capacity behind a cause that grows with size.
+    /// Such a cause therefore counts only if all runs recover.
+    fn persists_with_more_nodes(&self, part: &Part) -> bool {
+        has_size_independent_cause(part) || (grows_with_size(part.cause, self.model) && self.recovers_in_every_run())
+    }
+
     /// Describes the main cause that no larger size would remove. The text can follow "because".
     pub fn size_independent_cause(&self) -> Option<String> {
         let mut persistent = self.diagnosis?.clone();
-        persistent.parts.retain(|part| persists_with_more_nodes(part, self.model));
+        persistent.parts.retain(|part| self.persists_with_more_nodes(part));
         persistent.summary()
     }
 
@@ -248,11 +274,11 @@ pub(super) fn objects_waiting_for_node_capacity<'t>(
         let is_usual = |part: &&Part| f64::from(part.runs) > LIMITING_CAUSE_MIN_FRACTION * f64::from(diagnosis.runs);
         for (subject, mut parts) in by_subject {
             parts.retain(is_usual);
-            let persists = |part: &Part| persists_with_more_nodes(part, &trial.model);
-            let size_related = || parts.iter().copied().filter(|part| depends_on_size(part.cause) && !persists(part));
+            let size_related = || parts.iter().copied().filter(|part| shrinks_with_size(part.cause, &trial.model));
             let total: f64 = parts.iter().map(time).sum();
             let for_capacity: f64 = size_related().map(|part| time(&part)).sum();
-            let unusual: f64 = parts.iter().filter(|part| persists(part) && !part.is_ordinary).map(time).sum();
+            let unusual: f64 =
+                parts.iter().filter(|part| has_size_independent_cause(part) && !part.is_ordinary).map(time).sum();
             if total > diagnosis.allowed_loss.unwrap_or(f64::INFINITY)
                 && for_capacity > unusual.max(LIMITING_CAUSE_MIN_FRACTION * total)
             {
