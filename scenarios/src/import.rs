@@ -38,7 +38,9 @@ use crate::scenario::tree::{self, Item, Line};
 use crate::scenario::{import_notes, user_input};
 use crate::telemetry::Telemetry;
 use crate::yaml::{Node, Redaction};
-pub use comparison::{BrokenReference, Change, Comparison, Transition, TransitionVariant, UnsimulatedChange};
+pub use comparison::{
+    BrokenReference, Change, Comparison, Transition, TransitionVariant, UnsimulatedChange, image_repository,
+};
 pub use experiment::import_experiment;
 pub use fields::trim_object;
 use files::InputItem;

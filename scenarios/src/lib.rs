@@ -92,8 +92,7 @@ pub use source_values::{SourceValue, place_of_pool_key, size_of_group};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::fis::{ExperimentClock, experiment_clock, is_experiment_file};
-    pub use crate::import::BrokenReference;
-    pub use crate::import::import_experiment;
+    pub use crate::import::{BrokenReference, image_repository, import_experiment};
     pub use crate::redact::{Redactor, redact_config_map};
     pub use crate::scenario::import_notes::SKIPPED_FILE_PLACE;
     pub use crate::scenario::own_cluster::clients::is_stand_in_client;

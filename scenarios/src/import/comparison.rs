@@ -31,6 +31,7 @@ use broken_references::settings_files_valid_only_for;
 use edits::Edit;
 use inputs::ParsedFiles;
 use scenario_trees::ScenarioTrees;
+pub use scenario_trees::image_repository;
 use sides::ComparisonInputs;
 use sim_kernel::internal::{CompactSort, SortedSet};
 use std::path::{Path, PathBuf};

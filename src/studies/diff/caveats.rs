@@ -121,7 +121,7 @@ impl Diff<'_> {
         let pairs = renames.iter().map(|(new, old)| format!("{old} to {new}"));
         (!renames.is_empty()).then(|| {
             format!(
-                "the change seems to rename {}. Outages are compared across the rename, but rollouts are not",
+                "the change seems to rename {}. Outages are compared, except in a rollout or a targeted node failure",
                 short_list(pairs, LISTED_CAVEATS_MAX, ListStyle::AndAllowingOneExtra)
             )
         })

@@ -1,11 +1,12 @@
 //! Finds the services that a change renames, so that a new name cannot hide a regression.
 
+use scenarios::internal::image_repository;
 use sim_eks::Model;
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The properties by which a service is recognized under another name, the most reliable first: its pod labels, its
-/// name without the namespace, and its image.
-type Identity = [Option<String>; 3];
+/// name without the namespace, its image, and its image repository.
+type Identity = [Option<String>; 4];
 
 /// Returns the former name of each renamed service, keyed by its new name. A removed and an added service are the same
 /// if they share a property of their [`Identity`] that no other removed or added service has.
@@ -33,11 +34,12 @@ fn services_only_in(model: &Model, other: &Model) -> SortedMap<String, Identity>
 
 fn identity(model: &Model, service: &str, workload: usize) -> Identity {
     let labels = model.labels_of(workload);
-    let image = model.deployments.get(workload).and_then(|it| it.control.start.image.name.clone());
+    let image = model.deployments.get(workload).and_then(|it| it.control.start.image.name.as_deref());
     [
         (!labels.is_empty()).then(|| format!("{labels:?}")),
         service.split_once('/').map(|(_, name)| name.to_owned()),
-        image,
+        image.map(str::to_owned),
+        image.map(|image| image_repository(image).to_owned()),
     ]
 }
 

@@ -154,6 +154,7 @@ fn renamed_workload_is_compared_with_its_former_self() {
     let cart = |name: &str, replicas: u32| format!("name: {name}\n  namespace: shop\nspec:\n  replicas: {replicas}");
     for (replicas, verdict) in [(3, "open"), (1, "missed")] {
         let dir = shop_with_edit(&cart("cart", 3), &cart("cart-v2", replicas));
+        dir.write("new.yaml", &dir.read("new.yaml").replace("app: cart", "app: cart-v2").replace("1.4.2", "2.0.0"));
         dir.write("outage.toml", super::OUTAGE);
         let options = "--scenario outage.toml --set network.nat=HighlyAvailable --replications 3";
         let result = run_diff(&dir, &format!("old.yaml new.yaml -f cluster.yaml {options}"));

@@ -62,7 +62,7 @@ impl ScenarioTrees {
             [list, _, "labels", label] if WORKLOAD_LIST_KEYS.contains(&list) => !unselected.contains(&label),
             ["deployments", _, "replicas_assumed" | "more_replicas_reason"] => false,
             [list, .., "image"] if WORKLOAD_LIST_KEYS.contains(&list) => {
-                image_repository(&edit.before) != image_repository(&edit.after)
+                repository_in(&edit.before) != repository_in(&edit.after)
             }
             _ => true,
         });
@@ -134,9 +134,13 @@ pub(super) fn key_segment(name: &str) -> PathSegment {
     PathSegment::Key(name.to_owned())
 }
 
-/// Returns an image reference without its tag and digest.
-fn image_repository(image: &[Item]) -> Option<&str> {
+fn repository_in(image: &[Item]) -> Option<&str> {
     let Node::Text(image) = &image.first()?.node else { return None };
-    let image = image.split('@').next()?;
-    Some(image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).map_or(image, |(name, _)| name))
+    Some(image_repository(image))
+}
+
+/// Returns an image reference without its tag and digest.
+pub fn image_repository(image: &str) -> &str {
+    let image = image.split_once('@').map_or(image, |(name, _)| name);
+    image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).map_or(image, |(name, _)| name)
 }
