@@ -214,6 +214,6 @@ faults = [{{ kind = 'zone.power_loss', zone = 'every', at = '1m' }}]
         ),
     );
     let text = dir.run("run case.toml --seed 2 --sensitivity off").1.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(text.contains("The rarer long outages of default/db may remain"), "{text}");
+    assert!(text.contains("The rarer long outages of default/db were not retested"), "{text}");
     assert!(!text.contains("every service stays within its limit"), "{text}");
 }

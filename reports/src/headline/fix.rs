@@ -22,7 +22,9 @@ pub fn set_flags(sets: &[String]) -> String {
 /// Describes the result of the search for a fix, if one was run. A lockout without a simulated fix gets a manual step.
 pub(super) fn suggested_fix_sentence(results: &RunResults, verdict: &Verdict) -> Option<Sentence> {
     let mut missed = verdict.objectives.iter().filter(|it| it.outcome == VerdictStatus::Missed);
-    let has_fix = matches!(results.follow_up.fix, Some(Fix::Found { .. }));
+    let is_lockout = |it: &Figure| it.estimate.name == LOCKED_OUT_CLIENTS && it.outcome == VerdictStatus::Missed;
+    let has_fix =
+        matches!(&results.follow_up.fix, Some(Fix::Found { change, .. }) if !change.figures.iter().any(is_lockout));
     if !has_fix && missed.any(|it| it.objective.measure == LOCKED_OUT_CLIENTS) {
         return Some(Sentence::fix(LOCKOUT_FIX));
     }

@@ -229,7 +229,7 @@ fn find_fix(
     if !untested.is_empty() {
         change.figures.retain(|it| it.estimate.name != SERVICES_OVER_LIMIT || it.outcome == VerdictStatus::Missed);
         let names = short_list(untested, LISTED_SERVICES_MAX, ListStyle::And);
-        terms += &format!(". The rarer long outages of {names} may remain");
+        terms += &format!(". The rarer long outages of {names} were not retested, and may remain");
     }
     if !quorums_in_too_few_zones(&changed.model).is_empty() {
         terms += ". A quorum still needs nodes in a third zone";

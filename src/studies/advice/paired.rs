@@ -74,14 +74,14 @@ impl Comparison<'_> {
         over_before.filter(|name| !is_over(name)).collect()
     }
 
-    /// Returns the services that exceed their limit in the `earlier` runs and still go down with the changes, but
-    /// exceed it on neither side of this comparison. These runs therefore say nothing about their limits.
+    /// Returns the services that exceed their limit in the `earlier` runs but on neither side of this comparison,
+    /// unless the changes keep them up. These runs say nothing about their limits.
     pub fn untested_limits(&self, earlier: &BlastRadius) -> Vec<String> {
         let sides = [self.unchanged, self.changed].map(|side| &side.blast_radius);
         let is_tested = |name: &String| sides.into_iter().flat_map(services_over_limit).any(|it| it.name == *name);
-        let still_down: Vec<String> = names_of_down_services(&self.changed.blast_radius).collect();
+        let kept_up = self.kept_up();
         let over_limit = services_over_limit(earlier).map(|service| service.name.clone());
-        over_limit.filter(|name| still_down.contains(name) && !is_tested(name)).collect()
+        over_limit.filter(|name| !kept_up.contains(name) && !is_tested(name)).collect()
     }
 
     /// Returns whether these runs confirm every difference between `before`, which has another seed, and the changed
