@@ -1,16 +1,18 @@
-//! Verdicts on limits. A limit must hold in a given fraction of runs, and a study should confirm the usual case, in
-//! which no run exceeds it, with few runs.
+//! Verdicts on limits. A limit is an objective that must hold in a given fraction of runs. Usually no run exceeds the
+//! limit, and the rules in this module confirm that case after only a few runs.
 
 use crate::binomial::proportion_confidence_interval;
 use crate::findings::{Findings, RunRow};
 use crate::objective::Objective;
 use crate::verdict::{Decision, InterimAnalysis, MIN_RUNS_FOR_INTERVAL, SIGNIFICANCE_LEVEL, VerdictStatus};
 
-/// A limit is met after this many runs without a miss. The chance of a miss is then below 19 % with 95 % confidence.
+/// A limit is met once this many runs have completed and none has exceeded it. With 95 % confidence, the probability
+/// that a run exceeds the limit is then below 19 %.
 const CLEAN_RUNS_TO_MEET: u32 = 18;
 
-/// Returns whether `failed` of `all` runs show that a limit holds in fewer than `required` of all runs. `tests` is the
-/// number of such tests among which the significance level is divided.
+/// Returns whether the runs show that a limit holds with a probability below `required`. `all` is the number of runs,
+/// and `failed` is the number that exceeded the limit. The significance level is divided by `tests`, the number of such
+/// tests (a Bonferroni correction).
 pub fn misses_limit(failed: u32, all: u32, required: f64, tests: f64) -> bool {
     match all < MIN_RUNS_FOR_INTERVAL {
         true => all > 0 && failed == all,
@@ -21,9 +23,9 @@ pub fn misses_limit(failed: u32, all: u32, required: f64, tests: f64) -> bool {
 impl Decision {
     /// Evaluates a limit at one interim analysis. `met` and `missed` have the same meaning as in [`Decision::among`].
     ///
-    /// The limit is met if no run misses it in 18 runs, or by the last analysis. With fewer than six runs, it is missed
-    /// if all runs miss it. Otherwise the binomial interval decides. A run whose value is unfinished but still within
-    /// the limit counts against both verdicts.
+    /// The limit is met if every run is within it, either after 18 runs or at the last analysis. With fewer than six
+    /// runs, the limit is missed if all runs exceed it. Otherwise the binomial confidence interval decides. A value
+    /// that is within the limit but censored (cut off by the end of its run) counts against both verdicts.
     pub fn on_limit(
         analysis: InterimAnalysis,
         objective: &Objective,
@@ -62,8 +64,8 @@ impl Decision {
     }
 }
 
-/// The counts of the runs that have a value for a limit's metric. A run that neither passed nor failed ended too early
-/// to tell.
+/// The counts of the runs that have a value for a limit's metric. A run counts as neither passed nor failed if its
+/// value is within the limit, but was cut off by the end of the run.
 #[derive(Default)]
 struct RunCounts {
     all: u32,
@@ -93,7 +95,8 @@ mod tests {
     use crate::{Better, Bound, Estimate, Unit};
     use VerdictStatus::{Met, Missed, Open};
 
-    /// Returns the verdict on runs of which `failed` exceed the limit and `undecided` end too early to tell.
+    /// Returns the verdict after `runs` runs. Of these, `failed` exceed the limit, and `undecided` have a value that
+    /// was cut off by the end of the run.
     fn verdict(runs: u32, failed: u32, undecided: u32, is_last: bool) -> VerdictStatus {
         let (name, unit, better, definition) = ("over".to_owned(), Unit::Count, Better::Down, String::new());
         let estimate = Estimate {

@@ -178,9 +178,9 @@ struct VerdictEvidence {
     meets_target: bool,
     /// Whether the objective is missed as soon as one run violates the target.
     is_zero_tolerance: bool,
-    /// Whether the verdict follows from `meets_target` alone, without the confidence interval. This is so if the
-    /// standard error is 0, or if there are only a few runs and they all meet the target or all miss it. For an
-    /// objective that every run must meet, it is so if every run does.
+    /// Whether the verdict follows from `meets_target` alone, without the confidence interval. True if the standard
+    /// error is 0, or if there are only a few runs and they all meet the target or all miss it. Also true if the
+    /// objective requires every run to meet the target, and every run does.
     is_unanimous: bool,
     /// The number of runs whose value is a duration that was cut off by the end of the run. Such values are
     /// underestimates. If there are any, the runs cannot show that the mean is below the threshold.

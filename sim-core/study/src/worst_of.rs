@@ -1,10 +1,11 @@
-//! Combines studies that share their random numbers by taking the highest value of each replication.
+//! Combines studies that were run with the same random numbers. Each replication gets its highest value in any study.
 
 use crate::findings::{CaseFindings, Estimate, Findings, RunRow};
 
 impl Findings {
-    /// Returns the findings for `metrics` alone, in which each replication has its highest value in any of `studies`.
-    /// Only the replications that all studies have completed are included. Returns `None` if `studies` is empty.
+    /// Combines `studies` into findings that contain only `metrics`. For each replication and metric, the result has
+    /// the highest value of any study. Only the replications that all studies have completed are included. Returns
+    /// `None` if `studies` is empty.
     ///
     /// The cases are those of the first study. They serve only to weight the runs, and have no estimates.
     pub fn highest_per_replication(studies: &[&Findings], metrics: &[&str]) -> Option<Findings> {
@@ -42,7 +43,8 @@ impl Findings {
     }
 }
 
-/// Appends a column to `runs` with the highest value of `metric`. The value is unfinished if it is so in any study.
+/// Appends to each of `runs` its highest value of `metric` in any of `studies`. The value is marked as censored (cut
+/// off by the end of the run) if the metric is censored in that run of any study.
 fn append_highest_values(runs: &mut [RunRow], studies: &[&Findings], metric: &str) {
     let column_in = |study: &Findings| study.total.iter().position(|estimate| estimate.name == metric);
     let columns: Vec<(&Findings, usize)> =

@@ -62,8 +62,8 @@ pub struct Aggregation {
     /// Whether to keep simulating every request while some requests fail, instead of extrapolating the failure rate.
     /// Failure counts then vary randomly, as in a full simulation.
     pub simulates_failures: bool,
-    /// Whether a verdict depends on latency percentiles. Traffic is then extrapolated only if its distributions let a
-    /// sample measure them well.
+    /// Whether the verdict on an objective depends on latency percentiles. If so, traffic is extrapolated only if the
+    /// configured distributions predict that one sampling period measures those percentiles accurately.
     pub watches_latency: bool,
 }
 
@@ -157,7 +157,8 @@ impl Traffic {
     }
 
     /// Restarts the wait for steady traffic if the new `rate` of `source` differs from its steady rate by more than
-    /// `STEADY_RATE_TOLERANCE`. Overload has no tolerance, because its throughput does not follow the rate.
+    /// `STEADY_RATE_TOLERANCE`. In steady overload, any rate change restarts the wait, because the throughput of
+    /// overloaded pods does not scale with the request rate.
     pub(crate) fn on_rate_change(&mut self, now: SimTime, source: SourceId, rate: f64) {
         let Some(&steady) = self.aggregator.rates_at_last_change.get(source.index()) else { return };
         let changes_overload = self.is_aggregating_overload() && rate != self.arrivals[source.index()].rate();

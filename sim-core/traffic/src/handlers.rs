@@ -55,7 +55,8 @@ pub const RESET_LEAD_TIME: SimDuration = SimDuration::from_secs(1);
 pub enum RequestStep {
     /// A client sends an attempt, because its retry backoff or think time has ended.
     Send(AttemptId),
-    /// A retransmission timer may have expired, or the deadline of an attempt that does not use the regular timeout.
+    /// A timer in `AttemptTimers` may have expired: a retransmission timer, or the deadline of an attempt that does not
+    /// use the regular timeout.
     RunTimers,
     /// A pod with queued requests may have a free worker.
     ServeQueue(ServerId),

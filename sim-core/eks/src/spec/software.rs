@@ -3,7 +3,7 @@
 use super::WorkloadSpec;
 use crate::objects::{Availability, Software};
 
-/// The voters of an installation, and how many of them it needs.
+/// The voting members of one software installation, and the number of them that form a quorum.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct QuorumSpec {
@@ -31,8 +31,8 @@ impl<'m> WorkloadSpec<'m> {
         self.spec.workloads().filter(is_member).map(|member| member.index).collect()
     }
 
-    /// Returns the quorum that the workload needs to be available. Returns `None` if its software needs no quorum, or
-    /// if the model has none of the voters.
+    /// Returns the quorum without which the workload is unavailable. Returns `None` if the workload's software needs no
+    /// quorum, or if the model has none of the voters.
     pub fn quorum(&self) -> Option<QuorumSpec> {
         if !matches!(self.software().availability, Availability::Quorum | Availability::Failover) {
             return None;
@@ -46,7 +46,7 @@ impl<'m> WorkloadSpec<'m> {
         (members > 0).then_some(QuorumSpec { workloads, members, needed })
     }
 
-    /// Returns whether the workload only serves the requests of the DaemonSet of the same name.
+    /// Returns whether the workload exists only to serve requests on behalf of the DaemonSet of the same name.
     pub fn serves_daemon_set(&self) -> bool {
         self.object().serves_daemon_set
     }

@@ -51,7 +51,8 @@ impl<'m> Spec<'m> {
         kills.find(|kill| kill.workload == self.plan.workload_full_name(workload)).map(PodKill::effective_grace_period)
     }
 
-    /// Returns the workload whose node the `node.stop` fault at `step_index` targets, if the fault names one.
+    /// Returns the workload that the `node.stop` fault at `step_index` names, if any. The fault stops that workload's
+    /// node.
     pub(crate) fn workload_of_node_stop(self, step_index: usize) -> Option<usize> {
         self.objects.workload_node_stops.iter().find(|(step, _)| *step == step_index).map(|(_, workload)| *workload)
     }

@@ -63,7 +63,7 @@ fn volume_moves_with_its_pod_in_about_a_minute() {
 /// counted from the node's termination.
 #[test]
 fn volume_of_a_dead_node_is_force_detached_after_six_minutes() {
-    // A group of 30 replaces three instances at once.
+    // Use 30 nodes, because a node group of that size replaces three instances at once.
     let three_failures = Change::NodeLoss { zone: ZoneId(0), share: 0.3, lasts: None };
     let lost = stateful_set_scenario(30, 30).at(10, three_failures).with_duration_minutes(60);
     let record = lost.clone().set("node_group.impaired_detection", "60s").run_to_end();

@@ -1,8 +1,9 @@
 //! Validation groups E1 to E4: public drills and logs of real EKS clusters. The folder `eks_measurements` has a
 //! scenario for each setup.
 //!
-//! Most references are single runs. So a row compares the reference with the median of 100 runs, and gives their range.
-//! A row is a calibration if its reference set a value, or if the mechanism was modeled with the reference known.
+//! Most reference values were measured only once. So each row of the validation table compares its reference value with
+//! the median of 100 simulated runs, and also gives the range of those runs. A row counts as a calibration if its
+//! reference value was used to set a model input, or was already known when the mechanism was modeled.
 
 use crate::harness::{find_timeline_event, metric_value};
 use crate::sources::{self, Source};
@@ -54,7 +55,7 @@ impl Runs {
         })
     }
 
-    /// Returns a row for an outcome that every run must have.
+    /// Returns a validation table row that passes only if `has_outcome` is true for every run.
     fn outcome_row(&self, evidence: Evidence, label: &str, has_outcome: impl Fn(&Record) -> bool) -> Row {
         let count = self.0.iter().filter(|record| has_outcome(record)).count() as f64;
         let every_run = f64::from(REPLICATIONS);
@@ -92,7 +93,8 @@ impl Sample {
     }
 }
 
-/// The drill was run three times. AWS documents 60 to 120 s for the failover, so the model's median stays in that range.
+/// The real drill was run three times. AWS documents 60 to 120 s for a database failover, so the model's median stays
+/// in that range, although the measured downtime was shorter.
 #[test]
 fn zone_drill_keeps_pods_pending_until_the_subnet_is_back() {
     let (runs, evidence) = (Runs::of_scenario("zone-drill"), calibration_evidence("E1", sources::ZONE_DRILL));
@@ -228,7 +230,8 @@ fn large_image_and_fargate_pods_are_ready_in_the_measured_time() {
     ]);
 }
 
-/// Group C6 (c) has the shorter of the two measured endpoint updates.
+/// Two endpoint access updates were measured. This test uses the longer one, and validation group C6 (c) uses the
+/// shorter one.
 #[test]
 fn control_plane_operations_take_the_logged_times() {
     let upgrade = Runs::of_scenario("control-plane-upgrade").metric("control_plane.update");

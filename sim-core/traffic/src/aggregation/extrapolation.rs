@@ -47,7 +47,7 @@ pub struct ExtrapolatedPeriod {
     sampled_seconds: Vec<SampledSecond>,
     /// The time up to which requests have been counted.
     counted_until: SimTime,
-    /// The index into `seconds` of the sampled second whose pod usage is replayed in the current second.
+    /// The index into `sampled_seconds` of the second whose pod usage is replayed in the current second.
     replayed_second: usize,
     /// The fraction of the replayed second's usage that has already been added to the pods' counters, in units of
     /// 2^-32.

@@ -1,8 +1,8 @@
 //! Checks that sampled traffic is far from timeouts and overload. Only then is it safe to assume that the requests that
 //! are not simulated would also succeed.
 //!
-//! The upper bound of a service time is a high quantile of the configured distribution. That of a waiting time is the
-//! prediction of `stalls`, or a multiple of the longest sampled latency if that is longer.
+//! The worst-case service time is a high quantile of the configured distribution. The worst-case waiting time is the
+//! longer of two values: the wait that the `stalls` module predicts, and a multiple of the longest sampled latency.
 
 use std::collections::BTreeMap;
 

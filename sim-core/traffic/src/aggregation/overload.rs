@@ -1,8 +1,8 @@
 //! Recognizes *steady overload*: every pod that receives requests is offered far more than its workers can serve.
 //!
 //! The queues then stay full, so throughput, rejections and latency are stationary, and a request waits only for one
-//! full queue to drain. This is predicted from the rates and the configured distributions before a sample starts. For
-//! that sample, it replaces the checks of `margins` and `stalls`.
+//! full queue to drain. Steady overload is predicted from the request rates and the configured distributions before a
+//! sampling period starts. For that period, the checks in this module replace those in `margins` and `stalls`.
 
 use std::collections::BTreeMap;
 
@@ -19,16 +19,19 @@ use crate::traffic::Traffic;
 const MIN_OVERLOAD_FACTOR: f64 = 1.5;
 /// The fraction of a timeout that a predicted duration may take. The rest covers the errors of the prediction.
 const MAX_TIMEOUT_FRACTION: f64 = 0.5;
-/// The longest worst-case service time. Longer stalls make the throughput vary too slowly for a sample to measure it.
+/// The limit on a pod's worst-case service time. Slower requests make the throughput fluctuate too slowly to be
+/// measured in one sampling period.
 const MAX_SERVICE_TIME: SimDuration = SimDuration::from_secs(3);
 /// The maximum relative standard error of a pod's sampled throughput.
 const MAX_THROUGHPUT_ERROR: f64 = 0.01;
-/// Every request is assumed to hold its worker for the CPU wait that is exceeded with this probability.
+/// Selects the quantile of the CPU wait that is added to the time for which each request holds its worker. The actual
+/// wait exceeds that quantile with this probability.
 const CPU_WAIT_PROBABILITY: f64 = 0.01;
 
 impl Traffic {
     pub(super) fn is_steadily_overloaded(&self, now: SimTime) -> bool {
-        // The requests in a queue have similar waits, so a sample has too few independent latencies for an objective.
+        // The requests in a full queue have similar waits. A sampling period therefore has too few independent
+        // latencies to evaluate a latency objective.
         if self.aggregator.settings.watches_latency || !self.can_extrapolate_failures(now) {
             return false;
         }
@@ -98,7 +101,8 @@ impl Traffic {
         if !server.is_healthy || !handler.has_one_kind_of_request() || slowest > MAX_SERVICE_TIME.as_secs_f64() {
             return false;
         }
-        // The kubelet reacts to a CPU backlog, which paused requests do not show. So workers must be the bottleneck.
+        // The kubelet reacts to a CPU backlog, but cannot see one while requests are paused for extrapolation. So the
+        // bottleneck must be the workers, not the CPU.
         let throughput = self.worker_capacity(server);
         let cpu_time = Tail::from_quantiles(|p| handler.service_and_cpu_time_quantiles(p).1 / cores);
         if throughput * cpu_time.mean_excess(0.0) > MAX_UTILIZATION {

@@ -1,7 +1,8 @@
 //! Predicts how long requests can wait in a pod, from the configured distributions and the request rates.
 //!
-//! A sample cannot show this: most samples miss a rare stall, and one that has a backlog is not extrapolated. So
-//! sampled latencies and queues play no part here.
+//! A *stall* is a period in which slow requests block a pod's workers or CPU. The prediction ignores sampled latencies
+//! and queue lengths, because they do not reveal rare stalls: most sampling periods contain no stall, and a period with
+//! a backlog is not extrapolated.
 
 use sim_kernel::SimDuration;
 
@@ -13,15 +14,18 @@ use crate::traffic::Traffic;
 
 /// The shortest timeout that Kubernetes allows for a probe.
 const MIN_PROBE_TIMEOUT: SimDuration = SimDuration::from_secs(1);
-/// The maximum fraction of the time for which a pod may be backlogged. Discarding the samples that have a backlog then
-/// moves no reported percentile.
+/// The maximum fraction of the time for which a pod may be backlogged. Sampling periods with a backlog are discarded,
+/// so backlogs must be too rare to affect any reported latency percentile.
 const MAX_BACKLOG_PROBABILITY: f64 = 1e-4;
-/// Under a latency objective, stalls may exceed this multiple of the p99 service time for at most this fraction of the
-/// time. A stall delays many requests at once, so a sample has too few stalls to measure them.
+/// The limit on stalls if there is a latency objective, as `(factor, probability)`. Stalls may exceed `factor` times
+/// the p99 service time for at most the fraction `probability` of the time. Each stall delays many requests at once,
+/// and a sampling period contains too few stalls to measure their effect.
 const MAX_STALL_FACTOR_AND_PROBABILITY: (f64, f64) = (2.0, 1e-3);
-/// The reported percentiles, each with three standard errors of its rank among 10,000 requests.
+/// The reported latency percentiles, as `(p, error)`. `error` is three standard errors of the percentile's rank in a
+/// sample of 10,000 requests. Both values are fractions.
 const PERCENTILES_AND_RANK_ERRORS: [(f64, f64); 3] = [(0.5, 0.015), (0.95, 0.0065), (0.99, 0.003)];
-/// The maximum ratio between the service times at both ends of a percentile's rank error.
+/// The maximum ratio of the service time quantiles at `p + error` and `p - error`, for each entry of
+/// `PERCENTILES_AND_RANK_ERRORS`.
 const MAX_PERCENTILE_SPREAD: f64 = 1.5;
 
 /// The worst conditions among the pods of a Service.
@@ -51,8 +55,8 @@ struct PodQueues {
 pub struct QueueModel(Vec<PodQueues>);
 
 impl QueueModel {
-    /// Returns two queueing times in seconds for each Service, which are exceeded with `probability`: the time in its
-    /// own pods, and the longest in any Service that it calls.
+    /// Returns two queueing times for each Service, in seconds: the wait in its own pods, and the longest wait in any
+    /// Service that it calls. Each is the time that a request's wait exceeds with the given `probability`.
     pub fn waits(&self, probability: f64) -> Vec<(f64, f64)> {
         let own_wait = |queues: &PodQueues| {
             let WorstPod { rate, workers, .. } = queues.pod;
@@ -65,7 +69,8 @@ impl QueueModel {
 }
 
 impl Traffic {
-    /// `imbalances` has the factor by which the load of each Service's pods can grow.
+    /// Builds the queueing model of each Service's busiest pod. For each Service, `imbalances` has the factor by which
+    /// a pod's load can grow.
     pub(super) fn queue_model(&self, sample: &TrafficSample, imbalances: &[f64]) -> QueueModel {
         let pods = self.worst_pods(sample, imbalances);
         let service_times: Vec<Tail> = (pods.iter().zip(&self.handler_settings))
@@ -142,8 +147,8 @@ impl Traffic {
         })
     }
 
-    /// Returns whether a sample measures the latency percentiles well. It does not if a percentile can fall in a gap
-    /// between fast and slow requests, or if stalls decide it.
+    /// Returns whether one sampling period measures the latency percentiles accurately. Returns false if a percentile
+    /// can fall in a gap between fast and slow requests, or if stalls determine a percentile.
     pub(super) fn has_stable_percentiles(&self, model: &QueueModel) -> bool {
         let (factor, probability) = MAX_STALL_FACTOR_AND_PROBABILITY;
         let services = model.0.iter().zip(&self.handler_settings).zip(&self.layout.services);

@@ -1,19 +1,19 @@
-//! The tail of a distribution of work, and the queueing times that it causes.
+//! The tail of a distribution of service time or CPU time, and the queueing times that the tail causes.
 //!
-//! Requests wait in two ways. Several slow requests can block the spare workers at once, which dominates for heavy
-//! tails. Or many ordinary requests arrive close together, which dominates for light tails. The estimate is the sum of
-//! both, for Poisson arrivals.
+//! Queueing has two causes. With a heavy tail, the main cause is that several slow requests block the spare workers at
+//! once (a *stall*). With a light tail, the main cause is that many ordinary requests arrive close together. The
+//! estimated wait is the sum of both effects, and assumes Poisson arrivals.
 
-/// The ratio between the tail probabilities of two consecutive points.
+/// The ratio between the tail probabilities of two consecutive points of a `Tail`.
 const PROBABILITY_STEP: f64 = 0.75;
-/// The number of points, which reach a tail probability of 10⁻⁸.
+/// The number of points that approximate a distribution. The last point has a tail probability of 10⁻⁸.
 const POINT_COUNT: i32 = 64;
 /// Blocked workers cause no stall while the utilization of the others is at most this value.
 const MAX_HARMLESS_UTILIZATION: f64 = 0.6;
 const BISECTION_STEPS: u32 = 24;
 
-/// The work of one request, as pairs of an expected count and a duration in seconds. The counts add up to more than 1
-/// if the request also waits for calls.
+/// A discrete approximation of the distribution of one request's work. Each point is (expected count per request,
+/// duration in seconds). The counts add up to more than 1 if the request also waits for downstream calls.
 #[derive(Clone, Debug, Default)]
 pub struct Tail(Vec<(f64, f64)>);
 
@@ -44,8 +44,9 @@ impl Tail {
         self.0.iter().map(|(count, seconds)| count * (seconds - mean) * (seconds - mean)).sum::<f64>().sqrt() / mean
     }
 
-    /// Returns the time, in seconds, for which slow requests block at least half of the spare workers and leave the
-    /// others highly loaded. It is exceeded for a fraction `probability` of the time. `rate` is per second.
+    /// Returns the stall duration, in seconds, that is exceeded for the fraction `probability` of the time. In a stall,
+    /// slow requests block at least half of the spare workers, and the remaining workers are highly loaded. `rate` is
+    /// in requests per second.
     pub fn stall(&self, rate: f64, workers: f64, probability: f64) -> f64 {
         let busy = rate * self.mean_excess(0.0);
         let half_of_spare = ((workers - busy) / 2.0).ceil();
@@ -81,13 +82,15 @@ impl Tail {
     }
 
     /// Returns Chernoff's upper bound on the probability that a request waits more than `seconds` behind `queued`
-    /// others. The queued and running requests must then occupy all workers throughout, each for at most `seconds`.
+    /// others. For such a wait, the queued and running requests must keep all workers busy for `seconds`. Each of those
+    /// requests contributes at most `seconds` of work.
     pub fn slow_drain_probability(&self, queued: u32, workers: u32, seconds: f64) -> f64 {
         if seconds <= 0.0 {
             return 1.0;
         }
         let mean = self.mean_excess(0.0);
-        // Every exponent gives a bound. The largest one tried stays clear of overflow.
+        // Every exponent gives a valid bound, so try several and keep the tightest. The largest exponent is small
+        // enough that `exp` does not overflow.
         let bounds = (0..10).map(|step| f64::from(1 << step)).map(|exponent| {
             let (mut queued_moment, mut running_moment) = (0.0, 0.0);
             for (probability, duration) in &self.0 {

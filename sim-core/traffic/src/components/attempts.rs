@@ -35,8 +35,8 @@ pub struct Request {
 }
 
 impl Request {
-    /// Returns the request for a call that a pod makes at `now` while processing the attempt `parent`. `client`, `pool`
-    /// and `flow` must still be set on the result.
+    /// Returns the request for a call that a pod makes at `now` while processing the attempt `parent`. `client`,
+    /// `pool_index` and `flow` must still be set on the result.
     #[inline(always)]
     pub fn child_call(self, now: SimTime, parent: AttemptId) -> Request {
         Request {

@@ -243,8 +243,8 @@ impl CpuShare {
         slot
     }
 
-    /// Computes `slot.wait` on a busy node. The FIFO wait is corrected in two ways to approximate Linux's time sharing:
-    /// requests repay the node's `preemption_debt`, and long requests wait longer than short ones.
+    /// Computes `slot.contention_delay` on a busy node. The FIFO wait is corrected in two ways to approximate Linux's
+    /// time sharing: requests repay the node's `preemption_debt`, and long requests wait longer than short ones.
     #[inline(never)]
     fn apply_time_sharing(
         &self,

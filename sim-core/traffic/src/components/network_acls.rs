@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use crate::ids::{NodeId, PodId, ZoneId};
 
-/// Something that has its addresses in one subnet.
+/// A host, or a group of hosts, whose IP addresses are all in one subnet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SubnetMember {
-    /// The nodes that all load balancers have in a zone.
+    /// The nodes of all load balancers in one zone.
     LoadBalancerNodes(ZoneId),
     /// A node and its pods.
     Node(NodeId),
@@ -50,7 +50,7 @@ impl NetworkAcls {
 
     /// Returns whether the load balancer nodes of any zone are in a disrupted subnet.
     pub fn affect_load_balancers(&self) -> bool {
-        // The load balancer nodes come first in the order of the members.
+        // `LoadBalancerNodes` sorts before the other variants, so checking the first key is enough.
         matches!(self.0.keys().next(), Some(SubnetMember::LoadBalancerNodes(_)))
     }
 }

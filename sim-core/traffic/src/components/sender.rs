@@ -40,7 +40,7 @@ pub struct RequestSender {
     /// The attempts that may time out, ordered by deadline. Attempt IDs are reused, so each entry also holds the
     /// attempt's key. Attempts that have ended are removed lazily.
     pub deadline_queue: VecDeque<(AttemptId, u64)>,
-    /// Whether a timeout check is scheduled at or before the first of the `deadline_queue`.
+    /// Whether a timeout check is scheduled at or before the earliest deadline in `deadline_queue`.
     pub is_deadline_check_scheduled: bool,
     /// Whether attempts may take the fast path, which computes a healthy request in one step. False, for example, if
     /// routing depends on the order of responses or if the connection pools are too large.

@@ -45,9 +45,10 @@ pub struct HandlerSettings {
     pub holds_worker_during_calls: bool,
     pub operations: OperationMix,
     default_cost: RequestCost,
-    /// The cost of a request, indexed by the request's traffic source. Sources beyond the end of the vector use `cost`.
+    /// The cost of a request, indexed by the request's traffic source. Sources beyond the end of the vector use
+    /// `default_cost`.
     cost_by_source: Vec<RequestCost>,
-    /// The cost of a request by operation; `None` if the operation does not override `cost`.
+    /// The cost of a request by operation; `None` if the operation does not override `default_cost`.
     cost_by_operation: Vec<Option<RequestCost>>,
     /// The distribution of a request's extra CPU time (`ServiceOptions::independent_cpu`), scaled to a mean of 1.
     /// `None` means an exponential distribution.

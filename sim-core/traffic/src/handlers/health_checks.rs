@@ -82,7 +82,8 @@ impl Traffic {
         if draw.chance(self.balancers[group.balancer.index()].spurious_check_failure_rate) {
             return Err(ConnectError::Dropped(Cause::Network));
         }
-        // The check comes from the target's own zone, or else from any load balancer node that network ACLs let through.
+        // The check comes from the target's own zone. If a network ACL blocks that path, the check comes from any load
+        // balancer node that is not blocked.
         let mut origins = std::iter::once(*zone).chain(self.balancers[group.balancer.index()].zones.iter());
         let from = origins.find(|from| !self.is_target_denied(*from, &self.targets[id.index()]));
         let from = from.ok_or(ConnectError::Dropped(Cause::Network))?;

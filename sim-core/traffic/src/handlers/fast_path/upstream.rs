@@ -11,8 +11,8 @@ use crate::layout::Connections;
 use crate::traffic::Traffic;
 
 impl Traffic {
-    /// Picks a pod, takes a connection to it, and sets `request.pool` to that pod's connection pool. Returns the route
-    /// and the attempt's deadline.
+    /// Picks a pod, takes a connection to it, and sets `request.pool_index` to that pod's connection pool. Returns the
+    /// route and the attempt's deadline.
     ///
     /// Returns `None` if the attempt cannot use the fast path. In that case, the only side effect is a refresh of the
     /// host list, which the regular handlers would do anyway.
