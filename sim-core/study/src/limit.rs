@@ -8,7 +8,7 @@ use crate::verdict::{Decision, InterimAnalysis, MIN_RUNS_FOR_INTERVAL, SIGNIFICA
 
 /// A limit is met once this many runs have completed and none has exceeded it. With 95 % confidence, the probability
 /// that a run exceeds the limit is then below 19 %.
-const CLEAN_RUNS_TO_MEET: u32 = 18;
+const MIN_PASSING_RUNS_FOR_EARLY_VERDICT: u32 = 18;
 
 /// Returns whether the runs show that a limit holds with a probability below `required`. `all` is the number of runs,
 /// and `failed` is the number that exceeded the limit. The significance level is divided by `tests`, the number of such
@@ -44,7 +44,7 @@ impl Decision {
         let is_clean = passed == all;
         let outcome = match () {
             () if all == 0 => VerdictStatus::Unknown,
-            () if is_clean && (all >= CLEAN_RUNS_TO_MEET || analysis.is_last) => VerdictStatus::Met,
+            () if is_clean && (all >= MIN_PASSING_RUNS_FOR_EARLY_VERDICT || analysis.is_last) => VerdictStatus::Met,
             () if all < MIN_RUNS_FOR_INTERVAL && is_missed && analysis.is_last => VerdictStatus::Missed,
             () if all < MIN_RUNS_FOR_INTERVAL => VerdictStatus::Open,
             () if low >= required => VerdictStatus::Met,

@@ -14,9 +14,9 @@ use sim_study::ReplicableModel;
 use std::sync::Arc;
 
 const REPLICATIONS: u32 = 100;
-const WITHIN_A_QUARTER: Tolerance = Tolerance::Relative(0.25);
+const WITHIN_25_PERCENT: Tolerance = Tolerance::Relative(0.25);
 /// The start time, in seconds, of the fault or change in the scenarios whose events are timed.
-const START_S: f64 = 120.0;
+const STEP_START_SECONDS: f64 = 120.0;
 
 /// The replications of one scenario.
 struct Runs(Vec<Record>);
@@ -51,7 +51,7 @@ impl Runs {
     /// Returns the seconds from the fault or change to the first timeline event that matches `query`.
     fn seconds_until(&self, query: &str) -> Sample {
         self.sample(|record| {
-            find_timeline_event(record, query).unwrap_or_else(|| panic!("{query}")).first.as_secs_f64() - START_S
+            find_timeline_event(record, query).unwrap_or_else(|| panic!("{query}")).first.as_secs_f64() - STEP_START_SECONDS
         })
     }
 
@@ -113,7 +113,7 @@ fn zone_drill_keeps_pods_pending_until_the_subnet_is_back() {
             metric_value(record, "nodes.replaced") == 1.0
                 && find_timeline_event(record, "node/replacement-ready").is_none()
         }),
-        runs.metric("workload.web.recovery").row(evidence, "zone drill: all 6 pods serve, s", 958.0, WITHIN_A_QUARTER),
+        runs.metric("workload.web.recovery").row(evidence, "zone drill: all 6 pods serve, s", 958.0, WITHIN_25_PERCENT),
         runs.metric("dependency.db.downtime").row(
             evidence,
             "zone drill: the database is unusable, s",
@@ -138,13 +138,13 @@ fn one_terminated_node_is_replaced_in_about_three_minutes() {
             calibration_evidence("E2", source),
             "1 of 2 nodes is terminated: its replacement is Ready, s",
             180.0,
-            WITHIN_A_QUARTER,
+            WITHIN_25_PERCENT,
         ),
         recovery.median_row(
             prediction,
             "1 of 2 nodes is terminated: both replicas are Ready, s",
             30.0,
-            WITHIN_A_QUARTER,
+            WITHIN_25_PERCENT,
         ),
         runs.metric("traffic.failed").median_row(
             prediction,
@@ -163,11 +163,11 @@ fn three_terminated_nodes_return_one_by_one() {
     };
     let last = runs.sample(|record| {
         let ready = record.timeline.iter().filter(|event| event.kind == "node/replacement-ready");
-        ready.map(|event| event.last).max().expect("a replacement").as_secs_f64() - START_S
+        ready.map(|event| event.last).max().expect("a replacement").as_secs_f64() - STEP_START_SECONDS
     });
     check_rows(&[
-        runs.seconds_until("node/replacement-ready").row(evidence, &label("first"), 120.0, WITHIN_A_QUARTER),
-        last.row(evidence, &label("last"), 360.0, WITHIN_A_QUARTER),
+        runs.seconds_until("node/replacement-ready").row(evidence, &label("first"), 120.0, WITHIN_25_PERCENT),
+        last.row(evidence, &label("last"), 360.0, WITHIN_25_PERCENT),
     ]);
 }
 
@@ -179,7 +179,7 @@ fn scale_in_of_a_node_without_a_kubelet_waits_for_the_drain_timeout() {
         prediction_evidence("E2", sources::DEAD_KUBELET_SCALE_IN),
         "scale-in of a managed node whose kubelet is dead, s",
         1039.0,
-        WITHIN_A_QUARTER,
+        WITHIN_25_PERCENT,
     )]);
 }
 
@@ -192,12 +192,12 @@ fn karpenter_and_auto_mode_start_ten_pods_within_a_minute() {
             metric_value(record, "nodes.launched") == 1.0
                 && find_timeline_event(record, "karpenter/launched c7i-flex.4xlarge").is_some()
         }),
-        runs.metric("workload.growth").row(prediction, "0 to 10 pods with Karpenter, s", 47.0, WITHIN_A_QUARTER),
+        runs.metric("workload.growth").row(prediction, "0 to 10 pods with Karpenter, s", 47.0, WITHIN_25_PERCENT),
         Runs::of_scenario("auto-mode-scale-out").metric("workload.growth").row(
             calibration_evidence("E3", source),
             "0 to 10 pods with Auto Mode, s",
             28.0,
-            WITHIN_A_QUARTER,
+            WITHIN_25_PERCENT,
         ),
     ]);
 }
@@ -214,7 +214,7 @@ fn spot_interruption_of_the_only_node_lasts_as_long_as_a_node_launch() {
 fn large_image_and_fargate_pods_are_ready_in_the_measured_time() {
     let (runs, evidence) = (Runs::of_scenario("large-image"), prediction_evidence("E3", sources::LARGE_IMAGE_START));
     check_rows(&[
-        runs.metric("workload.growth").row(evidence, "790 MB image on a new node: Ready, s", 81.0, WITHIN_A_QUARTER),
+        runs.metric("workload.growth").row(evidence, "790 MB image on a new node: Ready, s", 81.0, WITHIN_25_PERCENT),
         runs.metric("pods.image.p99").row(
             evidence,
             "790 MB image on a new node: pull, s",
@@ -225,7 +225,7 @@ fn large_image_and_fargate_pods_are_ready_in_the_measured_time() {
             prediction_evidence("E3", sources::FARGATE_POD_START),
             "one Fargate pod is scheduled, s",
             50.0,
-            WITHIN_A_QUARTER,
+            WITHIN_25_PERCENT,
         ),
     ]);
 }
@@ -237,7 +237,7 @@ fn control_plane_operations_take_the_logged_times() {
     let upgrade = Runs::of_scenario("control-plane-upgrade").metric("control_plane.update");
     let upgrade_row = |source: Source, measured| {
         let label = "control plane upgrade, s (circular: `control_plane.upgrade_time`)";
-        upgrade.row(calibration_evidence("E4", source), label, measured, WITHIN_A_QUARTER)
+        upgrade.row(calibration_evidence("E4", source), label, measured, WITHIN_25_PERCENT)
     };
     check_rows(&[
         upgrade_row(sources::UPGRADE_LOG_2024, 563.0),
@@ -246,7 +246,7 @@ fn control_plane_operations_take_the_logged_times() {
             calibration_evidence("E4", sources::EKSCTL_LOG_2024),
             "private access is added, s (circular: `endpoint.update_time`)",
             292.0,
-            WITHIN_A_QUARTER,
+            WITHIN_25_PERCENT,
         ),
     ]);
 }

@@ -30,7 +30,7 @@ impl Traffic {
     #[inline(always)]
     pub(crate) fn may_acl_affect(&self, server: &Server) -> bool {
         let acls = &self.fabric.acls;
-        !acls.is_empty() && (acls.affect_load_balancers() || self.end_at_server(server).1.is_some())
+        !acls.is_empty() && (acls.affect_load_balancers() || self.connection_end_of_server(server).1.is_some())
     }
 
     /// Returns the network path from the sender of `request` to the route's pod, or the reason why the pod is
@@ -48,10 +48,10 @@ impl Traffic {
             return false;
         }
         let sender = match self.senders[request.flow.index()].is_service_to_service {
-            true => self.end_at_server(&self.servers[request.client as usize]),
+            true => self.connection_end_of_server(&self.servers[request.client as usize]),
             false => (route.entry_zone, None),
         };
-        is_denied_between(sender, self.end_at_server(&self.servers[route.server.index()]))
+        is_denied_between(sender, self.connection_end_of_server(&self.servers[route.server.index()]))
     }
 
     /// Returns whether a network ACL drops packets between a route's load balancer node and its pod.
@@ -60,8 +60,8 @@ impl Traffic {
         self.targets.get(route.target.index()).is_some_and(|target| {
             self.is_target_denied(route.entry_zone, target)
                 || is_denied_between(
-                    self.end_at_target(target),
-                    self.end_at_server(&self.servers[route.server.index()]),
+                    self.connection_end_of_target(target),
+                    self.connection_end_of_server(&self.servers[route.server.index()]),
                 )
         })
     }
@@ -73,18 +73,18 @@ impl Traffic {
         !acls.is_empty()
             && is_denied_between(
                 (from, acls.subnet_of(SubnetMember::LoadBalancerNodes(from))),
-                self.end_at_target(target),
+                self.connection_end_of_target(target),
             )
     }
 
-    fn end_at_target(&self, target: &TargetState) -> ConnectionEnd {
+    fn connection_end_of_target(&self, target: &TargetState) -> ConnectionEnd {
         match target.backend {
-            TargetBackend::Pod(server) => self.end_at_server(&self.servers[server.index()]),
+            TargetBackend::Pod(server) => self.connection_end_of_server(&self.servers[server.index()]),
             TargetBackend::Node(node) => (target.zone, self.fabric.acls.subnet_of(SubnetMember::Node(node))),
         }
     }
 
-    fn end_at_server(&self, server: &Server) -> ConnectionEnd {
+    fn connection_end_of_server(&self, server: &Server) -> ConnectionEnd {
         let members = [SubnetMember::Node(server.node), SubnetMember::Pod(server.pod)];
         (server.zone, members.into_iter().find_map(|member| self.fabric.acls.subnet_of(member)))
     }
