@@ -7,7 +7,7 @@
 //!
 //! A request is simulated in one of two ways:
 //!
-//! - *Full simulation* (also called the plain path) has an event for each step. Tests use it as the reference.
+//! - *Full simulation* has an event for each step. Tests use it as the reference.
 //! - The *fast path* copies the latency and CPU cost from a *sample*, which is a recent, fully simulated request.
 //!
 //! Routine requests take the fast path while the control plane is healthy and lightly loaded. Samples already include
@@ -16,7 +16,7 @@
 //! whichever path the earlier requests took.
 //!
 //! `Objects::exact` selects full simulation for a whole run. If a handler schedules an event that can make requests
-//! fail, it must also call `SteadyState::register_upcoming_disruption`.
+//! fail, it must also call `FastPathState::register_upcoming_disruption`.
 //!
 //! | Files | Contents |
 //! | --- | --- |

@@ -147,7 +147,7 @@ pub struct ClusterState {
     pub(crate) service_graph: ServiceGraphMetrics,
     pub(crate) pod_counts: PodCountMetrics,
     /// The startup timestamps of the pod that ended the longest recovery, and of the pod that ended the longest
-    /// scale-up. That pod is the last one of the recovery or scale-up to become available.
+    /// scale-up. A recovery or scale-up ends when its last pod becomes available.
     pub(crate) last_pod_of_longest_wait: std::collections::BTreeMap<AvailabilityWait, LastPod>,
     /// The reasons why replicas are not serving.
     pub(crate) pod_wait_reasons: PodWaitTracker,

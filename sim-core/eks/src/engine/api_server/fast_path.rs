@@ -318,7 +318,7 @@ impl FastPathState {
     }
 
     /// Whether all requests at time `at` must be fully simulated and recorded for reuse. Time is divided into intervals
-    /// of [`TIME_SLICE_LENGTH`], and a random fraction of these intervals is recorded.
+    /// of [`TIME_SLICE_LENGTH`], and a random subset of these intervals is chosen for sampling.
     #[inline]
     pub(super) fn is_in_sampling_interval(&mut self, key: RunKey, at: SimTime) -> bool {
         let slice = at.as_nanos() / TIME_SLICE_LENGTH.as_nanos();
@@ -361,8 +361,8 @@ impl FastPathState {
         }
     }
 
-    /// Returns the batch of leader Lease requests that have no events of their own, for the replica of `component` on
-    /// `server`.
+    /// Returns the batched leader Lease requests of the `component` replica on `server`. Batched requests have no
+    /// events of their own.
     pub(super) fn lease_batch_mut(&mut self, component: Component, server: ApiServerId) -> &mut LeaseRequestBatch {
         &mut self.servers[server.index()].lease_batches[component.index()]
     }

@@ -102,7 +102,7 @@ impl RollingUpdate {
 pub struct Fleet {
     instances: Vec<Instance>,
     roll: Option<RollingUpdate>,
-    /// The servers that a rolling restart has not finished yet, in restart order.
+    /// The servers that have yet to complete the current rolling restart, in restart order.
     restart_queue: VecDeque<ApiServerId>,
     /// The number of rolling updates so far. Events carry this number, so that the events of an earlier update can be
     /// ignored. The number is also part of the key for an update's random draws.

@@ -132,8 +132,8 @@ pub struct Request {
     pub term: u32,
     /// The index of the request's entry in etcd's log.
     pub index: u64,
-    /// The number of times that etcd had invalidated its predicted commit times when `commit` was predicted. If etcd's
-    /// current count is higher, `commit` may be outdated.
+    /// The Raft model's invalidation count at the time when `commit` was predicted. The count increases whenever
+    /// predicted commit times become invalid, so a higher current count means that `commit` may be outdated.
     pub breaks: u32,
     /// The number of the current attempt to call etcd. It wraps around.
     pub etcd_try: u8,

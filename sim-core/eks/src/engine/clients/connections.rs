@@ -73,8 +73,8 @@ pub enum ConnectionState {
         through: Address,
         /// The API server at the remote end.
         server: ApiServerId,
-        /// The time and cause of a failure that makes the network path drop all packets. The client has not detected it
-        /// yet.
+        /// The time and cause of a failure that makes the network path drop all packets. The client has not detected
+        /// the failure yet.
         silent: Option<(SimTime, Cause)>,
     },
 }

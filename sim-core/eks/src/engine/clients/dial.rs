@@ -128,8 +128,8 @@ impl NetworkView<'_> {
         draw_handshake_duration(&self.model.parameters, self.zones, &hops, one_way, draw)
     }
 
-    /// Returns two counters: the number of power losses in the zone of the address `address`, and the generation of the
-    /// API server process. If either counter changes, the remote end has lost the state of its connections.
+    /// Returns two counters: the number of power losses in the zone of `address`, and the generation of the API server
+    /// process. If either counter changes, the remote end has lost the state of its connections.
     pub(crate) fn remote_restart_counts(&self, address: Address, server: ApiServerId) -> (u32, u32) {
         (self.zones.losses(self.network.zone_of_address(address)), self.api.servers[server.index()].life())
     }

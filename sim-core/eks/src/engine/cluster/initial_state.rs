@@ -316,7 +316,8 @@ impl ClusterState {
     ///
     /// In a real cluster these pods are already running, so they should all fit. To achieve that, the pods that are
     /// hardest to place go first. The sort keys are: higher priority, a volume in a known zone, fewer eligible nodes,
-    /// and larger requests. Ties are broken at random, apart from [`objects::Objects::placed_last`].
+    /// and larger requests. Ties are broken at random, except that the workloads in [`objects::Objects::placed_last`]
+    /// go after the others.
     fn workloads_in_reverse_placement_order(
         &self,
         model: &Model,

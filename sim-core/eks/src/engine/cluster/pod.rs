@@ -493,8 +493,8 @@ impl Pod {
         self.object = PodObjectState::Gone;
     }
 
-    /// Updates the kube-proxy rules: a Ready pod is added, and an unready pod is removed. The kube-proxies in the
-    /// `stale_zones` zones keep their old rules.
+    /// Updates the kube-proxy rules: a Ready pod is added, and an unready pod is removed. The kube-proxies in
+    /// `stale_zones` keep their old rules.
     pub fn is_propagated(&mut self, stale_zones: ZoneSet) {
         let was_listed_in = if self.is_in_proxy_rules {
             ZoneSet::ALL.without(self.zones_with_stale_rules)

@@ -2,7 +2,8 @@
 //!
 //! Only the NotReady nodes with a terminated instance are tracked, so the cost of a sync does not depend on the number
 //! of other nodes. A stopped instance still exists, so its Node and pods stay. Left out: the
-//! `node.cloudprovider.kubernetes.io/shutdown` taint of such a Node, which only repeats that it takes no new pods.
+//! `node.cloudprovider.kubernetes.io/shutdown` taint of such a Node. The taint is redundant, because the Node already
+//! accepts no new pods.
 
 use crate::ids::NodeId;
 

@@ -65,7 +65,7 @@ pub struct MonitorPass {
     pub reachable: Vec<NodeId>,
     /// Zones whose state changed, with the old and the new state.
     pub zones: Vec<(ZoneId, ZoneState, ZoneState)>,
-    /// Whether this pass found that all zones became fully disrupted, or stopped being so.
+    /// Whether this pass found that a full disruption of all zones has begun or ended.
     ///
     /// - `Some(true)`: no zone has a Ready node any more, so evictions have stopped.
     /// - `Some(false)`: a zone has a Ready node again, so evictions have resumed.
@@ -109,8 +109,8 @@ struct NodeRecord {
     has_condition_changed: bool,
     /// The Ready condition in the Node object, or `None` if the object does not exist.
     ready_condition: Option<Ready>,
-    /// The Ready condition under which `ZoneHealth` counts this node. It lags behind `ready` until the next monitor
-    /// pass.
+    /// The Ready condition under which `ZoneHealth` counts this node. It lags behind `ready_condition` until the next
+    /// monitor pass.
     ready_in_zone_counts: Option<Ready>,
 }
 

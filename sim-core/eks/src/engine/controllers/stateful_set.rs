@@ -180,7 +180,7 @@ impl StatefulSet {
     }
 
     /// Ends the rolling update if it is complete, and returns the time at which it started. Returns `None` if no update
-    /// is in progress or it is not complete. An update is complete when all pods are Ready, and all pods with an
+    /// is in progress or the update is incomplete. An update is complete when all pods are Ready, and all pods with an
     /// ordinal of at least `partition` have the newest revision.
     pub fn rollout_ends(&mut self, state_of: impl Fn(PodId) -> StatefulPod) -> Option<SimTime> {
         self.rollout_started_at?;

@@ -186,7 +186,7 @@ pub enum PollingStrategy {
 }
 
 impl PollingStrategy {
-    /// Returns the delay before poll number `poll`, counted from 1. The result is a multiple of the shortest polling
+    /// Returns the delay before poll number `poll`, counted from 1. The result is in units of the shortest polling
     /// interval. `longest` is the maximum delay, in the same unit. `uniform` is a random number from 0 to 1.
     pub fn pause(self, poll: u32, longest: f64, uniform: f64) -> f64 {
         let doubled = |times: u32| 2f64.powi(times.min(30) as i32);

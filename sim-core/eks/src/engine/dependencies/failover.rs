@@ -23,8 +23,8 @@ pub(crate) enum ZoneState {
     Healthy,
     /// The zone has power but cannot reach any other zone.
     Isolated,
-    /// Network ACLs keep clients from the instance. The service monitors the instance over a network of its own, so it
-    /// sees no failure.
+    /// Network ACLs block client traffic to the instance. The managed service monitors the instance over a separate
+    /// network, and therefore detects no failure.
     HiddenFromClients,
     Down,
 }

@@ -174,8 +174,9 @@ impl World {
     }
 }
 
-/// Returns the state of a dependency's instance in `zone`. In a public report of an FIS drill, ElastiCache failed over
-/// when network ACLs cut off its primary, and RDS Multi-AZ did not. The other kinds are assumed not to fail over.
+/// Returns the state of `zone` for a dependency's instance, taking network ACLs into account. In a public report of an
+/// FIS drill, ElastiCache failed over when network ACLs cut off its primary, and RDS Multi-AZ did not. Other kinds of
+/// dependency are assumed not to fail over.
 fn instance_state(zones: &Zones, vpc: &Vpc, kind: DependencyKind, zone: ZoneId) -> ZoneState {
     match (zone_state(zones, zone), acl_of_instance(vpc, zone), kind) {
         (ZoneState::Healthy, Some(_), DependencyKind::Elasticache) => ZoneState::Isolated,

@@ -253,13 +253,13 @@ impl NodeGroup {
         self.zones.iter().map(|zone| zone.instances).sum()
     }
 
-    /// Returns whether the group knows that it is below its size. Terminated instances count until a health check finds
-    /// them.
+    /// Returns whether the group must launch an instance to reach its size. An externally terminated instance still
+    /// counts toward the size until a health check replaces the instance.
     pub(super) fn needs_launch(&self) -> bool {
         self.has() + self.replacements.terminated_count < self.size()
     }
 
-    /// Cancels the replacement of the terminated instances that the group no longer needs after a scale-in.
+    /// Cancels pending replacements of terminated instances if a scale-in has made these replacements unnecessary.
     pub(super) fn cancel_surplus_replacements(&mut self) {
         let missing = self.size().saturating_sub(self.has());
         self.replacements.terminated_count = self.replacements.terminated_count.min(missing);

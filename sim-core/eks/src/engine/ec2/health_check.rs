@@ -1,15 +1,15 @@
 //! The unhealthy instances of an Auto Scaling group, and the pace at which the group replaces them.
 //!
-//! The Auto Scaling guide limits replacements to 10 % of the desired size at a time, and waits for the new instances to
-//! pass their first health check. It also waits for the default instance warmup, which is off unless the user sets it.
-//! The guide exempts instances that are not running. The model limits those too, because in the EKS workshop three
-//! terminated instances are replaced one by one.
+//! According to its user guide, Auto Scaling replaces at most 10 % of the desired size at a time, and waits for the new
+//! instances to pass their first health check. Auto Scaling also waits for the default instance warmup, which is off
+//! unless the user sets it. The guide says that the limit applies only to running instances. The model applies the
+//! limit to all instances, because the EKS workshop shows three terminated instances being replaced one by one.
 
 use crate::ids::NodeId;
 use crate::objects::InstanceSettings;
 use sim_kernel::SimTime;
 
-/// An instance that has failed, is stopped or was terminated without the knowledge of its group.
+/// An instance that has failed, is stopped or was terminated from outside its Auto Scaling group.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct UnhealthyInstance {
     pub node: NodeId,
@@ -23,22 +23,22 @@ pub(super) struct UnhealthyInstance {
 #[derive(Clone, Debug, Default)]
 pub(super) struct ReplacementQueue {
     pub waiting: Vec<UnhealthyInstance>,
-    /// The number of terminated instances that the group has not replaced yet, and still counts toward its size.
+    /// The number of terminated instances that have not been replaced yet. They still count toward the group's size.
     pub terminated_count: u32,
     /// For each recent replacement, the time at which the new instance passes its first health check, earliest first.
     in_progress_until: Vec<SimTime>,
-    /// The latest time for which the next batch was scheduled.
+    /// The time of the most recently scheduled batch. It is stored to avoid scheduling the same batch twice.
     pub next_batch_at: Option<SimTime>,
 }
 
 impl ReplacementQueue {
-    /// Returns the position in `waiting` of the first instance that the group has detected.
+    /// Returns the position in `waiting` of the first instance that the group has detected as unhealthy by `now`.
     pub fn first_detected(&self, now: SimTime) -> Option<usize> {
         self.waiting.iter().position(|instance| instance.detected_at <= now)
     }
 
-    /// Counts a replacement in a group of `desired` instances. If the current batch is full, returns the time of the
-    /// next batch as the error.
+    /// Adds a replacement to the current batch. `desired` is the group's desired size. If the batch is full, returns
+    /// `Err` with the start time of the next batch.
     pub fn begin_replacement(
         &mut self,
         now: SimTime,

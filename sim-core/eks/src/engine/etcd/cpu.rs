@@ -318,8 +318,8 @@ impl EtcdMachines {
         machine.cpu_time += cpu;
     }
 
-    /// Returns the CPU demand and supply of each member. The first value is the total CPU time of the member's requests
-    /// so far, in seconds. The second is the number of cores that serve requests.
+    /// Returns the CPU demand and capacity of each member. The first value is the total CPU time of the member's
+    /// requests so far, in seconds. The second is the number of cores that serve requests.
     pub fn wanted(&self) -> impl Iterator<Item = (f64, f64)> {
         self.machines
             .iter()

@@ -79,21 +79,21 @@ pub struct RaftContext<'a, G> {
 /// A timer or notification that the Raft state machine asks its caller to schedule or handle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// A message is delivered at this time. The number identifies the message.
+    /// A message is delivered at this time. The `u32` is the message's ID.
     Message(SimTime, u32),
-    /// A member's election timeout expires at this time. The number is the timer's generation. The timer is ignored if
-    /// it has been reset since.
+    /// A member's election timeout expires at this time. The `u32` is the timer's generation, which changes at each
+    /// reset. A timer with a stale generation is ignored.
     Patience(SimTime, MemberId, u32),
-    /// A leader runs CheckQuorum at this time. The number is the timer's generation. The timer is ignored if it has
-    /// been reset since.
+    /// A leader runs CheckQuorum at this time. The `u32` is the timer's generation, which changes at each reset. A
+    /// timer with a stale generation is ignored.
     CheckQuorum(SimTime, MemberId, u32),
     /// A leader sends the heartbeats for the given term at this time. Used only if heartbeats are simulated as
     /// messages.
     Beat(SimTime, MemberId, Term),
     /// A leader blocks on an fsync until this time.
     Hangs(SimTime, MemberId),
-    /// The connection between two members resumes at this time. The number counts the starts and ends of partitions
-    /// between the two members. The timer is ignored if that count has changed by the time it fires.
+    /// The connection between two members resumes at this time. The `u32` is the link's `partition_change_count`, which
+    /// increases when a partition starts or ends. A timer with a stale count is ignored.
     Meet(SimTime, MemberId, MemberId, u32),
     /// A new leader's no-op entry commits at this time. From then on, every older entry is either committed or lost.
     Decides(SimTime),
@@ -101,7 +101,7 @@ pub enum Effect {
     Leads(MemberId),
     /// A member learns of a leader.
     Follows(MemberId),
-    /// A leader steps down. The flag is true if it saw a higher term, and false if it lost its quorum.
+    /// A leader steps down. The `bool` is true if the leader saw a higher term, and false if it lost its quorum.
     StepsDown(MemberId, bool),
 }
 
@@ -184,8 +184,8 @@ struct Member {
     leader_contact: Option<LeaderContact>,
     /// The member's previous period of contact with a leader, and the time at which that period ended.
     previous_leader_contact: Option<(LeaderContact, SimTime)>,
-    /// The time at which the member last received a message from a leader or granted a vote. Used only while `contact`
-    /// is `None`.
+    /// The time at which the member last received a message from a leader or granted a vote. Used only while
+    /// `leader_contact` is `None`.
     last_contact_at: SimTime,
     /// The arrival time of the last heartbeat, if heartbeats are simulated as messages.
     last_heartbeat_received_at: SimTime,

@@ -67,8 +67,8 @@ impl World {
     /// Runs after every event. Stops batching leader Lease requests if one of the batched requests could fail. Each of
     /// these requests then gets its own event again.
     ///
-    /// This function does nothing after an event that cannot change the control plane. Removing such an event as an
-    /// optimization therefore leaves the results unchanged.
+    /// The batches are not rechecked after an event that cannot change the control plane. An optimization can therefore
+    /// remove such an event without changing the results.
     #[inline]
     pub(crate) fn update_fast_path_after_event(
         &mut self,

@@ -76,7 +76,7 @@ impl World {
 
     /// Completes a candidate's Lease request, and batches its next requests so that they need no events.
     ///
-    /// The batch ends at `SteadyState::lease_batch_deadline`, or earlier if a request must be fully simulated to
+    /// The batch ends at `FastPathState::lease_batch_deadline`, or earlier if a request must be fully simulated to
     /// record its latency. The candidate's next timer event is scheduled for the first request after the batch.
     #[inline(always)]
     fn complete_lease_request_and_start_batch(

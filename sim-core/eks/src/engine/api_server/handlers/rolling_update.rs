@@ -136,7 +136,7 @@ impl World {
     /// reasons for a rejection:
     ///
     /// - Another update is in progress.
-    /// - The update would change nothing. The caller says so by passing the message in `no_change`.
+    /// - The update would change nothing. The caller signals this case by passing a message in `no_change`.
     /// - The cluster subnets have too few free IP addresses for the network interfaces of the new API servers.
     pub(crate) fn reject_update_if_blocked(&mut self, now: SimTime, no_change: Option<&str>) -> bool {
         let (free, needed) = (self.free_control_plane_addresses(), self.model.parameters.endpoint.addresses_for_update);

@@ -718,7 +718,7 @@ fn control_plane_origin(zone: ZoneId) -> Origin {
     Origin::new(NetworkLocation::Zone(zone), SiteId::CONTROL_PLANE)
 }
 
-/// Returns how timeline messages name a kind of client, and the number by which these messages are deduplicated.
+/// Returns the label for a kind of client in timeline messages, and the key that deduplicates these messages.
 fn client_label_and_dedup_key(owner: ConnectionOwner) -> (&'static str, u64) {
     match owner {
         ConnectionOwner::Kubelet(_) => ("a kubelet", 0),

@@ -87,8 +87,8 @@ impl World {
             || self.cluster.fargate_patching.evicts(node)
     }
 
-    /// Returns the workloads that keep the node maintenance of this run from ever finishing. A drain stops at the first
-    /// of them, so this looks at all nodes of the groups under maintenance.
+    /// Returns the names of the workloads that permanently block a drain, a node group update or Karpenter's drift
+    /// replacement. A drain stalls at the first blocked node, so all nodes of the affected groups are checked.
     pub(crate) fn drain_blockers(&self, now: SimTime) -> Vec<String> {
         let is_maintained = |group: usize| {
             Spec::of(&self.model).steps().filter_map(StepSpec::as_change).any(|change| match *change {

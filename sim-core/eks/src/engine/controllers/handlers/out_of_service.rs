@@ -42,8 +42,8 @@ impl World {
             all.filter(|(_, node)| node.zone == zone && is_target(node)).map(|(id, _)| id).collect();
         let (name, count) = (self.model.zone_name(zone), nodes.len());
         if count == 0 {
-            // Finding no node is worth a report only when the taint is being added. When it is being removed, the
-            // tainted nodes may simply have been replaced already.
+            // Report that no node matches only when adding the taint. By the time the taint is removed, the tainted
+            // nodes may have been replaced already.
             if add {
                 self.record_step_without_effect(
                     now,

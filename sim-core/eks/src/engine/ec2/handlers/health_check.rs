@@ -6,8 +6,9 @@
 //!     -> waits for room in a batch of replacements -> terminated -> a replacement is launched
 //! ```
 //!
-//! An instance that runs again before its turn is kept. A rebooting instance stays in the EC2 state `running`, so it is
-//! not replaced. The periodic check sees a stop or termination once the operating system has shut down.
+//! An instance is kept if it recovers before its replacement starts. A rebooting instance stays in the EC2 state
+//! `running`, so it is not replaced. The periodic check sees a stop or termination once the operating system has shut
+//! down.
 
 use crate::engine::cluster::node::Instance;
 use crate::engine::ec2::health_check::{UnhealthyInstance, batch_size};
@@ -21,8 +22,8 @@ use sim_kernel::{SimDuration, SimTime, StreamId};
 const HEALTH_CHECK_PHASE_STREAM: StreamId = StreamId::new("instance/health-check-phase");
 
 impl World {
-    /// Terminates an instance on behalf of someone other than its Auto Scaling group, such as a user or EC2. The group
-    /// launches no replacement before its next health check.
+    /// Terminates an instance from outside its Auto Scaling group, as a user or EC2 does. The group launches no
+    /// replacement before its next health check.
     pub(crate) fn terminate_instance_externally(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let group = self.cluster.nodes[node.index()].group;
         let needs_replacement = self.counts_toward_auto_scaling_group(node);
@@ -35,7 +36,7 @@ impl World {
         }
     }
 
-    /// Handles an instance whose status checks have failed for as long as Auto Scaling waits.
+    /// Handles an instance whose status checks have failed for long enough that Auto Scaling marks it unhealthy.
     pub(super) fn on_instance_impaired(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         match self.counts_toward_auto_scaling_group(node) {
             true => self.queue_replacement(now, node, calendar),
@@ -43,7 +44,7 @@ impl World {
         }
     }
 
-    /// Lets the group of a stopped or terminated instance detect that state at its next periodic health check.
+    /// Queues a stopped or terminated instance for replacement at its group's next periodic health check.
     pub(super) fn replace_at_next_health_check(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let check = self.next_health_check_time(now, self.cluster.nodes[node.index()].group);
         self.queue_replacement(check, node, calendar);
@@ -71,7 +72,7 @@ impl World {
         calendar.schedule(detected_at, Event::ReplaceUnhealthy(group));
     }
 
-    /// Replaces as many of a group's detected unhealthy instances as fit in the current batch.
+    /// Replaces the instances that a group has detected as unhealthy, until the current batch is full.
     #[cold]
     pub(crate) fn replace_unhealthy_instances(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
         while let Some(position) = self.cluster.node_groups[group.index()].replacements.first_detected(now) {
@@ -99,7 +100,8 @@ impl World {
         }
     }
 
-    /// Records that the replacement of `node` waits for the next batch of its group of `desired` instances.
+    /// Records in the timeline that the replacement of `node` must wait for the next batch. `desired` is the desired
+    /// size of the node's group.
     fn record_full_batch(&mut self, now: SimTime, node: NodeId, desired: u32) {
         let (state, settings) = (&self.cluster.nodes[node.index()], &self.model.objects.instances);
         let (group, cause) = (state.group, state.story);

@@ -28,15 +28,15 @@ impl World {
         }
     }
 
-    /// Stops an instance whose operating system has shut down. If the fault has ended in the meantime, the instance
-    /// starts again.
+    /// Stops an instance whose operating system has shut down. If the fault that requested the stop has ended in the
+    /// meantime, the instance starts again.
     pub(super) fn finish_instance_stop(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (zone, cause) = (self.cluster.zone_of(node), self.cluster.nodes[node.index()].story);
         self.stop_instances(now, zone, &[node], cause, calendar);
         self.start_stopped_instance(now, node, cause, calendar);
     }
 
-    /// Starts an instance, unless it is not stopped, lacks power or is kept down by a fault.
+    /// Starts a stopped instance, unless it lacks power or a fault keeps it down. Ignores instances in other states.
     pub(crate) fn start_stopped_instance(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         if self.cluster.nodes[node.index()].instance() == Instance::Dark && self.can_boot(node) {
             let state = &mut self.cluster.nodes[node.index()];

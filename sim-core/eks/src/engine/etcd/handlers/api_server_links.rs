@@ -116,8 +116,8 @@ impl EtcdLinks<'_> {
         }
     }
 
-    /// Closes or reopens an API server's connection to a member. Ignores the event if the connection's state has
-    /// changed since the event was scheduled, which `generation` shows.
+    /// Closes or reopens an API server's connection to a member. Ignores the event if `generation` is stale, which
+    /// means that the connection's state has changed since the event was scheduled.
     pub(crate) fn handle_event(
         &mut self,
         now: SimTime,

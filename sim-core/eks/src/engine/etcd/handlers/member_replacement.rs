@@ -34,8 +34,8 @@ const LAUNCH_TIME_STREAM: StreamId = StreamId::new("etcd/launch");
 const VOLUME_REATTACH_TIME_STREAM: StreamId = StreamId::new("etcd/volume-move");
 
 impl World {
-    /// Handles a step in the replacement of an etcd member. Ignores the event if the member has failed again since the
-    /// event was scheduled, which `generation` shows.
+    /// Handles a step in the replacement of an etcd member. Ignores the event if `generation` is stale, which means
+    /// that the member has failed again since the event was scheduled.
     #[cold]
     pub(crate) fn handle_etcd_member_event(
         &mut self,

@@ -122,8 +122,8 @@ impl Raft {
         }
     }
 
-    /// Resumes the connection between two members, unless another partition has begun since. If one of the two is a
-    /// leader, that leader restarts replication to the other member.
+    /// Resumes the connection between two members, unless another partition has begun since the reconnection was
+    /// scheduled. If either member is a leader, that leader restarts replication to the other member.
     pub(in crate::engine::etcd) fn reconnect<G: RaftEnvironment>(
         &mut self,
         context: &mut RaftContext<'_, G>,

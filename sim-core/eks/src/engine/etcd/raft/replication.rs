@@ -100,8 +100,8 @@ impl Raft {
         }
     }
 
-    /// Returns whether Raft is idle from the time `by` on. This requires a leader with a quorum, no pending membership
-    /// change, and no replication that ends after `by`.
+    /// Returns whether Raft will be idle at and after the time `by`. This requires a leader with a quorum, no pending
+    /// membership change, and no replication that ends after `by`.
     pub(in crate::engine::etcd) fn is_fully_replicated_by(&self, by: SimTime) -> bool {
         let Some(leader_state) =
             self.leader_with_quorum().and_then(|leader| self.member(leader).leader_state.as_deref())
