@@ -33,7 +33,7 @@ impl World {
                 tracked.latest_event = outage.flatten().or(cause);
             }
             tracked.state.has_outage_fault = outage.is_some();
-            tracked.state.update_zone_states(now, spec, self.key, |zone| instance_state(zones, vpc, spec.kind, zone));
+            tracked.state.update_zone_states(now, spec, self.key, |zone| instance_zone_state(zones, vpc, spec.kind, zone));
             self.advance_dependency(now, index, calendar);
         }
     }
@@ -149,7 +149,7 @@ impl World {
         let zone_name = self.dependency_instance_zone_name(index, primary);
         let tracked = &mut self.dependencies[index];
         let zone = tracked.state.instances[primary].zone.as_ref().and_then(InstanceZone::planned);
-        let acl = zone.and_then(|zone| acl_of_instance(&self.vpc, zone));
+        let acl = zone.and_then(|zone| acl_blocking_instance(&self.vpc, zone));
         let cause = match zone.map(|zone| zone_state(&self.zones, zone)) {
             Some(ZoneState::Down) => OutageCause::ZoneDown,
             Some(ZoneState::Isolated) => OutageCause::ZoneCutOff,
@@ -177,15 +177,15 @@ impl World {
 /// Returns the state of `zone` for a dependency's instance, taking network ACLs into account. In a public report of an
 /// FIS drill, ElastiCache failed over when network ACLs cut off its primary, and RDS Multi-AZ did not. Other kinds of
 /// dependency are assumed not to fail over.
-fn instance_state(zones: &Zones, vpc: &Vpc, kind: DependencyKind, zone: ZoneId) -> ZoneState {
-    match (zone_state(zones, zone), acl_of_instance(vpc, zone), kind) {
+fn instance_zone_state(zones: &Zones, vpc: &Vpc, kind: DependencyKind, zone: ZoneId) -> ZoneState {
+    match (zone_state(zones, zone), acl_blocking_instance(vpc, zone), kind) {
         (ZoneState::Healthy, Some(_), DependencyKind::Elasticache) => ZoneState::Isolated,
         (ZoneState::Healthy, Some(_), _) => ZoneState::HiddenFromClients,
         (state, ..) => state,
     }
 }
 
-fn acl_of_instance(vpc: &Vpc, zone: ZoneId) -> Option<&NetworkAcl> {
+fn acl_blocking_instance(vpc: &Vpc, zone: ZoneId) -> Option<&NetworkAcl> {
     vpc.acl_of(vpc.subnet_of_managed_services(zone)).filter(|acl| !acl.disruption.spares_dependencies)
 }
 

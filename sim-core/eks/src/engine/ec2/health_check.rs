@@ -33,7 +33,7 @@ pub(super) struct ReplacementQueue {
 
 impl ReplacementQueue {
     /// Returns the position in `waiting` of the first instance that the group has detected as unhealthy by `now`.
-    pub fn first_detected(&self, now: SimTime) -> Option<usize> {
+    pub fn first_detected_index(&self, now: SimTime) -> Option<usize> {
         self.waiting.iter().position(|instance| instance.detected_at <= now)
     }
 

@@ -75,7 +75,7 @@ impl World {
     /// Replaces the instances that a group has detected as unhealthy, until the current batch is full.
     #[cold]
     pub(crate) fn replace_unhealthy_instances(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
-        while let Some(position) = self.cluster.node_groups[group.index()].replacements.first_detected(now) {
+        while let Some(position) = self.cluster.node_groups[group.index()].replacements.first_detected_index(now) {
             let state = &mut self.cluster.node_groups[group.index()];
             let (desired, queue) = (state.wanted(), &mut state.replacements);
             let UnhealthyInstance { node, generation, .. } = queue.waiting[position];
@@ -90,7 +90,7 @@ impl World {
                 if queue.next_batch_at.replace(next_batch) != Some(next_batch) {
                     calendar.schedule(next_batch, Event::ReplaceUnhealthy(group));
                 }
-                return self.record_full_batch(now, node, desired);
+                return self.record_replacement_batch_full(now, node, desired);
             }
             queue.waiting.remove(position);
             match is_terminated {
@@ -102,7 +102,7 @@ impl World {
 
     /// Records in the timeline that the replacement of `node` must wait for the next batch. `desired` is the desired
     /// size of the node's group.
-    fn record_full_batch(&mut self, now: SimTime, node: NodeId, desired: u32) {
+    fn record_replacement_batch_full(&mut self, now: SimTime, node: NodeId, desired: u32) {
         let (state, settings) = (&self.cluster.nodes[node.index()], &self.model.objects.instances);
         let (group, cause) = (state.group, state.story);
         let name = &self.model.cluster.node_groups[group.index()].name;
