@@ -376,7 +376,8 @@ pub const EXPECTED: &[MetricDefinition] = rows! {
     "api.availability.ci.expected" => Share, Up, List, "expected API availability, ci", "Like api.availability.admin.expected, for client class ci.";
 };
 
-/// The metrics that tell whether a planned change can never succeed. A run reports each only if it has an objective.
+/// The metrics that tell whether a planned change can never succeed. A run reports each metric only if an objective
+/// refers to that metric.
 pub const BLOCKED_CHANGES: &[MetricDefinition] = rows! {
     "deployments.deadlocked" => Count, Down, List, "deadlocked rollouts", "Rollouts that are unfinished at the end of the run and make no progress: a new pod has waited 3 minutes to be created, scheduled or attached, or none has become Ready for 10 minutes.";
     "node_groups.failed_updates" => Count, Down, List, "failed node group updates", "Managed node group updates that fail, for example because a PodDisruptionBudget blocks a drain.";

@@ -82,7 +82,7 @@ pub struct Objects {
     /// The workloads behind Services and gateways.
     #[serde(skip_serializing_if = "is_default")]
     pub service_map: ServiceMap,
-    /// The downtime that each service may have; `None` if the scenario does not judge its services by limits.
+    /// The downtime limit of each service; `None` if the scenario has no service limits.
     #[serde(skip_serializing_if = "is_default")]
     pub service_limits: Option<ServiceLimits>,
     /// The steps that have `zone = "every"`, as indices into [`crate::Plan::steps`] followed by [`Objects::faults`]. A
@@ -111,12 +111,14 @@ pub struct Objects {
     /// The faults that [`crate::Plan::steps`] cannot hold.
     #[serde(skip_serializing_if = "is_default")]
     pub faults: Vec<Fault>,
-    /// The names of the API clients that are assumed, because the user's input describes a cluster but not its clients.
+    /// The names of the API clients that the simulator adds because the user's input describes a cluster but not its
+    /// clients.
     #[serde(skip_serializing_if = "is_default")]
     pub assumed_clients: Vec<String>,
-    /// Whether the waits for the node autoscaler are zero, instead of having no value, if no pod needs a new node. A
-    /// scenario that is adapted to the user's cluster cannot know whether its new pods fit on the existing nodes.
-    /// The longest wait also has a value if the autoscaler never requests a node for the waiting pods.
+    /// Whether the node autoscaler's latency metrics are zero, rather than missing, if no pod needs a new node. A
+    /// scenario that is adapted to the user's cluster sets this flag, because its new pods may fit on the existing
+    /// nodes. With the flag, `autoscaler.latency.max` also has a value if pods wait but the autoscaler never requests a
+    /// node.
     #[serde(skip_serializing_if = "is_default")]
     pub reports_zero_autoscaler_waits: bool,
     /// The grace periods of `pod.kill` faults.
@@ -126,7 +128,8 @@ pub struct Objects {
     /// [`crate::plan::ChaosFault::Stop`].
     #[serde(skip_serializing_if = "is_default")]
     pub node_shutdowns: Vec<usize>,
-    /// The `node.stop` faults that name a workload, each as its index in [`crate::Plan::steps`] and the workload's index.
+    /// The `node.stop` faults that name a workload. Each pair holds the fault's index in [`crate::Plan::steps`] and the
+    /// workload's index.
     #[serde(skip_serializing_if = "is_default")]
     pub workload_node_stops: Vec<(usize, usize)>,
     /// The settings for the replacement and the boot of EC2 instances.
@@ -173,8 +176,8 @@ impl Objects {
         is_default(self)
     }
 
-    /// Returns a copy without the fields that do not affect a run: source locations, measurements and
-    /// `every_zone_faults`.
+    /// Returns a copy without the fields that do not affect a run: source locations, measurements, `every_zone` and
+    /// `assumed_clients`.
     pub(crate) fn without_metadata(&self) -> Objects {
         let mut objects = Objects { every_zone: Vec::new(), measured: Measurements::default(), ..self.clone() };
         objects.assumed_clients.clear();
@@ -190,7 +193,7 @@ impl Objects {
         objects
     }
 
-    /// Removes the settings that only the metrics of the service graph read.
+    /// Removes the settings that affect only the service graph's metrics: service limits, entry points and calls.
     pub(crate) fn without_service_graph(mut self) -> Objects {
         self.service_limits = None;
         self.service_map.entry_points.clear();
@@ -222,7 +225,8 @@ pub struct Workload {
     /// Whether the manifest has no `spec.replicas`, so that the replica count is an assumption.
     #[serde(skip_serializing_if = "is_default")]
     pub replicas_assumed: bool,
-    /// Whether the workload is not the user's own, and only serves the requests of the DaemonSet of the same name.
+    /// Whether the workload is a placeholder that serves requests for the DaemonSet of the same name. Such a workload
+    /// does not exist in the user's cluster.
     #[serde(skip_serializing_if = "is_default")]
     pub serves_daemon_set: bool,
 }

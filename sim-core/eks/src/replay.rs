@@ -108,8 +108,8 @@ pub struct RunLabel {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Role {
-    /// The run has the median value of [`RunLabel::metric`]. If the objective on that metric is missed, only the
-    /// replications that miss it count.
+    /// The run has the median value of [`RunLabel::metric`]. If the objective on that metric is missed, the median is
+    /// taken over the replications that miss the objective.
     #[default]
     Representative,
     /// The run has the worst value of [`RunLabel::metric`] among all replications.

@@ -19,7 +19,7 @@
 //! | `aggregation` | whether steady traffic may be extrapolated from a sample of requests |
 //! | `handlers` | the event handlers, which exchange state between the cluster and the traffic simulation |
 //!
-//! Entry points: `start_traffic_simulation`, `handle_traffic_event`, `sync_pod_to_traffic`, `sync_endpoint_to_traffic`,
+//! Entry points: `start_traffic`, `handle_traffic_event`, `sync_pod_to_traffic`, `sync_endpoint_to_traffic`,
 //! `sync_node_to_traffic`, `sync_infrastructure_to_traffic` and `run_pre_stop_hook`.
 
 mod aggregation;

@@ -59,14 +59,16 @@ impl Model {
         }
     }
 
-    /// Returns the one zone that the faults affect, unless they are repeated in every zone or name subnets of the zone.
+    /// Returns the zone that the faults affect, if there is exactly one. Returns `None` if the faults cannot be moved
+    /// to another zone, because they have `zone = "every"` or select subnets by name.
     pub(super) fn zone_of_movable_faults(&self) -> Option<ZoneId> {
         let mut disruptions = Spec::of(self).steps().filter_map(StepSpec::subnet_disruption);
         let names_subnets = disruptions.any(|disruption| matches!(disruption.subnets, SubnetSelection::Named(_)));
         self.struck_zone().filter(|_| !names_subnets && !self.judges_every_zone())
     }
 
-    /// Returns a copy of the model, without variants, whose faults and changes in zone `from` are in zone `to`.
+    /// Returns a copy of the model with the faults and changes of zone `from` moved to zone `to`. The copy has no
+    /// variants.
     pub(super) fn with_steps_moved(&self, from: ZoneId, to: ZoneId) -> Model {
         let mut model = self.clone().without_variants();
         model.plan.steps.iter_mut().for_each(|step| step.change = step.change.clone().exchanged(from, to));

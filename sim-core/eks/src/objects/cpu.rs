@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 /// that start together on an idle node.
 pub const STARTUP_MILLI_CPU: u64 = 250;
 
-/// The CPU wait time from which a pod always counts as having a backlog of work. The value is one CFS period.
+/// A pod that waits at least this long for CPU always counts as having a backlog of work. The value is one CFS period.
 pub(crate) const BACKLOG_WAIT_THRESHOLD: SimDuration = SimDuration::from_millis(100);
 
 /// The price in USD of a vCPU-hour of surplus credits in unlimited mode. The first value is for T2, T3 and T3a, and the

@@ -206,8 +206,8 @@ impl DependencyKind {
         }
     }
 
-    /// Returns the longest usual failover time, from the sources of the default failover time. Returns `None` if the
-    /// kind is not a managed service that fails over.
+    /// Returns the upper end of the typical failover time, from the sources that `default_failover_time` cites. Returns
+    /// `None` if the kind is not a managed service that fails over.
     pub(crate) fn documented_failover_time(self) -> Option<SimDuration> {
         match self {
             Self::RdsMultiAz => Some(SimDuration::from_secs(120)),

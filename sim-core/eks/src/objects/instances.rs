@@ -1,4 +1,4 @@
-//! The settings for the replacement and the boot of EC2 instances that have no entry in [`crate::Parameters`].
+//! EC2 instance replacement and boot settings that have no entry in [`crate::Parameters`].
 
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimDuration;

@@ -18,7 +18,7 @@ pub struct NodeGroupDeletion {
 }
 
 impl NodeGroupDeletion {
-    /// Creates the deletion of `node_group` at `at`.
+    /// Returns an object that marks the step at time `at` as the deletion of `node_group`.
     pub fn new(node_group: String, at: SimTime, drain_limit: SimDuration) -> Self {
         NodeGroupDeletion { node_group, at, drain_limit }
     }

@@ -39,12 +39,12 @@ pub struct ServiceMap {
     /// The load balancers, Ingresses and routes through which requests from outside reach workloads.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub entry_points: BTreeSet<ServiceEntryPoint>,
-    /// The calls whose failure fails the caller's request.
+    /// The required calls. If such a call fails, the caller's request fails too.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub calls: BTreeSet<ServiceCall>,
 }
 
-/// A way in which requests from outside reach workloads.
+/// A load balancer, Ingress or route through which external requests reach workloads.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]

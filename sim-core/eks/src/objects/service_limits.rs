@@ -45,7 +45,7 @@ pub struct ServiceLimits {
     /// The settings of single services, by `namespace/name`. A dependency has only its name.
     #[serde(skip_serializing_if = "is_default")]
     pub services: BTreeMap<String, ServiceLimit>,
-    /// The weaknesses that the team accepts in an audit, by name, each with its reason.
+    /// Maps the name of each weakness that `ekssim audit` treats as an accepted risk to the team's reason.
     #[serde(skip_serializing_if = "is_default")]
     pub accepted: BTreeMap<String, String>,
 }

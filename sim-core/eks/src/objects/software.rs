@@ -4,7 +4,8 @@ use super::is_default;
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimDuration;
 
-/// The software that a workload runs. The default is unknown software that is available while any replica serves.
+/// The software that a workload runs. By default, the software is unknown and counts as available while any replica
+/// serves.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -12,17 +13,17 @@ pub struct Software {
     /// The name, such as `etcd`. It is empty if the software is unknown.
     #[serde(skip_serializing_if = "is_default")]
     pub name: String,
-    /// What the software needs to stay available.
+    /// The condition under which the software is available.
     #[serde(skip_serializing_if = "is_default")]
     pub availability: Availability,
-    /// The name of the installation. Workloads of one namespace that have the same group share their voters, such as
-    /// Kafka's controllers and brokers. With `None`, the workload is an installation of its own.
+    /// The name of the installation, such as one Kafka cluster with its controllers and brokers. Workloads with the
+    /// same namespace and `group` share their voting members. With `None`, the workload is a separate installation.
     #[serde(skip_serializing_if = "is_default")]
     pub group: Option<String>,
     /// Whether the pods are voting members of the installation.
     #[serde(skip_serializing_if = "is_default")]
     pub votes: bool,
-    /// The number of voters that the installation needs. With `None`, it needs a majority.
+    /// The number of voting members that form a quorum; `None` for a majority.
     #[serde(skip_serializing_if = "is_default")]
     pub quorum_size: Option<u32>,
     /// With [`Availability::Failover`], the time from the loss of the primary until another replica has taken over.
@@ -39,20 +40,21 @@ pub struct Software {
     pub more_replicas_reason: String,
 }
 
-/// What software needs to stay available.
+/// The condition under which software is available.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Availability {
-    /// Any one replica.
+    /// The software needs any one replica.
     #[default]
     AnyReplica,
-    /// A replica, and a quorum of the installation's voters. The voters can be pods of other workloads.
+    /// The software needs one replica and a quorum of voting members. The voting members can be pods of other workloads
+    /// in the same installation.
     Quorum,
-    /// One primary, which another replica replaces automatically. If the installation has voters, there is a primary
-    /// only while they have a quorum.
+    /// The software needs a primary, and fails over to another replica automatically. If the installation has voting
+    /// members, there is a primary only while they have a quorum.
     Failover,
-    /// One primary that no other replica replaces: the pod with the lowest ordinal.
+    /// The software needs its primary, which is the pod with the lowest ordinal. There is no failover.
     FixedPrimary,
 }
 
@@ -61,7 +63,7 @@ pub enum Availability {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum MoreReplicas {
-    /// The owner has to check first.
+    /// The effect of more replicas is unknown, so the workload's owner has to check before scaling up.
     #[default]
     Unknown,
     /// The replicas share the work, or elect a leader.

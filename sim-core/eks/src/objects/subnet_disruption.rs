@@ -79,8 +79,8 @@ impl SubnetDisruption {
         self.subnet_indices(cluster).into_iter().filter(|subnet| launches_nodes_in(cluster, *subnet)).collect()
     }
 
-    /// Returns whether all public, or all private, subnets of the zone are disrupted, including those that the model
-    /// does not list.
+    /// Returns whether the fault disrupts all public subnets of the zone (if `is_public` is true) or all private
+    /// subnets (otherwise). This includes subnets that the model does not list.
     pub(crate) fn covers_every_subnet_of_kind(&self, is_public: bool) -> bool {
         match self.subnets {
             SubnetSelection::PrivateAndNodes | SubnetSelection::Private => !is_public,

@@ -54,7 +54,7 @@ pub enum ChaosFault {
     Reboot(NodeChoice),
     /// Each round trip to or from the targets is delayed by this duration.
     Latency(FaultTargets, SimDuration),
-    /// Packets to or from the targets are lost. The number is the fraction of round trips that lose a packet.
+    /// Packets to or from the targets are lost. The `f64` is the fraction of round trips that lose a packet.
     PacketLoss(FaultTargets, f64),
     /// All packets to and from the targets are dropped. Kubelets still reach their own pods, but partitioned nodes
     /// cannot reach the API server.

@@ -10,12 +10,14 @@ pub const DEADLOCKED_ROLLOUTS: &str = "deployments.deadlocked";
 pub const FAILED_NODE_GROUP_UPDATES: &str = "node_groups.failed_updates";
 /// The name of the metric for the number of workloads that keep node maintenance from ever finishing.
 pub const DRAIN_BLOCKERS: &str = "nodes.drain_blockers";
-/// The name of the metric for the number of declared API clients that are locked out at the end of the run.
+/// The name of the metric for the number of declared API clients that have lost access to the API by the end of the
+/// run.
 pub const LOCKED_OUT_CLIENTS: &str = "api.locked_out";
 
 impl WorkloadWaits {
-    /// Returns whether a replica is blocked at `end`, the end of the run, and no other replica has started to serve
-    /// since it became blocked.
+    /// Returns whether the workload has stalled at `end`, the end of the run. That is the case if a replica has been
+    /// blocked for `BLOCKED_AFTER` or has not served for `PROGRESS_DEADLINE`, and no other replica has started to serve
+    /// in that time.
     pub(crate) fn is_stalled(&self, end: SimTime) -> bool {
         let last_progress = self.waits.iter().filter(|wait| !wait.is_unfinished).map(|wait| wait.until).max();
         let has_stalled = |since: SimTime, limit: SimDuration| {
@@ -28,13 +30,14 @@ impl WorkloadWaits {
     }
 }
 
-/// Returns the time since which a replica has waited to be created, scheduled or attached.
+/// Returns the time at which a replica began to wait for pod creation and scheduling, or for its volume or IP address.
+/// Returns `None` if the replica is in any other phase.
 fn blocked_since(wait: &PodWait) -> Option<SimTime> {
     use WaitPhase::{Attachment, Creation, Gated, Queued, Unschedulable};
     let last_steps = wait.steps.iter().rev();
     let blocked =
         last_steps.take_while(|step| matches!(step.phase, Creation | Gated | Queued | Unschedulable | Attachment));
-    // The time before a pod has its node does not count toward the wait for its volume.
+    // The time before a pod is bound to a node does not count toward the wait for its volume.
     let is_attaching = wait.steps.last()?.phase == Attachment;
     blocked.take_while(|step| (step.phase == Attachment) == is_attaching).last().map(|step| step.at)
 }

@@ -75,7 +75,7 @@ pub struct Details {
     /// The services and dependencies that did not work at some time, for any reason.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub service_downtimes: Vec<super::ServiceDowntime>,
-    /// The workloads whose replicas waited for a zonal volume while their service worked.
+    /// The workloads whose replicas waited for a zonal volume while their service stayed available.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub reduced_redundancy: Vec<super::ReducedRedundancy>,
     /// The workload that determined `service.recovery`, as `namespace/name`.

@@ -14,7 +14,7 @@ pub const SERVICES_OVER_LIMIT: &str = "service.over_limit";
 pub const SERVICE_DOWNTIME: &str = "service.downtime";
 /// The name of the metric for the longest time that any public service did not work.
 pub const PUBLIC_DOWNTIME: &str = "service.public_downtime";
-/// The name of the metric for the recovery time without the replicas that count as [`ReducedRedundancy`].
+/// The name of the metric for the recovery time, excluding the replicas that count as [`ReducedRedundancy`].
 pub const SERVICE_RECOVERY: &str = "service.recovery";
 
 /// The downtime of one service or dependency. A service has an entry only if it did not work at some time.
@@ -52,8 +52,9 @@ pub struct ServiceDowntime {
     /// The longest periods in which the service did not work, in time order. A new period starts when the reason
     /// changes, so one period can start where another ends.
     pub periods: Vec<DownPeriod>,
-    /// The services that probably failed too, because a guessed call leads from them to this service. They are not
-    /// counted as down. The list has the nearest 50, and is empty unless the failure originated in this service.
+    /// The services that probably failed too, because they depend on this service through an inferred call. They are
+    /// not counted as down. The list holds the 50 nearest callers, and is empty unless the failure originated in this
+    /// service.
     #[serde(skip_serializing_if = "is_default")]
     pub probably_affected: Vec<String>,
 }
@@ -97,9 +98,9 @@ pub enum DownReason {
     NoServingPod,
     /// Too few members were serving to form a quorum.
     QuorumLost {
-        /// The members that were serving.
+        /// The number of members that were serving.
         left: u32,
-        /// The members that a quorum needs.
+        /// The number of members that a quorum needs.
         needed: u32,
     },
     /// The primary was lost, and a replica had not taken over yet.
@@ -118,8 +119,8 @@ pub enum DownReason {
         /// `service`.
         root: String,
     },
-    /// A fault made at least half of the DNS lookups fail. The service is CoreDNS, or else it needs lookups that fail on
-    /// the nodes' own DNS servers or at the VPC resolver.
+    /// A fault made at least half of the DNS lookups fail. Either the service is CoreDNS, or its lookups failed on the
+    /// nodes' own DNS servers or at the VPC resolver.
     LookupsFail,
 }
 
@@ -128,24 +129,24 @@ pub enum DownReason {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum NeedKind {
-    /// The service calls the other.
+    /// The service calls the service that it needs.
     Call,
-    /// Requests from outside reach the service through the other, which is an ingress controller or gateway.
+    /// The needed service is an ingress controller or gateway that forwards external requests to this service.
     Proxy,
-    /// The other is cluster DNS.
+    /// The needed service is cluster DNS.
     Dns,
 }
 
-/// Replicas that waited for a zonal volume in a failed zone while their service worked. [`SERVICE_RECOVERY`] leaves
-/// them out.
+/// Replicas that waited for a zonal volume in a failed zone while their service stayed available. [`SERVICE_RECOVERY`]
+/// leaves them out.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct ReducedRedundancy {
     /// The workload as `namespace/name`.
     pub workload: String,
-    /// The largest number of replicas that waited at one time, including those that a StatefulSet creates only after a
-    /// waiting replica.
+    /// The largest number of replicas that waited at one time, including the StatefulSet replicas that cannot be
+    /// created until a waiting replica is Ready.
     pub waiting: u32,
     /// The workload's desired replicas at that time.
     pub replicas: u32,

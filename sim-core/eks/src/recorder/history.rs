@@ -1,5 +1,5 @@
-//! Records what happens to each node and pod after the first fault, in the terms in which a real cluster reports it.
-//! `ekssim calibrate` reads the same kind of [`History`] from the files of a drill, and compares the two.
+//! Records the state changes of each node and pod after the first fault, as a real cluster would report them.
+//! `ekssim calibrate` builds the same kind of [`History`] from the files of a real failure drill, and compares the two.
 
 use super::NANOS_PER_MS;
 use crate::engine::cluster::node::Ready;
@@ -61,7 +61,7 @@ pub enum Transition {
 /// A transition of one object.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Occurrence {
-    /// What happened.
+    /// The state change.
     pub transition: Transition,
     /// The time in seconds, since the start of the run or since 1970.
     pub at_s: f64,
@@ -81,9 +81,9 @@ impl Occurrence {
 pub struct History {
     /// The time of the first fault or change, in seconds since the start of the run.
     pub fault_s: f64,
-    /// The transitions since then.
+    /// The transitions since `fault_s`.
     pub occurrences: Vec<Occurrence>,
-    /// Whether unschedulable pods can cause a launch.
+    /// Whether the cluster has a node autoscaler, which launches nodes for unschedulable pods.
     pub has_node_autoscaler: bool,
 }
 
@@ -138,7 +138,7 @@ impl HistoryRecorder {
     fn new(world: &World) -> HistoryRecorder {
         let pods = vec![TransitionSet::default(); world.cluster.pods.len()];
         let mut recorder = HistoryRecorder { occurrences: vec![], nodes: vec![], pods, starting_pods: vec![] };
-        // What the nodes did before the fault is not part of the history.
+        // Mark the transitions that the nodes made before the fault as seen, but leave them out of the history.
         recorder.sample_nodes(world, SimTime::ZERO);
         recorder.occurrences.clear();
         recorder

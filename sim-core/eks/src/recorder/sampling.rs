@@ -109,7 +109,8 @@ impl SamplingSchedule {
         is_affordable
     }
 
-    /// Returns the entry for the replay's `limits` if the budget for extra samples left a timeline event without one.
+    /// Returns an entry for the replay's `limits` if a timeline event triggered no sample because the budget for extra
+    /// samples was used up.
     pub fn unsampled_events_notice(&self) -> Option<Limit> {
         self.first_unsampled_event_ms.map(|from_ms| Limit::UnsampledEvents { from_ms })
     }

@@ -11,7 +11,8 @@ use crate::record::{
 use crate::spec::Spec;
 use sim_kernel::SimTime;
 
-/// Adds the metrics of blocked changes on which the model has an objective. `end` is the end of the run.
+/// Adds the metrics that count blocked changes, such as deadlocked rollouts. A metric is added only if an objective
+/// refers to it. `end` is the end of the run.
 pub(super) fn add_metrics(model: &Model, record: &mut DetailedRecord, end: SimTime) {
     let counts = [
         (DEADLOCKED_ROLLOUTS, deadlocked_rollouts(model, record, end)),

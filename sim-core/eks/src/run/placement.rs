@@ -1,4 +1,4 @@
-//! Where the pods of a run are at one moment.
+//! Lists the serving pods of a run with their current nodes and zones.
 
 use super::Run;
 use crate::plan::ZoneId;

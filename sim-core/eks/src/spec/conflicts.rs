@@ -1,5 +1,5 @@
 //! Combinations of settings that Kubernetes and AWS accept, but that cannot work. The lint pass warns about them before
-//! a run, and the diagnosis names them after it.
+//! a run, and the diagnosis reports them after the run.
 
 use super::{Spec, WorkloadSpec};
 use crate::objects::UpdateStrategy;
@@ -47,7 +47,8 @@ impl WorkloadSpec<'_> {
             && count(rollout.max_unavailable, f64::floor).max(minimum) < planned.replicas
     }
 
-    /// Returns whether a required pod affinity places the pods by node, as is usual for pods that share a volume.
+    /// Returns whether the pods have a required pod affinity with the hostname as its topology key, as is usual for
+    /// pods that share a volume.
     pub fn has_required_node_colocation(&self) -> bool {
         self.pod_affinity_terms()
             .any(|term| !term.is_anti() && term.weight().is_none() && term.topology_key() == "kubernetes.io/hostname")

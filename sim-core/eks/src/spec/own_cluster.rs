@@ -1,18 +1,20 @@
-//! The assumptions and targets of a scenario that runs on the user's own cluster, or the reason why it does not apply.
+//! Queries about a scenario that runs on the user's own cluster: its assumptions, its targets, and whether the scenario
+//! applies to that cluster.
 
 use super::Spec;
 use crate::plan::Client;
 
 impl<'m> Spec<'m> {
-    /// The `Note::field` of the note that says what the scenario acts on in the user's cluster, and what it adds.
+    /// The `Note::field` of the note that describes the scenario's targets in the user's cluster, and what the scenario
+    /// adds to the cluster.
     pub const SUBJECT_FIELD: &'static str = "own_cluster";
     /// The `Note::field` of the note that says why the scenario does not apply to the user's cluster.
     pub const NOT_APPLICABLE_FIELD: &'static str = "own_cluster.requires";
     /// The `Note::field` of the note that marks the variants as secondary to the result for the user's cluster.
     pub const SECONDARY_VARIANTS_FIELD: &'static str = "own_cluster.variants";
 
-    /// Returns whether the variants belong in the details of a report, because the question is about the user's cluster
-    /// as it is.
+    /// Returns whether a report shows the variants only in its details, because the main result is for the user's
+    /// unchanged cluster.
     pub fn has_secondary_variants(self) -> bool {
         self.note_text(Self::SECONDARY_VARIANTS_FIELD).is_some()
     }
@@ -23,7 +25,7 @@ impl<'m> Spec<'m> {
         self.objects.assumed_clients.contains(&client.name)
     }
 
-    /// Returns the sentence that says what the scenario acts on in the user's cluster.
+    /// Returns the sentence that describes the scenario's targets in the user's cluster.
     pub fn subject(self) -> Option<&'m str> {
         self.note_text(Self::SUBJECT_FIELD)
     }

@@ -24,18 +24,19 @@ use std::collections::VecDeque;
 #[derive(Clone, Debug, Default)]
 pub struct ServiceGraph {
     services: Vec<GraphService>,
-    /// The services of each workload or dependency. Those with `is_judged` come first, and ties go to the fewest
-    /// members.
+    /// The services of each workload or dependency. Services with `is_judged` come first. Within each group, services
+    /// with fewer members come first.
     services_by_member: Vec<Vec<usize>>,
     needs: Vec<RequiredCall>,
     /// For each member, the indices of the entries of `needs` that the member can satisfy.
     needs_by_callee: Vec<Vec<usize>>,
-    /// For each member, the workloads that may fail without it, because they have a call to it that is guessed or is
-    /// one of several alternatives.
+    /// For each member, the workloads that may fail while the member is down. Their call to the member is either
+    /// inferred or one of several alternatives.
     possible_callers: Vec<Vec<usize>>,
     /// The CoreDNS workload; `None` if DNS runs on each node.
     dns: Option<usize>,
-    /// The workloads that make a lookup for each required call, each with whether the name is outside the cluster.
+    /// The workloads that make a DNS lookup for each required call. The `bool` is true if the DNS name is outside the
+    /// cluster.
     dns_clients: Vec<(usize, bool)>,
 }
 
@@ -51,17 +52,17 @@ pub struct GraphService {
     pub members: Vec<usize>,
     /// Whether this is a database or another service outside the cluster.
     pub is_dependency: bool,
-    /// Whether the service has a limit and counts in the totals. A workload that is only a part of a service is not
-    /// judged, unless the limits name it. See [`crate::objects::MonitoredService::is_service`].
+    /// Whether the service has a limit and counts in the totals. This is false for a workload that is only a part of a
+    /// service, unless the service limits name that workload. See [`crate::objects::MonitoredService::is_service`].
     pub is_judged: bool,
-    /// Whether a load balancer, Ingress or route leads to the service, or the limits say that it is public.
+    /// Whether a load balancer, Ingress or route leads to the service, or the service limits mark it as public.
     pub is_public: bool,
     /// The proxy workloads through which external requests arrive. One working proxy is enough. The list is empty if
     /// some requests arrive without a proxy.
     pub proxies: Vec<usize>,
     /// The accepted downtime; `None` if there is no limit, or if the scenario has no service limits.
     pub limit: Option<SimDuration>,
-    /// Whether `limit` is a default, and not the team's own.
+    /// Whether `limit` is a default rather than a value that the user set.
     pub has_default_limit: bool,
 }
 
@@ -110,8 +111,8 @@ impl ServiceGraph {
         self.dns
     }
 
-    /// Returns the workloads that make a lookup for each required call, each with whether the name is outside the
-    /// cluster. A workload can occur more than once.
+    /// Returns the workloads that make a DNS lookup for each required call. The `bool` is true if the DNS name is
+    /// outside the cluster. A workload can occur more than once.
     pub(crate) fn dns_clients(&self) -> &[(usize, bool)] {
         &self.dns_clients
     }
@@ -121,12 +122,13 @@ impl ServiceGraph {
         self.services_by_member.len()
     }
 
-    /// Returns the services that a member belongs to, the most specific judged service first.
+    /// Returns the services that a member belongs to. Services with `is_judged` come first, starting with the one that
+    /// has the fewest members.
     pub fn services_of(&self, member: usize) -> &[usize] {
         &self.services_by_member[member]
     }
 
-    /// Returns the other judged services that do not work while `service` is down.
+    /// Returns the other services that fail while `service` is down. Only services with `is_judged` are listed.
     pub fn dependents(&self, service: usize) -> Vec<usize> {
         let mut states = vec![MemberState::Works; self.member_count()];
         self.services[service].members.iter().for_each(|member| states[*member] = MemberState::Down);
@@ -137,8 +139,9 @@ impl ServiceGraph {
         (0..self.services.len()).filter(is_dependent).collect()
     }
 
-    /// Returns the judged services that probably fail while `service` is down, the nearest callers first. Each chain of
-    /// calls from such a service has a call that is guessed, or that is one of several alternatives.
+    /// Returns the services that probably fail while `service` is down, nearest callers first. Every call chain from
+    /// such a service to `service` includes a call that is inferred or is one of several alternatives. Only services
+    /// with `is_judged` are listed.
     pub fn probably_affected(&self, service: usize) -> Vec<usize> {
         let mut is_reached = vec![false; self.member_count()];
         let mut queue: VecDeque<usize> = self.services[service].members.iter().copied().collect();

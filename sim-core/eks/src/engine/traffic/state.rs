@@ -53,8 +53,8 @@ pub(crate) struct TrafficState {
     pub(super) last_pod_exit_causes: Vec<Cause>,
     /// The Deployment of the AWS Load Balancer Controller, if the plan has it.
     pub(super) lb_controller: Option<WorkloadId>,
-    /// If the plan lacks that Deployment: the node on which the controller's leader is assumed to run, and the time at
-    /// which the leader last renewed its Lease.
+    /// The node on which the AWS Load Balancer Controller's leader is assumed to run, and the time at which the leader
+    /// last renewed its Lease. Used only if `lb_controller` is `None`.
     pub(super) assumed_lb_leader: Option<(NodeId, SimTime)>,
 }
 

@@ -66,8 +66,8 @@ pub struct NodeTemplate {
 }
 
 impl NodeTemplate {
-    /// Returns whether the template node has the label `key`, if the group's nodes have that label. A label comes from
-    /// the EKS API, from a tag, or from the instance type and zone.
+    /// Returns whether the template node has the label `key`, assuming that the group's real nodes have it. The
+    /// template gets its labels from the EKS API, from a tag, or from the instance type and zone.
     pub(crate) fn has_label(&self, key: &str) -> bool {
         self.is_managed || self.labels.contains_key(key) || GENERIC_LABELS.contains(&key)
     }

@@ -4,7 +4,7 @@ use super::{GraphService, ServiceGraph};
 use crate::record::NeedKind;
 use std::collections::VecDeque;
 
-/// The state of a workload or dependency, without regard to what it needs.
+/// The state of a workload or dependency itself, ignoring failures of the services that it needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MemberState {
     /// The member can serve requests.
@@ -47,7 +47,7 @@ struct FailedMembers<'a> {
 }
 
 impl FailedMembers<'_> {
-    /// Returns the failure of the first failed member, unless one of `members` works.
+    /// Returns the first failure among `members`, or `None` if any of them works or all are scaled to zero.
     fn failure_of_all(&self, members: &[usize]) -> Option<ServiceFailure> {
         let is_out = |member: &usize| self.failures[*member].is_some() || self.states[*member] == MemberState::Idle;
         members.iter().all(is_out).then(|| members.iter().find_map(|member| self.failures[*member])).flatten()
@@ -101,7 +101,8 @@ impl ServiceGraph {
 
     /// Returns the failure that blocks the paths through `proxies`, or `None` if one path from outside is open.
     fn proxy_failure(&self, proxies: &[usize], failed: &FailedMembers<'_>) -> Option<ServiceFailure> {
-        // Each entry is a proxy on a path, and the last proxy of that path.
+        // Walk from the service outwards through chained proxies. Each entry holds a proxy to check, and the entry of
+        // `proxies` through which that proxy reaches the service.
         let mut paths: Vec<(usize, usize)> = proxies.iter().map(|proxy| (*proxy, *proxy)).collect();
         let (mut next, mut blocking) = (0, None);
         while let Some(&(proxy, member)) = paths.get(next) {

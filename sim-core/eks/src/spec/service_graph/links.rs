@@ -50,8 +50,8 @@ impl ServiceGraph {
         }
         let services = self.services.iter_mut().zip(is_reached_directly);
         services.filter(|(_, is_direct)| *is_direct).for_each(|(service, _)| service.proxies.clear());
-        // Simulated traffic can arrive through a load balancer that is only assumed. That makes its service public, but
-        // does not bypass the service's real proxies.
+        // Simulated traffic can arrive through a load balancer that the simulator assumes. Such a load balancer makes
+        // its service public, but does not bypass the service's real proxies.
         let members = if model.traffic.load_balancers.is_empty() { Vec::new() } else { model.service_members() };
         for balancer in &model.traffic.load_balancers {
             let servers = members[balancer.server].iter().chain([&balancer.server]);
@@ -60,8 +60,8 @@ impl ServiceGraph {
         }
     }
 
-    /// Returns the judged service that has exactly these workloads. If there is none, returns the most specific service
-    /// of each workload.
+    /// Returns the service that has `is_judged` and consists of exactly these workloads. If there is none, returns the
+    /// most specific service of each workload.
     fn services_behind(&self, workloads: &[usize]) -> Vec<usize> {
         let is_exact = |index: &usize| {
             let service = &self.services[*index];

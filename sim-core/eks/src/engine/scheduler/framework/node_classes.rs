@@ -160,7 +160,7 @@ pub(super) struct NodeClasses {
     pub(super) topology_domains: Vec<TopologyDomains>,
     pub(super) extra_resources: Vec<ExtraResource>,
     pub(super) used_classes: Vec<UsedNodeClass>,
-    /// A node's capacity of each extra resource, indexed by node class and then by position in `extras`.
+    /// A node's capacity of each extra resource, indexed by node class and then by position in `extra_resources`.
     extra_capacity: Vec<i64>,
     /// The class of each node from the cluster dump.
     observed_node_classes: Vec<Option<u32>>,

@@ -45,9 +45,9 @@ impl<'m> Packing<'m> {
         self.node_kinds.len()
     }
 
-    /// Adds the node with index `number` of a node group, unless the node would be in `failed_zone`. Nodes are assigned
-    /// to the group's zones in round-robin order. The first nodes in each zone get the labels of that zone's nodes in
-    /// the cluster dump.
+    /// Adds a node group's `number`th node, counting from 0, unless the node would be in `failed_zone`. Nodes are
+    /// assigned to the group's zones in round-robin order. The first nodes in each zone get the labels of that zone's
+    /// nodes in the cluster dump.
     pub fn add_node(&mut self, group: usize, number: u32, failed_zone: Option<ZoneId>) {
         let cluster = &self.model.cluster;
         let zones = cluster.node_groups[group].zones.len();

@@ -35,7 +35,7 @@ pub(crate) enum TopologyKey {
     Label(usize),
 }
 
-/// A compiled affinity or spread term: a pod selector and a topology key. `group` is the index of the selector's
+/// A compiled affinity or spread term: a pod selector and a topology key. `selector` is the index of the selector's
 /// [`SelectorCounts`].
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct TopologyTerm {
@@ -155,8 +155,8 @@ pub(super) fn compile(model: &Model) -> CompiledWorkloads {
         compiler.add_spread(&workload);
         compiler.add_affinity(&workload);
         if has_node_pools && !workload.is_daemon_set() {
-            // A DaemonSet never triggers a node launch, so ignore the anti-affinity of the pods that serve requests on
-            // its behalf.
+            // A DaemonSet never triggers a node launch. Karpenter therefore ignores the preferred anti-affinity of a
+            // placeholder workload that serves a DaemonSet's requests.
             let ignores_preferences =
                 model.objects.node_autoscaling.karpenter.ignores_preferences || workload.serves_daemon_set();
             compiler.add_karpenter_constraints(&workload, !ignores_preferences);

@@ -127,7 +127,8 @@ impl Placement {
     }
 
     /// Returns whether Karpenter launches no node for a pending pod, because the pod asks for a node outside the
-    /// NodePools. A preference is enough, and is never dropped (upstream: `validateKarpenterManagedLabelCanExist`).
+    /// NodePools. Even a preferred node affinity term has this effect, and Karpenter never relaxes that term (upstream:
+    /// `validateKarpenterManagedLabelCanExist`).
     pub(crate) fn is_ignored_by_karpenter(&self, pod: PodKey) -> bool {
         self.template(pod).karpenter_constraints.avoids_node_pools
     }

@@ -1,4 +1,4 @@
-//! Whether the AWS Load Balancer Controller works. Only its leader updates targets and readiness gates.
+//! The availability of the AWS Load Balancer Controller. Only its leader updates targets and readiness gates.
 //!
 //! ```text
 //! the leader is evicted, killed or lost -> its Lease expires -> a standby becomes the leader -> targets are updated
@@ -48,14 +48,15 @@ impl World {
         }
     }
 
-    /// Renews the Lease of the assumed leader, or moves the leader to another node once the Lease has expired.
+    /// Simulates leader election if the model lacks the controller's pods. Renews the leader's Lease, or moves the
+    /// leader to another node once the Lease has expired.
     pub(super) fn update_assumed_lb_leader(&mut self, now: SimTime) {
         let traffic = self.traffic_state_mut();
         let (has_pods, previous) = (traffic.lb_controller.is_some(), traffic.assumed_lb_leader);
         if has_pods || !needs_load_balancer_controller_pods(&self.model) {
             return;
         }
-        // A standby sees the last renewal, and later the expiry, up to one retry period late.
+        // A standby polls the Lease, so it notices both the last renewal and the expiry up to one retry period late.
         let LeaseTiming { lease_duration, retry_period, .. } = LeaseTiming::CONTROLLER_RUNTIME;
         let leader = match previous {
             Some((node, _)) if self.can_host_lb_leader(node) => Some(node),
@@ -72,7 +73,7 @@ impl World {
         }
     }
 
-    /// Draws the node of the next assumed leader. Nodes that are cordoned are the last choice.
+    /// Picks a random EC2 node for the controller's next leader. Cordoned nodes are the last choice.
     fn draw_lb_leader_node(&self, previous: Option<NodeId>) -> Option<NodeId> {
         let ordinal = previous.map_or(0, |node| u64::from(node.0) + 1);
         let nodes = (0..self.cluster.node_count()).map(NodeId);
