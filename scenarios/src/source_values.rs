@@ -82,8 +82,8 @@ pub fn place_of_workload(request: &Request<'_>, extras: Extras<'_>, full_name: &
     place_of_entry(request, extras, &|tables| tables.list("deployments")?.iter().find(is_named)?.entry("name"))
 }
 
-/// Adds the directory to a place in a model, which has only the name of its file. Of several input files with that
-/// name, this takes the one in the directory of the place `near`.
+/// Adds the directory to a source position such as `web.yaml:12`, because a model stores only file names. If several
+/// input files have that name, prefers the file in the same directory as the source position `near`.
 pub fn place_with_directory(extras: Extras<'_>, place: &str, near: Option<&str>) -> String {
     let (name, position) = place.split_at(place.find(':').unwrap_or(place.len()));
     let files = extras.imported.iter().flat_map(|imported| imported.files());

@@ -13,9 +13,9 @@ const NOTE_KINDS: [(&str, NoteKind); 3] =
 /// The `kind` of a note that is shown as a warning only if the scenario has application traffic.
 const TRAFFIC_WARNING_KIND: &str = "warning-with-traffic";
 
-/// The `Note::place` of the warnings about the files of a directory that were not read.
+/// The `Note::place` value of the warnings about skipped files in an input directory.
 pub const SKIPPED_FILE_PLACE: &str = "-f";
-/// The warning about a scenario in a directory.
+/// The warning for a file in an input directory that is skipped because it is a scenario.
 pub(crate) const SKIPPED_SCENARIO_TEXT: &str =
     "not read, because it is a scenario. To use its cluster and workloads, pass it with -f";
 

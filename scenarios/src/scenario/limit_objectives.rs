@@ -1,4 +1,4 @@
-//! Turns the service limits on for the built-in scenarios, and adds the objectives by which the limits are judged.
+//! Enables the service downtime limits for the built-in scenarios, and adds the objectives that check those limits.
 
 use super::fields::Fields;
 use super::set_overrides::KeyOverride;
@@ -9,10 +9,10 @@ use sim_eks::plan::Change;
 use sim_eks::record::{DEADLOCKED_ROLLOUTS, FAILED_NODE_GROUP_UPDATES, LOCKED_OUT_CLIENTS, SERVICES_OVER_LIMIT};
 use sim_eks::spec::{Spec, StepSpec};
 
-/// The target of every objective that the limits add.
+/// The target of every objective that this module adds.
 const TARGET: &str = "<= 0 in 90% of runs";
 
-/// Adds the default limits to a scenario of the library, and the objectives to any scenario that has limits.
+/// Gives a built-in scenario the default service limits. Then adds the objectives to any scenario that has limits.
 pub(super) fn resolve(file: &Fields, source: &ScenarioSource, overrides: &[KeyOverride], model: &mut Model) {
     let is_in_library = library().iter().any(|built_in| built_in.text == source.text);
     let replaces_defaults = |set: &KeyOverride| {
@@ -32,7 +32,8 @@ pub(super) fn resolve(file: &Fields, source: &ScenarioSource, overrides: &[KeyOv
     }
 }
 
-/// Returns the metric of the limits, followed by a metric for each kind of change that the scenario makes.
+/// Returns the metrics that get an objective: the number of services over their downtime limit, followed by a failure
+/// metric for each kind of change that the scenario makes.
 fn metrics_to_judge(file: &Fields, model: &Model) -> Vec<&'static str> {
     let changes = || Spec::of(model).steps().filter(|step| !step.is_fault()).filter_map(StepSpec::as_change);
     let has_declared_client =

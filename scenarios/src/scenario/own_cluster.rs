@@ -6,7 +6,8 @@
 //!                                                      +--scaling, AMIs, clients--> the adapted scenario
 //! ```
 //!
-//! The later stages read a model of the cluster at rest, because an eksctl file is not part of the scenario's tables.
+//! The later stages read a baseline model, which has no faults or changes. They cannot use the scenario's tables,
+//! because those do not include an eksctl file.
 
 pub(crate) mod clients;
 pub(super) mod examples;
@@ -25,10 +26,10 @@ use sim_eks::spec::Spec;
 use sim_kernel::SimDuration;
 use std::path::Path;
 
-/// The scenario keys that say what happens during a run. The baseline model omits them.
+/// The scenario keys that say what happens during a run. The baseline model omits these keys.
 const EVENT_KEYS: [&str; 5] = ["faults", "changes", "variants", "base", "created"];
 
-/// The length of the run if the scenario does not apply. The run only supplies the files of the report.
+/// The length of the run if the scenario does not apply. Such a run exists only to produce the report files.
 const NOT_APPLICABLE_DURATION: SimDuration = SimDuration::from_secs(30);
 
 /// Builds the model of a scenario, adapted to the user's files if there are any.
@@ -71,7 +72,7 @@ pub(super) fn build(
     Ok(model)
 }
 
-/// The inputs that all models of one adaptation share.
+/// The inputs shared by all models that are built while one scenario is adapted.
 struct Builder<'a> {
     source: &'a ScenarioSource,
     overrides: &'a Overrides<'a>,
@@ -119,8 +120,8 @@ impl Builder<'_> {
                 .is_ok_and(|model| requirements::first_unmet(adapted, &model).is_none())
     }
 
-    /// Builds the model without faults, changes, variants and the scenario's objectives. `keeps_setting` selects the
-    /// command-line settings by their top-level key.
+    /// Builds the baseline model, which has no faults, changes or variants, and none of the scenario's objectives.
+    /// `keeps_setting` selects the command-line settings by their top-level key.
     fn build_at_rest(
         &self,
         adapted: &AdaptedScenario,
@@ -136,7 +137,8 @@ impl Builder<'_> {
         build_from_tree(self.source, scenario, overrides, if is_linted { self.hooks } else { &without_lint })
     }
 
-    /// Builds a short run in which nothing happens. No run measures its only objective, so the verdict is unknown.
+    /// Builds the model for a scenario that does not apply: a short run without faults or changes. The model's only
+    /// objective is on a metric that is never measured, so the verdict is unknown.
     fn build_not_applicable(&self, adapted: &AdaptedScenario, reason: &str) -> Result<Model, InputErrors> {
         let mut without_traffic = adapted.clone();
         without_traffic.scenario.remove("traffic");

@@ -95,7 +95,7 @@ pub(crate) fn apply<'s>(tree: &mut Item, overrides: &'s [KeyOverride], line: Lin
         let added = set.addition_context.and_then(|addition| additions::apply(tree, set, addition));
         let result = added.unwrap_or_else(|| match set.segments[0].as_str() {
             NODES_KEY => set_node_count(tree, set, line),
-            // The service limits are objectives too.
+            // `objectives=null` also removes the service limits, because they add objectives.
             "objectives" if set.segments.len() == 1 && set.value == "null" => ["objectives", "service_limits"]
                 .into_iter()
                 .try_for_each(|key| set_in_table(tree, &SCENARIO, &[key.to_owned()], "null", line)),

@@ -125,7 +125,7 @@ pub(crate) fn resolve(
     (steps.into_iter().map(|located| located.step).collect(), marked)
 }
 
-/// Reads the `deployment` of a `node.stop` fault, which selects one node.
+/// Reads the `deployment` key of a `node.stop` fault. With this key, the fault stops one node that runs the workload.
 fn read_workload_on_node(fields: &Fields, context: &StepContext<'_>, errors: &mut Errors) -> Option<usize> {
     if fields.kind != "node.stop" || !fields.has("deployment") {
         return None;

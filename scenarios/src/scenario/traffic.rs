@@ -173,8 +173,8 @@ pub(super) fn check_simulator_limits(file: &Fields, plan: &Model, errors: &mut E
     }
 }
 
-/// Returns whether a step can leave requests without a response for long. A killed pod or container resets its
-/// connections, and leaves its endpoints within seconds.
+/// Returns whether a fault or change can leave requests without a response for a long time. Killing a pod or container
+/// cannot: its connections are reset, and the pod is removed from the endpoints within seconds.
 fn can_stall_requests(step: StepSpec<'_>) -> bool {
     let is_kill = matches!(
         step.as_change(),

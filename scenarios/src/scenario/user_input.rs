@@ -111,7 +111,7 @@ pub(crate) fn merge_into(scenario: &Item, user: &Item) -> Item {
     Item { line: scenario.line, node: Node::Table(merged) }
 }
 
-/// Merges the team's service limits with the scenario's, which take precedence where they set something.
+/// Merges the user's service limits with the scenario's. The values that the scenario sets take precedence.
 fn merge_service_limits(scenario: &Item, user: &Item) -> Item {
     match scenario.node {
         Node::Flag(true) => user.clone(),
@@ -120,7 +120,7 @@ fn merge_service_limits(scenario: &Item, user: &Item) -> Item {
     }
 }
 
-/// Removes the team's service limits from the user's tables.
+/// Removes `service_limits` from the user's tables.
 pub(crate) fn remove_service_limits(tables: &mut Item) {
     if let Node::Table(entries) = &mut tables.node {
         entries.retain(|entry| entry.key != "service_limits");

@@ -8,7 +8,7 @@ use crate::problem::{self, did_you_mean};
 use crate::quantity;
 use std::cell::{Cell, OnceCell};
 
-/// Records whether the importer has read or rejected a YAML value. All marks compare as equal, so they do not affect
+/// Records whether the importer has read or rejected a YAML value. All states compare as equal, so they do not affect
 /// the comparison of nodes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ImportState {
@@ -62,7 +62,7 @@ impl PartialEq for ImportState {
 pub(crate) enum ReadStatus {
     #[default]
     Unread,
-    /// The importer has accessed the value. Each nested field tracks its own usage.
+    /// The importer has accessed the value. Each nested field has its own status.
     Read,
     /// The importer deliberately ignores the value and all its fields.
     Skipped,

@@ -158,8 +158,8 @@ fn verdict(model: &Arc<Model>) -> Option<bool> {
     results.all(|is_met| is_met == first).then_some(first)
 }
 
-/// `EKSSIM_HEAVY_TAIL_SCENARIOS` sets the number of scenarios. Few scenarios miss their objective, so the default
-/// selection has some that do not meet it.
+/// `EKSSIM_HEAVY_TAIL_SCENARIOS` sets the number of scenarios. Few random scenarios miss their objective, so the
+/// default seeds are chosen to include such scenarios.
 #[test]
 fn heavy_tails_never_give_opposite_verdicts_with_and_without_aggregation() {
     let count = std::env::var("EKSSIM_HEAVY_TAIL_SCENARIOS").ok().map(|it| it.parse().expect("a number"));

@@ -1,4 +1,4 @@
-//! Reads the files that a team collects after a drill.
+//! Tests reading the files that are recorded during a failure drill on a real cluster.
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;

@@ -1,4 +1,5 @@
-//! AWS FIS experiments as scenarios. The tests read the faults from the scenario file that `import` prints.
+//! Tests the conversion of AWS FIS experiments to scenarios. The tests read the faults from the scenario file that
+//! `import` prints.
 
 use crate::manifest_helpers::{deployment, nodes};
 use proptest::prelude::*;

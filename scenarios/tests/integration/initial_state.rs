@@ -81,7 +81,8 @@ network.free_addresses = { private-eu-west-1a = 6 }";
 const NO_INTERNET: &str = "network = { nat = 'Disable', access = 'public-and-private', vpc_endpoints = ['ec2', 'ecr.api', 'ecr.dkr', 's3', 'sts'] }";
 const PRIVATE_NODES: &str = "cluster.node_groups = [{ name = 'main', desired = 2, min = 0, max = 9, private = true }]";
 
-/// Returns the number of Pending pods at the end, both if the pods exist from the start and if they are added later.
+/// Returns the number of Pending pods at the end of two runs. The pods exist from the start in the first run, and are
+/// added later in the second.
 fn pending_either_way(cluster: &str, replicas: u32, keys: &str) -> [f64; 2] {
     [(cluster.to_owned(), replicas), (scaled_to(cluster, replicas), 0)].map(|(cluster, replicas)| {
         pending(&load_with_warnings(&format!(

@@ -1,4 +1,4 @@
-//! Tests the recognition of known software, operators' budgets and assumed replica counts.
+//! Tests the recognition of known software, the PodDisruptionBudgets that operators create, and assumed replica counts.
 
 use crate::manifest_helpers::{load, load_with_sets, metric, nodes, run};
 use serde_json::{Value, json};
@@ -17,7 +17,8 @@ fn workload(kind: &str, name: &str, replicas: u32, containers: Value) -> Value {
     object("apps/v1", kind, name, json!({"replicas": replicas, "template": template}))
 }
 
-/// Returns a list of one container. Each entry of `settings` is `NAME=VALUE` for a variable, `:PORT`, or an argument.
+/// Returns a `containers` list with one container. Each entry of `settings` is an environment variable (`NAME=VALUE`),
+/// a port (`:PORT`) or an argument.
 fn running(image: &str, settings: &[&str]) -> Value {
     let (mut env, mut args, mut ports) = (Vec::new(), Vec::new(), Vec::new());
     for setting in settings {

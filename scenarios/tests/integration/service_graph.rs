@@ -1,4 +1,4 @@
-//! Tests the downtime of services as their users see it, and the limits that judge it.
+//! Tests the downtime of services as their users see it, and the limits on that downtime.
 
 use crate::manifest_helpers::{load, metric};
 use scenarios::{Extras, Filenames, Request};
@@ -50,7 +50,7 @@ fn needs(service: &str, kind: NeedKind, root: &str) -> DownReason {
     DownReason::Needs { service: service.to_owned(), kind, root: root.to_owned() }
 }
 
-/// Loads a scenario with a folder that has these files, and returns the errors as text.
+/// Writes `files` to a folder, imports the folder, and loads the scenario. Any errors are returned as text.
 fn load_with_folder(scenario: &str, files: &[(&str, &str)], sets: &[&str]) -> Result<Model, String> {
     let folder = tempfile::tempdir().expect("a folder");
     files.iter().for_each(|(name, text)| std::fs::write(folder.path().join(name), text).expect("a file"));
@@ -209,7 +209,8 @@ metadata: {name: storefront, namespace: shop}
 spec: {type: LoadBalancer, selector: {app: web}, ports: [{port: 80}]}
 "#;
 
-/// Returns whether `shop/web` is public, and its limit in seconds, with this limits file beside its manifest.
+/// Returns whether `shop/web` is public, and its downtime limit in seconds. `limits` is the text of a service limits
+/// file, which is imported together with the manifest.
 fn limit_of_web(scenario: &str, limits: &str, sets: &[&str]) -> Result<(bool, Option<f64>), String> {
     let files =
         [("web.yaml", MANIFESTS), ("limits.toml", limits), ("own.toml", CLUSTER), ("tool.toml", "[tool]\nx = 1")];

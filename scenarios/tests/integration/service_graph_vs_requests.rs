@@ -1,5 +1,5 @@
-//! Compares the service graph with simulated requests on random clusters. `EKSSIM_GRAPH_CLUSTERS=200` checks more
-//! clusters, and `--nocapture` prints each disagreement.
+//! Compares the downtime according to the service graph with the downtime that simulated requests observe, on random
+//! clusters. `EKSSIM_GRAPH_CLUSTERS=200` checks more clusters, and `--nocapture` prints each disagreement.
 
 use crate::manifest_helpers::{load, metric};
 use crate::service_graph::run_detailed;

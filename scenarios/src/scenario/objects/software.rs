@@ -1,4 +1,5 @@
-//! Reads the keys that describe the software of a workload, and those that qualify its replica count.
+//! Reads the keys that describe a workload's software, such as `availability`. Also reads `replicas_assumed` and
+//! `one_per_node`, which say where the replica count comes from.
 
 use super::WorkloadTable;
 use crate::scenario::fields::{Errors, Fields};

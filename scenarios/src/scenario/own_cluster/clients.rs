@@ -1,4 +1,5 @@
-//! The API clients of the user's cluster: those that its network settings imply, and those that a scenario assumes.
+//! Infers API clients from the network settings of the user's cluster, and chooses a network location for the clients
+//! that a scenario assumes.
 
 use super::examples::AdaptedScenario;
 use crate::scenario::fields::Fields;
@@ -20,21 +21,22 @@ const ANY_INTERNET_CLIENT: &str = "anyone on the internet";
 const ANY_VPC_CLIENT: &str = "a host in the VPC";
 /// The source position of an inferred client: the user's first file, without a line number.
 const USER_FILE: Line = Line { file: 1, number: 0 };
-/// The number of ranges or networks that a sentence names.
+/// The maximum number of CIDR blocks or networks that a message lists.
 const LISTED_MAX: usize = 4;
 /// The name of the network, and of the security group, that gives assumed clients access to a private endpoint.
 const ASSUMED_NETWORK: &str = "assumed private access";
-/// The range of that network. RFC 2544 reserves it for tests, so no VPC uses it.
+/// The CIDR block of `ASSUMED_NETWORK`. RFC 2544 reserves this block for tests, so no VPC uses it.
 const ASSUMED_RANGE: Ipv4Net = Ipv4Net::new_assert(Ipv4Addr::new(198, 18, 0, 0), 24);
 
-/// Returns whether a client is a placeholder, added because the user's files declare none. Locking it out misses the
-/// objective, although its location is only assumed.
+/// Returns whether a client is a placeholder, added because the user's files declare no client. The objective fails if
+/// a placeholder loses API access, although the placeholder's location is only assumed.
 pub fn is_stand_in_client(client: &Client) -> bool {
     [ANY_INTERNET_CLIENT, ANY_VPC_CLIENT].contains(&client.name.as_str())
 }
 
-/// Returns the names of the clients that a built-in scenario assumes, and moves those without a location to where they
-/// can reach the API server. The administrators of a private or restricted endpoint must have such a location.
+/// Returns the names of the clients that a built-in scenario assumes. Each such client without a location gets one from
+/// which the API server is reachable. Even a private or restricted endpoint must have such a location, for its
+/// administrators.
 pub(crate) fn locate_assumed_clients(
     file: &Fields,
     clients: &mut [Client],
@@ -89,8 +91,8 @@ pub(super) fn derive_from_network(adapted: &mut AdaptedScenario, model: &Model) 
     let (ranges, peers) = (public_ranges(network), private_peers(&model.cluster));
     let mut clients: Vec<Table> = ranges.iter().map(|range| internet_client(*range)).collect();
     let mut connected = Vec::new();
-    // With an allow list, it is unknown which public address another network uses before the endpoint becomes private.
-    // Hosts in the VPC use the addresses of the NAT gateways.
+    // If `publicAccessCidrs` is restricted, a client's access before the endpoint becomes private depends on its public
+    // address. That address is unknown for other networks. Hosts in the VPC use the addresses of the NAT gateways.
     let is_open = network.access.admits_all();
     let has_known_path = |peer: &&Peer| is_open || ranges.is_empty() && is_in_vpc(peer, network);
     let known_peers = peers.iter().filter(has_known_path);
@@ -164,7 +166,7 @@ fn is_in_vpc(peer: &Peer, network: &Network) -> bool {
     }
 }
 
-/// Returns the client of an endpoint whose `publicAccessCidrs` lists only the NAT gateways.
+/// Returns the placeholder client for an endpoint whose `publicAccessCidrs` lists only the NAT gateways.
 fn host_behind_nat_gateway() -> Table {
     let mut table = admin(ANY_VPC_CLIENT);
     table.set_text("place", USER_FILE, "vpc");
@@ -184,8 +186,11 @@ fn internet_client(range: IpNet) -> Table {
     table
 }
 
-/// Returns a client that a security group rule allows. A range outside the VPC and its known connections is added to
-/// `connected`, because a rule for it would be useless without a route. Returns `None` for a range without such hosts.
+/// Returns a client located in `peer`, which is the source of a security group rule. Returns `None` if no host in
+/// `peer` can reach the private endpoint.
+///
+/// A private CIDR block outside the VPC and its known connected networks is added to `connected`, because the rule
+/// would be useless without a route from that block.
 fn private_client(peer: &Peer, network: &Network, connected: &mut Vec<ConnectedNetwork>) -> Option<Table> {
     let mut client = admin(&peer_name(peer, network));
     let range = match peer {

@@ -1,4 +1,5 @@
-//! Removes a scenario's examples, and points its faults, changes and objectives at the user's objects instead.
+//! Removes a scenario's example cluster and workloads. Redirects the scenario's faults, changes and objectives to the
+//! user's objects.
 
 use super::{note, steps_mut};
 use crate::scenario::set_overrides::has_entry_name;
@@ -9,8 +10,8 @@ use sim_eks::plan::{Note, NoteKind};
 
 /// The keys that describe the example cluster, apart from `cluster` itself.
 const EXAMPLE_CLUSTER_KEYS: [&str; 3] = ["network", "autoscaler", "node_pools"];
-/// The lists that describe the example workloads. Load balancers are not among them, because a workload that has none
-/// keeps the scenario's.
+/// The lists that describe the example workloads. `load_balancers` is omitted, because a user's workload without a load
+/// balancer uses the scenario's load balancer.
 const EXAMPLE_WORKLOAD_KEYS: [&str; 7] =
     ["deployments", "daemon_sets", "services", "calls", "dependencies", "proxies", "routes"];
 /// The keys of `[own_cluster]` that replace the scenario's keys of the same name.
@@ -39,7 +40,7 @@ pub(crate) struct AdaptedScenario {
     pub(super) settings: Item,
     /// The user's workload that replaces the scenario's `target`, as `namespace/name`.
     pub(super) target: Option<String>,
-    /// Whether the scenario acts on a workload that the target calls, and the target calls none.
+    /// Whether the scenario needs a backend (a workload that the target calls), but the target calls no workload.
     pub(super) lacks_backend: bool,
     /// Whether the user's files have an ingress controller or a gateway.
     pub(super) has_proxy: bool,
@@ -51,7 +52,7 @@ pub(crate) struct AdaptedScenario {
 }
 
 impl AdaptedScenario {
-    /// Returns whether the scenario acts on a workload, and the user's files have none that suits.
+    /// Returns whether the scenario needs a target workload, but the user's files have no suitable one.
     pub(super) fn lacks_target(&self) -> bool {
         self.needs_target && self.target.is_none()
     }
@@ -122,14 +123,16 @@ fn remove_examples(scenario: &mut Item, overrides: &Overrides<'_>) {
 }
 
 impl AdaptedScenario {
-    /// Says which workload was chosen. A scenario with traffic already says so in its warning about the request rate.
+    /// Tells the user which workload is the target. A scenario with traffic is skipped, because its warning about the
+    /// request rate already names the workload.
     fn name_target(&mut self) {
         if let Some(target) = self.target.as_ref().filter(|_| self.scenario.get("traffic").is_none()) {
             self.subject.insert(0, format!("This run acts on {target}; choose another with --set target=NAME"));
         }
     }
 
-    /// Applies `own_cluster.every_zone`. The zone that the scenario names may be the one that matters least to the user.
+    /// Applies `own_cluster.every_zone`, which runs the scenario once per zone. Otherwise the scenario might test only
+    /// the zone that matters least to the user.
     fn repeat_in_every_zone(&mut self) {
         if !self.is_enabled("every_zone") {
             return;
@@ -141,7 +144,8 @@ impl AdaptedScenario {
         }
     }
 
-    /// Removes the scenario's load balancers, unless one receives the target's traffic and the user has none that does.
+    /// Removes the scenario's load balancers. They are kept only if one of them receives the target's traffic, and no
+    /// load balancer or route in the user's files leads to the target.
     fn prefer_user_load_balancer(&mut self, user: &Item) {
         let traffic = self.scenario.list("traffic").and_then(<[Item]>::first).and_then(|source| source.text("name"));
         let balancers = self.scenario.list("load_balancers").unwrap_or_default();
@@ -175,7 +179,8 @@ impl AdaptedScenario {
         self.subject.push(format!("The backend is {backend}; choose another with --set faults.0.deployment=NAME"));
     }
 
-    /// Points the faults of a webhook at the user's webhook that can do the most harm: one that fails closed.
+    /// Redirects the webhook faults to one of the user's webhooks. Prefers a webhook that fails closed, because its
+    /// outage does the most harm.
     fn replace_webhook(&mut self, user: &Item) {
         let webhooks = user.list("webhooks").unwrap_or_default().iter();
         let chosen = webhooks.min_by_key(|webhook| webhook.text("failure_policy") == Some("Ignore"));

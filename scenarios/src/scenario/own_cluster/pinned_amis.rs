@@ -6,10 +6,10 @@ use crate::scenario::tree::{Item, Node};
 use sim_eks::Model;
 use sim_eks::internal::{ListStyle, short_list};
 
-/// The number of NodePools that the sentence names.
+/// The maximum number of NodePools that the message about pinned AMIs lists.
 const LISTED_MAX: usize = 3;
 
-/// Replaces the release of an AMI with one change for each NodePool, if any NodePool pins its AMI.
+/// If any NodePool pins its AMI, replaces the cluster-wide `node_pool.new_ami` change with one change per NodePool.
 pub(super) fn select_new_amis(adapted: &mut AdaptedScenario, model: &Model) {
     let groups = model.cluster.node_groups.iter();
     let pools: Vec<&str> = groups.filter(|group| group.pool.is_some()).map(|group| group.name.as_str()).collect();

@@ -20,7 +20,7 @@ pub(crate) fn check_names(file: &Fields, errors: &mut Errors) {
     }
 }
 
-/// Returns the reason if the user's files lack a workload that the scenario acts on.
+/// Returns why the scenario does not apply, if the user's files lack a workload that the scenario acts on.
 pub(super) fn missing_workload(adapted: &AdaptedScenario) -> Option<&'static str> {
     if adapted.lacks_target() {
         return Some("your files have no application with replicas; add its manifest with -f");
@@ -30,7 +30,8 @@ pub(super) fn missing_workload(adapted: &AdaptedScenario) -> Option<&'static str
     )
 }
 
-/// Returns the reason if the scenario creates the cluster, and the user's files have something that is added later.
+/// Returns why the scenario does not apply, if it creates the cluster and the user's files have a node autoscaler or
+/// API clients. Both need an existing cluster.
 pub(super) fn conflict_with_creation(adapted: &AdaptedScenario, user: &Item) -> Option<&'static str> {
     let creates_cluster = adapted.scenario.get("created").is_some_and(|item| item.node == Node::Flag(true));
     (creates_cluster && (user.get("autoscaler").is_some() || user.get("clients").is_some())).then_some(
@@ -38,7 +39,7 @@ pub(super) fn conflict_with_creation(adapted: &AdaptedScenario, user: &Item) -> 
     )
 }
 
-/// Returns the reason for the first entry of `own_cluster.requires` that the cluster does not meet.
+/// Returns the message for the first entry of `own_cluster.requires` that the cluster does not meet.
 pub(super) fn first_unmet(adapted: &AdaptedScenario, model: &Model) -> Option<&'static str> {
     adapted.settings.list("requires")?.iter().find_map(|item| {
         let Node::Text(name) = &item.node else { return None };

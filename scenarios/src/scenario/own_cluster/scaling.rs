@@ -9,10 +9,10 @@ use sim_eks::objects::MoreReplicas;
 use sim_eks::record::replica_measures;
 use sim_eks::spec::Spec;
 
-/// The metrics of the pods that wait for a node autoscaler.
+/// The metrics for how long pods wait for a node autoscaler to add nodes.
 const AUTOSCALER_WAITS: [&str; 2] = ["autoscaler.latency.max", "pods.ready.p99_without_room"];
 
-/// Makes the scenario's changes multiply the current size of the target and of the first node group.
+/// Rewrites the scenario's scale-outs to grow the target workload and the first node group by `own_cluster.factor`.
 pub(super) fn apply_factor(adapted: &mut AdaptedScenario, model: &Model, sets: &[KeyOverride]) {
     let Some(Node::Integer(factor)) = adapted.settings.get("factor").map(|item| &item.node) else { return };
     let Ok(factor) = factor.parse::<u32>() else { return };
@@ -25,19 +25,21 @@ pub(super) fn apply_factor(adapted: &mut AdaptedScenario, model: &Model, sets: &
     scale_node_group(adapted, model, factor);
 }
 
-/// Removes the objectives on waits for new nodes if the cluster has no node autoscaler, because nothing measures them.
+/// Removes the objectives on the wait for new nodes if the cluster has no node autoscaler. Their metrics would have no
+/// value.
 pub(super) fn remove_unmeasured_objectives(adapted: &mut AdaptedScenario, model: &Model) {
     if model.autoscaler.is_none() {
         AUTOSCALER_WAITS.into_iter().for_each(|metric| adapted.remove_objective(metric));
     }
 }
 
-/// Returns whether the model has a node autoscaler, and an objective on the waits for it.
+/// Returns whether the model has both a node autoscaler and an objective on the wait for new nodes.
 pub(super) fn has_autoscaler_wait_objective(model: &Model) -> bool {
     model.autoscaler.is_some() && model.objectives.iter().any(|it| AUTOSCALER_WAITS.contains(&it.measure.as_str()))
 }
 
-/// Scales the target, up to the `maxReplicas` of its HorizontalPodAutoscaler, which would undo anything more.
+/// Makes the scenario scale the target workload by `factor`. The replica count is capped at the `maxReplicas` of the
+/// workload's HPA, because the HPA would remove any further replicas.
 fn scale_target(adapted: &mut AdaptedScenario, model: &Model, factor: u32) {
     let Some(index) = adapted.target_index(model) else { return };
     let current = model.deployments[index].replicas;
@@ -62,9 +64,9 @@ fn scale_target(adapted: &mut AdaptedScenario, model: &Model, factor: u32) {
     }
 }
 
-/// Adds the objective that a workload reaches `replicas`, if the scenario has an objective on the scale-out. Otherwise
-/// a scale-out that stops at the HPA's limit would count as complete. A workload that cannot grow at all has no
-/// scale-out time, so the new objective then replaces the one on that time.
+/// Adds the objective that a workload reaches `replicas`, if the scenario has an objective on the scale-out time
+/// (`workload.growth`). Without the new objective, a scale-out that stops at the HPA's limit would count as complete. A
+/// workload that cannot grow at all has no scale-out time, so the `workload.growth` objective is then removed.
 fn require_replicas(adapted: &mut AdaptedScenario, model: &Model, index: usize, replicas: u32, can_grow: bool) {
     let workload = &model.deployments[index];
     let metrics = replica_measures(&model.deployments);

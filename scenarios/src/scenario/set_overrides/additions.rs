@@ -52,8 +52,8 @@ const ROLLING_STEP_KINDS: [&str; 6] = [
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct AdditionContext {
     /// A synthetic source position that is unique to this override. Errors in the added table are reported at this
-    /// position. A variant inherits the added table from its scenario, and the position lets `append_random_step`
-    /// recognize that table and not add it again.
+    /// position. A variant inherits the added table from its scenario, and the position lets `add_step` recognize that
+    /// table and not add it again.
     pub line: Line,
     /// The start time of the added fault or change if the override sets neither `at` nor `after`.
     default_start_time: SimDuration,
@@ -76,7 +76,7 @@ fn parse_step_kind_path(segments: &[String]) -> Option<(&str, usize)> {
     }
 }
 
-/// Sets the `addition` field of each override that may add a fault, change or objective.
+/// Sets the `addition_context` field of each override that may add a fault, change or objective.
 ///
 /// For each such override, a label like `--fault zone.cut_off` is appended to `files`. Error messages print that label
 /// in place of a file name.

@@ -56,7 +56,8 @@ fn resolve_subnet(
     None
 }
 
-/// Returns a warning for each guess about the contents of the disrupted subnets that the outcome depends on.
+/// Returns warnings about what is assumed to be in the disrupted subnets. Only the assumptions that affect the outcome
+/// get a warning.
 fn assumption_warnings(file: &Fields, cluster: &Cluster, disruption: &SubnetDisruption) -> Vec<&'static str> {
     let (network, mut warnings) = (&cluster.network, Vec::new());
     let (disrupted, with_nodes) = (disruption.subnet_indices(cluster), disruption.node_subnet_indices(cluster));
@@ -87,7 +88,8 @@ fn assumption_warnings(file: &Fields, cluster: &Cluster, disruption: &SubnetDisr
     warnings
 }
 
-/// Warns that a `network.partition` of all nodes in a zone is milder than the drill that it resembles.
+/// Returns a warning for a `network.partition` of all nodes in a zone. That fault resembles the AWS FIS action
+/// `aws:network:disrupt-connectivity`, but is milder.
 pub(super) fn zonal_partition_warning(fields: &Fields, errors: &Errors) -> Option<Note> {
     let is_narrowed = ["deployment", "node_group", "count", "share"].into_iter().any(|key| fields.has(key));
     let text = "network.partition spares databases and the nodes that are launched later; use subnet.disrupt for what \

@@ -19,7 +19,7 @@ use sim_kernel::internal::SortedSet;
 /// Maximum number of workloads in one call chain.
 const DEPTH_MAX: usize = 64;
 
-/// A call between workloads, with the table that defines it. `from` is a Deployment index, and `call.to` is a target
+/// A call between workloads, with the table that defines it. `caller` is a Deployment index, and `call.to` is a target
 /// index of the [`TargetDirectory`].
 #[derive(Clone)]
 pub(super) struct DeclaredCall<'f> {

@@ -33,7 +33,7 @@ pub(super) struct Proxies<'f> {
     route_names: NameIndex,
     /// The mesh policies, keyed by the [`TargetDirectory`] index of the Service that they apply to.
     mesh_policies: SortedMap<usize, MeshPolicy>,
-    /// Maps a workload index to the index of the workload's sidecar in `listed`.
+    /// Maps a workload index to the index of the workload's sidecar in `declared`.
     sidecars: SortedMap<usize, usize>,
 }
 

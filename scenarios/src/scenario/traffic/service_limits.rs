@@ -71,7 +71,8 @@ fn parse_limit(text: &str) -> Result<DowntimeLimit, String> {
 
 /// The names by which the limits can refer to services and namespaces.
 struct Names {
-    /// Maps the full name of each service, and of each Kubernetes Service in front of it, to its name in the graph.
+    /// Maps a full name to a service's name in the service graph. The key is the service's own name, or the name of a
+    /// Kubernetes Service that selects the same workloads.
     services: SortedMap<String, String>,
     namespaces: SortedSet<String>,
 }

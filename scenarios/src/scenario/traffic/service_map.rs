@@ -19,7 +19,8 @@ const LISTS: [&str; 5] = ["services", "routes", "load_balancers", "unknown_entri
 
 /// Stores the service map and the service limits in the model, and checks the objectives that name a service.
 pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
-    // Invalid Services, routes and calls are errors only if the scenario has traffic, which reads them again.
+    // Discard the errors in Services, routes and calls. They count only if the scenario has traffic, and the traffic
+    // reader then reports them.
     let skipped = &mut errors.empty_copy();
     let mut directory = TargetDirectory::default();
     if LISTS.iter().any(|list| !tables(file, list).is_empty()) {
@@ -115,7 +116,8 @@ fn add_calls(
             None => stored.workloads = sorted_workload_names(call.to, directory, model),
         }
         (stored.from, stored.is_guessed) = (model.workload_full_name(caller), settings.guessed);
-        // A gateway or a client-side balancer keeps its list of addresses, and an alternative call is not always made.
+        // A call depends on DNS only if every request needs a lookup. A gateway or a client-side balancer keeps its
+        // list of addresses, and a call in a `one_of` group is not always made.
         stored.needs_dns = call.client.connections == Reuse::PerRequest
             && !gateways.contains(&caller)
             && settings.balancing.is_none()

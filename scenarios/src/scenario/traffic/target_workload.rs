@@ -82,7 +82,8 @@ pub(crate) fn replace_target_workload(
     let names: Vec<&str> = from_sets.chain(from_files.iter().filter_map(|item| item.text("name"))).collect();
     let named = names.iter().find(|name| **name == old).or(names.first()).map(|name| (*name).to_owned());
     let has_traffic = scenario.get("traffic").is_some();
-    // Without traffic, nothing but the faults and changes refers to the target.
+    // Without traffic, only the faults and changes refer to the target. Setting their `deployment` key therefore
+    // selects the target too.
     let sets_target = |set: &&KeyOverride| match &set.segments[..] {
         [key] => key == "target",
         [list, _, key] => !has_traffic && ["faults", "changes"].contains(&list.as_str()) && key == "deployment",

@@ -23,8 +23,8 @@ const MONTHS: [&str; 12] = [
 #[derive(Clone, Copy)]
 pub(super) struct DateTime {
     pub year: u32,
-    /// The month and the day. If `is_order_ambiguous` is set, the two numbers are in the order in which they were
-    /// written.
+    /// The month and the day. If `is_day_month_order_ambiguous` is set, the two numbers are in the order in which they
+    /// were written.
     pub month_and_day: [u32; 2],
     /// Whether either the day or the month may come first, as in `01/02/2026`.
     pub is_day_month_order_ambiguous: bool,

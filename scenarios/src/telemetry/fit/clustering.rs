@@ -33,8 +33,8 @@ enum Feature {
 
 type Features = SortedMap<Feature, f64>;
 
-/// A division of a cluster into two parts: the request shapes whose `feature` is above `mean`, and the remaining
-/// shapes.
+/// A division of a cluster into two parts: the request profiles whose `feature` is above `mean`, and the remaining
+/// profiles.
 #[derive(Clone, Copy)]
 struct Split {
     normalized_variance: f64,
@@ -42,8 +42,8 @@ struct Split {
     mean: f64,
 }
 
-/// Partitions the request shapes into at most `max_clusters` clusters. Each shape comes with its request count. Each
-/// returned cluster is a list of indices into `shapes`.
+/// Partitions the request profiles into at most `max_clusters` clusters. Each profile comes with its request count.
+/// Each returned cluster is a list of indices into `shapes`.
 pub(super) fn cluster_request_profiles(shapes: &[(RequestProfile, f64)], max_clusters: usize) -> Vec<Vec<usize>> {
     if shapes.len() <= max_clusters {
         return (0..shapes.len()).map(|index| vec![index]).collect();

@@ -18,7 +18,7 @@ pub(super) struct ServiceBoundaries<'a> {
 /// A span that has no parent in the trace: either a root span, or an orphan whose parent is missing.
 pub(super) struct ParentlessSpan {
     pub span: usize,
-    /// The number of spans in the subtree, including the top span itself.
+    /// The number of spans in this span's subtree, including the span itself.
     pub subtree_size: usize,
 }
 

@@ -252,7 +252,7 @@ impl<'a> JsonReader<'a> {
         Ok(byte == b',')
     }
 
-    /// Reads a key into `self.text`, and consumes the colon after the key.
+    /// Reads a key into `self.last_token`, and consumes the colon after the key.
     fn read_key(&mut self) -> Result<()> {
         if self.peek()? != b'"' {
             return Err(Error::syntax("a key in double quotes"));
@@ -265,7 +265,7 @@ impl<'a> JsonReader<'a> {
         Ok(())
     }
 
-    /// Reads a quoted string into `self.text`. The next byte must be the opening quote.
+    /// Reads a quoted string into `self.last_token`. The next byte must be the opening quote.
     fn read_string(&mut self) -> Result<()> {
         self.position += 1;
         self.last_token.clear();
@@ -326,7 +326,7 @@ impl<'a> JsonReader<'a> {
         Ok(())
     }
 
-    /// Reads a number, `true`, `false` or `null` into `self.text`. `null` is stored as an empty string.
+    /// Reads a number, `true`, `false` or `null` into `self.last_token`. `null` is stored as an empty string.
     fn read_literal(&mut self) -> Result<()> {
         self.last_token.clear();
         while let byte @ (b'0'..=b'9' | b'a'..=b'z' | b'A'..=b'Z' | b'-' | b'+' | b'.') = self.peek_byte()?

@@ -47,7 +47,7 @@ impl RequestBuilder<'_> {
             .iter()
             .filter(|root_entry| self.call_statistics.is_external_request(self.boundaries, root_entry))
             .collect();
-        // `requests` is sorted by top span, which allows a binary search.
+        // `requests` is sorted by `topmost_ancestor`, which allows a binary search.
         let starts_request =
             |top: usize| requests.binary_search_by_key(&top, |root_entry| root_entry.topmost_ancestor).is_ok();
         let attached = top_spans.iter().filter(|top| spans[top.span].is_root() || starts_request(top.span));

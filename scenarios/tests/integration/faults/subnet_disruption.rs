@@ -21,7 +21,7 @@ fn model(minutes: u32, settings: &str, faults: &[&str]) -> Model {
     load(&format!("duration = '{minutes}m'\n{CLUSTER}{settings}{faults}")).unwrap_or_else(|errors| panic!("{errors}"))
 }
 
-/// Runs five minutes, with a disruption from 60 s to 240 s that has the further `keys`.
+/// Simulates five minutes, with a `subnet.disrupt` fault from 60 s to 240 s. `keys` holds the fault's other TOML keys.
 fn run_disrupted(settings: &str, keys: &str) -> Record {
     run(model(5, settings, &[&format!("subnet.disrupt at = '1m', duration = '3m', {keys}")]))
 }

@@ -4,7 +4,7 @@
 use super::{ApiOp, Caller, User};
 use crate::ids::{ApiServerId, Component, NodeId};
 
-/// The identity of a Karpenter or Cluster Autoscaler pod as an API client.
+/// The identity of a Karpenter, Cluster Autoscaler or AWS Load Balancer Controller pod as an API client.
 ///
 /// [`Caller`], [`ApiOp`] and `ConnectionOwner` are public enums, so adding a variant for these pods would break the
 /// API. Instead, an autoscaler pod sends its requests as a [`Caller::Workload`]. The highest bit of that variant's
@@ -70,7 +70,8 @@ impl AutoscalerLeaseClient {
 }
 
 impl Caller {
-    /// Returns the caller's identity as a node autoscaler pod, or `None` for any other caller.
+    /// Returns the caller's identity as a pod of a node autoscaler or of the AWS Load Balancer Controller. Returns
+    /// `None` for any other caller.
     #[inline]
     pub(crate) fn as_autoscaler_lease_client(self) -> Option<AutoscalerLeaseClient> {
         let Caller::Workload(number) = self else { return None };

@@ -1,4 +1,5 @@
-//! A type for failures on a network path, kept for backward compatibility. The engine has its own, with more variants.
+//! A type for failures on a network path, kept for backward compatibility. The engine uses a separate type with more
+//! variants.
 
 use crate::engine::network::zones::Leg;
 use crate::ids::ApiServerId;

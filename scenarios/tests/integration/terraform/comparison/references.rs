@@ -1,4 +1,4 @@
-//! Tests the references that a change breaks, and the deletions that are listed.
+//! Tests that a comparison reports broken references between objects, and lists the deleted objects.
 
 use super::super::EKSCTL_CONFIG;
 use super::super::plan_builder::{
@@ -8,7 +8,7 @@ use super::{assert_no_changes, compare_plan_json, try_compare, unsimulated_subje
 use scenarios::Comparison;
 use serde_json::{Value, json};
 
-/// One object per line, each of which needs or is needed by another.
+/// The manifests of a shop, with one object per line. Each object refers to another or is the target of a reference.
 const SHOP: &str = "\
 {apiVersion: v1, kind: Namespace, metadata: {name: shop}}
 {apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: web, namespace: shop}, spec: {ingressClassName: alb, defaultBackend: {service: {name: web, port: {name: http}}}}}
@@ -29,7 +29,8 @@ const SHOP: &str = "\
 {apiVersion: karpenter.k8s.aws/v1, kind: EC2NodeClass, metadata: {name: main}}
 {apiVersion: apps/v1, kind: Deployment, metadata: {name: lbc, namespace: kube-system}, spec: {template: {spec: {containers: [{name: a, image: 'eks/aws-load-balancer-controller:v2.13.0'}]}}}}";
 
-/// Compares the shop with a copy that lacks the lines that contain one of `deleted`, and has the `edits`.
+/// Compares `SHOP` with a modified copy. The copy omits each line that contains a string in `deleted`. `edits` holds
+/// the `(from, to)` text replacements to apply to the copy.
 fn compare_shop(deleted: &[&str], edits: &[(&str, &str)]) -> Comparison {
     let kept: Vec<&str> = SHOP.lines().filter(|line| !deleted.iter().any(|part| line.contains(part))).collect();
     let after = edits.iter().fold(kept.join("\n"), |text, (from, to)| text.replace(from, to));
@@ -131,7 +132,7 @@ fn consistent_renames_and_removals_break_nothing() {
         let comparison = compare_shop(&[], &[edit, ("v1, kind: ExternalSecret", "a.io/v1, kind: ExternalSecret")]);
         assert_eq!(broken(&comparison), [""; 0], "{edit:?}");
     }
-    // The PodDisruptionBudget and the claim stay behind.
+    // The PodDisruptionBudget and the PersistentVolumeClaim are not deleted.
     let cart = ["Service, metadata: {name: cart", "Deployment, metadata: {name: cart"];
     let without_cart = compare_shop(&cart, &[("CART_URL, value: 'http://cart'", "CART_BACKEND, value: none")]);
     assert_eq!(broken(&without_cart), [""; 0]);
