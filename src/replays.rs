@@ -5,7 +5,7 @@
 //! noticeably. Such a study therefore enables the recorder for every run, and needs no reruns.
 //!
 //! A rerun must end with the same event digest as the original run. The studies in [`crate::studies`], such as sweeps,
-//! record no replays, except that an audit records the worst run of its first weaknesses.
+//! record no replays, except that an audit records the worst run of each of its top-ranked weaknesses.
 
 mod selection;
 
@@ -25,8 +25,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 /// The size limit for the JSON of a report's replays. It keeps the HTML report of the largest cluster under 5 MB.
 const REPLAY_BYTES_MAX: usize = 2_500_000;
-/// The size limit for the JSON of each replay of an audit. It is lower than a run's, because `result.json` stores these
-/// replays too.
+/// The size limit for the JSON of each replay of an audit. It is lower than the limit for `ekssim run`, because
+/// `result.json` stores these replays too.
 const AUDIT_REPLAY_BYTES_MAX: usize = 500_000;
 /// The maximum number of variants that get a replay.
 const REPLAYED_VARIANTS_MAX: usize = 4;

@@ -185,14 +185,15 @@ pub(crate) struct Task {
     pub checks_for_early_miss: bool,
     /// The number of failing runs beyond which the task ends before its first batch is complete, without a verdict.
     pub failure_limit: Option<FailureLimit>,
-    /// The verdicts that the runs of another plan have reached, on objectives that the difference between the plans
-    /// cannot affect. The task adds no runs for these objectives.
+    /// Verdicts reused from another plan, for objectives that the differences between the two plans cannot affect. The
+    /// task adds no runs for these objectives.
     pub known_decisions: Vec<Decision>,
     /// The metrics and time series that each run collects. By default, runs collect only what the objectives need.
     pub metric_collection: Collection,
 }
 
-/// The run counts at which a task checks for a clearly missed objective and for too many failing runs, if it does.
+/// The run counts at which a task checks for a clearly missed objective and for too many failing runs, if those checks
+/// are enabled.
 const EARLY_CHECK_RUN_COUNTS: [u32; 4] = [2, 4, 6, 10];
 /// The allowed probability that the early checks at [`EARLY_CHECK_RUN_COUNTS`] wrongly report an objective as missed. A
 /// false MISSED verdict may have a probability of 2.5 % in total. Half of that is allowed for the early checks, and

@@ -191,7 +191,8 @@ fn cluster_summary(cluster: &Cluster, pool_nodes: usize) -> Vec<String> {
     vec![first, network_line(cluster)]
 }
 
-/// Returns one line for each way in which the recognized software stays available or scales.
+/// Returns one line for each category of recognized software, such as software that needs a quorum or can run more
+/// replicas.
 fn software_summary(model: &Model) -> Vec<String> {
     let mut lines: BTreeMap<&str, BTreeMap<&str, Vec<&str>>> = BTreeMap::new();
     for (index, planned) in model.deployments.iter().enumerate() {

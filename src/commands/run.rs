@@ -177,7 +177,7 @@ pub(super) fn format_run_command(scenario: &str, inputs: &Inputs) -> String {
     format_command(&["run", scenario], inputs)
 }
 
-/// Returns the command that starts with the words of `subcommand`, and reads these inputs.
+/// Returns an `ekssim` command line: the words of `subcommand`, followed by the options for `inputs`.
 pub(super) fn format_command(subcommand: &[&str], inputs: &Inputs) -> String {
     let cluster = inputs.cluster.as_ref().map(|path| path.to_string_lossy());
     let mut words = [&["ekssim"], subcommand].concat();

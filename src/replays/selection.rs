@@ -16,7 +16,7 @@ const DEFAULT_METRICS: [&str; 4] = ["traffic.availability", "workload.recovery",
 const RELATIVE_DIFFERENCE_THRESHOLD: f64 = 0.1;
 
 pub(super) struct ReplaySelection<'t> {
-    /// The model of the selected runs, with the faults in their zone.
+    /// The model of the selected runs. Its faults target the zone that failed in those runs.
     pub model: &'t Arc<Model>,
     /// The metric that ranks the runs.
     pub ranking_metric: Option<String>,
@@ -88,7 +88,8 @@ impl<'t> ReplaySelection<'t> {
             values.extend(run.values[column].map(|value| ReplicationValue { replication, value, is_unfinished }));
         }
         if candidates == Candidates::Misses {
-            // An unfinished duration misses the objective. An unfinished count of services is only inconclusive.
+            // A duration that is still ongoing at the end of the run misses the objective. A count of services that is
+            // not final by then is only inconclusive.
             let never_ends = |run: &ReplicationValue| run.is_unfinished && estimate.unit == Unit::Seconds;
             values.retain(|run| objective.is_some_and(|it| !it.keeps(run.value) || it.is_upper() && never_ends(run)));
         }

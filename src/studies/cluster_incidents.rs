@@ -174,7 +174,7 @@ fn infrastructure_failures(model: &Model) -> Vec<Incident> {
         all.push(failure("spot-wave", "a Spot wave", Scope::Spot, &["faults+=spot.reclaim"]));
     }
     all.push(failure("zone-outage", "a zone outage", Scope::Zone, &[ZONE_OUTAGE]));
-    // Exclude the databases. RDS does not fail over behind a network ACL, so every cluster with one would fail.
+    // Exclude the databases. RDS does not fail over behind a network ACL, so every cluster with a database would fail.
     let cut = "faults+=subnet.disrupt,zone=every,dependencies=false,duration=30m";
     all.push(failure("subnet-cut", "a subnet cut", Scope::Zone, &[cut]));
     if !model.cluster.network.nat_gateways.is_empty() {
@@ -195,7 +195,8 @@ fn infrastructure_failures(model: &Model) -> Vec<Incident> {
     all
 }
 
-/// Returns the failover of each database and cache, and the loss of the pods of each workload that others need.
+/// Returns one failover incident for each database and cache, and one pod loss incident for each workload that other
+/// services depend on.
 fn component_failures(model: &Model, graph: &ServiceGraph) -> Vec<Incident> {
     let failure = |name, title, set: String| Incident::new(name, title, Kind::Failure, Scope::Cluster, &[&set]);
     let dependencies = model.objects.dependencies.iter().filter(|it| it.kind != DependencyKind::Regional);

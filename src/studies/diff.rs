@@ -86,7 +86,8 @@ pub struct Diff<'s> {
     /// The incidents, starting with normal operation. Empty if there is no cluster to simulate before or after the
     /// change, or if the change breaks a reference.
     incidents: Vec<Incident>,
-    /// `None` unless the change alters the model of a cluster that exists before and after it.
+    /// The cluster without an incident. `None` unless the cluster exists both before and after the change, and the
+    /// change alters its model.
     at_rest: Option<ClusterAtRest>,
     /// Whether `incidents` has a suite and the derived incidents, and not only the scenarios that the user names.
     has_suite: bool,

@@ -1,4 +1,4 @@
-//! Finds nodes whose `maxPods` exceeds their pod IP addresses, and the settings that lower it.
+//! Finds nodes whose `maxPods` exceeds their number of pod IP addresses, and the settings that lower `maxPods`.
 //!
 //! The scheduler knows only `maxPods`. It can send more pods to such a node than the node has addresses, even while
 //! other nodes have addresses to spare. Those pods stay in ContainerCreating, and no autoscaler adds a node for them.
@@ -7,7 +7,7 @@ use sim_eks::Model;
 use sim_eks::internal::PoolSettings;
 use sim_eks::plan::{Family, NodeGroup, Offering};
 
-/// The change that lowers the `maxPods` of a node group or NodePool to the pods that can get an IP address.
+/// The change that lowers the `maxPods` of a node group or NodePool to the number of pods that can get an IP address.
 pub(super) struct LowerPodLimit {
     /// The new `maxPods` value, formatted for display.
     pub value: String,
@@ -24,7 +24,7 @@ impl LowerPodLimit {
             return None;
         }
         if group.pool.is_some() {
-            // Karpenter's default suits each instance type, which one number cannot.
+            // Restore Karpenter's default, which depends on the instance type. No fixed value suits every type.
             let (value, keys) = ("the instance type's default".to_owned(), vec!["max_pods=null".to_owned()]);
             return group.max_pods_given.then_some(LowerPodLimit { value, keys, eksctl_keys: Vec::new() });
         }

@@ -41,7 +41,7 @@ struct Series<'p> {
     /// The values of the other swept settings, such as `network.nat=Single`; empty if there are none.
     fixed_settings: String,
     swept_setting: &'p str,
-    /// The points of the series, each with its value of the setting `path`.
+    /// The points of the series, each with its value of `swept_setting`.
     points: Vec<(&'p str, &'p SweepPoint)>,
 }
 

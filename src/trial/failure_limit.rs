@@ -21,7 +21,8 @@ impl FailureLimit {
     }
 }
 
-/// Returns the replications in which the metric misses the target. A wait that outlasts its run misses an upper bound.
+/// Returns the replications in which the metric misses the target. A duration that is still ongoing at the end of its
+/// run misses any upper bound.
 pub(crate) fn replications_that_miss(objective: &Objective, findings: &Findings) -> Vec<u32> {
     let metric = judged_metric(&objective.measure, findings);
     let Some(column) = findings.total.iter().position(|estimate| estimate.name == metric) else {

@@ -93,7 +93,8 @@ impl PlacementVerdicts {
         on_means.all(|objective| worst.is_precise(judged_metric(&objective.measure, &worst), share))
     }
 
-    /// Returns the index of the zone that does most to miss an objective, or `None` if none is missed.
+    /// Returns the index of the zone in which a missed objective's metric has the highest mean, or `None` if no
+    /// objective is missed.
     pub fn zone_behind_miss(&self, zones: &[&Findings]) -> Option<usize> {
         let missed = self.decisions.iter().rfind(|decision| decision.outcome == VerdictStatus::Missed)?;
         let mean_in = |zone: &Findings| {
@@ -140,8 +141,8 @@ impl PlacementVerdicts {
     }
 }
 
-/// Puts the estimates and verdicts over all placements into the `findings` of the reported zone. The values of single
-/// runs stay those of that zone, so that a run can be repeated from them.
+/// Puts the estimates and verdicts over all placements into the `findings` of the reported zone. The zone's per-run
+/// values are kept, so that each run can still be reproduced.
 pub(super) fn merge_into(findings: &mut Findings, placements: Findings, objectives: &[Objective]) {
     for estimate in placements.total {
         if let Some(in_zone) = findings.total.iter_mut().find(|in_zone| in_zone.name == estimate.name) {

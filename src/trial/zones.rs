@@ -40,7 +40,8 @@ pub(crate) struct ZoneSamplers<'a> {
     /// The objectives that are judged for each zone separately. `placements` judges the others.
     objectives: Vec<Objective>,
     placements: PlacementVerdicts,
-    /// The correction for `placements`. Their objectives are tested once, so it is not divided among the zones.
+    /// The multiple-test correction for `placements`. Those objectives are tested once for all zones together, so the
+    /// error probability is not divided among the zones.
     placement_correction: MultipleTestCorrection,
     worst_zone_index: usize,
     interim_analyses: Vec<InterimAnalysis>,

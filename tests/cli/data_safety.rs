@@ -5,7 +5,8 @@ use crate::studies::{ZONE_LOSS_SCENARIO, zone_loss_dir};
 use crate::support::{TestDir, data};
 use std::fs;
 
-/// Returns whether the first entry of a journal is complete. A process that is killed during a write leaves only a part.
+/// Returns whether the first entry of a journal is complete. A process that is killed during a write leaves a partial
+/// entry.
 #[cfg(unix)]
 fn has_whole_entry(journal: &std::path::Path) -> bool {
     let bytes = fs::read(journal).unwrap_or_default();

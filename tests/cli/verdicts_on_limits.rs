@@ -76,7 +76,8 @@ fn replica_that_waits_for_its_volume_is_reduced_redundancy() {
         assert_eq!(objective(&result, metric).expect("an objective")["verdict"], "met", "{screen}");
     }
     assert!(screen.contains("Less redundancy") && screen.contains("admin requests succeed; p99 latency"), "{screen}");
-    // The value leaves out the wait for the volume, so it must not have the name of the metric that includes the wait.
+    // The value excludes the wait for the volume, so it must not be labeled `workload.recovery`, which includes that
+    // wait.
     assert_eq!(
         objective(&result, "workload.recovery").expect("an objective")["cells"][0]["measure"],
         "service.recovery"

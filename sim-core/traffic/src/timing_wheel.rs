@@ -24,7 +24,7 @@ pub struct TimingWheel<E> {
     current_events: Vec<(SimTime, E)>,
     /// The number of the next time slot that may have events.
     next_slot: u64,
-    /// For each future time slot, the index in `cells` of the first event in that slot's linked list.
+    /// For each future time slot, the index in `list_nodes` of the first event in that slot's linked list.
     list_heads: Box<[u32; SLOT_COUNT]>,
     /// A bitmap of the wheel's time slots that have events.
     occupied_slots: [u64; SLOT_COUNT / 64],

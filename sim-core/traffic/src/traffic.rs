@@ -335,9 +335,9 @@ impl Traffic {
         }
     }
 
-    /// Handles simultaneous request events in the order of `Step::sort_key`. The scheduling order cannot be used,
-    /// because it depends on how often the caller reads the results. One sort is enough, because no event schedules
-    /// another for the same instant.
+    /// Handles simultaneous request events in the order of `RequestStep::sort_key`. The scheduling order cannot be
+    /// used, because it depends on how often the caller reads the results. One sort is enough, because no event
+    /// schedules another for the same instant.
     #[cold]
     fn run_simultaneous_steps(&mut self, at: SimTime, first: [RequestStep; 2]) {
         let mut simultaneous_steps = std::mem::take(&mut self.simultaneous_steps);

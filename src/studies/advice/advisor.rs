@@ -103,7 +103,8 @@ pub struct Recommendation {
     pub drawback: String,
     /// The names of all objects that the change edits. `name` lists only the first few.
     pub objects: Vec<String>,
-    /// What to check or prepare before making the change. Each clause names all workloads that it is about.
+    /// The checks and preparations to complete before making the change. Each entry names all workloads that it applies
+    /// to.
     pub check_first: Vec<String>,
     /// Whether the change is needed to meet an objective. If false, the change only prevents service outages.
     pub serves_objectives: bool,
@@ -158,7 +159,8 @@ impl<'a> Advisor<'a> {
             let comparison = Comparison { unchanged, changed };
             effects = self.model.objectives.iter().map(|objective| comparison.effect_on(objective)).collect();
             differences = self.model.objectives.iter().map(|objective| comparison.difference_in(objective)).collect();
-            // An outage that only one of the two seeds shows may be absent with the changes by chance.
+            // Credit the changes only for outages that occur with both seeds. An outage that occurs with only one seed
+            // may have disappeared by chance.
             let was_down = |name: &String| {
                 search.services_down_before.contains(name)
                     || names_of_down_services(&before.blast_radius).any(|down| down == *name)
@@ -191,8 +193,9 @@ impl<'a> Advisor<'a> {
         Ok(advice)
     }
 
-    /// Runs the cluster without the changes on the seed of `after`. A few pairs of runs are enough if they all show
-    /// what the changes do. Otherwise one batch is, because paired runs share most of their noise.
+    /// Runs the unchanged cluster with the seed of `after`, for a paired comparison. A few runs are enough if every
+    /// pair confirms the effect of the changes. Otherwise it runs one batch, which is enough because most of the noise
+    /// cancels out within a pair.
     fn run_without_changes(
         &self,
         before: &Assessment,

@@ -61,8 +61,7 @@ pub(super) struct ProposalBatch {
 pub(super) struct Hypotheses(SortedMap<(Urgency, Cause), Hypothesis>);
 
 impl Hypothesis {
-    /// Returns the loss, such as seconds of downtime, that `diagnoses` attribute to this cause on the affected objects
-    /// in `subjects`.
+    /// Returns the loss, such as seconds of downtime, that `diagnoses` attribute to this cause on `affected_objects`.
     pub fn attributed_loss(&self, diagnoses: &[Diagnosis]) -> f64 {
         let relevant = diagnoses.iter().filter(|diagnosis| self.metrics.contains(&diagnosis.metric));
         let parts = relevant.flat_map(|diagnosis| &diagnosis.parts);
@@ -83,9 +82,10 @@ impl Hypothesis {
         self.affected_objects.len() > known
     }
 
-    /// Adds the workloads that the hypothesis's metrics measure to `subjects`, such as `web` for
+    /// Adds the workloads that the hypothesis's metrics measure to `affected_objects`, such as `web` for
     /// `workload.web.availability`. This is needed for a cause in a node or the cluster, whose diagnosis names no
-    /// workload. Does nothing if `subjects` already has a workload, or if any metric is not about a single workload.
+    /// workload. Does nothing if `affected_objects` already has a workload, or if any metric is not about a single
+    /// workload.
     fn narrow_to_metric_workloads(&mut self, model: &Model) {
         let workload_of = |metric: &String| {
             let (name, _) = metric.strip_prefix("workload.")?.rsplit_once('.')?;
@@ -125,7 +125,7 @@ impl Hypotheses {
             if includes_outages && diagnosis.metric == DOWNTIME {
                 hypotheses.add_causes_of_outages(diagnosis, |_| true);
             }
-            // A service that loses its quorum keeps serving pods, so only the service graph shows that outage.
+            // A service that loses its quorum still has serving pods, so only the service graph shows that outage.
             if includes_outages && diagnosis.metric == SERVICE_DOWNTIME {
                 let quorums = workloads_with_quorum(model);
                 hypotheses.add_causes_of_outages(diagnosis, |subject| quorums.contains(subject));
@@ -204,8 +204,8 @@ impl Hypotheses {
     /// Extends the affected objects of each hypothesis with those that `others` lists for the same cause. `others` is
     /// based on more runs, so it may list more objects.
     ///
-    /// If it does, chance decides which of the services with this weakness misses the objective. All that go down for
-    /// the same cause are then added.
+    /// If `others` adds an object, the service that misses the objective varies from run to run. All services that go
+    /// down for the same cause are then added too.
     pub fn add_affected_objects_from(&mut self, others: &Hypotheses) {
         let objects_of = |urgency, cause| others.0.get(&(urgency, cause)).map_or(&[][..], |it| &it.affected_objects);
         for hypothesis in self.0.values_mut() {

@@ -26,7 +26,7 @@ pub(super) struct ModifiedCluster {
     pub model: Arc<Model>,
 }
 
-/// The results of a few simulation runs of one [`ModifiedCluster`] of the cluster.
+/// The results of a few simulation runs of one [`ModifiedCluster`].
 pub(super) struct ClusterRunResults {
     pub model: Arc<Model>,
     /// The metric estimates, one entry for each zone in which the faults were placed.

@@ -1,4 +1,5 @@
-//! A short search for the changes that meet the objectives of one incident after another, for `ekssim audit`.
+//! The short search for fixes in `ekssim audit`. It handles one incident at a time, and accumulates the changes that
+//! are needed to meet the objectives.
 
 use super::advisor::recommendation;
 use super::modified_cluster::{ModifiedCluster, services_over_limit, set_arguments_of};
@@ -14,8 +15,8 @@ use std::sync::Arc;
 
 /// The number of runs that the search may spend on testing changes for one incident.
 const RUN_BUDGET: u32 = 120;
-/// The number of placements in which a change that costs money must prove itself. Any change to the nodes moves the
-/// pods, so it can help by luck in the few placements of the search.
+/// The number of pod placements used to verify a change that costs money. Any change to the nodes moves the pods, so
+/// such a change can help by chance in the few placements that the search uses.
 const PLACEMENTS_FOR_COSTLY_CHANGES: u32 = 12;
 
 /// The changes that were found so far. Each kind of remedy occurs once.
@@ -38,9 +39,9 @@ impl AccumulatedChanges {
             .collect()
     }
 
-    /// Runs the model that `load` returns for the changes so far in `placements` replications, and searches for more
-    /// changes if it misses an objective. Outages within their limits get no advice, and neither do the causes
-    /// and objects that `is_exempt` selects.
+    /// Runs `placements` replications of the cluster with the changes so far, and searches for more changes if an
+    /// objective is missed. `load` loads the model. The search ignores outages within their limits, and each pair of
+    /// cause and object for which `is_exempt` returns true.
     pub fn extend(
         &mut self,
         load: ModelLoader<'_>,

@@ -311,7 +311,7 @@ fn changed_cluster_row(advice: &Advice, after: &Assessment, before: &Row) -> Row
     for ((cell, estimate), effect) in row.cells.iter_mut().zip(&advice.differences).zip(&advice.effects) {
         let Some(estimate) = estimate else { continue };
         cell.difference = difference_of(estimate);
-        // A few pairs of runs that all agree show an effect, although their interval is wide.
+        // If all pairs of runs differ in the same direction, show the difference despite its wide confidence interval.
         if let Some(difference) = cell.difference.as_mut().filter(|it| effect.is_some() && !it.is_significant) {
             let sign = if difference.value < 0.0 { "−" } else { "+" };
             difference.text = format!("{sign} {}", reports::show_value(estimate.unit, difference.value.abs()));

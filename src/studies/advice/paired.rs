@@ -12,7 +12,8 @@ use sim_eks::record::SERVICES_OVER_LIMIT;
 use sim_study::{Estimate, Findings, Objective};
 use std::borrow::Cow;
 
-/// The number of pairs of runs from which a confidence interval decides. Fewer pairs must all agree.
+/// The minimum number of paired runs for a confidence interval to establish an effect. With fewer pairs, all must
+/// differ in the same direction.
 pub(super) const MIN_PAIRS_FOR_INTERVAL: u32 = 6;
 
 /// A significant effect of the changes on an objective's metric.
@@ -74,8 +75,8 @@ impl Comparison<'_> {
         over_before.filter(|name| !is_over(name)).collect()
     }
 
-    /// Returns the services that exceed their limit in the `earlier` runs but on neither side of this comparison,
-    /// unless the changes keep them up. These runs say nothing about their limits.
+    /// Returns the services whose limits this comparison does not test. They exceed their limit in the `earlier` runs,
+    /// but neither with nor without the changes in these runs. Services that the changes keep up are excluded.
     pub fn untested_limits(&self, earlier: &BlastRadius) -> Vec<String> {
         let sides = [self.unchanged, self.changed].map(|side| &side.blast_radius);
         let is_tested = |name: &String| sides.into_iter().flat_map(services_over_limit).any(|it| it.name == *name);
@@ -84,8 +85,9 @@ impl Comparison<'_> {
         over_limit.filter(|name| !kept_up.contains(name) && !is_tested(name)).collect()
     }
 
-    /// Returns whether these runs confirm every difference between `before`, which has another seed, and the changed
-    /// cluster, so that more pairs could not credit the changes with more. `goals` are those that they can affect.
+    /// Returns whether these paired runs confirm every difference between `before` and the changed cluster. If so, more
+    /// runs could show no further benefit. `before` is the unchanged cluster with another seed, and `goals` are the
+    /// goals that the changes can affect.
     pub fn confirms_all_changes_since(&self, before: &Assessment, goals: &[&Goal]) -> bool {
         let is_met_in = |assessment: &Assessment, goal: &Goal| {
             judge_all(std::slice::from_ref(&goal.objective), &assessment.findings)[0].outcome == VerdictStatus::Met

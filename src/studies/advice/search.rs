@@ -61,7 +61,8 @@ pub(super) struct Search<'a> {
     pub goals: Vec<Goal>,
     /// Whether an outage gets a fix even if it misses no objective.
     pub fixes_all_outages: bool,
-    /// Selects the objects that must not be changed for a cause. An empty name stands for the cluster's own settings.
+    /// Returns true if the named object must not be changed to address the given cause. An empty name stands for the
+    /// cluster-wide settings.
     pub is_exempt: &'a dyn Fn(Cause, &str) -> bool,
     /// The cluster with all changes that the search has accepted so far.
     pub current_version: ModifiedCluster,

@@ -83,7 +83,8 @@ impl Sample {
 }
 
 impl Finding {
-    /// Returns whether the estimated chance is above what a limit allows, even if the evidence for that is weak.
+    /// Returns whether the harm's estimated probability is higher than a service limit allows, even if the evidence is
+    /// weak.
     pub fn is_likely(&self) -> bool {
         is_likely(self.chance)
     }

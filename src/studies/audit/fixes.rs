@@ -161,8 +161,8 @@ impl Fixes {
         self.after.as_ref().is_some_and(|after| is_removed(weakness, before, after))
     }
 
-    /// Returns the changes that address a weakness: those to the workloads that it makes fail, and those to other kinds
-    /// of object that were found for its incidents.
+    /// Returns the changes that address a weakness. A change to workloads counts if the weakness makes one of them
+    /// fail. A change to other kinds of object counts if it was found for one of the weakness's incidents.
     pub fn changes_for(&self, weakness: &Weakness, before: &Survey) -> Vec<&Recommendation> {
         let model = &before.cluster.model;
         let roots = weakness.findings.iter().map(|finding| &finding.impact.root);

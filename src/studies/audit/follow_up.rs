@@ -9,13 +9,13 @@ use crate::studies::cluster_incidents::{Scope, node_failure_of};
 use sim_eks::plan::ZoneId;
 use sim_kernel::internal::{SortedMap, SortedSet};
 
-/// The total number of placements after each round. The last value is half of the maximum of `ekssim run`, so that the
-/// command can still confirm a finding with another seed.
+/// The total number of placements after each round. The last value is half of the replication limit of `ekssim run`, so
+/// that `ekssim run` can still confirm a finding with another seed.
 const ROUNDS: [u32; 5] = [FIRST_PLACEMENTS, 6, 18, 36, 72];
 /// The minimum number of placements to simulate before a finding is dismissed as rare.
 const PLACEMENTS_MIN: u32 = 6;
-/// A case with this many suspicious outages gets no follow-up runs, because they already show how long such outages
-/// last. A large cluster reaches the number in its first placements. The value is an assumption.
+/// A case with this many suspicious outages gets no follow-up runs, because the sample already shows how long such
+/// outages last. A large cluster reaches this count in its first placements. The value is an assumption.
 const SUSPICIOUS_OUTAGES_MAX: usize = 18;
 
 /// Returns the number of placements after each round, in ascending order.

@@ -1,4 +1,4 @@
-//! Finds the line of the user's files that has a weakness.
+//! Finds the file and line of the setting that causes a weakness.
 
 use super::harm::RootCause;
 use super::survey::Cluster;

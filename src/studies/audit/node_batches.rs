@@ -9,7 +9,8 @@ use super::schedule::PlannedRun;
 use super::survey::Cluster;
 use crate::studies::cluster_incidents::Scope;
 
-/// One run stops at most one node in this many.
+/// The number of cluster nodes required for each node that a run stops. With 20, a batch stops at most 5 % of the
+/// nodes.
 const NODES_PER_FAILURE: u32 = 20;
 /// The maximum number of nodes that one run stops. Each stopped node delays pod eviction on the next one by 10 s.
 const BATCH_SIZE_MAX: u32 = 10;
@@ -20,7 +21,7 @@ pub(super) struct Batch {
     parts: Vec<PlannedRun>,
 }
 
-/// Splits `runs` into the batches of node failures, and the runs that are simulated as they are.
+/// Splits `runs` into batches of node failures and the remaining runs, which are simulated individually.
 pub(super) fn combine(runs: Vec<PlannedRun>, cluster: &Cluster) -> (Vec<Batch>, Vec<PlannedRun>) {
     let size = (cluster.node_count() / NODES_PER_FAILURE).min(BATCH_SIZE_MAX) as usize;
     let is_targeted = |run: &PlannedRun| cluster.cases[run.case].first.scope == Scope::Node && !run.exposed.is_empty();
@@ -39,7 +40,7 @@ pub(super) fn combine(runs: Vec<PlannedRun>, cluster: &Cluster) -> (Vec<Batch>, 
 
 impl Batch {
     fn of(parts: &[PlannedRun], cluster: &Cluster) -> Batch {
-        // The first argument of a run names its target.
+        // The first `--set` argument of each run selects the node to stop.
         let targets = parts.iter().map(|part| part.sets[0].clone());
         let sets = targets.chain(cluster.cases[parts[0].case].sets()).collect();
         let exposed = parts.iter().flat_map(|part| part.exposed.iter().copied()).collect();

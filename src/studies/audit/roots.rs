@@ -1,7 +1,7 @@
 //! Finds every root cause that is enough to take a service over its limit.
 //!
-//! A record has one reason for each moment of an outage. If two things that a service needs fail together, it names
-//! only one. An audit must report both, or accepting the first would hide the second.
+//! A record has one reason for each moment of an outage. If two dependencies of a service fail together, the record
+//! names only one. An audit must report both, or accepting the first would hide the second.
 
 use sim_eks::objects::ServiceLimits;
 use sim_eks::record::{DownPeriod, DownReason, LimitStatus, NeedKind, ServiceDowntime};
@@ -53,7 +53,7 @@ pub(super) fn recorded_root(downtime: &ServiceDowntime, end: SimTime) -> &str {
     }
 }
 
-/// Converts a period in which `root` itself was down to the resulting period of `service`.
+/// Converts a downtime period of `root` to the downtime period that it causes for `service`.
 fn period_for(service: &ServiceDowntime, root: &ServiceDowntime, period: &DownPeriod) -> DownPeriod {
     let mut period = period.clone();
     if service.service != root.service {

@@ -108,8 +108,8 @@ impl Schedule {
         let mut schedule = Schedule { runs: Vec::new(), exposure: SortedMap::new() };
         let mut simulated: SortedMap<usize, u32> = SortedMap::new();
         let mut exposing_zones: SortedSet<Option<ZoneId>> = SortedSet::new();
-        // The runs of the two single incidents already cover the control plane's placements. Combining them only adds
-        // that no new nodes can launch.
+        // The runs of the two single incidents already cover the control plane's placements. The pair differs from
+        // those runs only in that no new nodes can launch.
         let lacks_new_nodes = cluster.cases[index].second.as_ref().is_some_and(|second| !second.is_peak_load());
         let is_large = cluster.node_count() >= LARGE_CLUSTER_NODES_MIN;
         let first_placements = if lacks_new_nodes && is_large { 1 } else { FIRST_PLACEMENTS };

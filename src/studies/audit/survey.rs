@@ -64,7 +64,7 @@ pub(super) struct Survey {
     pub exposure: SortedMap<usize, SortedMap<usize, SortedSet<u32>>>,
     /// The number of placements that `exposure` covers.
     pub drawn_placements: u32,
-    /// A finding is confirmed without further runs if it occurs in all of this many initial placements.
+    /// The number of initial pod placements. A finding that occurs in all of them is confirmed without further runs.
     pub first_placements: u32,
 }
 
@@ -201,7 +201,8 @@ impl Survey {
         limits.is_some_and(|limits| limits.accepted.contains_key(&finding.impact.cause.name()))
     }
 
-    /// Returns whether requests fail without any incident. Failed requests then say nothing about an operation.
+    /// Returns whether requests fail without any incident. If so, failed requests cannot be attributed to a routine
+    /// operation, such as a rollout.
     pub fn loses_requests_at_rest(&self) -> bool {
         let is_at_rest = |run: &PlannedRun| self.cluster.cases[run.case].first.kind == Kind::AtRest;
         self.runs.iter().any(|(run, outcome)| is_at_rest(run) && outcome.has_failed_requests)

@@ -32,7 +32,7 @@ pub struct DrillComparison<'s> {
     pub scenario: &'s str,
     /// The scenario's model, without variants.
     pub model: Arc<Model>,
-    /// What the files of the drill show.
+    /// The observations that were read from the drill's files.
     pub observations: &'s Observations,
 }
 

@@ -74,7 +74,8 @@ pub(super) fn build_result(
     }
 }
 
-/// Says what one measurement can show. It names no parameter, because a slow stage of any kind gives the same total.
+/// Returns the sentence that concludes the result for a single measurement. The sentence names no parameter, because a
+/// delay in any stage would give the same total duration.
 fn conclusion_sentence(explanation_count: usize) -> Sentence {
     let found = match explanation_count {
         0 => "No parameter reproduces it between 0.25 and 4 times its value".to_owned(),

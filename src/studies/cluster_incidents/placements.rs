@@ -21,7 +21,7 @@ pub(crate) struct Placement {
     needs: Arc<[AvailabilityRequirements]>,
 }
 
-/// What a workload needs besides one serving pod.
+/// A workload's requirements for being available, in addition to having one serving pod.
 struct AvailabilityRequirements {
     quorum: Option<QuorumSpec>,
     has_primary: bool,

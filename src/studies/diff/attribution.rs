@@ -39,7 +39,8 @@ struct SubsetSearch<'a> {
     before_and_after_runs: &'a [RunsByZone; 2],
     fingerprints: Vec<(Digest, Vec<usize>)>,
     /// The runs of each distinct model that a subset produces. Entry `i` belongs to entry `i + 2` of `fingerprints`,
-    /// because the first two models are those before and after the whole change, whose runs are in `sides`.
+    /// because the first two models are those before and after the whole change, whose runs are in
+    /// `before_and_after_runs`.
     subset_runs: Vec<RunsByZone>,
     /// Each subset tried so far, with the index of its model in `fingerprints`, or `None` if the subset is invalid.
     loaded_subsets: Vec<(Vec<usize>, Option<usize>)>,

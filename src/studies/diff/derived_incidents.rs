@@ -1,4 +1,5 @@
-//! Selects the incidents of an audit that a change can affect.
+//! Selects the *derived incidents* of a diff. `ekssim audit` derives incidents from the cluster's model, and the diff
+//! runs those that the change can affect.
 //!
 //! A change to applications alone leaves the network, the control plane and the other components as they are, and the
 //! suite already fails zones and upgrades nodes. Such a change is therefore tested only with the incidents that act on
@@ -87,7 +88,7 @@ impl IncidentLoader<'_> {
             ..self.load(SCENARIO, IncidentKind::Derived, sets).incident
         };
         let Some(at_rest) = &self.at_rest else {
-            // This row reports why the cluster has no incidents.
+            // Add a placeholder incident, whose table row reports why no incidents could be derived.
             let row = || load("audit", "the incidents of an audit".to_owned(), Vec::new());
             return Vec::from_iter(self.has_changed_cluster().then(row));
         };

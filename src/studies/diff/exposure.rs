@@ -40,7 +40,7 @@ impl FailureDomain {
     }
 }
 
-/// What the worst failure of one kind does to a service in one placement.
+/// The worst-case impact of losing one failure domain on a service, in one pod placement.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Exposure {
     /// The fraction of the service's pods that are lost.

@@ -141,7 +141,8 @@ impl RunsByZone {
 }
 
 impl ReplicationLosses<'_> {
-    /// Returns the mean of the values that are tested. For an objective, it can differ from [`Self::mean`].
+    /// Returns the mean of the per-replication losses that the regression test uses. For an objective, it can differ
+    /// from [`Self::mean`].
     pub fn tested_mean(&self) -> Option<f64> {
         mean(self.values.iter().flatten().copied())
     }

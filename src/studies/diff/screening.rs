@@ -1,7 +1,7 @@
 //! Decides which incidents may stop early, after a few replications with matching results before and after the change.
 //!
-//! A few runs can miss a regression that appears only in some runs. So an incident ends early only after an edit of
-//! applications, and only if each source of randomness is checked separately:
+//! A few runs can miss a regression that appears only in some runs. So an incident ends early only if the change edits
+//! nothing but applications, and only if each source of randomness is checked separately:
 //!
 //! | What varies between runs | How it is checked |
 //! | --- | --- |
@@ -103,7 +103,8 @@ impl Diff<'_> {
     }
 }
 
-/// Returns whether lost pods find a node as easily as before: no workload requests more, or nodes can be added.
+/// Returns whether lost pods can be rescheduled as easily as before the change. That is true if no workload needs more
+/// replicas, CPU or memory, or if an autoscaler can add nodes.
 fn keeps_capacity(at_rest: &ClusterAtRest) -> bool {
     let [before, after] = &at_rest.models;
     let can_grow = after.cluster.node_groups.iter().any(|group| group.pool.is_some() || group.max > group.desired);

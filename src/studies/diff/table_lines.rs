@@ -107,8 +107,9 @@ pub(super) fn mean_cell(metric: &Metric, losses: &ReplicationLosses<'_>) -> Cell
     }
 }
 
-/// Shows the tested value of an objective, which uses the worst zone of each replication, instead of the value in the
-/// zone that is worst on average. The cell keeps its verdict only if that also holds for the tested value.
+/// Makes `cell` show the value that the regression test uses. That value takes the worst zone of each replication,
+/// instead of the zone that is worst on average. The cell keeps its verdict only if the verdict is MISSED or the new
+/// value meets the objective.
 fn show_tested_value(cell: &mut Cell, metric: &Metric, losses: &ReplicationLosses<'_>) {
     let is_other = |tested: &f64| losses.mean.is_some_and(|shown| (tested - shown).abs() > f64::EPSILON);
     let Some((loss, allowed)) = losses.tested_mean().filter(is_other).zip(metric.allowed_loss()) else { return };

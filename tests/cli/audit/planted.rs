@@ -17,11 +17,12 @@ const OWN_POOL: &str =
     "[[node_pools]]\nname = \"NAME\"\nlabels = { team = \"NAME\" }\ntaints = [\"team=NAME:NoSchedule\"]\n";
 const KARPENTER: &str = "[autoscaler]\nkind = \"karpenter\"\n";
 
-/// A kind of weakness, as the keys of a workload called `NAME` and the tables that follow it.
+/// A weakness to inject. `toml` has the keys of a workload with the placeholder name `NAME`, followed by any other
+/// tables.
 struct PlantedWeakness {
     kind: &'static str,
     toml: &'static [&'static str],
-    /// The start of the name of an incident that must be reported.
+    /// The name prefix of an incident that the audit must report.
     incident: &'static str,
 }
 

@@ -1,4 +1,4 @@
-//! The incidents that `diff` takes from an audit, and the regressions that a team accepts.
+//! Tests two features of `ekssim diff`: running the incidents of `ekssim audit`, and accepting regressions by name.
 
 use super::references::shop_with_edit;
 use super::{CLUSTER, OUTAGE_OPTIONS, assert_has_regression, dir_with_old_and_new_config, rows_with_result, run_diff};

@@ -1,5 +1,6 @@
-//! A NAT gateway in each zone lets a cluster with a public endpoint recover from any zone outage. But Kubernetes then
-//! also evicts the pods of a zone whose gateway fails, which it does not do if all nodes are cut off.
+//! Tests trade-offs in `ekssim diff`. With a NAT gateway in each zone, a cluster with a public endpoint recovers from
+//! any zone outage. The downside is that Kubernetes evicts the pods of a zone whose gateway fails. With a single
+//! gateway, all nodes are cut off together, and no pod is evicted.
 
 use super::{assert_has_regression, dir_with_old_and_new_config, rows_with_result, run_diff, summary_text};
 

@@ -258,7 +258,7 @@ fn fast_or_slow(slow_probability: f64, slow_seconds: f64) -> Distribution {
 
 #[test]
 fn rare_stall_prevents_aggregation_only_if_it_can_block_a_pod() {
-    // The slow Service, the workers of both Services, and whether the traffic is aggregated.
+    // Each case is (index of the slow Service, workers of each Service, whether aggregation is expected).
     let cases =
         [(0, [1, 50], false), (1, [50, 1], false), (1, [1, 50], false), (0, [50, 50], true), (1, [50, 50], true)];
     for (slow, workers, is_aggregated) in cases {

@@ -9,7 +9,7 @@ use super::workload_metrics::POD_NAME_PATTERNS;
 /// The labels that differ when the same process is scraped twice, by two scrape jobs or by two Prometheus replicas.
 const SCRAPER_LABELS: &str = "job, service, endpoint, container, prometheus, prometheus_replica, replica, __replica__, \
      receive_replica";
-/// The pattern that copies a label if it is set.
+/// The `label_replace` pattern that captures a label's whole value. It does not match an unset label.
 const WHOLE: &str = "(.+)";
 const SECONDS_PER_MILLISECOND: f64 = 1e-3;
 
@@ -30,8 +30,8 @@ pub struct RequestMetric {
     fields: KeyFields,
 }
 
-/// A source of request metrics, such as Istio. `services` counts the requests that each service receives. `edges`
-/// counts the calls between each pair of services, if the source identifies callers.
+/// A source of request metrics, such as Istio. `per_service` counts the requests that each service receives.
+/// `per_call_edge` counts the calls between each pair of services, if the source identifies callers.
 #[derive(Clone, Debug)]
 pub struct RequestMetricSource {
     pub per_service: RequestMetric,
@@ -163,8 +163,8 @@ fn http_server_metric(id: &str, counter: &str) -> RequestMetric {
     const SERVICE: KeyFields = &[("namespace", &["serving_namespace"]), ("name", &["serving_workload"])];
     const PROBES: &str = "(?i)(.*/)?(health|healthz|healthcheck|ready|readyz|livez|ping|metrics|actuator)(/.*)?";
     // A scraped series has the labels of its pod. A series that came through OTLP has the job `NAMESPACE/SERVICE` or
-    // `SERVICE`. If a collector exports it, `pod` and `namespace` are the collector's, and an empty capture group
-    // clears them.
+    // `SERVICE`. If a collector exports the series, the labels `pod` and `namespace` identify the collector, so an
+    // empty capture group clears them.
     const LABEL_COPIES: &[(&str, &str, &str)] = &[
         ("serving_pod", "kubernetes_pod_name", WHOLE),
         ("serving_pod", "pod", WHOLE),

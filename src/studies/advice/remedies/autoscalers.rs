@@ -1,4 +1,4 @@
-//! Remedies for node autoscalers that lack something they need, or that their own flags limit.
+//! Remedies for node autoscalers that are blocked by cluster DNS, missing tags or the limits in their own flags.
 
 use super::capacity::node_group_edit;
 use super::{Cause, Edit, Effort, RemedyKind, Target, format_list_value};

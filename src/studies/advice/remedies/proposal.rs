@@ -19,7 +19,7 @@ pub(in crate::studies::advice) enum Effort {
     Workaround,
 }
 
-/// Something that the owner must check before making a change, because the input does not settle it.
+/// A risk that the cluster owner must check before making a change, because the input cannot rule it out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Caution {
     MayBeSingleton,
@@ -180,7 +180,8 @@ impl Proposal {
         Remedy { name: self.description() + &suffix, sets: self.sets() }
     }
 
-    /// Returns the proposal without the edits whose cause and object `is_exempt` selects, or `None` if none is left.
+    /// Returns the proposal without its exempt edits, or `None` if no edit is left. `is_exempt` receives the cause and
+    /// the name of the edited object.
     pub fn without_exempt(&self, is_exempt: &dyn Fn(Cause, &str) -> bool) -> Option<Proposal> {
         let edits = self.edits.iter().filter(|edit| !is_exempt(self.cause, &edit.object_name));
         Proposal::new(self.kind, self.cause, edits.cloned().collect())

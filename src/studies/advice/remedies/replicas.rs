@@ -111,8 +111,8 @@ pub(super) const HIGHER_RESOURCE_QUOTA: RemedyKind = RemedyKind {
     },
 };
 
-/// Returns whether a workload (`namespace/name`) is a StatefulSet, has a volume or runs software that must not
-/// be doubled.
+/// Returns whether a workload (`namespace/name`) is a StatefulSet, has a volume or runs software that must not get more
+/// replicas.
 pub(in crate::studies::advice) fn is_stateful(model: &Model, name: &str) -> bool {
     let Some(index) = workloads_with_full_name(model, name).next() else {
         return false;
@@ -185,7 +185,7 @@ fn add_voters(workload: Workload<'_>) -> Option<Edit> {
     })
 }
 
-/// Returns an edit with `keys`, which add replicas, and with the cautions that apply to the workload.
+/// Returns an edit that applies the replica settings in `keys`, with any cautions for the workload.
 fn more_replicas_edit(workload: Workload<'_>, keys: Vec<String>) -> Edit {
     let spec = workload.spec();
     let is_unproven = runs_alone(workload) && spec.software().more_replicas != MoreReplicas::Safe;
@@ -193,7 +193,7 @@ fn more_replicas_edit(workload: Workload<'_>, keys: Vec<String>) -> Edit {
     edit.with_caution_if(spec.has_assumed_replicas(), Caution::AssumedReplicas, workload)
 }
 
-/// Returns whether nothing in the input shows that the workload ever runs two replicas.
+/// Returns whether the workload's replica count and its HPA's `maxReplicas`, if any, are both at most 1.
 fn runs_alone(workload: Workload<'_>) -> bool {
     workload.replicas <= 1 && workload.hpa().is_none_or(|hpa| hpa.max_replicas <= 1)
 }

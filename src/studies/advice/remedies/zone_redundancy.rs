@@ -19,7 +19,8 @@ pub(in crate::studies::advice) const ZONE_FOUNDATIONS: [&RemedyKind; 3] =
 pub(in crate::studies::advice) const ZONE_SPREADS: [&RemedyKind; 4] =
     [&replicas::SECOND_REPLICA, &replicas::THREE_VOTERS, &placement::PREFERRED_ZONE_SPREAD, &placement::ZONE_SPREAD];
 
-/// Applies one of the remedies above to the workloads of `services`. Only a quorum gets a third zone.
+/// Returns a proposal that applies `kind`, one of the remedies above, to the workloads of `services`. A third zone is
+/// proposed only if one of the workloads needs a quorum.
 pub(in crate::studies::advice) fn propose(
     kind: &'static RemedyKind,
     model: &Model,

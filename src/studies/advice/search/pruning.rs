@@ -73,8 +73,8 @@ impl Search<'_> {
         Ok(())
     }
 
-    /// Repeats [`Search::prune`] with `placements` placements for the changes that cost more than in `settled`, whose
-    /// effects were `settled_effects`.
+    /// Repeats [`Search::prune`] on `placements` pod placements, for the changes whose cost this search has raised.
+    /// `settled` has the changes from before this search, and `settled_effects` has their effects and costs.
     pub(in crate::studies::advice) fn prune_costly_changes(
         &mut self,
         settled: &[Proposal],

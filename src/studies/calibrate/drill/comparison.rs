@@ -8,10 +8,11 @@ use sim_eks::internal::Transition::{self, *};
 use sim_kernel::internal::CompactSort;
 use std::collections::BTreeSet;
 
-/// A few runs do not show the whole range of a stage. A duration differs only if it is outside their range by more than
-/// this fraction of the range's width.
+/// The margin around the range of a stage's simulated durations, as a fraction of the range's width. An observed
+/// duration within the margin is not a difference, because a few runs underestimate the true range.
 const RANGE_MARGIN: f64 = 0.5;
-/// Controllers poll, so a duration must also be outside the range by more than this many seconds.
+/// The minimum margin around the range of simulated durations, in seconds. It allows for controllers' polling
+/// intervals.
 const POLLING_MARGIN_S: f64 = 5.0;
 /// A difference is minor if it is below this many seconds, and below `MINOR_FRACTION` of the largest difference.
 const MINOR_DIFFERENCE_MAX_S: f64 = 60.0;
@@ -26,12 +27,13 @@ const FAULT_INDICATORS: [Transition; 6] =
 #[derive(Clone, Copy)]
 pub(super) struct FaultTime {
     pub at_s: f64,
-    /// The transition from which the time is estimated, if it is.
+    /// The transition from which the time is estimated; `None` if the time is known.
     pub estimated_from: Option<Transition>,
 }
 
 impl FaultTime {
-    /// Returns the known time. Otherwise assumes that the first sign of the fault took as long as in the median run.
+    /// Returns the fault time from `observations` if it is known. Otherwise estimates it as the time of the fault's
+    /// first symptom, minus the median delay of that symptom in `runs`.
     pub fn of(observations: &Observations, runs: &[Timeline]) -> Option<FaultTime> {
         let estimate = |sign: Transition| {
             let observed = observations.occurrences.iter().filter(|found| found.transition == sign);
@@ -160,7 +162,7 @@ impl Comparison {
         let observed = self.drill.stage(milestone, &self.shared);
         let predicted = self.simulated_stages(milestone, &self.shared);
         let probe_s = if milestone.transition == RequestFailed { observations.probe_interval_s } else { 0.0 };
-        // Both ends of a stage are rounded.
+        // The timestamps at both ends of a stage are rounded, so count the rounding error twice.
         let resolution_s = 2.0 * RESOLUTION_S + PROBE_MARGIN_REQUESTS * probe_s;
         let (comparable, starts, agreement) = (predicted.clone(), self.shared.clone(), Agreement::NoData);
         let mut stage = ComparedStage { milestone, observed, predicted, comparable, starts, agreement, resolution_s };

@@ -12,7 +12,7 @@ use sim_eks::internal::Transition;
 use sim_eks::quantity::counted;
 use sim_study::{Unit, VerdictStatus};
 
-/// With fewer runs than this, their range is much narrower than that of the model.
+/// The minimum number of runs for a reliable comparison. Fewer runs greatly underestimate the model's range of results.
 const RELIABLE_RUNS_MIN: usize = 10;
 const COLUMNS: [(&str, &str); 6] = [
     ("predicted", "predicted"),

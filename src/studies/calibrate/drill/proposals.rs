@@ -28,7 +28,7 @@ pub(super) struct Proposal {
     pub description: &'static str,
 }
 
-/// Something that the search can vary.
+/// A parameter or a group of scenario settings that the search can vary.
 enum Variable {
     /// A parameter, which is multiplied by a factor.
     Parameter(&'static Declaration),

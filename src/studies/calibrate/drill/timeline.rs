@@ -18,7 +18,7 @@ pub(super) struct Timeline {
     pub has_node_autoscaler: bool,
 }
 
-/// The time that leads up to a milestone.
+/// The period from a milestone's last prerequisite to the milestone.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Stage {
     /// The transition that starts the stage, or `None` for the fault.
@@ -34,8 +34,8 @@ impl Stage {
 }
 
 impl Timeline {
-    /// Keeps the transitions from the fault to the end of the scenario that concern the failed nodes, the new nodes or
-    /// the replacement pods. Only the first occurrence counts for each object.
+    /// Creates a timeline of the failed nodes, the new nodes and the replacement pods, from the fault to the end of the
+    /// scenario. It keeps only the first occurrence of each transition for each object.
     pub fn new(all: &[Occurrence], [fault_s, end_s]: [f64; 2], has_node_autoscaler: bool) -> Timeline {
         let during = all.iter().filter(|found| (fault_s.floor()..=end_s).contains(&found.at_s));
         let mut during: Vec<&Occurrence> = during.collect();
@@ -94,7 +94,8 @@ impl Timeline {
         if is_independent { Vec::new() } else { rule_of(transition).waits_for.to_vec() }
     }
 
-    /// Returns the time of the `transition` that `end` waited for. A step of a pod's startup waits for the same pod.
+    /// Returns the time of the `transition` that `end` waited for. If both are pod startup steps, they must belong to
+    /// the same pod.
     fn predecessor(&self, transition: Transition, end: &Occurrence, is_last: bool) -> Option<f64> {
         let is_same_pod = is_pod_startup(transition) && is_pod_startup(end.transition);
         let mut earlier = self

@@ -1,4 +1,4 @@
-//! Drops the pods of workloads that the simulation does not have from the files of a drill.
+//! Filters a drill's observations to the pods of simulated workloads.
 
 use scenarios::drill::Observations;
 use sim_eks::Model;
