@@ -32,14 +32,14 @@ fn deadlocked_rollouts(model: &Model, record: &DetailedRecord, end: SimTime) -> 
     let is_deadlocked = |&&(workload, start): &&(usize, SimTime)| {
         let waits = all_waits.iter().find(|waits| waits.workload == workload);
         waits.is_some_and(|waits| waits.is_stalled(end))
-            || is_idle(&Spec::of(model).workload(workload).rollout_settings(), waits, start, end)
+            || has_missed_progress_deadline(&Spec::of(model).workload(workload).rollout_settings(), waits, start, end)
     };
     record.details.unfinished_rollouts.iter().filter(is_deadlocked).count()
 }
 
 /// Returns whether a rollout that should be replacing pods has started no pod within the progress deadline. This
 /// happens if a quota or webhook rejects its surge pod while all old pods still serve.
-fn is_idle(rollout: &Rollout, waits: Option<&WorkloadWaits>, start: SimTime, end: SimTime) -> bool {
+fn has_missed_progress_deadline(rollout: &Rollout, waits: Option<&WorkloadWaits>, start: SimTime, end: SimTime) -> bool {
     let is_automatic = matches!(rollout.strategy, UpdateStrategy::RollingUpdate | UpdateStrategy::Recreate);
     let last_progress = waits.iter().flat_map(|waits| &waits.waits).map(|wait| wait.until).fold(start, SimTime::max);
     is_automatic

@@ -48,7 +48,7 @@ struct FailedMembers<'a> {
 
 impl FailedMembers<'_> {
     /// Returns the first failure among `members`, or `None` if any of them works or all are scaled to zero.
-    fn failure_of_all(&self, members: &[usize]) -> Option<ServiceFailure> {
+    fn failure_if_none_works(&self, members: &[usize]) -> Option<ServiceFailure> {
         let is_out = |member: &usize| self.failures[*member].is_some() || self.states[*member] == MemberState::Idle;
         members.iter().all(is_out).then(|| members.iter().find_map(|member| self.failures[*member])).flatten()
     }
@@ -59,7 +59,7 @@ impl ServiceGraph {
     pub fn failures(&self, states: &[MemberState]) -> Vec<Option<ServiceFailure>> {
         let failed = self.failed_members(states);
         let failure = |service: &GraphService| {
-            failed.failure_of_all(&service.members).or_else(|| self.failure_for_outside_users(service, &failed))
+            failed.failure_if_none_works(&service.members).or_else(|| self.proxy_or_dns_failure(service, &failed))
         };
         self.services.iter().map(failure).collect()
     }
@@ -76,7 +76,7 @@ impl ServiceGraph {
         while let Some((member, root)) = queue.pop_front() {
             for need in self.needs_by_callee[member].iter().map(|need| &self.needs[*need]) {
                 let has_worked = states[need.caller] == MemberState::Works && failed.failures[need.caller].is_none();
-                if has_worked && failed.failure_of_all(&need.callees).is_some() {
+                if has_worked && failed.failure_if_none_works(&need.callees).is_some() {
                     let kind = if self.dns == Some(member) { NeedKind::Dns } else { NeedKind::Call };
                     failed.failures[need.caller] = Some(ServiceFailure::Needs { member, kind, root });
                     queue.push_back((need.caller, root));
@@ -87,7 +87,7 @@ impl ServiceGraph {
     }
 
     /// Returns the failure of a public service's proxies or of cluster DNS.
-    fn failure_for_outside_users(&self, service: &GraphService, failed: &FailedMembers<'_>) -> Option<ServiceFailure> {
+    fn proxy_or_dns_failure(&self, service: &GraphService, failed: &FailedMembers<'_>) -> Option<ServiceFailure> {
         let is_idle = service.members.iter().all(|member| failed.states[*member] == MemberState::Idle);
         if !service.is_public || service.is_dependency || is_idle {
             return None;
