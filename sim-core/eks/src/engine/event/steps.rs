@@ -152,8 +152,8 @@ pub enum EtcdStep {
     CheckQuorum(MemberId, u32),
     /// The leader's Raft loop starts or stops blocking on an fsync.
     Hangs(MemberId),
-    /// The connection between two members resumes after a partition. Payload: both members, and the number of starts
-    /// and ends of partitions between them.
+    /// The connection between two members resumes after a partition. Payload: both members, and the link's generation,
+    /// which increases whenever a partition between them starts or ends.
     Meet(MemberId, MemberId, u32),
     /// The Raft connection between two partitioned members times out.
     StreamClosed(MemberId, MemberId),
@@ -337,7 +337,7 @@ pub enum PoolStep {
 pub enum ClusterAutoscalerStep {
     /// A scan is due.
     Scans,
-    /// The call to set a group's desired capacity completes.
+    /// The call to set a group's desired capacity completes. Payload: group, new desired capacity.
     SizeSet(GroupId, u32),
     /// The drain of an unneeded node starts, after the delay that follows the node's tainting.
     Drains(NodeId),

@@ -167,7 +167,8 @@ impl TargetSelector<'_> {
     }
 }
 
-/// Returns the node that occurs most often in `nodes`, which has one entry for each pod. The first such node wins.
+/// Returns the node that occurs most often in `nodes`, which has one entry for each pod. A tie goes to the node that
+/// comes first.
 pub fn node_with_most_pods<Node: Copy + Ord>(nodes: &[Node]) -> Option<Node> {
     let mut counts = std::collections::BTreeMap::new();
     nodes.iter().for_each(|node| *counts.entry(*node).or_insert(0) += 1);

@@ -19,7 +19,7 @@ use std::sync::Arc;
 #[derive(Clone)]
 pub(crate) struct Faults {
     plan_steps: Arc<Vec<FaultOrChange>>,
-    /// The indices of the planned faults and changes in `steps`, ordered by start time.
+    /// The indices of the planned faults and changes in `plan_steps`, ordered by start time.
     step_order: Arc<[u32]>,
     /// The active faults, ordered by start time.
     active: Vec<ActiveFault>,
@@ -156,12 +156,12 @@ impl Faults {
         &self.plan_steps[index as usize]
     }
 
-    /// Returns the index in `steps` of the fault or change that is at `position` in the order of start times.
+    /// Returns the index in `plan_steps` of the fault or change that is at `position` in the order of start times.
     pub(super) fn step_index_at(&self, position: u32) -> Option<u32> {
         self.step_order.get(position as usize).copied()
     }
 
-    /// Adds a fault or change that is not in the plan, and returns its index in `steps`.
+    /// Adds a fault or change that is not in the plan, and returns its index in `plan_steps`.
     pub(super) fn add_step(&mut self, step: FaultOrChange) -> u32 {
         Arc::make_mut(&mut self.plan_steps).push(step);
         self.plan_steps.len() as u32 - 1
@@ -176,7 +176,8 @@ impl Faults {
         self.active.retain(|fault| fault.step_index != step);
     }
 
-    /// Removes and returns one expired fault. Of several expired faults, the one that comes first in `steps` is taken.
+    /// Removes and returns one expired fault. Of several expired faults, the one that comes first in `plan_steps` is
+    /// taken.
     pub(super) fn take_expired(&mut self, now: SimTime) -> Option<ActiveFault> {
         let expired = self.active.iter().enumerate().filter(|(_, fault)| fault.ends_at.is_some_and(|end| end <= now));
         let (position, _) = expired.min_by_key(|(_, fault)| fault.step_index)?;

@@ -11,8 +11,8 @@ use crate::plan::Registry;
 
 /// Returns, for each workload, whether its initial pods can start only on nodes with a route to the internet.
 ///
-/// A cluster dump proves that a workload has its images, perhaps from a mirror, if the dump shows one of its pods
-/// running. DaemonSets are assumed to run if the dump has nodes. The image pull of the CNI plugin is not simulated.
+/// If a cluster dump shows a running pod of a workload, the workload can get its images, perhaps from a mirror.
+/// DaemonSets are assumed to run if the dump has nodes. The image pull of the CNI plugin is not simulated.
 pub fn workloads_needing_internet(model: &Model) -> Vec<bool> {
     let has_public_image = |workload: usize| {
         let start = model.pod_start(WorkloadId(workload as u32));
@@ -34,7 +34,7 @@ pub fn workloads_needing_internet(model: &Model) -> Vec<bool> {
 }
 
 impl ClusterState {
-    /// Adds the images of each initial pod to its node. A pod whose images the node cannot pull is put back into
+    /// Adds the images of each initial pod to its node. If the node cannot pull the images, the pod is put back into
     /// ContainerCreating. `needs_internet` comes from [`workloads_needing_internet`].
     pub(crate) fn pull_initial_images(&mut self, model: &Model, vpc: &Vpc, needs_internet: &[bool]) {
         for pod in (0..self.pods.len() as u32).map(PodId) {

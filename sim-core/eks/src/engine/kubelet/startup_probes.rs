@@ -48,8 +48,8 @@ impl Container {
 }
 
 impl Probe {
-    /// Returns the longest startup time that can never make this probe reach its failure threshold. A container that
-    /// needs one more probe period to start always reaches the threshold.
+    /// Returns the longest startup time that is guaranteed to keep this probe below its failure threshold. A container
+    /// that needs one more probe period to start always reaches the threshold.
     pub fn start_allowance(&self) -> SimDuration {
         self.initial_delay + self.period * u64::from(self.failures.saturating_sub(1))
     }

@@ -138,8 +138,8 @@ impl ScalingMetrics {
         self.scale_up_latency.count() > 0
     }
 
-    /// Returns the metrics of a run that ends at `end`. With `reports_zero_waits`, a wait without samples is zero,
-    /// unless a pod is still waiting.
+    /// Returns the metrics of a run that ends at `end`. If `reports_zero_waits` is set and no pod is still waiting,
+    /// `autoscaler.latency.max` and `pods.ready.p99_without_room` are reported as zero when they have no samples.
     pub fn finish_metrics(&mut self, end: SimTime, reports_zero_waits: bool) -> Vec<Metric> {
         let no_wait = (reports_zero_waits && self.waiting_pods == 0).then_some(SimDuration::ZERO);
         self.on_autoscaler_iteration(end, false, true);

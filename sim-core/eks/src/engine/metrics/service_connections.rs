@@ -106,8 +106,8 @@ impl ServiceReachability {
     }
 }
 
-/// Returns the probability that a connection fails for a client whose kube-proxy rules hold the endpoints in `endpoints`.
-/// Returns 1 if there are no endpoints.
+/// Returns the probability that a connection fails for a client whose kube-proxy rules list `endpoints`. Returns 1 if
+/// there are no endpoints.
 fn client_failure_probability(endpoints: &[ZoneEndpoints]) -> f64 {
     let all: u64 = endpoints.iter().map(|endpoints| endpoints.total).sum();
     let reached = endpoints.iter().filter(|endpoints| !endpoints.is_unreachable);

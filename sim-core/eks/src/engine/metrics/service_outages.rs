@@ -5,8 +5,8 @@
 //! until as many replicas are serving as before the loss. Scale-ups and rolling updates do not count as losses, unless
 //! they take the service down.
 //!
-//! These trackers count only a service's own pods. The submodule `graph` also counts quorums, primaries and everything
-//! that a service needs.
+//! These trackers count only a service's own pods. The submodule `graph` also counts quorums, primaries and a service's
+//! dependencies.
 
 mod conditions;
 mod downtime;

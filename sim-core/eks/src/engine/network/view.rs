@@ -184,8 +184,8 @@ impl<'a> NetworkView<'a> {
         }
     }
 
-    /// Returns whether a NAT gateway is down, or a partition of the gateway's zone or a network ACL of its subnet
-    /// separates it from the hosts of `site`.
+    /// Returns whether a NAT gateway is down or cut off from the hosts of `site`. The gateway can be cut off by a
+    /// partition of its zone, or by a network ACL on its subnet.
     fn is_nat_unreachable(&self, site: SiteId, nat: u8) -> bool {
         let zone = self.vpc.zone_of_nat(nat);
         // If the cluster has only two zones, a partition isolates both, and it is ambiguous which zone has failed. The

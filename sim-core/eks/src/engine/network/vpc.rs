@@ -129,7 +129,7 @@ pub struct Vpc {
     sites: Vec<Site>,
     access_by_host_set: Vec<SiteAccess>,
     /// For each node group and then each Fargate profile, the ID of the [`Site`] that holds its nodes in its first
-    /// zone. The nodes in its other zones have the following IDs.
+    /// zone. The nodes in its other zones have the consecutive IDs after that one.
     first_host_set_by_group: Vec<u16>,
     /// The ID of the [`Site`] of the first external client.
     first_client_host_set: u16,

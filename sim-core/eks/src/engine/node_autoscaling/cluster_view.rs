@@ -91,7 +91,7 @@ impl<'a> ClusterView<'a> {
         is_tolerated(&taint, Spec::of(self.model).workload(pod.deployment.index()).permanent_tolerations())
     }
 
-    /// Returns the cause recorded for the pod that has been unschedulable the longest, which is a timeline event.
+    /// Returns the timeline event that is recorded as the cause for the pod that has been unschedulable the longest.
     pub(super) fn unschedulable_cause(self) -> Cause {
         let first = self.cluster.node_autoscaler.unschedulable.first().map(|(_, pod, _)| *pod);
         first.and_then(|pod| self.cluster.pods[pod.index()].story)

@@ -1,4 +1,4 @@
-//! What a node autoscaler needs in order to have added nodes before the run: a node for its pod, and routes to AWS.
+//! The preconditions for a node autoscaler to add initial nodes: a node for its own pod, and routes to AWS.
 
 use crate::engine::cluster::ClusterState;
 use crate::engine::network::vpc::{SiteAccess, Vpc};
@@ -28,7 +28,7 @@ pub(super) fn unreachable_at_karpenter_startup(model: &Model, routes: SiteAccess
     [(lacks_eks, "eks"), (lacks_ssm, "ssm")].into_iter().find(|(lacks, _)| *lacks).map(|(_, service)| service)
 }
 
-/// Decides whether an autoscaler takes part in building the initial state.
+/// The inputs for deciding whether an autoscaler may add nodes to the initial cluster state.
 pub(crate) struct AutoscalerRequirements<'a> {
     pub model: &'a Model,
     pub vpc: &'a Vpc,
@@ -37,8 +37,8 @@ pub(crate) struct AutoscalerRequirements<'a> {
 }
 
 impl AutoscalerRequirements<'_> {
-    /// Returns whether the autoscaler's pod could run and reach AWS, either on Fargate or on one of the nodes so far.
-    /// Free capacity does not matter, because the autoscaler may have been deployed before the other workloads.
+    /// Returns whether the autoscaler's pod could run and reach AWS, either on Fargate or on one of the nodes added so
+    /// far. Free capacity does not matter, because the autoscaler may have been deployed before the other workloads.
     ///
     /// EKS Auto Mode needs no pod. If the input has only NodePools, it does not say where the autoscaler runs, and the
     /// autoscaler is assumed to have worked.

@@ -1,5 +1,5 @@
-//! Faults of AWS APIs: intermittent errors, and stuck or delayed EBS operations. A component retries a call that fails
-//! from such a fault like any other failed call.
+//! Faults of AWS APIs: intermittent errors, and stuck or delayed EBS operations. Components retry the affected calls as
+//! they retry any other failed call.
 
 use crate::cause::Cause;
 use crate::engine::faults::state::ActiveFault;

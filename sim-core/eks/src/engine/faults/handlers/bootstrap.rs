@@ -1,4 +1,4 @@
-//! The bootstrap of an instance whose route to the EC2 API a network ACL blocks.
+//! The bootstrap of an instance that cannot reach the EC2 API because of a network ACL.
 //!
 //! Before it starts the kubelet, nodeadm asks EC2 for the instance's private DNS name. It gives up after a timeout
 //! (`getPrivateDNSName` in awslabs/amazon-eks-ami), and systemd does not run `nodeadm-config.service` again. The other
@@ -15,8 +15,8 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
-    /// Schedules another attempt of a bootstrap that cannot reach the EC2 API, or fails the bootstrap after its timeout.
-    /// Returns whether the kubelet cannot start now.
+    /// Schedules another attempt of a bootstrap that cannot reach the EC2 API, or fails the bootstrap after its
+    /// timeout. Returns true in both cases, which means that the kubelet must not start now.
     pub(crate) fn wait_for_ec2_in_bootstrap(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) -> bool {
         if self.is_micro_vm(node) {
             return false;

@@ -9,10 +9,10 @@ use crate::objects::BACKLOG_WAIT_THRESHOLD;
 use sim_kernel::{SimDuration, SimTime};
 use sim_traffic::PodCpu;
 
-/// The maximum backlog of a pod's CPU work, expressed as the seconds in which the pod's configured `load` produces that
-/// much work. Any further work is dropped. The value is an assumption.
+/// The maximum backlog of a pod's CPU work, in seconds' worth of the pod's configured `load`. Any further work is
+/// dropped. The value is an assumption.
 const MAX_LOAD_BACKLOG_SECONDS: f64 = 10.0;
-/// The fraction of its guaranteed CPU at or above which a pod is assumed to need more than the guarantee.
+/// A pod that uses at least this fraction of its guaranteed CPU is assumed to need more than the guarantee.
 const GUARANTEE_EXHAUSTION_THRESHOLD: f64 = 0.9;
 
 /// A breakdown of a pod's CPU by kind of work, in millicores.
@@ -251,8 +251,8 @@ pub struct RequestHandlingCpu {
     pub(super) used_milli_cpu: f64,
     /// Whether the requests are queueing for the node's CPU.
     pub(super) has_backlog: bool,
-    /// The allocation that was last sent to the traffic simulation. It differs from `grant` until a new allocation is
-    /// sent.
+    /// The allocation that was last sent to the traffic simulation. It differs from `allocation` until a new allocation
+    /// is sent.
     pub(super) applied_allocation: Option<RequestHandlingAllocation>,
     pub(super) allocation: Option<RequestHandlingAllocation>,
     /// The elapsed seconds and the work in millicore-seconds since the last metrics-server sample.

@@ -209,7 +209,7 @@ impl NodeCpu {
         self.non_pod_allocations = non_pod_allocations;
     }
 
-    /// Gives each pod the CPU that `allocation_of` returns for its index and state.
+    /// Sets each pod's CPU allocation to the result of `allocation_of`, which takes the pod's index and state.
     fn set_pod_allocations(
         &mut self,
         now: SimTime,

@@ -1,4 +1,5 @@
-//! The history of each workload's own condition: whether it has a serving pod, its quorum and its primary.
+//! The history of each workload's condition, ignoring its dependencies: whether the workload has a serving pod, a
+//! quorum and a primary.
 
 use super::{PodLoss, Workloads};
 use crate::ids::{PodId, WorkloadId};
@@ -12,7 +13,8 @@ use std::sync::Arc;
 
 const FIRST_PRIMARY_STREAM: StreamId = StreamId::new("service/first-primary");
 
-/// The reason why a workload or dependency is down on its own. See [`crate::record::DownReason`].
+/// The reason why a workload or dependency is itself down, regardless of the services that it depends on. See
+/// [`crate::record::DownReason`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum OwnFailure {
     NoServingPod,
@@ -33,14 +35,15 @@ pub(super) enum Condition {
     Down(OwnFailure),
 }
 
-/// What a workload needs besides a serving pod.
+/// A workload's requirements for being available, in addition to a serving pod.
 #[derive(Clone, Debug, Default)]
 struct Requirements {
     quorum: Option<QuorumSpec>,
     /// The index of the installation, such as a database cluster, whose primary the workload needs.
     installation: Option<usize>,
     has_fixed_primary: bool,
-    /// Whether the workload is cluster DNS, which is down instead of idle if it is scaled to zero during the run.
+    /// Whether the workload is the cluster's DNS server. If that workload is scaled to zero during the run, it counts
+    /// as down instead of idle.
     is_cluster_dns: bool,
     /// The other workloads whose condition depends on this workload's pods.
     observers: Vec<usize>,
@@ -62,14 +65,15 @@ struct Installation {
 pub(super) struct Conditions {
     requirements: Arc<[Requirements]>,
     installations: Vec<Installation>,
-    /// The changes of each workload, in time order. The last change is in the future during a failover.
+    /// The condition changes of each workload, in time order. During a failover, the last entry is the failover's end,
+    /// which is in the future.
     histories: Vec<Vec<(SimTime, Condition)>>,
     /// Whether faults make the lookups of cluster DNS fail.
     pub is_dns_failing: bool,
 }
 
 impl Conditions {
-    /// Starts the histories with the pods at time zero.
+    /// Records each workload's initial condition, based on the pods at time zero.
     pub fn new(model: &Model, graph: &ServiceGraph, workloads: Workloads<'_>, key: RunKey) -> Conditions {
         let (mut requirements, installations) = read_requirements(Spec::of(model), model.deployments.len());
         if let Some(dns) = graph.cluster_dns().and_then(|workload| requirements.get_mut(workload)) {
@@ -84,7 +88,8 @@ impl Conditions {
         conditions
     }
 
-    /// Collects the pods of installations. The input does not say which pod is the primary, so one is chosen at random.
+    /// Adds the pods that are serving at time zero to their installations. The input does not say which pod is the
+    /// primary, so one is chosen at random.
     fn add_initial_pods(&mut self, workloads: Workloads<'_>, key: RunKey) {
         for (id, pod) in (0..).map(PodId).zip(workloads.pods.iter()) {
             let workload = pod.deployment.index();
@@ -135,7 +140,7 @@ impl Conditions {
         latest.map_or(Condition::Idle, |(_, condition)| *condition)
     }
 
-    /// Returns the changes of each workload, by workload index.
+    /// Returns the condition changes of each workload, by workload index.
     pub fn histories(&self) -> &[Vec<(SimTime, Condition)>] {
         &self.histories
     }
@@ -185,8 +190,8 @@ impl Conditions {
 }
 
 impl Installation {
-    /// Removes a pod. If it was the primary, the newest pod is promoted, because a rolling update has already replaced
-    /// that pod.
+    /// Removes a pod. If that pod was the primary, promotes the newest serving pod, because in a rolling update the
+    /// newest pod is already up to date.
     fn remove(&mut self, now: SimTime, pod: PodId, reason: ReplicaLoss) {
         self.serving.remove(&pod);
         if self.primary != Some(pod) {
@@ -199,8 +204,8 @@ impl Installation {
     }
 }
 
-/// Returns the failure if too few voters are serving. After a scale-in, the removed voters are assumed to have left the
-/// membership, so a majority of the new size is enough.
+/// Returns `QuorumLost` if too few voters are serving. After a scale-in, the removed voters are assumed to have left
+/// the membership, so a majority of the new size is enough.
 fn lost_quorum(quorum: &QuorumSpec, workloads: Workloads<'_>) -> Option<OwnFailure> {
     let voters = || quorum.workloads.iter().filter_map(|workload| workloads.deployments.get(*workload));
     let desired: u32 = voters().map(|voter| voter.wanted()).sum();

@@ -12,7 +12,7 @@ use sim_kernel::{SimDuration, SimTime};
 /// The maximum number of probably affected services that are listed for one service.
 const MAX_PROBABLY_AFFECTED: usize = 50;
 
-/// The DNS lookups that fail for a reason outside the graph: on the nodes' own DNS servers, or at the VPC resolver.
+/// The DNS lookups that fail at a resolver outside the service graph: a node-local DNS server or the VPC resolver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum FailingLookups {
     None,
@@ -21,7 +21,7 @@ pub(super) enum FailingLookups {
     All,
 }
 
-/// The new state of a workload or dependency, and the time of the change.
+/// A state change of a member of the service graph. A member is a workload or an external dependency.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct MemberChange {
     at: SimTime,
@@ -30,7 +30,7 @@ pub(super) struct MemberChange {
     failure: OwnFailure,
     /// Whether the member is down because it has not started yet.
     never_ran: bool,
-    /// Whether the member is a managed database that fails over as AWS documents it.
+    /// Whether the member is a managed database whose failover completes within the time that AWS documents.
     is_documented_failover: bool,
 }
 
@@ -74,7 +74,7 @@ pub(super) fn workload_changes(
     changes
 }
 
-/// Converts the outages of a dependency to changes.
+/// Converts the outages of an external dependency to state changes.
 pub(super) fn dependency_changes(member: usize, spec: &Dependency, outages: &[DependencyOutage]) -> Vec<MemberChange> {
     let mut changes = vec![MemberChange::new(SimTime::ZERO, member, MemberState::Works)];
     for outage in outages {
@@ -86,7 +86,7 @@ pub(super) fn dependency_changes(member: usize, spec: &Dependency, outages: &[De
         };
         let restored = outage.restored.filter(is_documented);
         changes.push(MemberChange { is_documented_failover: restored.is_some(), ..down });
-        // Clients that reconnect more slowly than usual are not a part of the documented failover.
+        // Downtime beyond the clients' usual reconnection time does not count as part of the documented failover.
         let reconnected = restored.map(|restored| restored + Dependency::DNS_TTL + Dependency::CLIENT_DEAD_AFTER);
         let late = reconnected.filter(|at| outage.until.is_none_or(|until| *at < until));
         changes.extend(late.map(|at| MemberChange { at, ..down }));
@@ -148,7 +148,7 @@ pub(super) fn service_downtimes(
     tallies.iter().enumerate().map(|(service, tally)| tally.to_record(graph, service, end)).collect()
 }
 
-/// Marks the working members as down if the lookups for their calls fail.
+/// Returns `members`, with each working member marked as down if its calls need one of the failing DNS `lookups`.
 fn with_failed_dns_clients(
     graph: &ServiceGraph,
     mut members: Vec<MemberChange>,

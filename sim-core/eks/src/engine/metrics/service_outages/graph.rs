@@ -1,4 +1,4 @@
-//! Measures services as their users see them, by the service graph.
+//! Measures the availability of services as their users see it, using the graph of dependencies between services.
 //!
 //! During the run, only the changes of each workload's own condition are recorded, which is cheap. The graph is
 //! evaluated for these changes when the run ends.
@@ -25,7 +25,7 @@ pub(crate) struct ServiceGraphMetrics {
     graph: Arc<ServiceGraph>,
     conditions: Conditions,
     recovery: ReplicaRecovery,
-    /// The changes of the lookups that fail although no member of the graph is down, in time order.
+    /// The history of DNS failures at resolvers outside the service graph, in time order.
     failing_lookups: Vec<(SimTime, FailingLookups)>,
 }
 
@@ -65,7 +65,7 @@ impl ServiceGraphMetrics {
         self.update_recovery_with_related_workloads(now, workload.index(), workloads, false);
     }
 
-    /// Records that a zone has failed or returned.
+    /// Records that a zone has failed or recovered.
     pub fn on_failed_zones_changed(&mut self, now: SimTime, workloads: Workloads<'_>) {
         (0..workloads.deployments.len()).for_each(|workload| self.update_recovery(now, workload, workloads, false));
     }
@@ -100,7 +100,8 @@ impl ServiceGraphMetrics {
         }
     }
 
-    /// Updates the missing replicas of a workload, and of the workloads whose service may have changed with it.
+    /// Updates the missing replicas of a workload. During a zone failure, also updates the other workloads of its
+    /// service, and the workloads whose condition depends on its pods.
     fn update_recovery_with_related_workloads(
         &mut self,
         now: SimTime,
@@ -117,7 +118,8 @@ impl ServiceGraphMetrics {
     }
 
     fn update_recovery(&mut self, now: SimTime, workload: usize, workloads: Workloads<'_>, is_lost: bool) {
-        // Treat a failover as working, because it completes without the replicas that wait for their zone.
+        // A workload in a failover counts as working, because the failover completes without the replicas that wait for
+        // a failed zone.
         let works = |peer: usize| {
             matches!(
                 self.conditions.condition_at(now, peer),

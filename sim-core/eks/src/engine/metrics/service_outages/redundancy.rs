@@ -1,7 +1,8 @@
 //! The time to restore replicas, excluding those that must wait for a failed zone to recover.
 //!
-//! A pod with a zonal volume cannot move to another zone. If its service works without it, the wait reduces redundancy,
-//! but nothing in the cluster has failed to recover. The wait counts again from the time at which the zone returns.
+//! A pod with a zonal volume cannot move to another zone. If its service works without that pod, the pod's wait counts
+//! as reduced redundancy instead of recovery time, because nothing in the cluster has failed to recover. Once the zone
+//! is restored, the remaining wait counts as recovery time.
 
 use super::Workloads;
 use crate::engine::metrics::recovery::{FaultTimes, RecoveryTimer};
@@ -20,7 +21,7 @@ pub(super) struct WaitingReplicas {
     zone: ZoneId,
 }
 
-/// The waits of one workload.
+/// The current, largest and total wait of one workload's replicas for volumes in failed zones.
 #[derive(Clone, Copy, Debug)]
 struct Waits {
     current: Option<(SimTime, WaitingReplicas)>,
@@ -28,11 +29,11 @@ struct Waits {
     total: SimDuration,
 }
 
-/// Measures `service.recovery`.
+/// The collector of the `service.recovery` metric.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ReplicaRecovery {
     timer: RecoveryTimer,
-    /// The desired replicas of each workload that neither serve nor wait for their zone.
+    /// For each workload, the number of desired replicas that are neither serving nor waiting for a failed zone.
     missing: Vec<u32>,
     total_missing: u64,
     waits: BTreeMap<usize, Waits>,
@@ -44,7 +45,7 @@ pub(super) struct ReplicaRecovery {
     slowest: Option<usize>,
 }
 
-/// The value of `service.recovery`, and what it leaves out.
+/// The value of the `service.recovery` metric, and the periods of reduced redundancy that the metric excludes.
 pub(super) struct RecoveryResults {
     pub duration: Option<SimDuration>,
     pub is_unfinished: bool,
@@ -89,7 +90,8 @@ impl ReplicaRecovery {
         let longest = self.timer.longest_duration().unwrap_or(SimDuration::ZERO);
         let is_complete = self.total_missing == 0 && self.timer.on_all_replicas_serving(now);
         if is_complete && self.timer.longest_duration() > Some(longest) {
-            // A replica that waited for its volume can be the last to serve, although little of its wait counts.
+            // A replica that waited for a failed zone can be the last to serve, although little of its wait counts as
+            // recovery time. In that case, report the workload that had missing replicas for the longest time.
             self.slowest = Some(if self.waits.contains_key(&workload) { self.longest_missing.1 } else { workload });
         }
         if self.total_missing == 0 {
@@ -97,7 +99,8 @@ impl ReplicaRecovery {
         }
     }
 
-    /// Stores the replicas that wait now, and returns how many waited before.
+    /// Stores a workload's replicas that are waiting for a failed zone, and returns the previous number of such
+    /// replicas.
     fn replace_waiting(&mut self, now: SimTime, workload: usize, waiting: Option<WaitingReplicas>) -> u32 {
         if let Some(largest) = waiting {
             self.waits.entry(workload).or_insert(Waits { current: None, largest, total: SimDuration::ZERO });
@@ -148,8 +151,8 @@ impl ReplicaRecovery {
 }
 
 impl WaitingReplicas {
-    /// Counts the replicas of a workload whose volume is in a failed zone, and those that an `OrderedReady` StatefulSet
-    /// creates only after such a replica is Ready.
+    /// Counts a workload's replicas that have their volume in a failed zone. For an `OrderedReady` StatefulSet, also
+    /// counts the later replicas, which are created only after such a replica is Ready.
     pub fn of(workload: usize, workloads: Workloads<'_>) -> Option<WaitingReplicas> {
         let deployment = workloads.deployments.get(workload).filter(|_| !workloads.failed_zones.is_empty())?;
         let desired = deployment.wanted();

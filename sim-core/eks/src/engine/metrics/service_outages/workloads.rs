@@ -25,7 +25,7 @@ pub(crate) struct Workloads<'a> {
 }
 
 impl ClusterState {
-    /// Returns the collector of the service graph, together with the state that its methods take.
+    /// Returns the collector of the service graph, together with the `Workloads` view that its methods need.
     pub(crate) fn service_graph_and_workloads(&mut self) -> (&mut ServiceGraphMetrics, Workloads<'_>) {
         let workloads = Workloads {
             deployments: &self.deployments,

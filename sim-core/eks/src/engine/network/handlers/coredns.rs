@@ -131,7 +131,7 @@ impl World {
         }
     }
 
-    /// Tells the service graph which lookups the active DNS faults fail.
+    /// Updates the service graph's record of which DNS lookups fail, after a DNS fault has begun or ended.
     pub(crate) fn on_dns_fault_changed(&mut self, now: SimTime) {
         /// Cluster DNS is assumed to be down if no more than this fraction of lookups succeed, after retries.
         const DOWN_SUCCESS_RATE_MAX: f64 = 0.5;

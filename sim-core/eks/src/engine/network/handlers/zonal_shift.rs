@@ -154,8 +154,8 @@ impl World {
         }
     }
 
-    /// Ends a workload's scale-up if every replica serves, apart from the Ready pods that a zonal shift keeps from serving.
-    /// No scale-up can bring those back.
+    /// Marks a workload's scale-up as finished if every desired replica is either serving, or is Ready but removed from
+    /// the endpoints by a zonal shift. A scale-up cannot make the removed pods serve, so it does not wait for them.
     pub(crate) fn finish_scale_up_during_zonal_shift(&mut self, now: SimTime, workload: WorkloadId) {
         let Some(avoided_zone) = self.cluster.zonal_shift.away() else { return };
         if !self.cluster.metrics.is_scaling_up(workload) {

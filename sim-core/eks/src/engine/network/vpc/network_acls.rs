@@ -39,7 +39,8 @@ impl NetworkAcl {
         }
     }
 
-    /// Returns whether the ACL of `subnet` drops the packets to and from `peer`. `None` is outside the VPC.
+    /// Returns whether the ACL of `subnet` drops the packets to and from `peer`. `None` stands for an address outside
+    /// the VPC.
     fn denies(&self, subnet: Option<SubnetRef>, peer: Option<SubnetRef>) -> bool {
         let Some(subnet) = subnet.filter(|subnet| self.covers(*subnet)) else { return false };
         match self.disruption.scope {
@@ -69,9 +70,9 @@ impl Vpc {
         self.acls.iter().any(|acl| acl.disruption.zone == zone)
     }
 
-    /// Puts the EKS network interfaces into the node subnets that the scenario disrupts, if those are cluster subnets.
-    /// EKS does not document which of a zone's cluster subnets it picks. This is the worse case, because the nodes then
-    /// stay Ready and their unreachable pods are not replaced.
+    /// Makes the EKS network interfaces prefer the cluster subnets that the scenario disrupts and that contain nodes.
+    /// EKS does not document which of a zone's cluster subnets it picks. The model assumes the worst case: nodes that
+    /// share a subnet with an interface stay Ready, so their unreachable pods are not replaced.
     pub(crate) fn prefer_disrupted_subnets_for_interfaces(&mut self, spec: Spec<'_>) {
         let disruptions = spec.steps().filter_map(StepSpec::subnet_disruption);
         let subnets: Vec<usize> = disruptions.flat_map(|it| it.node_subnet_indices(&spec.plan().cluster)).collect();
@@ -86,23 +87,24 @@ impl Vpc {
         self.acls.iter().filter(|acl| acl.covers(subnet)).min_by_key(|acl| acl.disruption.scope != DisruptionScope::All)
     }
 
-    /// Returns the network ACL that drops the packets between two subnets. `None` is outside the VPC.
+    /// Returns the network ACL that drops the packets between two subnets. `None` stands for an address outside the
+    /// VPC.
     #[inline]
     pub(crate) fn acl_between(&self, one: Option<SubnetRef>, other: Option<SubnetRef>) -> Option<&NetworkAcl> {
         self.acls.iter().find(|acl| acl.denies(one, other) || acl.denies(other, one))
     }
 
-    /// Returns the network ACL that keeps the hosts of `site` from the internet. `nat` is the NAT gateway on their
-    /// route. The ACL of the hosts sees only the public destination address, whereas the ACL of the gateway also sees
-    /// the addresses of the hosts.
+    /// Returns the network ACL that keeps the hosts of `site` from reaching the internet. `nat` is the NAT gateway on
+    /// their route. The ACL of the hosts sees only the public destination address, whereas the ACL of the gateway also
+    /// sees the addresses of the hosts.
     pub(crate) fn acl_denying_egress(&self, site: SiteId, nat: Option<u8>) -> Option<&NetworkAcl> {
         let (hosts, gateway) = (self.subnet_of_hosts(site), nat.and_then(|nat| self.subnet_of_nat(nat)));
         self.acls.iter().find(|acl| acl.denies(hosts, None) || acl.denies(gateway, hosts) || acl.denies(gateway, None))
     }
 
-    /// Returns the network ACL that keeps the hosts of `site` from an AWS service. S3 has a gateway endpoint, which is
-    /// outside all subnets. Any other endpoint has a network interface in each zone, and one reachable interface is
-    /// enough.
+    /// Returns the network ACL that keeps the hosts of `site` from reaching an AWS service. S3 has a gateway endpoint,
+    /// which is outside all subnets. Any other endpoint has a network interface in each zone, and one reachable
+    /// interface is enough.
     pub(crate) fn acl_denying_service(&self, site: SiteId, service: AwsService) -> Option<&NetworkAcl> {
         let hosts = Some(self.subnet_of_hosts(site).filter(|_| self.has_acls())?);
         if !self.has_endpoint(service) {

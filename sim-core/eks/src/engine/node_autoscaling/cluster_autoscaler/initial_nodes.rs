@@ -56,7 +56,7 @@ impl ClusterAutoscaler {
             let state = &mut cluster.node_groups[group.index()];
             state.want(state.wanted() + nodes);
             cluster.fill_initial_node_group(model, group, can_join);
-            // The autoscaler takes back its request for the nodes that got no IP address.
+            // The autoscaler cancels its request for the nodes that got no IP address.
             let state = &mut cluster.node_groups[group.index()];
             state.want(state.has());
         }

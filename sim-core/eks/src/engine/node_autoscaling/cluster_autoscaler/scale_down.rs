@@ -75,8 +75,8 @@ impl ScaleDown {
         self.last_scale_up = Some(now);
     }
 
-    /// Replaces the set of unneeded nodes with `unneeded`. A node that was already in the set keeps the time since
-    /// which it has been unneeded.
+    /// Replaces the set of unneeded nodes with `unneeded`. A node that was already in the set keeps the time at which
+    /// it became unneeded.
     pub fn sees(&mut self, now: SimTime, unneeded: &[NodeId]) {
         let before = std::mem::take(&mut self.node_states);
         let nodes = unneeded.iter().map(|node| node.index() + 1).max().unwrap_or(0).max(before.len());

@@ -20,8 +20,8 @@ pub(super) fn add_to_node(model: &Model, cluster: &mut ClusterState, node: NodeI
     }
 }
 
-/// Removes each startup taint of a node whose responsible DaemonSet pods (`removed_by`) are Ready. Returns whether any
-/// taint was removed.
+/// Removes each startup taint from a node once the pods of the taint's DaemonSets (`removed_by`) are Ready. Returns
+/// whether any taint was removed.
 pub(super) fn remove_if_daemons_ready(model: &Model, cluster: &mut ClusterState, node: NodeId) -> bool {
     let mut has_removed = false;
     for startup in startup_taints_of(model, cluster, node) {

@@ -33,15 +33,14 @@ pub(super) struct ConsolidationCommand {
     pub(super) replacement: Option<NodeClaim>,
 }
 
-/// A replacement of old nodes by new nodes that is in progress.
+/// An ongoing replacement of old nodes by new nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Replacement {
     /// The nodes that were launched to replace the old nodes.
     pub new: Vec<NodeId>,
     /// The nodes to remove once all new nodes are schedulable.
     pub old: Vec<NodeId>,
-    /// The reason for removing the old nodes, as a pair: the name of the kind of timeline event to record, and that
-    /// event's cause.
+    /// The reason for removing the old nodes, as a pair: the kind of timeline event to record, and that event's cause.
     pub why: (&'static str, Cause),
 }
 
