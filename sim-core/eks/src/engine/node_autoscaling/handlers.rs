@@ -17,7 +17,7 @@ use crate::engine::faults::handlers::AwsCall;
 use crate::engine::metrics::timeline::{InvolvedObjects, Message};
 use crate::engine::node_autoscaling::autoscaler::{DisruptionRules, Scaler};
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
-use crate::engine::node_autoscaling::requirements::unreachable_at_karpenter_startup;
+use crate::engine::node_autoscaling::requirements::unreachable_karpenter_startup_service;
 use crate::engine::node_autoscaling::simulation::EquivalentPods;
 use crate::engine::scheduler::framework::PodKey;
 use crate::engine::world::World;
@@ -185,7 +185,7 @@ impl World {
         if scaler == Scaler::ClusterAutoscaler || self.karpenter.has_started {
             return None;
         }
-        let service = unreachable_at_karpenter_startup(&self.model, self.vpc.ways(site))?;
+        let service = unreachable_karpenter_startup_service(&self.model, self.vpc.ways(site))?;
         let reason =
             format!("AWS {service} is unreachable: the subnet has no internet access and no VPC endpoint for it");
         Some((reason, None))

@@ -21,7 +21,7 @@ impl Scaler {
 ///
 /// At startup, Karpenter looks up the cluster endpoint in EKS and the AMIs in SSM, and caches both. So only a missing
 /// route to these services matters. A temporary outage is ignored.
-pub(super) fn unreachable_at_karpenter_startup(model: &Model, routes: SiteAccess) -> Option<&'static str> {
+pub(super) fn unreachable_karpenter_startup_service(model: &Model, routes: SiteAccess) -> Option<&'static str> {
     let settings = &model.objects.node_autoscaling.karpenter;
     let lacks_eks = !settings.knows_cluster_endpoint && !routes.reaches(AwsService::Eks, true);
     let lacks_ssm = !settings.has_ssm_endpoint && !routes.internet && model.karpenter_resolves_amis();
@@ -51,7 +51,7 @@ impl AutoscalerRequirements<'_> {
             let routes = self.vpc.access_of_nodes(model, group, zone);
             (routes.internet || !self.needs_internet[workload.index()])
                 && scaler.aws_services().into_iter().all(|service| routes.reaches(service, true))
-                && (scaler != Scaler::Karpenter || unreachable_at_karpenter_startup(model, routes).is_none())
+                && (scaler != Scaler::Karpenter || unreachable_karpenter_startup_service(model, routes).is_none())
         };
         if let Some(profile) = cluster.fargate.profile_of(workload) {
             let group = model.cluster.node_groups.len() + profile;

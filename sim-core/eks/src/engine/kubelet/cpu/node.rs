@@ -18,7 +18,7 @@ use sim_kernel::{SimDuration, SimTime};
 
 /// The container runtime's CPU weight, expressed as a CPU request in millicores. A pod with this request gets a
 /// `cpu.weight` of 100, the same as system.slice.
-const CONTAINER_RUNTIME_WEIGHT: f64 = 2560.0;
+const CONTAINER_RUNTIME_WEIGHT_MILLI_CPU: f64 = 2560.0;
 /// The assumed maximum growth factor of a pod's CPU usage for application requests from one second to the next. Used
 /// only on a contended node.
 const MAX_USAGE_GROWTH_FACTOR: f64 = 2.0;
@@ -143,7 +143,7 @@ impl NodeCpu {
         );
         let runtime = tree.add(
             CgroupTree::ROOT,
-            CONTAINER_RUNTIME_WEIGHT,
+            CONTAINER_RUNTIME_WEIGHT_MILLI_CPU,
             self.pending_container_runtime_work.min(self.usable_milli_cpu),
         );
         let weight =

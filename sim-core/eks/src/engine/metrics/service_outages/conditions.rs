@@ -46,7 +46,7 @@ struct Requirements {
     /// as down instead of idle.
     is_cluster_dns: bool,
     /// The other workloads whose condition depends on this workload's pods.
-    observers: Vec<usize>,
+    dependent_workloads: Vec<usize>,
 }
 
 /// The pods of one replicated installation, such as a database cluster, among which the primary fails over.
@@ -125,14 +125,14 @@ impl Conditions {
             return;
         }
         self.record(now, workload, workloads, is_handover);
-        for position in 0..self.observers_of(workload).len() {
-            self.record(now, self.observers_of(workload)[position], workloads, is_handover);
+        for position in 0..self.dependent_workloads_of(workload).len() {
+            self.record(now, self.dependent_workloads_of(workload)[position], workloads, is_handover);
         }
     }
 
     /// Returns the other workloads whose condition depends on the pods of `workload`.
-    pub fn observers_of(&self, workload: usize) -> &[usize] {
-        self.requirements.get(workload).map_or(&[], |needs| &needs.observers)
+    pub fn dependent_workloads_of(&self, workload: usize) -> &[usize] {
+        self.requirements.get(workload).map_or(&[], |needs| &needs.dependent_workloads)
     }
 
     pub fn condition_at(&self, now: SimTime, workload: usize) -> Condition {
@@ -236,8 +236,8 @@ fn read_requirements(spec: Spec<'_>, count: usize) -> (Vec<Requirements>, Vec<In
             observed.extend(peers);
         }
         for other in observed.into_iter().filter(|other| *other != index && *other < count) {
-            if !all[other].observers.contains(&index) {
-                all[other].observers.push(index);
+            if !all[other].dependent_workloads.contains(&index) {
+                all[other].dependent_workloads.push(index);
             }
         }
         all[index].has_fixed_primary = software.availability == Availability::FixedPrimary;

@@ -111,8 +111,8 @@ impl ServiceGraphMetrics {
     ) {
         self.update_recovery(now, workload, workloads, is_lost);
         if !workloads.failed_zones.is_empty() {
-            let observers = self.conditions.observers_of(workload).iter().copied();
-            let related: Vec<usize> = self.service_peers(workload).chain(observers).collect();
+            let dependent_workloads = self.conditions.dependent_workloads_of(workload).iter().copied();
+            let related: Vec<usize> = self.service_peers(workload).chain(dependent_workloads).collect();
             related.into_iter().for_each(|other| self.update_recovery(now, other, workloads, false));
         }
     }
