@@ -40,7 +40,7 @@ use survey::{Cluster, Progress, Survey};
 pub struct Audit<'a> {
     source: Source<'a>,
     cluster: Cluster,
-    pairs_decide: bool,
+    fails_on_pairs: bool,
     is_exhaustive: bool,
     searches_fixes: bool,
     format_command: &'a dyn Fn(&[String]) -> String,
@@ -69,7 +69,7 @@ impl<'a> Audit<'a> {
     /// Returns all errors in the input.
     pub fn new(source: Source<'a>, format_command: &'a dyn Fn(&[String]) -> String) -> Result<Self, InputErrors> {
         let cluster = Cluster::load(&source, Vec::new())?;
-        Ok(Audit { source, cluster, pairs_decide: false, is_exhaustive: false, searches_fixes: true, format_command })
+        Ok(Audit { source, cluster, fails_on_pairs: false, is_exhaustive: false, searches_fixes: true, format_command })
     }
 
     /// Returns whether any service has a downtime limit. Without one, an audit can find no outage.
@@ -79,8 +79,8 @@ impl<'a> Audit<'a> {
 
     /// Sets whether a weakness that needs two failures makes the verdict MISSED.
     #[must_use]
-    pub fn with_pairs_in_verdict(self, pairs_decide: bool) -> Self {
-        Audit { pairs_decide, ..self }
+    pub fn with_pairs_in_verdict(self, fails_on_pairs: bool) -> Self {
+        Audit { fails_on_pairs, ..self }
     }
 
     /// Sets whether every incident is simulated in every placement, instead of only in those that can matter.
@@ -122,9 +122,9 @@ impl<'a> Audit<'a> {
             is_exhaustive: self.is_exhaustive,
         };
         let survey = Survey::run(&self.cluster, &simulator)?;
-        let weaknesses = weaknesses::group(&survey, self.pairs_decide);
+        let weaknesses = weaknesses::group(&survey, self.fails_on_pairs);
         let fixes = match self.searches_fixes {
-            true => fixes::search(&survey, &weaknesses, &simulator, self.pairs_decide)?,
+            true => fixes::search(&survey, &weaknesses, &simulator, self.fails_on_pairs)?,
             false => fixes::Fixes { remaining: weaknesses.clone(), is_skipped: true, ..fixes::Fixes::default() },
         };
         let result = result::build(self, &survey, &weaknesses, &fixes, options)?;

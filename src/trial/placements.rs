@@ -95,7 +95,7 @@ impl PlacementVerdicts {
 
     /// Returns the index of the zone in which a missed objective's metric has the highest mean, or `None` if no
     /// objective is missed.
-    pub fn zone_behind_miss(&self, zones: &[&Findings]) -> Option<usize> {
+    pub fn worst_zone_for_missed_objective(&self, zones: &[&Findings]) -> Option<usize> {
         let missed = self.decisions.iter().rfind(|decision| decision.outcome == VerdictStatus::Missed)?;
         let mean_in = |zone: &Findings| {
             let metric = judged_metric(&missed.objective.measure, zone);

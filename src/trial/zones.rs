@@ -283,7 +283,7 @@ impl<'a> ZoneSamplers<'a> {
         let ran: Vec<usize> =
             (0..self.samplers.len()).filter(|it| self.samplers[*it].findings.replications > 0).collect();
         let findings: Vec<&Findings> = ran.iter().map(|index| &self.samplers[*index].findings).collect();
-        let worst = self.placements.zone_behind_miss(&findings).map_or(worst, |index| ran[index]);
+        let worst = self.placements.worst_zone_for_missed_objective(&findings).map_or(worst, |index| ran[index]);
         let by_placement = self.placements.into_findings(&findings);
         let first = self.samplers.remove(worst);
         self.samplers.retain(|sampler| sampler.findings.replications > 0);

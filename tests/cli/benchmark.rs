@@ -79,7 +79,7 @@ fn unknown_suite_is_rejected() {
 }
 
 #[test]
-fn requests_lost_in_a_controller_handover_are_explained_by_it() {
+fn controller_handover_is_named_as_the_cause_of_lost_requests() {
     let cluster = format!("{}/scenarios/architectures/three-zones.toml", env!("CARGO_MANIFEST_DIR"));
     let (_, shown, errors) = TestDir::new().run(&format!("run suite-2/node-upgrade -f {cluster} --replications 1"));
     assert!(shown.contains("the load balancer controller loses its leader"), "{shown}{errors}");

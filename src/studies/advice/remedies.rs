@@ -27,7 +27,7 @@ pub(in crate::studies) use replicas::looks_like_singleton;
 pub(super) use replicas::{is_known_singleton, is_stateful};
 pub(super) use scenario_queries::possible_causes;
 pub(super) use target::Target;
-pub(super) use zone_redundancy::{ZONE_FOUNDATIONS, ZONE_SPREADS, propose, quorums_in_too_few_zones};
+pub(super) use zone_redundancy::{MULTI_ZONE_PREREQUISITES, ZONE_SPREADS, propose, quorums_in_too_few_zones};
 
 use proposal::{Caution, Edit};
 use reports::diagnosis::Cause;

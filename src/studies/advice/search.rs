@@ -218,7 +218,7 @@ impl<'a> Search<'a> {
             // applied change addresses, because that change was already applied to all objects affected by the cause.
             known.retain(|hypothesis| step.version.changes.iter().all(|change| change.cause != hypothesis.cause));
             // A change that did not help, such as a second replica, may help once another zone is usable.
-            if combinations::opens_a_zone(&self.current_version, &step.version) {
+            if combinations::makes_another_zone_usable(&self.current_version, &step.version) {
                 self.rejected_changes = SortedSet::new();
             }
             (self.current_version, sample) = (step.version, step.results);

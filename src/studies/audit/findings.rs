@@ -105,7 +105,7 @@ pub(super) fn smallest(survey: &Survey) -> Vec<Finding> {
             hits.entry((run.case, &impact.service, impact.harm, &impact.root)).or_default().push((run, impact));
         }
     }
-    let ignores_requests = survey.loses_requests_at_rest();
+    let ignores_requests = survey.has_baseline_request_failures();
     let counted = hits.iter().filter(|((_, _, harm, _), _)| !(*harm == Harm::LostRequests && ignores_requests));
     let mut findings: Vec<Finding> = counted.filter_map(|(_, hits)| summarize(survey, hits)).collect();
     confirm(survey, &mut findings);

@@ -40,14 +40,14 @@ pub(super) fn search(
     before: &Survey,
     weaknesses: &[Weakness],
     simulator: &Simulator<'_>,
-    pairs_decide: bool,
+    fails_on_pairs: bool,
 ) -> Result<Fixes, StudyError> {
     let mut fixes = Fixes { remaining: weaknesses.to_vec(), ..Fixes::default() };
     let mut changes = AccumulatedChanges::default();
     let is_exempt = |cause: Cause, object: &str| is_accepted(cause, object, weaknesses, &before.cluster);
     for round in 0..ROUNDS_MAX {
         let survey = fixes.after.as_ref().unwrap_or(before);
-        for run in runs_to_fix(survey, &fixes.remaining, pairs_decide) {
+        for run in runs_to_fix(survey, &fixes.remaining, fails_on_pairs) {
             // A fix to a workload usually covers its other failures too. If it does not, the next round handles them.
             let changed: SortedSet<String> = changes.recommendations().into_iter().flat_map(|it| it.objects).collect();
             let is_addressed = |finding: &Finding| {
@@ -67,7 +67,7 @@ pub(super) fn search(
         let sets = Some(changes.sets()).filter(|sets| *sets != survey.cluster.changes);
         let Some(cluster) = sets.and_then(|sets| Cluster::load(&simulator.source, sets).ok()) else { break };
         let after = Survey::run(&cluster, simulator)?;
-        let remaining = weaknesses::group(&after, pairs_decide);
+        let remaining = weaknesses::group(&after, fails_on_pairs);
         let removes_any = fixes.remaining.iter().any(|it| it.decides && is_removed(it, survey, &after));
         if !removes_any
             || expected_finding_count(&after, &remaining) >= expected_finding_count(survey, &fixes.remaining)
@@ -110,10 +110,10 @@ pub(super) fn display_names(name: &str, Cluster { model, graph, .. }: &Cluster) 
 
 /// Returns one run for each incident that has a finding to fix. Zonal incidents come first, because their fixes usually
 /// cover node failures too. Ties go to the incident with the most findings.
-fn runs_to_fix(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> Vec<PlannedRun> {
+fn runs_to_fix(survey: &Survey, weaknesses: &[Weakness], fails_on_pairs: bool) -> Vec<PlannedRun> {
     let deciding = weaknesses.iter().filter(|weakness| weakness.decides).flat_map(|weakness| &weakness.findings);
     let mut findings: Vec<&Finding> =
-        deciding.filter(|it| pairs_decide || !survey.case_of(it).is_secondary()).collect();
+        deciding.filter(|it| fails_on_pairs || !survey.case_of(it).is_secondary()).collect();
     let mut counts: SortedMap<&[String], usize> = SortedMap::new();
     findings.iter().for_each(|finding| *counts.entry(&finding.run.sets).or_default() += 1);
     findings.compact_sort_by_key(|finding| {

@@ -46,7 +46,7 @@ pub(super) fn build(
             described.replay = Some(record_for_audit(&Arc::new(model), options.seed, run.replication, options)?);
         }
     }
-    let verdict = verdict(survey, weaknesses, audit.pairs_decide);
+    let verdict = verdict(survey, weaknesses, audit.fails_on_pairs);
     let mut result = StudyResult {
         title: "What can take each service down".to_owned(),
         verdict: Some(verdict),
@@ -63,7 +63,7 @@ pub(super) fn build(
     result.details.extend((!others.rows.is_empty()).then_some(others));
     result.sentences.extend(explanations(weaknesses, &data));
     result.sentences.extend(fix_sentences(weaknesses, &data, fixes));
-    result.sentences.extend(caveats(survey, weaknesses, audit.pairs_decide));
+    result.sentences.extend(caveats(survey, weaknesses, audit.fails_on_pairs));
     result.notes.push(format!("Not covered: {}.", data.not_covered.join("; ")));
     let changes = fixes.changes.iter().map(|it| json!({ "name": it.name, "set": it.sets, "drawback": it.drawback }));
     let remaining = describe_findings(audit, &fixes.remaining, fixes.after.as_ref().unwrap_or(survey));
@@ -80,9 +80,9 @@ pub(super) fn build(
 
 /// Returns the audit's verdict. It can be inconclusive because a finding is too rare to confirm, a run ended during an
 /// outage, or an incident could not be simulated.
-fn verdict(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> VerdictStatus {
-    let is_inconclusive = rare_findings(survey, pairs_decide).next().is_some()
-        || undecided_outage(survey, pairs_decide).is_some()
+fn verdict(survey: &Survey, weaknesses: &[Weakness], fails_on_pairs: bool) -> VerdictStatus {
+    let is_inconclusive = rare_findings(survey, fails_on_pairs).next().is_some()
+        || undecided_outage(survey, fails_on_pairs).is_some()
         || !survey.impossible.is_empty();
     match () {
         () if weaknesses.iter().any(|weakness| weakness.decides) => VerdictStatus::Missed,
@@ -92,16 +92,16 @@ fn verdict(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> Verd
 }
 
 /// Returns the rare findings that the team has not accepted, for the incidents that count toward the verdict.
-fn rare_findings(survey: &Survey, pairs_decide: bool) -> impl Iterator<Item = &Finding> {
-    let decides = move |finding: &&Finding| pairs_decide || !survey.case_of(finding).is_secondary();
+fn rare_findings(survey: &Survey, fails_on_pairs: bool) -> impl Iterator<Item = &Finding> {
+    let decides = move |finding: &&Finding| fails_on_pairs || !survey.case_of(finding).is_secondary();
     survey.rare.iter().filter(decides).filter(|finding| !survey.is_accepted(finding))
 }
 
 /// Returns a case and a service that was still down, but within its limit, when the run ended. Only cases that count
 /// toward the verdict are searched.
-fn undecided_outage(survey: &Survey, pairs_decide: bool) -> Option<(&Case, &str)> {
+fn undecided_outage(survey: &Survey, fails_on_pairs: bool) -> Option<(&Case, &str)> {
     survey.runs.iter().find_map(|(run, outcome)| {
-        let case = Some(&survey.cluster.cases[run.case]).filter(|case| pairs_decide || !case.is_secondary())?;
+        let case = Some(&survey.cluster.cases[run.case]).filter(|case| fails_on_pairs || !case.is_secondary())?;
         Some((case, outcome.undecided_service.as_deref()?))
     })
 }
@@ -205,10 +205,10 @@ fn has_same_subject(one: &Weakness, other: &Weakness) -> bool {
     one.name == other.name || object.is_some() && object == other_object
 }
 
-fn caveats(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> Vec<Sentence> {
+fn caveats(survey: &Survey, weaknesses: &[Weakness], fails_on_pairs: bool) -> Vec<Sentence> {
     let mut sentences = Vec::new();
     let is_unlisted = |finding: &&Finding| weaknesses.iter().all(|it| it.name != finding.impact.cause.name());
-    let rare: Vec<&Finding> = rare_findings(survey, pairs_decide).filter(is_unlisted).collect();
+    let rare: Vec<&Finding> = rare_findings(survey, fails_on_pairs).filter(is_unlisted).collect();
     if let Some(first) = rare.first() {
         let services: SortedSet<&str> = rare.iter().map(|finding| finding.impact.service.as_str()).collect();
         let (services, incident) = (list(services.iter()), survey.case_of(first).title());
@@ -219,7 +219,7 @@ fn caveats(survey: &Survey, weaknesses: &[Weakness], pairs_decide: bool) -> Vec<
         sentences.push(Label::Caveat.sentence(text));
     }
     let is_missed = weaknesses.iter().any(|weakness| weakness.decides);
-    if let Some((case, service)) = undecided_outage(survey, pairs_decide).filter(|_| !is_missed) {
+    if let Some((case, service)) = undecided_outage(survey, fails_on_pairs).filter(|_| !is_missed) {
         let text = format!("A run of {} ends while {service} is down, so it may yet exceed its limit", case.title());
         sentences.push(Label::Caveat.sentence(text));
     }
@@ -299,7 +299,7 @@ fn describe_findings(audit: &Audit<'_>, weaknesses: &[Weakness], survey: &Survey
         explanation: finding.impact.explanation.clone(),
         command: (audit.format_command)(&finding.run.sets),
         weakness: weakness.name.clone(),
-        is_secondary: !audit.pairs_decide && survey.case_of(finding).is_secondary(),
+        is_secondary: !audit.fails_on_pairs && survey.case_of(finding).is_secondary(),
         other_causes: Vec::new(),
     };
     let mut findings: Vec<AuditFinding> = Vec::new();

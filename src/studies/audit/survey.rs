@@ -203,7 +203,7 @@ impl Survey {
 
     /// Returns whether requests fail without any incident. If so, failed requests cannot be attributed to a routine
     /// operation, such as a rollout.
-    pub fn loses_requests_at_rest(&self) -> bool {
+    pub fn has_baseline_request_failures(&self) -> bool {
         let is_at_rest = |run: &PlannedRun| self.cluster.cases[run.case].first.kind == Kind::AtRest;
         self.runs.iter().any(|(run, outcome)| is_at_rest(run) && outcome.has_failed_requests)
     }
@@ -226,7 +226,7 @@ impl Survey {
     /// Removes the impacts from the runs in which all workloads roll out at once. Returns separate runs for each
     /// workload that may have caused them.
     fn separate_rollouts(&mut self, simulator: &Simulator<'_>) -> Vec<PlannedRun> {
-        let judges_requests = !self.loses_requests_at_rest();
+        let judges_requests = !self.has_baseline_request_failures();
         let Cluster { model, graph, cases, .. } = &self.cluster;
         let Some(case) = cases.iter().position(|case| case.first.scope == Scope::Rollout) else { return Vec::new() };
         let mut suspects: SortedSet<usize> = SortedSet::new();

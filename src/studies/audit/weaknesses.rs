@@ -40,7 +40,7 @@ impl Weakness {
 
 /// Returns the weaknesses, with those that fail the audit first. Ties are ordered by the number of affected public
 /// services, and then by the total expected downtime.
-pub(super) fn group(survey: &Survey, pairs_decide: bool) -> Vec<Weakness> {
+pub(super) fn group(survey: &Survey, fails_on_pairs: bool) -> Vec<Weakness> {
     let mut by_name: SortedMap<String, Vec<Finding>> = SortedMap::new();
     for finding in &survey.findings {
         by_name.entry(finding.impact.cause.name()).or_default().push(finding.clone());
@@ -60,7 +60,7 @@ pub(super) fn group(survey: &Survey, pairs_decide: bool) -> Vec<Weakness> {
         });
         let is_secondary = survey.case_of(&findings[0]).is_secondary();
         let accepted = limits.and_then(|limits| limits.accepted.get(&name)).cloned();
-        let decides = accepted.is_none() && (pairs_decide || !is_secondary);
+        let decides = accepted.is_none() && (fails_on_pairs || !is_secondary);
         Weakness { name, findings, is_secondary, accepted, decides }
     };
     let mut ranked: Vec<_> = by_name.into_iter().map(weakness).map(|it| (rank(&it, survey), it)).collect();

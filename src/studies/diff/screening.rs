@@ -73,7 +73,7 @@ impl Diff<'_> {
     pub(super) fn screening(&self, runner: &Runner<'_>) -> Result<Screening, StudyError> {
         let is_useful = !matches!(runner.options.runs, StoppingRule::Exactly(_))
             && self.incidents.iter().any(|it| it.needs_simulation() && screened_zone_count(it).is_some());
-        let at_rest = self.at_rest.as_ref().filter(|it| is_useful && it.edits_only_applications && keeps_capacity(it));
+        let at_rest = self.at_rest.as_ref().filter(|it| is_useful && it.edits_only_applications && preserves_headroom(it));
         let Some(at_rest) = at_rest else { return Ok(Screening::default()) };
         let draw = |side: usize| {
             draw_exposures(&at_rest.models[side], &at_rest.graphs[side], DEFAULT_REPLICATIONS_MAX, runner)
@@ -105,7 +105,7 @@ impl Diff<'_> {
 
 /// Returns whether lost pods can be rescheduled as easily as before the change. That is true if no workload needs more
 /// replicas, CPU or memory, or if an autoscaler can add nodes.
-fn keeps_capacity(at_rest: &ClusterAtRest) -> bool {
+fn preserves_headroom(at_rest: &ClusterAtRest) -> bool {
     let [before, after] = &at_rest.models;
     let can_grow = after.cluster.node_groups.iter().any(|group| group.pool.is_some() || group.max > group.desired);
     let demands = |model: &Model| -> SortedMap<String, [u64; 3]> {

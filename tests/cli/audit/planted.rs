@@ -199,7 +199,7 @@ fn clusters_without_planted_weaknesses_have_no_finding() {
 }
 
 #[test]
-fn shortcuts_lose_no_outage() {
+fn default_audit_finds_every_outage_of_an_exhaustive_audit() {
     let mut lost = Vec::new();
     for cluster in 0..cluster_count("EKSSIM_AUDIT_EXHAUSTIVE", 1) {
         let [quick, all] = ["--no-fixes", "--no-fixes --exhaustive"]

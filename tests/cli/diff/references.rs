@@ -150,7 +150,7 @@ fn every_deletion_and_misspelled_reference_in_the_shop_fails() {
 }
 
 #[test]
-fn renamed_workload_is_compared_with_its_former_self() {
+fn renamed_workload_is_matched_with_its_old_name() {
     let cart = |name: &str, replicas: u32| format!("name: {name}\n  namespace: shop\nspec:\n  replicas: {replicas}");
     for (replicas, verdict) in [(3, "open"), (1, "missed")] {
         let dir = shop_with_edit(&cart("cart", 3), &cart("cart-v2", replicas));

@@ -13,7 +13,7 @@ use sim_kernel::internal::SortedSet;
 const QUORUM_ZONES: usize = 3;
 
 /// The remedies that make other zones usable, in the order in which to apply them.
-pub(in crate::studies::advice) const ZONE_FOUNDATIONS: [&RemedyKind; 3] =
+pub(in crate::studies::advice) const MULTI_ZONE_PREREQUISITES: [&RemedyKind; 3] =
     [&nodes::THIRD_ZONE, &nodes::NODES_IN_ALL_ZONES, &network::NAT_IN_EACH_ZONE];
 /// The remedies that put replicas into those zones.
 pub(in crate::studies::advice) const ZONE_SPREADS: [&RemedyKind; 4] =

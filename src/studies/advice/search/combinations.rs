@@ -2,7 +2,7 @@
 
 use super::{CandidateStep, Search, with_proposal_merged};
 use crate::studies::advice::modified_cluster::{ClusterRunResults, ModifiedCluster};
-use crate::studies::advice::remedies::{Proposal, RemedyKind, ZONE_FOUNDATIONS, ZONE_SPREADS, propose};
+use crate::studies::advice::remedies::{Proposal, RemedyKind, MULTI_ZONE_PREREQUISITES, ZONE_SPREADS, propose};
 use sim_kernel::internal::SortedSet;
 use sim_study::StudyError;
 
@@ -40,7 +40,7 @@ impl Search<'_> {
             let proposal = propose(kind, &version.model, services);
             proposal.and_then(|proposal| self.apply_proposal(&version, &proposal)).unwrap_or(version)
         };
-        let with_zones = ZONE_FOUNDATIONS.into_iter().fold(self.current_version.clone(), apply);
+        let with_zones = MULTI_ZONE_PREREQUISITES.into_iter().fold(self.current_version.clone(), apply);
         if with_zones.sets() == self.current_version.sets() {
             return None;
         }
@@ -63,7 +63,7 @@ impl Search<'_> {
 }
 
 /// Returns whether `after` has a change that makes another zone usable, and that `before` lacks.
-pub(super) fn opens_a_zone(before: &ModifiedCluster, after: &ModifiedCluster) -> bool {
+pub(super) fn makes_another_zone_usable(before: &ModifiedCluster, after: &ModifiedCluster) -> bool {
     let has = |version: &ModifiedCluster, title: &str| version.changes.iter().any(|change| change.kind.title == title);
-    ZONE_FOUNDATIONS.iter().any(|kind| has(after, kind.title) && !has(before, kind.title))
+    MULTI_ZONE_PREREQUISITES.iter().any(|kind| has(after, kind.title) && !has(before, kind.title))
 }
