@@ -31,8 +31,8 @@ pub(super) struct RequestFailureContext<'r> {
     /// The indices of the time windows before, during and after the faults or changes. Empty if the run has no fault or
     /// change.
     pub(super) phase_windows: Vec<(RunPhase, Range<usize>)>,
-    /// The interval at which pod counts are recorded. A change can appear in `pod_history` up to this much later than it
-    /// happened.
+    /// The interval at which pod counts are recorded. A change can appear in `pod_history` up to this much later than
+    /// it happened.
     pub(super) pod_sample_interval: SimDuration,
     /// The time without failed requests after which a burst of failures counts as over.
     pub(super) max_gap_within_episode: SimDuration,
