@@ -24,7 +24,7 @@ pub(super) fn resolve(file: &Fields, source: &ScenarioSource, overrides: &[KeyOv
     if model.objects.service_limits.is_none() {
         return;
     }
-    for metric in metrics_to_judge(file, model) {
+    for metric in metrics_needing_objectives(file, model) {
         if model.objectives.iter().all(|objective| objective.measure != metric) {
             let objective = objectives::parse_objective(metric, TARGET).expect("the target is valid");
             model.plan.objectives.push(objective);
@@ -34,7 +34,7 @@ pub(super) fn resolve(file: &Fields, source: &ScenarioSource, overrides: &[KeyOv
 
 /// Returns the metrics that get an objective: the number of services over their downtime limit, followed by a failure
 /// metric for each kind of change that the scenario makes.
-fn metrics_to_judge(file: &Fields, model: &Model) -> Vec<&'static str> {
+fn metrics_needing_objectives(file: &Fields, model: &Model) -> Vec<&'static str> {
     let changes = || Spec::of(model).steps().filter(|step| !step.is_fault()).filter_map(StepSpec::as_change);
     let has_declared_client =
         file.has("clients") && model.clients.iter().any(|client| !Spec::of(model).is_assumed_client(client));

@@ -87,18 +87,18 @@ impl Builder<'_> {
             return self.build_not_applicable(&adapted, reason);
         }
         if ["requires", "factor", "clients_from_network"].iter().any(|key| adapted.settings.get(key).is_some()) {
-            let at_rest = self.build_at_rest(&adapted, |key| !["objectives", "clients"].contains(&key), false)?;
+            let baseline = self.build_baseline(&adapted, |key| !["objectives", "clients"].contains(&key), false)?;
             // Run the scenario anyway if only a command-line setting makes it inapplicable. Such a setting is a fix for
             // the weakness under test.
-            if let Some(reason) = requirements::first_unmet(&adapted, &at_rest)
+            if let Some(reason) = requirements::first_unmet(&adapted, &baseline)
                 && !self.applies_without_settings(&adapted)
             {
                 return self.build_not_applicable(&adapted, reason);
             }
-            scaling::apply_factor(&mut adapted, &at_rest, &self.overrides.scenario_keys);
-            scaling::remove_unmeasured_objectives(&mut adapted, &at_rest);
-            pinned_amis::select_new_amis(&mut adapted, &at_rest);
-            clients::derive_from_network(&mut adapted, &at_rest);
+            scaling::apply_factor(&mut adapted, &baseline, &self.overrides.scenario_keys);
+            scaling::remove_unmeasured_objectives(&mut adapted, &baseline);
+            pinned_amis::select_new_amis(&mut adapted, &baseline);
+            clients::derive_from_network(&mut adapted, &baseline);
         }
         let mut model = build_from_tree(self.source, adapted.scenario, self.overrides.clone(), self.hooks)?;
         model.objects.reports_zero_autoscaler_waits = scaling::has_autoscaler_wait_objective(&model);
@@ -116,13 +116,13 @@ impl Builder<'_> {
     fn applies_without_settings(&self, adapted: &AdaptedScenario) -> bool {
         !self.overrides.scenario_keys.is_empty()
             && self
-                .build_at_rest(adapted, |_| false, false)
+                .build_baseline(adapted, |_| false, false)
                 .is_ok_and(|model| requirements::first_unmet(adapted, &model).is_none())
     }
 
     /// Builds the baseline model, which has no faults, changes or variants, and none of the scenario's objectives.
     /// `keeps_setting` selects the command-line settings by their top-level key.
-    fn build_at_rest(
+    fn build_baseline(
         &self,
         adapted: &AdaptedScenario,
         keeps_setting: fn(&str) -> bool,
@@ -143,7 +143,7 @@ impl Builder<'_> {
         let mut without_traffic = adapted.clone();
         without_traffic.scenario.remove("traffic");
         let usable = if adapted.lacks_target() { &without_traffic } else { adapted };
-        let mut model = self.build_at_rest(usable, |_| true, true)?;
+        let mut model = self.build_baseline(usable, |_| true, true)?;
         (model.plan.duration, model.plan.warm_up) = (NOT_APPLICABLE_DURATION, SimDuration::ZERO);
         model.plan.replications = 1;
         model.plan.objectives = vec![Objective {

@@ -83,7 +83,7 @@ const PRIVATE_NODES: &str = "cluster.node_groups = [{ name = 'main', desired = 2
 
 /// Returns the number of Pending pods at the end of two runs. The pods exist from the start in the first run, and are
 /// added later in the second.
-fn pending_either_way(cluster: &str, replicas: u32, keys: &str) -> [f64; 2] {
+fn pending_initial_and_later_pods(cluster: &str, replicas: u32, keys: &str) -> [f64; 2] {
     [(cluster.to_owned(), replicas), (scaled_to(cluster, replicas), 0)].map(|(cluster, replicas)| {
         pending(&load_with_warnings(&format!(
             "duration = '5m'\n{cluster}\ndeployments = [{{ name = 'web', replicas = {replicas}, {keys} }}]"
@@ -96,7 +96,7 @@ fn initial_nodes_avoid_a_full_subnet() {
     let full = "network.free_addresses = { private-eu-west-1c = 0, public-eu-west-1c = 0 }";
     for kind in ["cluster-autoscaler", "karpenter"] {
         let cluster = format!("{PRIVATE_NODES}\n{full}\nautoscaler.kind = '{kind}'");
-        assert_eq!(pending_either_way(&cluster, 8, "pod_anti_affinity = ['web host']"), [0.0; 2], "{kind}");
+        assert_eq!(pending_initial_and_later_pods(&cluster, 8, "pod_anti_affinity = ['web host']"), [0.0; 2], "{kind}");
     }
 }
 
@@ -120,7 +120,7 @@ fn pods_stay_pending_if_the_autoscaler_is_unschedulable_or_has_no_internet_acces
     ];
     for (autoscaler, stuck) in cases {
         let cluster = format!("{PRIVATE_NODES}\n{autoscaler}");
-        assert_eq!(pending_either_way(&cluster, 6, "cpu = '1'"), [stuck; 2], "{autoscaler}");
+        assert_eq!(pending_initial_and_later_pods(&cluster, 6, "cpu = '1'"), [stuck; 2], "{autoscaler}");
     }
 }
 
@@ -129,7 +129,7 @@ fn initial_pods_cannot_pull_a_public_image_without_internet_access() {
     let on_fargate = "cluster.fargate_profiles = [{ name = 'all', selectors = [{ namespace = '*' }] }]";
     for compute in [PRIVATE_NODES, on_fargate] {
         let cluster = format!("{compute}\n{NO_INTERNET}");
-        assert_eq!(pending_either_way(&cluster, 4, "registry = 'public'"), [4.0; 2], "{compute}");
+        assert_eq!(pending_initial_and_later_pods(&cluster, 4, "registry = 'public'"), [4.0; 2], "{compute}");
         assert_eq!(pending(&web(&cluster, 4, "registry = 'ecr'")), 0.0, "{compute}");
         let model = web(&cluster, 4, "registry = 'public'");
         assert!(has_warning(&model, "its pods stay in ImagePullBackOff") && !has_warning(&model, "ContainerCreating"));

@@ -19,7 +19,7 @@ fn workload(kind: &str, name: &str, replicas: u32, containers: Value) -> Value {
 
 /// Returns a `containers` list with one container. Each entry of `settings` is an environment variable (`NAME=VALUE`),
 /// a port (`:PORT`) or an argument.
-fn running(image: &str, settings: &[&str]) -> Value {
+fn single_container(image: &str, settings: &[&str]) -> Value {
     let (mut env, mut args, mut ports) = (Vec::new(), Vec::new(), Vec::new());
     for setting in settings {
         match (setting.strip_prefix(':'), setting.split_once('=')) {
@@ -53,7 +53,7 @@ fn quorum_of(model: &Model, name: &str) -> Option<(u32, u32)> {
 }
 
 fn recognize(kind: &str, image: &str, settings: &[&str]) -> Software {
-    let model = load_with(&[workload(kind, "it", 3, running(image, settings))], "");
+    let model = load_with(&[workload(kind, "it", 3, single_container(image, settings))], "");
     spec_of(&model, "it").software().clone()
 }
 
@@ -124,7 +124,7 @@ fn more_replicas_depends_on_state_and_leader_election() {
 #[test]
 fn only_master_eligible_nodes_of_the_same_cluster_vote() {
     let set = |name: &str, replicas: u32, settings: &[&str]| {
-        workload("StatefulSet", name, replicas, running("opensearchproject/opensearch:2", settings))
+        workload("StatefulSet", name, replicas, single_container("opensearchproject/opensearch:2", settings))
     };
     let sets = [
         set("masters", 3, &["cluster.name=logs", "node.roles=cluster_manager"]),
@@ -140,9 +140,9 @@ fn only_master_eligible_nodes_of_the_same_cluster_vote() {
 
 #[test]
 fn redis_fails_over_with_the_quorum_and_timer_of_its_sentinels() {
-    let sentinel = running("redis:7", &["--sentinel", "REDIS_SENTINEL_DOWN_AFTER_MILLISECONDS=5000"]);
+    let sentinel = single_container("redis:7", &["--sentinel", "REDIS_SENTINEL_DOWN_AFTER_MILLISECONDS=5000"]);
     let sets =
-        [workload("StatefulSet", "cache", 2, running("redis:7", &[])), workload("StatefulSet", "watch", 3, sentinel)];
+        [workload("StatefulSet", "cache", 2, single_container("redis:7", &[])), workload("StatefulSet", "watch", 3, sentinel)];
     let model = load_with(&sets, "");
     let software = spec_of(&model, "cache").software();
     assert_eq!((software.availability, software.failover_time.as_secs_f64()), (Availability::Failover, 10.0));
@@ -150,8 +150,8 @@ fn redis_fails_over_with_the_quorum_and_timer_of_its_sentinels() {
 }
 
 #[test]
-fn scenario_keys_override_the_table() {
-    let sets = [workload("StatefulSet", "ledger", 5, running("example/ledger:1", &[]))];
+fn scenario_keys_override_software_recognition() {
+    let sets = [workload("StatefulSet", "ledger", 5, single_container("example/ledger:1", &[]))];
     assert_eq!(quorum_of(&load_with(&sets, ""), "ledger"), None);
     let model = load_and_set(&sets, &["ledger.availability=quorum", "ledger.quorum_size=4"]);
     assert_eq!(quorum_of(&model, "ledger"), Some((4, 5)));
@@ -162,7 +162,7 @@ fn budgets_of(model: &Model, name: &str) -> Vec<(Option<String>, Option<Disrupti
     budgets.map(|budget| (budget.pdb_object().and_then(|object| object.operator.clone()), budget.limit())).collect()
 }
 
-fn one_at_a_time(operator: &str) -> Vec<(Option<String>, Option<DisruptionBudget>)> {
+fn max_unavailable_one_budget(operator: &str) -> Vec<(Option<String>, Option<DisruptionBudget>)> {
     vec![(Some(operator.to_owned()), Some(DisruptionBudget::MaxUnavailable(Amount::Pods(1))))]
 }
 
@@ -177,7 +177,7 @@ fn strimzi_node_pools_share_the_controllers_and_one_budget() {
     let kafka = object("kafka.strimzi.io/v1", "Kafka", "bus", json!({"kafka": {"version": "4.1.0"}}));
     let model = load_with(&[kafka, pool("control", 3, "controller"), pool("data", 4, "broker")], "");
     assert_eq!(quorum_of(&model, "bus-data"), Some((2, 3)));
-    assert_eq!(budgets_of(&model, "bus-data"), one_at_a_time("Strimzi"));
+    assert_eq!(budgets_of(&model, "bus-data"), max_unavailable_one_budget("Strimzi"));
     assert_eq!(model.objects.disruption_budgets.len(), 1);
 }
 
@@ -195,9 +195,9 @@ fn cloudnative_pg_has_a_primary_and_exactly_one_budget() {
     let three = cluster(json!({"instances": 3, "failoverDelay": 20}));
     let model = load_with(std::slice::from_ref(&three), "");
     assert_eq!(spec_of(&model, "db").software().failover_time.as_secs_f64(), 80.0);
-    assert_eq!(budgets_of(&model, "db"), one_at_a_time("CloudNativePG"));
+    assert_eq!(budgets_of(&model, "db"), max_unavailable_one_budget("CloudNativePG"));
     let model = load_with(&[three, dumped("db", "replica"), dumped("db-primary", "primary")], "");
-    assert_eq!(budgets_of(&model, "db"), one_at_a_time("CloudNativePG"));
+    assert_eq!(budgets_of(&model, "db"), max_unavailable_one_budget("CloudNativePG"));
     let single = load_with(&[cluster(json!({"instances": 1}))], "");
     assert_eq!(budgets_of(&single, "db")[0].1, Some(DisruptionBudget::MinAvailable(Amount::Pods(1))));
     assert_eq!(budgets_of(&load_with(&[cluster(json!({"instances": 2, "enablePDB": false}))], ""), "db"), []);
@@ -224,7 +224,7 @@ fn custom_resources_of_data_stores_get_their_quorum() {
 
 #[test]
 fn absent_replicas_are_an_assumption_until_something_sets_them() {
-    let mut web = workload("Deployment", "web", 1, running("example/web:1", &[]));
+    let mut web = workload("Deployment", "web", 1, single_container("example/web:1", &[]));
     web["spec"].as_object_mut().expect("a map").remove("replicas");
     let model = load_with(std::slice::from_ref(&web), "");
     assert!(spec_of(&model, "web").has_assumed_replicas());
@@ -253,7 +253,7 @@ fn web_behind_ingress(class: &str) -> Vec<Value> {
         json!({"ingressClassName": class, "defaultBackend": backend}),
     );
     ingress["metadata"]["annotations"] = json!({"alb.ingress.kubernetes.io/target-type": "ip"});
-    vec![workload("Deployment", "web", 2, running("example/web:1", &[":80"])), ingress]
+    vec![workload("Deployment", "web", 2, single_container("example/web:1", &[":80"])), ingress]
 }
 
 #[test]
@@ -267,7 +267,7 @@ fn traffic_takes_the_ingress_rather_than_an_internal_load_balancer() {
 
 #[test]
 fn ingress_daemon_set_forwards_requests_from_every_node() {
-    let mut edge = workload("DaemonSet", "edge", 1, running("traefik:v3.5", &[":80"]));
+    let mut edge = workload("DaemonSet", "edge", 1, single_container("traefik:v3.5", &[":80"]));
     edge["spec"].as_object_mut().expect("a map").remove("replicas");
     let others = vec![edge, service("web", json!({})), service("edge", json!({"type": "LoadBalancer"}))];
     let model = load_with(&[web_behind_ingress("traefik"), others].concat(), TRAFFIC);
@@ -280,7 +280,7 @@ fn ingress_daemon_set_forwards_requests_from_every_node() {
 fn objects_off_the_simulated_paths_cause_no_warning() {
     let harmless = vec![
         service("web", json!({})),
-        workload("StatefulSet", "cache", 1, running("example/cache:1", &[])),
+        workload("StatefulSet", "cache", 1, single_container("example/cache:1", &[])),
         service("cache", json!({"clusterIP": "None", "publishNotReadyAddresses": true})),
         object("postgresql.cnpg.io/v1", "ScheduledBackup", "nightly", json!({"schedule": "0 0 2 * * *"})),
         object("eks.services.k8s.aws/v1alpha1", "AccessEntry", "admins", json!({"name": "admins"})),
@@ -293,9 +293,9 @@ fn objects_off_the_simulated_paths_cause_no_warning() {
 }
 
 #[test]
-fn snapshot_variables_keep_the_recognition_and_no_text_of_the_user() {
+fn snapshot_variables_identify_the_software_without_leaking_user_values() {
     let settings = ["KAFKA_PROCESS_ROLES=broker", "KAFKA_CONTROLLER_QUORUM_VOTERS=1@hidden:9093", "PASSWORD=hidden"];
-    let pod = json!({"containers": running("apache/kafka:4.1.0", &settings)});
+    let pod = json!({"containers": single_container("apache/kafka:4.1.0", &settings)});
     let variables = scenarios::AddressFinder::default().software_variables("default", &pod);
     let kept: Vec<String> = variables.iter().map(|(name, value)| format!("{name}={value}")).collect();
     assert!(!kept.concat().contains("hidden"), "{kept:?}");
@@ -312,7 +312,7 @@ fn has_warning(model: &Model, text: &str) -> bool {
 
 #[test]
 fn service_that_selects_the_active_server_makes_its_workload_public() {
-    let vault = workload("StatefulSet", "vault", 3, running("hashicorp/vault:1.19", &["server"]));
+    let vault = workload("StatefulSet", "vault", 3, single_container("hashicorp/vault:1.19", &["server"]));
     let selector = json!({"app": "vault", "vault-active": "true"});
     let active = service("active", json!({"type": "LoadBalancer", "selector": selector}));
     let graph = ServiceGraph::of(&load_with(&[vault, active], ""));
@@ -324,7 +324,7 @@ fn vault_without_auto_unseal_causes_a_warning() {
     for (settings, expected) in
         [(&["STORAGE=raft"][..], true), (&["STORAGE=raft", "VAULT_SEAL_TYPE=awskms"][..], false)]
     {
-        let model = load_with(&[workload("StatefulSet", "vault", 3, running("hashicorp/vault:1.19", settings))], "");
+        let model = load_with(&[workload("StatefulSet", "vault", 3, single_container("hashicorp/vault:1.19", settings))], "");
         assert_eq!(has_warning(&model, "stays sealed"), expected, "{settings:?}");
     }
 }
@@ -369,7 +369,7 @@ fn ingress_daemon_set_makes_karpenter_launch_no_more_nodes_than_another_daemon_s
     let spec = json!({"template": {"spec": {"nodeClassRef": class, "requirements": types}}});
     let pool = object("karpenter.sh/v1", "NodePool", "general", spec);
     let in_pool = |kind: &str, name: &str, image: &str| {
-        let mut workload = workload(kind, name, 2, running(image, &[]));
+        let mut workload = workload(kind, name, 2, single_container(image, &[]));
         workload["spec"]["template"]["spec"]["nodeSelector"] = json!({"karpenter.sh/nodepool": "general"});
         workload
     };

@@ -42,7 +42,7 @@ fn load(scenario: &str, more: &str, sets: &[&str]) -> Model {
 }
 
 /// Returns the workload that the first change scales, and its new size.
-fn scaled(model: &Model) -> (&str, u32) {
+fn scaled_workload(model: &Model) -> (&str, u32) {
     let Change::ScaleDeployment { deployment, replicas } = model.steps[0].change else { panic!("{:?}", model.steps) };
     (&model.deployments[deployment].name, replicas)
 }
@@ -97,10 +97,10 @@ fn setting_can_supply_a_prerequisite_and_a_fix_does_not_remove_one() {
 #[test]
 fn scale_out_acts_on_the_main_service_or_the_named_one() {
     let main = load("scale-out-10x", "", &[]);
-    assert_eq!(scaled(&main), ("store", 40));
+    assert_eq!(scaled_workload(&main), ("store", 40));
     assert!(Spec::of(&main).subject().is_some_and(|text| text.contains("sales/store") && text.contains("target=")));
-    assert_eq!(scaled(&load("scale-out-10x", "", &["target=mailer"])), ("mailer", 20));
-    assert_eq!(scaled(&load("scale-out-10x", "", &["changes.0.replicas=7"])), ("store", 7));
+    assert_eq!(scaled_workload(&load("scale-out-10x", "", &["target=mailer"])), ("mailer", 20));
+    assert_eq!(scaled_workload(&load("scale-out-10x", "", &["changes.0.replicas=7"])), ("store", 7));
     assert!(try_load("scale-out-10x", "", &["target=mail"]).is_err_and(|error| error.contains("no workload called")));
 }
 
@@ -108,14 +108,14 @@ fn scale_out_acts_on_the_main_service_or_the_named_one() {
 fn hpa_that_stops_the_scale_out_adds_an_objective() {
     let sets = ["deployments.store.hpa_max=12", "deployments.store.load=200m"];
     let model = load("scale-out-10x", "", &sets);
-    assert_eq!(scaled(&model), ("store", 12));
+    assert_eq!(scaled_workload(&model), ("store", 12));
     assert!(model.objectives.iter().any(|it| it.measure.ends_with("store.replicas.peak") && it.text == ">= 40"));
 }
 
 #[test]
 fn setting_or_objective_that_names_an_example_keeps_it() {
     for set in ["deployments.shop.replicas=50", "objectives+=workload.shop.recovery<=5m"] {
-        assert_eq!(scaled(&load("scale-out-10x", "", &[set])), ("shop", 400), "{set}");
+        assert_eq!(scaled_workload(&load("scale-out-10x", "", &[set])), ("shop", 400), "{set}");
     }
 }
 
@@ -128,7 +128,7 @@ fn fargate_profile_is_assumed_for_the_main_service_only() {
 }
 
 #[test]
-fn endpoint_switch_judges_the_clients_that_the_files_show() {
+fn endpoint_switch_infers_its_clients_from_the_network_settings() {
     let switch = |network: &str| load("private-endpoint-switch", &format!("[network]\n{network}\n"), &[]);
     let restricted = switch("public_access_cidrs = [\"192.0.2.0/24\", \"nat-gateways\"]");
     assert_eq!(client_names(&restricted), ["192.0.2.0/24"]);
@@ -155,12 +155,12 @@ fn assumed_clients_can_reach_a_private_endpoint_and_declared_ones_stay() {
 
 const AUTOSCALER: &str = "[autoscaler]\nkind = \"cluster-autoscaler\"\n";
 
-fn judges(model: &Model, metric: &str) -> bool {
+fn has_objective(model: &Model, metric: &str) -> bool {
     model.objectives.iter().any(|objective| objective.measure == metric)
 }
 
 #[test]
-fn loss_of_a_zone_is_judged_in_every_zone() {
+fn zone_loss_is_simulated_in_every_zone() {
     let outages = ["endpoint-modes", "zone-loss-no-capacity", "zone-return", "upgrade-meets-fault", "asg-rebalance"];
     for scenario in outages.into_iter().chain(["grey-zone"]) {
         assert!(load(scenario, "", &[]).judges_every_zone(), "{scenario}");
@@ -172,17 +172,17 @@ fn loss_of_a_zone_is_judged_in_every_zone() {
 fn objectives_stay_unless_they_cannot_have_a_value() {
     let (with, without) = (load("scale-out-10x", AUTOSCALER, &[]), load("scale-out-10x", "", &[]));
     for metric in ["autoscaler.latency.max", "pods.ready.p99_without_room"] {
-        assert!(judges(&with, metric) && !judges(&without, metric), "{metric}");
+        assert!(has_objective(&with, metric) && !has_objective(&without, metric), "{metric}");
     }
     assert!(with.objects.reports_zero_autoscaler_waits && !without.objects.reports_zero_autoscaler_waits);
-    assert!(judges(&load("private-endpoint-lockout", "", &[]), "api.outage.admin"));
+    assert!(has_objective(&load("private-endpoint-lockout", "", &[]), "api.outage.admin"));
     let at_maximum = load("scale-out-10x", "", &["deployments.store.hpa_max=4", "deployments.store.load=200m"]);
-    assert!(!judges(&at_maximum, "workload.growth") && judges(&at_maximum, "workload.store.replicas.peak"));
+    assert!(!has_objective(&at_maximum, "workload.growth") && has_objective(&at_maximum, "workload.store.replicas.peak"));
 }
 
 #[test]
 fn value_or_client_class_that_names_an_example_keeps_it() {
-    assert_eq!(scaled(&load("scale-out-10x", "", &["changes.0.deployment=shop"])), ("shop", 400));
+    assert_eq!(scaled_workload(&load("scale-out-10x", "", &["changes.0.deployment=shop"])), ("shop", 400));
     assert!(try_load("scale-out-10x", "", &["changes.0.deployment=stor"]).is_err_and(|error| error.contains("stor")));
     let model = load("private-endpoint-switch", "", &["objectives+=api.availability.ci>=90%"]);
     assert!(client_names(&model).contains(&"ci"));

@@ -165,7 +165,7 @@ fn losing_the_primary_takes_the_failover_time() {
 }
 
 #[test]
-fn documented_failover_counts_only_against_the_teams_own_limit() {
+fn documented_failover_counts_only_against_a_user_defined_limit() {
     let status = |failover: &str, limits: &str| {
         let more = format!(
             r#"load_balancers = [{{ name = "web" }}]
@@ -220,7 +220,7 @@ fn limit_of_web(scenario: &str, limits: &str, sets: &[&str]) -> Result<(bool, Op
 }
 
 #[test]
-fn most_specific_limit_of_the_teams_file_applies() {
+fn most_specific_limit_in_the_limits_file_applies() {
     for (keys, expected) in [
         ("", (true, Some(60.0))),
         ("public = \"30s\"", (true, Some(30.0))),

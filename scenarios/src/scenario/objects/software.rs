@@ -23,7 +23,7 @@ pub(super) fn resolve(workloads: &[WorkloadTable<'_>], model: &mut Model, errors
         }
     }
     if errors.is_empty() {
-        deployments.iter().for_each(|table| count_one_replica_per_node(table, model));
+        deployments.iter().for_each(|table| set_one_replica_per_node(table, model));
         deployments.iter().for_each(|table| check_quorum_size(table, model, errors));
         note_assumed_replicas(&deployments, model);
     }
@@ -60,7 +60,7 @@ fn read(fields: &Fields) -> Software {
 }
 
 /// Applies `one_per_node`. If the nodes are not known in advance, as with NodePools, one node per zone is assumed.
-fn count_one_replica_per_node(table: &WorkloadTable<'_>, model: &mut Model) {
+fn set_one_replica_per_node(table: &WorkloadTable<'_>, model: &mut Model) {
     if !is_set(table.fields, "one_per_node") {
         return;
     }

@@ -30,7 +30,7 @@ const REPLACED_KEYS: [&str; 12] = [
     "variants",
 ];
 /// The prefix of an objective that applies to each of the user's dependencies.
-const EVERY_DEPENDENCY: &str = "dependency.*.";
+const EVERY_DEPENDENCY_PREFIX: &str = "dependency.*.";
 
 /// A scenario that is being adapted to the user's cluster.
 #[derive(Clone)]
@@ -97,7 +97,7 @@ pub(crate) fn replace(source: &ScenarioSource, original: &Item, overrides: &Over
     let has_proxy = user.list("routes").is_some_and(|routes| !routes.is_empty());
     let mut adapted =
         AdaptedScenario { scenario, settings, target, lacks_backend: false, has_proxy, needs_target, subject, notes };
-    adapted.name_target();
+    adapted.report_target();
     adapted.repeat_in_every_zone();
     adapted.prefer_user_load_balancer(user);
     adapted.replace_backend(user);
@@ -125,7 +125,7 @@ fn remove_examples(scenario: &mut Item, overrides: &Overrides<'_>) {
 impl AdaptedScenario {
     /// Tells the user which workload is the target. A scenario with traffic is skipped, because its warning about the
     /// request rate already names the workload.
-    fn name_target(&mut self) {
+    fn report_target(&mut self) {
         if let Some(target) = self.target.as_ref().filter(|_| self.scenario.get("traffic").is_none()) {
             self.subject.insert(0, format!("This run acts on {target}; choose another with --set target=NAME"));
         }
@@ -221,7 +221,7 @@ impl AdaptedScenario {
 fn expand_dependency_objectives(scenario: &mut Item, user: &Item) {
     let Some(Node::Table(objectives)) = scenario.get_mut("objectives").map(|item| &mut item.node) else { return };
     let dependencies = user.list("dependencies").unwrap_or_default();
-    let expand = |objective: &Entry| match objective.key.strip_prefix(EVERY_DEPENDENCY) {
+    let expand = |objective: &Entry| match objective.key.strip_prefix(EVERY_DEPENDENCY_PREFIX) {
         Some(metric) => {
             let names = dependencies.iter().filter_map(|dependency| dependency.text("name"));
             names.map(|name| Entry { key: format!("dependency.{name}.{metric}"), ..objective.clone() }).collect()

@@ -10,7 +10,7 @@ use sim_eks::record::replica_measures;
 use sim_eks::spec::Spec;
 
 /// The metrics for how long pods wait for a node autoscaler to add nodes.
-const AUTOSCALER_WAITS: [&str; 2] = ["autoscaler.latency.max", "pods.ready.p99_without_room"];
+const AUTOSCALER_WAIT_METRICS: [&str; 2] = ["autoscaler.latency.max", "pods.ready.p99_without_room"];
 
 /// Rewrites the scenario's scale-outs to grow the target workload and the first node group by `own_cluster.factor`.
 pub(super) fn apply_factor(adapted: &mut AdaptedScenario, model: &Model, sets: &[KeyOverride]) {
@@ -29,13 +29,13 @@ pub(super) fn apply_factor(adapted: &mut AdaptedScenario, model: &Model, sets: &
 /// value.
 pub(super) fn remove_unmeasured_objectives(adapted: &mut AdaptedScenario, model: &Model) {
     if model.autoscaler.is_none() {
-        AUTOSCALER_WAITS.into_iter().for_each(|metric| adapted.remove_objective(metric));
+        AUTOSCALER_WAIT_METRICS.into_iter().for_each(|metric| adapted.remove_objective(metric));
     }
 }
 
 /// Returns whether the model has both a node autoscaler and an objective on the wait for new nodes.
 pub(super) fn has_autoscaler_wait_objective(model: &Model) -> bool {
-    model.autoscaler.is_some() && model.objectives.iter().any(|it| AUTOSCALER_WAITS.contains(&it.measure.as_str()))
+    model.autoscaler.is_some() && model.objectives.iter().any(|it| AUTOSCALER_WAIT_METRICS.contains(&it.measure.as_str()))
 }
 
 /// Makes the scenario scale the target workload by `factor`. The replica count is capped at the `maxReplicas` of the

@@ -34,7 +34,7 @@ fn read(table: &Fields, names: &Names, errors: &mut Errors) -> ServiceLimits {
     };
     for (key, suffix) in [("namespaces", "/*"), ("services", "")] {
         for entry in table.leaves(key).into_iter().flatten() {
-            let result = names.setting(&format!("{}{suffix}", entry.path), &mut limits).and_then(|setting| {
+            let result = names.get_or_add_limit(&format!("{}{suffix}", entry.path), &mut limits).and_then(|setting| {
                 setting.limit = Some(parse_limit(&entry.text)?);
                 Ok(())
             });
@@ -49,7 +49,7 @@ fn read(table: &Fields, names: &Names, errors: &mut Errors) -> ServiceLimits {
     for (key, is_public) in [("public_services", true), ("internal_services", false)] {
         for name in table.texts(key).into_iter().flatten() {
             let result =
-                names.setting(&name.text, &mut limits).and_then(|setting| match setting.public.replace(is_public) {
+                names.get_or_add_limit(&name.text, &mut limits).and_then(|setting| match setting.public.replace(is_public) {
                     Some(other) if other != is_public => {
                         Err(format!("{} is also in public_services", quoted(&name.text)))
                     }
@@ -97,7 +97,7 @@ impl Names {
     }
 
     /// Returns the entry of `limits` for a service, or for a namespace if `name` has the form `NAMESPACE/*`.
-    fn setting<'l>(&self, name: &str, limits: &'l mut ServiceLimits) -> Result<&'l mut ServiceLimit, String> {
+    fn get_or_add_limit<'l>(&self, name: &str, limits: &'l mut ServiceLimits) -> Result<&'l mut ServiceLimit, String> {
         let Some(namespace) = name.strip_suffix("/*") else {
             return Ok(limits.services.entry(self.find_service(name)?.clone()).or_default());
         };

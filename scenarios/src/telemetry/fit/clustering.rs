@@ -43,12 +43,12 @@ struct Split {
 }
 
 /// Partitions the request profiles into at most `max_clusters` clusters. Each profile comes with its request count.
-/// Each returned cluster is a list of indices into `shapes`.
-pub(super) fn cluster_request_profiles(shapes: &[(RequestProfile, f64)], max_clusters: usize) -> Vec<Vec<usize>> {
-    if shapes.len() <= max_clusters {
-        return (0..shapes.len()).map(|index| vec![index]).collect();
+/// Each returned cluster is a list of indices into `profiles`.
+pub(super) fn cluster_request_profiles(profiles: &[(RequestProfile, f64)], max_clusters: usize) -> Vec<Vec<usize>> {
+    if profiles.len() <= max_clusters {
+        return (0..profiles.len()).map(|index| vec![index]).collect();
     }
-    let points: Vec<(Features, f64)> = shapes.iter().map(|(shape, weight)| (feature_values(shape), *weight)).collect();
+    let points: Vec<(Features, f64)> = profiles.iter().map(|(profile, weight)| (feature_values(profile), *weight)).collect();
     let all: Vec<usize> = (0..points.len()).collect();
     let totals = sums_and_sums_of_squares(&points, &all);
     let with_split = |members: Vec<usize>| (best_split(&points, &members, &totals), members);
@@ -69,17 +69,17 @@ pub(super) fn cluster_request_profiles(shapes: &[(RequestProfile, f64)], max_clu
 
 /// Returns one list of calls that represents all requests in a cluster. The list starts as the calls of the most
 /// typical member. Calls are then added or removed to match the cluster's mean number of calls to each callee.
-pub(super) fn representative_calls(shapes: &[(RequestProfile, f64)], members: &[usize]) -> Vec<Vec<Call>> {
-    let calls_of = |shape: &RequestProfile| -> Vec<Vec<Call>> {
+pub(super) fn representative_calls(profiles: &[(RequestProfile, f64)], members: &[usize]) -> Vec<Vec<Call>> {
+    let calls_of = |profile: &RequestProfile| -> Vec<Vec<Call>> {
         let call =
             |&(callee, operation): &(NodeId, usize)| Call { callee, operation: Some(operation), probability: 1.0 };
-        shape.stages.iter().map(|stage| stage.iter().map(call).collect()).collect()
+        profile.stages.iter().map(|stage| stage.iter().map(call).collect()).collect()
     };
     if let [only] = members {
-        return calls_of(&shapes[*only].0);
+        return calls_of(&profiles[*only].0);
     }
     let points: Vec<(Features, f64)> =
-        members.iter().map(|it| (feature_values(&shapes[*it].0), shapes[*it].1)).collect();
+        members.iter().map(|it| (feature_values(&profiles[*it].0), profiles[*it].1)).collect();
     let total: f64 = points.iter().map(|(_, weight)| weight).sum();
     let sums = sums_and_sums_of_squares(&points, &Vec::from_iter(0..points.len()));
     let means: Features = sums.into_iter().map(|(feature, [sum, _])| (feature, sum / total)).collect();
@@ -88,7 +88,7 @@ pub(super) fn representative_calls(shapes: &[(RequestProfile, f64)], members: &[
     let distance =
         |index: &usize| points[*index].0.iter().map(|(it, value)| value * (value - 2.0 * means[it])).sum::<f64>();
     let typical = (0..points.len()).min_by(|one, other| distance(one).total_cmp(&distance(other))).unwrap_or(0);
-    let mut stages = calls_of(&shapes[members[typical]].0);
+    let mut stages = calls_of(&profiles[members[typical]].0);
     for (feature, mean) in &means {
         let Feature::CallsToService(callee) = *feature else { continue };
         let mut reached = means.range(Feature::CallsToOperation(callee, 0)..Feature::CallsToOperation(callee + 1, 0));
@@ -118,12 +118,12 @@ fn replace_calls(stages: &mut Vec<Vec<Call>>, callee: NodeId, mut calls: impl It
     stages.retain(|stage| !stage.is_empty());
 }
 
-fn feature_values(shape: &RequestProfile) -> Features {
+fn feature_values(profile: &RequestProfile) -> Features {
     let mut features = Features::from([
-        (Feature::StageCount, shape.stages.len() as f64),
-        (Feature::RelativeDuration, shape.relative_duration_log2.into()),
+        (Feature::StageCount, profile.stages.len() as f64),
+        (Feature::RelativeDuration, profile.relative_duration_log2.into()),
     ]);
-    for &(callee, operation) in shape.stages.iter().flatten() {
+    for &(callee, operation) in profile.stages.iter().flatten() {
         *features.entry(Feature::CallsToService(callee)).or_default() += 1.0;
         *features.entry(Feature::CallsToOperation(callee, operation)).or_default() += 1.0;
     }

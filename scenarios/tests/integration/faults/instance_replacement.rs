@@ -25,7 +25,7 @@ fn first_and_last_replacement(record: &Record) -> (f64, f64) {
 }
 
 #[test]
-fn small_group_replaces_one_instance_per_health_check_however_they_end() {
+fn small_group_replaces_one_instance_per_health_check_after_terminate_shutdown_or_stop() {
     let settings = format!("{MANAGED_NODES}parameters.node_group.impaired_detection = '1m'\n");
     for kind in ["node.terminate", "node.shutdown", "node.stop"] {
         let record = run_with(9, &settings, &[&format!("{kind} at = '1m'")]);
