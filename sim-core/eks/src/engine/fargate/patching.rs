@@ -58,8 +58,8 @@ impl FargatePatch {
         self.unpatched_in_current_zone.len() < before && self.unpatched_in_current_zone.is_empty()
     }
 
-    /// Abandons the evictions in the zone with the sequence number `zone_number`, and returns the zone's unpatched micro-VMs.
-    /// Returns an empty list if patching has already moved on to a later zone.
+    /// Abandons the evictions in the zone with the sequence number `zone_number`, and returns the zone's unpatched
+    /// micro-VMs. Returns an empty list if patching has already moved on to a later zone.
     pub fn gives_up(&mut self, zone_number: u32) -> Vec<NodeId> {
         if zone_number == self.zones_started { std::mem::take(&mut self.unpatched_in_current_zone) } else { Vec::new() }
     }

@@ -80,8 +80,8 @@ impl ClientMetrics {
         }
     }
 
-    /// Counts a request as failed because its client could not send it: the client's host has no power. `client_index` is the
-    /// index of the client.
+    /// Counts a request as failed because its client could not send it: the client's host has no power. `client_index`
+    /// is the index of the client.
     pub fn cannot_begin(&mut self, now: SimTime, client_index: usize) {
         if !self.is_disabled && now >= self.counted_from {
             self.stats_by_client[client_index].failed += 1;

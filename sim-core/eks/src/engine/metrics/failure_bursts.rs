@@ -31,8 +31,8 @@ impl FailureBursts {
         !self.current_burst_failure_kinds.is_empty()
     }
 
-    /// Stores the latest cumulative failure counts, given in `cumulative_counts`. Returns the kinds of failure that have just
-    /// occurred for the first time in the current burst.
+    /// Stores the latest cumulative failure counts, given in `cumulative_counts`. Returns the kinds of failure that
+    /// have just occurred for the first time in the current burst.
     pub fn update_failure_counts(
         &mut self,
         now: SimTime,

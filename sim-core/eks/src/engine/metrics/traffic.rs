@@ -30,9 +30,9 @@ pub(crate) struct TrafficResults {
 impl TrafficResults {
     /// Computes the results of a run that ends at `end`.
     ///
-    /// The traffic simulation `simulation` counts requests per `Flow`. The flows of the plan's traffic sources come first,
-    /// followed by one flow for each service-to-service call in [`Model::full_traffic`]. `settled_at` is the time of
-    /// the last change to the pods or load balancer targets of any service.
+    /// The traffic simulation `simulation` counts requests per `Flow`. The flows of the plan's traffic sources come
+    /// first, followed by one flow for each service-to-service call in [`Model::full_traffic`]. `settled_at` is the
+    /// time of the last change to the pods or load balancer targets of any service.
     pub fn compute(
         plan: &Model,
         simulation: &mut Traffic,

@@ -206,8 +206,8 @@ mod tests {
         let light = steady_state(33_000.0);
         assert_eq!((light.lost, light.utilization < 1.0), (0.0, true));
         // 40,800 queries per second are 1.2 times the capacity. If the loss rate is p, one retry raises the load to
-        // 1.2 * (1 + p) times the capacity. The fraction 1 - p of that load is served, which must equal the capacity: 1.2 *
-        // (1 + p) * (1 - p) = 1. So p = 0.408.
+        // 1.2 * (1 + p) times the capacity. The fraction 1 - p of that load is served, which must equal the capacity:
+        // 1.2 * (1 + p) * (1 - p) = 1. So p = 0.408.
         let overloaded = steady_state(40_800.0);
         assert!((overloaded.lost - (1.0_f64 - 1.0 / 1.2).sqrt()).abs() < 1e-6, "{overloaded:?}");
         assert!(overloaded.utilization > 1.6);

@@ -99,7 +99,8 @@ impl LeaseOwner {
     }
 }
 
-/// Returns whether pods in the cluster update the targets of a load balancer. In EKS Auto Mode, AWS runs the controller.
+/// Returns whether pods in the cluster update the targets of a load balancer. In EKS Auto Mode, AWS runs the
+/// controller.
 pub(crate) fn needs_load_balancer_controller_pods(model: &Model) -> bool {
     !model.has_auto_mode() && model.traffic.load_balancers.iter().any(|balancer| !balancer.kind.is_in_tree())
 }

@@ -243,8 +243,8 @@ pub struct RequestHandlingAllocation {
 /// The CPU usage and allocation of a pod's application requests.
 #[derive(Clone, Debug)]
 pub struct RequestHandlingCpu {
-    /// The latest CPU counters from the traffic simulation. `previous_counters` holds the counters that were read before
-    /// these.
+    /// The latest CPU counters from the traffic simulation. `previous_counters` holds the counters that were read
+    /// before these.
     pub(super) counters: PodCpu,
     pub(super) previous_counters: PodCpu,
     /// The mean usage between the last two readings, in millicores.

@@ -8,8 +8,8 @@ use sim_kernel::SimTime;
 use sim_traffic::{Endpoint, GroupId, Process};
 
 impl World {
-    /// Records how many pods of each Service are desired, ready and responding. `is_load_balancer_controller_up` is whether the AWS
-    /// Load Balancer Controller is working.
+    /// Records how many pods of each Service are desired, ready and responding. `is_load_balancer_controller_up` is
+    /// whether the AWS Load Balancer Controller is working.
     pub(crate) fn sample_service_pod_counts(&mut self, now: SimTime, is_load_balancer_controller_up: bool) {
         let Some(traffic_state) = self.traffic.as_deref().filter(|_| !self.model.modes.probes_off) else { return };
         let traffic = &self.model.traffic;

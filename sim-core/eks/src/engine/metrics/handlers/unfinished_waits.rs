@@ -149,8 +149,8 @@ impl World {
 /// Returns the start time of the unfinished wait that is at `percentile` among all waits, or `None` if a finished wait
 /// is at that percentile.
 ///
-/// `waiting` holds the start times of the unfinished waits, oldest first. `finished_count` is the number of finished waits.
-/// Every unfinished wait is ranked as longer than every finished one.
+/// `waiting` holds the start times of the unfinished waits, oldest first. `finished_count` is the number of finished
+/// waits. Every unfinished wait is ranked as longer than every finished one.
 fn unfinished_wait_start_at_percentile(percentile: usize, waiting: &[SimTime], finished_count: u64) -> Option<SimTime> {
     waiting.get((waiting.len() + finished_count as usize) * (100 - percentile) / 100).copied()
 }

@@ -120,8 +120,8 @@ impl World {
         }
     }
 
-    /// Returns whether an API server renews its lease on the endpoints of the `kubernetes` Service. A renewal is a write
-    /// to etcd (`leaseEndpointReconciler`), so it fails in a zone that is partitioned from all others.
+    /// Returns whether an API server renews its lease on the endpoints of the `kubernetes` Service. A renewal is a
+    /// write to etcd (`leaseEndpointReconciler`), so it fails in a zone that is partitioned from all others.
     fn renews_endpoint_lease(&self, server: &ApiServer) -> bool {
         server.is_ready() && !self.zones.is_isolated(server.zone)
     }

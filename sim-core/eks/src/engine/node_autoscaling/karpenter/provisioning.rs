@@ -30,8 +30,8 @@ pub(crate) struct ProvisioningPlan {
 }
 
 impl ProvisioningPlan {
-    /// Returns the number of pods that are assigned to new NodeClaims. Only pods whose [`PodSource`] is in `sources` are
-    /// counted.
+    /// Returns the number of pods that are assigned to new NodeClaims. Only pods whose [`PodSource`] is in `sources`
+    /// are counted.
     pub(super) fn count_pods_on_claims(&self, sources: &[PodSource]) -> usize {
         self.assignments.iter().filter(|pods| sources.contains(&pods.source)).map(|pods| pods.claims.len()).sum()
     }
