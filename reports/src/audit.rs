@@ -10,7 +10,7 @@ use serde_json::Value;
 pub struct AuditData {
     /// Every service and dependency that has a limit.
     pub services: Vec<AuditedService>,
-    /// Every incident that was considered alone.
+    /// Every incident that was considered on its own, as opposed to in a pair.
     pub incidents: Vec<AuditedIncident>,
     /// The root causes of the findings, the most harmful first.
     pub weaknesses: Vec<Weakness>,
@@ -50,7 +50,7 @@ pub struct AuditedIncident {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Weakness {
-    /// The name by which a team accepts the weakness, such as `single-replica:shop/payments`.
+    /// The name that a team uses to mark the weakness as accepted, such as `single-replica:shop/payments`.
     pub name: String,
     /// The kind of cause, such as `single-replica`.
     pub cause: String,
@@ -64,9 +64,9 @@ pub struct Weakness {
     pub command: String,
     /// The changes that remove the weakness, or the reason why there are none, without a final period.
     pub fix: String,
-    /// Whether an audit of the cluster with all changes no longer finds the weakness.
+    /// Whether the weakness is gone when the cluster is audited again with all suggested changes applied.
     pub is_fixed: bool,
-    /// Whether the weakness makes the verdict MISSED. It does not if it is accepted, or needs two failures.
+    /// Whether the weakness makes the verdict MISSED. False if the weakness is accepted, or needs two failures.
     pub decides: bool,
     /// The team's reason for accepting the weakness.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -91,7 +91,7 @@ pub struct AuditFinding {
     pub downtime_s: f64,
     /// Whether the service was still down at the end of that run.
     pub is_unfinished: bool,
-    /// The estimated fraction of placements in which the incidents do this harm.
+    /// The estimated fraction of pod placements in which the incidents cause this harm.
     pub chance: f64,
     /// The sentences that trace the failure to its root cause, without a final period.
     pub explanation: String,
@@ -136,7 +136,7 @@ impl AuditData {
     /// The key in `result.json`, and the value of [`StudyResult::study`].
     pub const KEY: &str = "audit";
 
-    /// Returns the data of a result, or `None` if the result is not an audit's.
+    /// Returns the audit data in `result`, or `None` if `result` does not come from an audit.
     pub fn of(result: &StudyResult) -> Option<AuditData> {
         AuditData::deserialize(result.named.get(Self::KEY)?).ok()
     }

@@ -44,8 +44,8 @@ pub struct BlastRadius {
     pub degraded: Vec<DownService>,
     /// The dependencies outside the cluster that went down, the longest outage first.
     pub dependencies: Vec<DownService>,
-    /// The services that did not work, as their users see it, compared with their limits. `None` if the scenario has no
-    /// service limits.
+    /// The downtime that each affected service's users see, compared with the service's downtime limit. `None` if the
+    /// scenario has no service limits.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub limits: Option<LimitResults>,
 }

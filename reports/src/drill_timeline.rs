@@ -1,4 +1,5 @@
-//! The milestones of a drill next to the simulated ones, as `result.json` stores them, and their timeline chart.
+//! Compares the milestones of a drill (a failure test on a real cluster) with the simulated ones. This module defines
+//! their format in `result.json`, and draws their timeline chart.
 
 use crate::StudyResult;
 use crate::blast_radius::format_outage_duration;
@@ -6,7 +7,7 @@ use crate::chart::{BarStyle, Gantt, GanttBar, GanttRow};
 use crate::text::{harmless, truncate, width};
 use serde::{Deserialize, Serialize};
 
-/// The width of the names in the terminal's chart, and the space that its other labels take, in columns.
+/// The width of the milestone names in the terminal chart, and the total width of a row's labels, in columns.
 const NAME_WIDTH: usize = 21;
 const LABELS_WIDTH: usize = NAME_WIDTH + 24;
 
@@ -27,7 +28,7 @@ pub struct MedianAndRange {
 pub enum Agreement {
     /// The duration is within the range of the runs.
     Agrees,
-    /// The duration is outside that range, but by so little that chance can explain it.
+    /// The duration is outside the range of the runs, but by so little that chance can explain the difference.
     Close,
     /// The drill took longer.
     Slower,
@@ -74,13 +75,13 @@ pub struct ComparedMilestone {
     pub id: String,
     /// The display name.
     pub name: String,
-    /// How the stage compares.
+    /// How the stage that ends at this milestone compares with the simulation.
     pub result: Agreement,
-    /// The time in the drill.
+    /// The time at which the drill reached the milestone.
     pub observed_s: Option<f64>,
     /// The duration of the stage in the drill.
     pub observed_stage_s: Option<f64>,
-    /// The time in the runs.
+    /// The time at which the simulated runs reached the milestone.
     pub predicted_s: Option<MedianAndRange>,
     /// The duration of the stage in the runs.
     pub predicted_stage_s: Option<MedianAndRange>,

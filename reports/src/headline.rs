@@ -103,8 +103,8 @@ impl Report {
     }
 }
 
-/// Returns a clause on an objective that the service limits add. Returns `None` for any other objective, and for one
-/// that is met.
+/// Describes an unmet objective that was derived from the service limits, as a clause. Returns `None` for any other
+/// objective.
 pub(crate) fn describe_unmet_limit(report: &Report, judgement: &Judgement) -> Option<String> {
     let Judgement { objective, outcome, missed_runs: (missed, runs), .. } = judgement;
     if *outcome == VerdictStatus::Met || objective.variant.is_some() || !verdict::limits::is_limit(objective) {

@@ -35,8 +35,7 @@ const SERVICE_PLACEHOLDER: &str = "\u{1}service\u{1}";
 /// The maximum number of node groups that a row lists by name. A row with more groups shows only their count.
 const LISTED_GROUPS_MAX: usize = 3;
 
-/// Renders network reachability as text, with one table for each of `moments`. Lines end with `
-/// `.
+/// Renders network reachability as text, with one table for each of `moments`. Lines end with `\n`.
 pub fn paths_table(plan: &Plan, seed: u64, case: &str, moments: &[PathsAt], style: Style) -> String {
     let style = Style { width: style.width.max(60), ..style };
     let head = format!("{}, seed {seed}, replication 0: {case}", plan.scenario);

@@ -434,8 +434,8 @@ pub fn recording_warnings(results: &RunResults) -> Vec<String> {
     omitted.chain(truncated).chain(validity_warnings(results)).collect()
 }
 
-/// Returns only those [`warnings`] that cast doubt on the results. One kind reports that a component's counts of
-/// arrivals and departures do not add up. The other kind reports control plane placements that no replication
+/// Returns only those [`recording_warnings`] that cast doubt on the results. One kind reports that a component's counts
+/// of arrivals and departures do not add up. The other kind reports control plane placements that no replication
 /// simulated.
 pub fn validity_warnings(results: &RunResults) -> Vec<String> {
     let mut warnings = Vec::new();

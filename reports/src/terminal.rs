@@ -76,8 +76,7 @@ const OBJECTIVES_MAX: usize = 6;
 
 impl Report {
     /// Renders the detailed summary for a terminal. It shows the verdict, the metrics, the results by control plane
-    /// placement, the major timeline events and the assumptions. Lines end with `
-    /// `.
+    /// placement, the major timeline events and the assumptions. Lines end with `\n`.
     pub fn to_text(&self, style: Style) -> String {
         let mut screen = TerminalBuffer::new(style);
         screen.write_title(self);

@@ -133,9 +133,9 @@ fn evaluate_objective(findings: &Findings, objective: &Objective) -> Judgement {
     }
 }
 
-/// Returns the number of placements that miss an objective in their worst zone, and the number of placements. The
-/// stored runs are those of one zone, so the result is `None` unless the count follows from the decision or from the
-/// range of the values.
+/// Returns the number of pod placements whose worst zone failure misses an objective, and the total number of
+/// placements. The stored runs cover only one zone, so the result is `None` unless the count can be derived from
+/// `decision` or from the range of `estimate`.
 fn missed_placements(decision: &Decision, estimate: &Estimate) -> Option<(u32, u32)> {
     if decision.objective.share_of_runs.is_some() {
         return Some((((1.0 - decision.value?) * f64::from(decision.runs)).round() as u32, decision.runs));

@@ -26,8 +26,7 @@ const SHOWN_WARNINGS_MAX: usize = 3;
 /// The maximum number of warnings about assumed traffic that are shown in full. They do not count towards
 /// `SHOWN_WARNINGS_MAX`.
 const SHOWN_TRAFFIC_WARNINGS_MAX: usize = 6;
-/// The limit on naming configurations that share a run warning. If this many other configurations or more have the same
-/// warning, the text counts them instead of naming them.
+/// If at least this many other configurations have the same run warning, the text counts them instead of naming them.
 const LISTED_CONFIGURATIONS_LIMIT: usize = 3;
 /// The `Note::field` value of the warning that the user's files contain no workload.
 const NO_WORKLOADS_FIELD: &str = "workloads";
@@ -71,7 +70,7 @@ pub(crate) fn broken_reference_caveat(plan: &Plan, outcome: Option<VerdictStatus
         .then(|| format!("apart from {}", count_with_noun(count as u64, "broken reference")))
 }
 
-/// Returns whether a warning keeps its place on the first screen, whatever else has to be left out.
+/// Returns whether the warnings about `field` take priority over other notes when the short summary runs out of space.
 fn is_pinned(field: &str) -> bool {
     field.starts_with(MEASUREMENT_FIELD_PREFIX) || field == BROKEN_REFERENCE_FIELD
 }
@@ -244,7 +243,7 @@ impl Report {
         self.fit.iter().filter_map(Fit::warning).map(|warning| warning.text).chain(input_warnings).collect()
     }
 
-    /// Returns the warnings for the first screen, and the number of input warnings that are left out because they
+    /// Returns the warnings for the short summary, and the number of input warnings that are left out because they
     /// concern something that does not happen in this scenario.
     pub(crate) fn relevant_warning_sentences(&self) -> (Vec<Sentence>, usize) {
         let (relevant, unrelated): (Vec<_>, Vec<_>) = distinct_warnings(&[&self.plan], false)

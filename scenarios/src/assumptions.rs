@@ -112,8 +112,8 @@ pub enum Mechanism {
     ControlPlaneMaintenance,
     /// The time until AWS frees space in a full etcd database.
     EtcdRepair,
-    /// The time until an Auto Scaling group notices a stopped or terminated instance, and between its batches of
-    /// replacements.
+    /// The time until an Auto Scaling group notices a stopped or terminated instance, and the interval between its
+    /// batches of replacements.
     AutoScalingHealthCheck,
 }
 

@@ -17,8 +17,8 @@ pub(crate) struct Diagnostics {
     pub unmodelled_features: SortedMap<String, (u64, Line)>,
     /// The manifest fields and object kinds that every importer ignored, by path.
     pub ignored_fields: SortedMap<String, IgnoredField>,
-    /// The impact of features in `not_modelled`, by feature name. Only features that can change a verdict have an
-    /// entry.
+    /// The impact of features in `unmodelled_features`, by feature name. Only features that can change a verdict have
+    /// an entry.
     pub unmodelled_impacts: SortedMap<String, Impact>,
     /// The warnings about databases and caches that the input does not describe, by warning text. Such a warning no
     /// longer applies once the scenario lists enough `dependencies`. Each value is a pair: the `[[notes]]` key that
@@ -26,7 +26,7 @@ pub(crate) struct Diagnostics {
     pub unknown_dependency_warnings: SortedMap<String, (&'static str, u64)>,
     /// The index of the first file that contains no object, such as an empty kubectl list.
     pub first_empty_file: Option<u32>,
-    /// The files and subdirectories of a directory that may be input, but were not read.
+    /// The files and subdirectories that were skipped when a directory was read, although they may contain input.
     pub skipped_files: Vec<SkippedFile>,
     /// Invalid values, each with its field path. Any entry makes the import fail.
     pub errors: Vec<Diagnostic>,
@@ -54,7 +54,7 @@ pub(crate) struct SkippedFile {
 }
 
 impl SkippedFile {
-    /// Returns the name with that of its directory, such as `manifests/old.toml`. A record has no full paths.
+    /// Returns the last two components of the path, such as `manifests/old.toml`. Run records do not store full paths.
     pub fn short_name(&self) -> String {
         let name = |path: &Path| path.file_name().map_or(".".into(), |name| name.to_string_lossy().into_owned());
         format!("{}/{}", name(self.path.parent().unwrap_or(Path::new(""))), name(&self.path))
@@ -67,7 +67,7 @@ impl Diagnostics {
         self.unmodelled_features.entry(name.into()).or_insert((0, line)).0 += 1;
     }
 
-    /// Like [`Self::add_unmodelled_feature`], for a feature that can change a verdict.
+    /// Like [`Self::add_unmodelled`], for a feature that can change a verdict.
     pub fn add_unmodelled_with_impact(&mut self, impact: Impact, name: impl Into<String>, line: Line) {
         let name = name.into();
         self.unmodelled_impacts.insert(name.clone(), impact);

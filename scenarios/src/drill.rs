@@ -23,13 +23,14 @@ use std::path::{Path, PathBuf};
 const FILE_MIB_MAX: u64 = 1024;
 const EXPECTED: &str = "Kubernetes events, nodes, pods or NodeClaims, scaling activities, RDS events, zonal shifts, \
                         an FIS experiment, or a CSV file with the columns time and status";
-/// A file in a directory that has one of these extensions must be readable. Any other only causes a warning.
+/// The extensions of data files. When a directory is read, an unreadable file with one of these extensions is an error.
+/// Any other unreadable file only causes a warning.
 const DATA_EXTENSIONS: [&str; 7] = ["json", "jsonl", "yaml", "yml", "csv", "tsv", "gz"];
 
-/// What the files of a drill show. All times are in seconds since 1970.
+/// The observations that were read from the files of a drill. All times are in seconds since 1970.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Observations {
-    /// The transitions, including those from before and after the drill.
+    /// The observed state transitions, such as a node becoming NotReady, including those before and after the drill.
     pub occurrences: Vec<Occurrence>,
     /// The kinds of transition that the files are able to show.
     pub covered: BTreeSet<Transition>,
@@ -39,9 +40,9 @@ pub struct Observations {
     pub fault_s: Option<f64>,
     /// The median time between two probe requests, or 0 without probe results.
     pub probe_interval_s: f64,
-    /// What was not understood, or was guessed.
+    /// Warnings about input that was not recognized, and about values that were guessed.
     pub warnings: Vec<String>,
-    /// The events that a new node causes, but that a restarted kubelet or controller manager also emits.
+    /// The events that may indicate a new node. A restarted kubelet or controller manager emits the same events.
     possible_registrations: Vec<Occurrence>,
 }
 

@@ -64,7 +64,7 @@ pub fn is_experiment_file(path: &Path) -> bool {
     document::read_text(path).is_ok_and(has_action)
 }
 
-/// Which parts of the model come from the user's files. An example stands in for each other part.
+/// The parts of the model that the user's files provide. Missing parts are taken from a built-in example.
 #[derive(Clone, Copy)]
 pub(crate) struct UserInput {
     pub has_cluster: bool,

@@ -3,7 +3,7 @@
 //!
 //! [`files`] parses the input into objects with line numbers. [`cluster`] and [`workloads`] convert the objects into
 //! the TOML tables of a scenario file. The `load` module merges these tables into the scenario to run, and
-//! [`toml_writer`] prints them. [`references`] checks whether the objects that others name exist.
+//! [`toml_writer`] prints them. [`references`] checks that referenced objects exist.
 //!
 //! Every value keeps its file and line. `ekssim import` prints the same tables that a run would use, so running a saved
 //! import gives the same result as running the original files. Some scenario keys are shorthands for Kubernetes
@@ -128,7 +128,7 @@ struct Importer {
     missing_workload_hint: Option<WorkloadHint>,
     resource_ids: ResourceIds,
     references: references::ReferenceIndex,
-    /// Whether the input is one side of a comparison. The comparison then reports broken routes instead of the
+    /// Whether the input is one side of a comparison. If so, broken routes are reported by the comparison, not by the
     /// importer.
     is_compared: bool,
 }

@@ -1,4 +1,4 @@
-//! Compares each service's downtime with its limit, for the worst zone of each placement.
+//! Compares each service's downtime with its limit. For each pod placement, only the worst zone failure counts.
 
 use super::ZoneRuns;
 use crate::diagnosis::{explain_service_downtime, label_service_downtime};
@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct LimitResults {
     /// The services and dependencies, the most harmful outage first.
     pub services: Vec<ServiceResult>,
-    /// The longest wait of each workload whose replicas waited for a zonal volume while its service worked.
+    /// The longest wait for a zonal volume, for each workload whose service stayed up while its replicas waited.
     pub reduced_redundancy: Vec<ReducedRedundancy>,
 }
 
@@ -35,7 +35,7 @@ pub struct ServiceResult {
     pub status: LimitStatus,
     /// The limit in seconds; `None` if the service has none.
     pub limit_s: Option<f64>,
-    /// The downtime in the worst zone in seconds, as the mean over the affected placements.
+    /// The downtime in seconds after the worst zone failure, averaged over the affected pod placements.
     pub downtime_s: f64,
     /// Whether the service was still down at the end of a run. If so, `downtime_s` is a lower bound.
     pub is_unfinished: bool,
@@ -55,7 +55,7 @@ pub struct ServiceResult {
     pub explanation: String,
     /// The service whose outage takes this one down; `None` if the failure originates in this service.
     pub root: Option<String>,
-    /// The callers that probably fail too. The calls are guessed from their configuration.
+    /// The callers that probably fail too. Their calls to this service are guessed from the callers' configuration.
     pub probably_affected: Vec<String>,
 }
 
@@ -106,7 +106,7 @@ impl ServiceResult {
         self.status == LimitStatus::Within && self.downtime_s < super::BlastRadius::BRIEF_S && !self.is_unfinished
     }
 
-    /// Returns the fraction of placements that have the outage.
+    /// Returns the fraction of pod placements in which the outage occurs.
     pub(crate) fn chance(&self) -> f64 {
         f64::from(self.affected_placements) / f64::from(self.placements.max(1))
     }
@@ -129,7 +129,8 @@ fn summarize(model: &Model, zones: &[ZoneRuns<'_>], mut outages: Vec<Outage<'_>>
         outage.downtime.down.as_secs_f64() * super::COMPARABLE_DOWNTIME_RATIO_MAX >= longest.as_secs_f64()
     };
     outages.retain(|it| it.downtime.status == status && (status == LimitStatus::Over || is_comparable(it)));
-    // Some zones can have more runs than others. Count the extra runs only if the outage occurs in none of the rest.
+    // Some zones can have more runs than others. Count only the replications that were run for every zone, unless the
+    // outage occurs in none of those replications.
     let run_counts = || zones.iter().map(|zone| zone.impacts.run_count);
     let mut placements = run_counts().min()?;
     if outages.iter().any(|outage| outage.replication < placements) {

@@ -12,8 +12,8 @@ const COLUMNS: [(&str, &str); 5] =
     [("downtime", "down for"), ("limit", "limit"), ("chance", "chance"), ("zones", "zone"), ("cause", CAUSE_HEADING)];
 
 impl LimitResults {
-    /// Returns a table with a row for each service that did not work, or `None` if there is none. `is_minor` marks the
-    /// services that are within their limits or, if all of them are, the brief outages.
+    /// Returns a table with a row for each service that went down, or `None` if none did. `is_minor` marks the services
+    /// that are within their limits. If every service is within its limit, `is_minor` marks only the brief outages.
     pub(crate) fn to_table(&self, evaluated_zones: u32) -> Option<Detail> {
         let are_all_within = self.services.first()?.status == LimitStatus::Within;
         let row = |service: &ServiceResult| Row {

@@ -40,7 +40,7 @@ pub enum PaintRole {
 pub const LINE_STYLE_COUNT: usize = 4;
 
 impl PaintRole {
-    /// Returns every distinct paint, including one `Series` and one `ConfidenceBand` for each line style.
+    /// Returns every role, including one `Series` and one `ConfidenceBand` for each line style.
     pub fn all() -> impl Iterator<Item = PaintRole> {
         use PaintRole::*;
         let plain = [
@@ -97,12 +97,12 @@ impl PaintRole {
         }
     }
 
-    /// Returns a line style of this paint, `width` pixels wide.
+    /// Returns a line style for this role, `width` pixels wide.
     pub fn line_style(self, width: u32) -> ShapeStyle {
         self.colour().stroke_width(width)
     }
 
-    /// Returns a text style of this paint, with a size in pixels, a weight and an anchor point.
+    /// Returns a text style for this role, with a size in pixels, a weight and an anchor point.
     pub fn text_style(self, size: f64, bold: bool, h_pos: HPos, v_pos: VPos) -> TextStyle<'static> {
         let style = if bold { FontStyle::Bold } else { FontStyle::Normal };
         let font = FontDesc::new(FontFamily::Name("DejaVu Sans, Verdana, sans-serif"), size * FONT_SIZE_PER_EM, style);

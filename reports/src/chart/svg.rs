@@ -210,7 +210,7 @@ impl DrawingBackend for InlineSvgBackend<'_> {
     }
 }
 
-/// Returns the CSS class for a paint.
+/// Returns the CSS class for a shape's role.
 fn css_class(paint: PaintRole) -> String {
     match paint {
         PaintRole::Foreground => "ink".to_owned(),

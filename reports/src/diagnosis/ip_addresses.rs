@@ -30,8 +30,8 @@ pub(super) fn exhausted_subnet_cause(model: &Model) -> Part {
     Part::new(Stage::Other, Cause::IpAddresses, Subject::Cluster, 1.0, text)
 }
 
-/// Describes the smallest subnet of the nodes and their spare addresses, after a colon. The text is empty if the cluster
-/// has no node group.
+/// Describes the smallest node subnet, and the VPC CNI settings that keep spare addresses on each node. The text starts
+/// with a colon, and is empty if the cluster has no node group.
 fn describe_settings(model: &Model) -> String {
     let used = model.cluster.node_groups.iter().flat_map(|group| &group.subnets);
     let subnets = used.filter_map(|index| model.cluster.network.subnets.get(*index));

@@ -70,7 +70,8 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
     }
 }
 
-/// Splits the time in which a service had no serving pod, no quorum or no primary by cause. Amounts are in seconds.
+/// Splits a service's downtime by cause. Downtime is the time without a serving pod, a quorum or a primary. Amounts are
+/// in seconds.
 pub(super) fn diagnose_service_downtime(run: &IndexedRun<'_>, downtime: &ServiceDowntime) -> Vec<Part> {
     let Some(service) = run.record.details.services.iter().find(|service| service.service == downtime.service) else {
         return Vec::new();
@@ -135,8 +136,8 @@ pub(super) fn replica_shortage_causes(
     })
 }
 
-/// Splits the recovery time of `workloads`, the time until all their replicas were serving, by cause. `value` is that
-/// time in seconds, and `last` is the last pod to become ready.
+/// Splits the recovery time of `workloads` by cause. `value` is the time in seconds until all their replicas were
+/// serving, and `last` is the last pod to become ready.
 fn diagnose_recovery_time(
     run: &IndexedRun<'_>,
     last: Option<&LastPod>,
@@ -177,7 +178,7 @@ fn diagnose_scale_out(run: &IndexedRun<'_>, last: Option<&LastPod>, value: f64) 
     let Some(mut scaled) = scaled.cloned() else {
         return diagnose_recovery_time(run, last, value, &run.all_pod_waits());
     };
-    // A scale-out does not wait for the pods in a shifted zone.
+    // A scale-out does not wait for the pods in a zone that is under a zonal shift.
     scaled.waits.retain(|wait| wait.steps.iter().all(|step| step.phase != WaitPhase::ShiftedAway));
     diagnose_recovery_time(run, last, value, &[&scaled])
 }

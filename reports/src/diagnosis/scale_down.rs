@@ -9,7 +9,7 @@ use sim_eks::record::{DetailedRecord, EventKind, NodeGroupUse};
 use sim_eks::spec::Spec;
 
 /// Returns the workloads that keep the node autoscaler from removing nodes, for `nodes.end` and `nodes.removed`.
-/// Returns an empty list unless the cluster has nodes to spare, and no objective asks to keep them.
+/// Returns an empty list if the cluster has no spare nodes, or if an objective favors keeping nodes.
 pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &str, value: f64) -> Vec<Part> {
     let mut objectives = model.objectives.iter().filter(|objective| objective.measure == metric);
     let wants_more_nodes = objectives.any(|objective| objective.is_upper() == (metric == "nodes.removed"));
@@ -55,8 +55,8 @@ fn is_underutilized(model: &Model, group: &NodeGroup, used: &NodeGroupUse) -> bo
         && cpu_and_memory.all(|(requested, allocatable)| (*requested as f64) < threshold * allocatable as f64)
 }
 
-/// Describes the setting by which a workload's pods keep their nodes in `group`. Follows the Cluster Autoscaler's
-/// drainability rules, and Karpenter's `ValidatePodsDisruptable`.
+/// Describes the setting of a workload that blocks the scale-down of its nodes in `group`. Follows the Cluster
+/// Autoscaler's drainability rules, and Karpenter's `ValidatePodsDisruptable`.
 fn describe_blocker(model: &Model, workload: usize, group: &NodeGroup) -> Option<String> {
     let (spec, object) = (Spec::of(model), model.workload(workload)?);
     let name = model.workload_full_name(workload);

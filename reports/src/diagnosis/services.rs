@@ -53,13 +53,14 @@ pub struct OutageDiagnosis<'r> {
     pub downtime: &'r ServiceDowntime,
     /// The downtime of the service in which the failure originated. It can be the same as `downtime`.
     pub root: &'r ServiceDowntime,
-    /// The condition that made the root's outage possible, followed by the cause that prolonged it. Either can be absent.
+    /// The condition that made the outage of `root` possible, followed by the cause that prolonged the outage. Either
+    /// can be absent.
     pub causes: Vec<Part>,
     /// The sentences that trace the outage to its root cause, without a final period.
     pub explanation: String,
 }
 
-/// Diagnoses some outages of one run.
+/// Returns a diagnosis for each of `outages`, which belong to the run in `record`.
 pub fn diagnose_outages<'r>(
     model: &Model,
     record: &'r DetailedRecord,
@@ -155,7 +156,7 @@ pub(crate) fn explain_service_downtime(
     explain_with(model, downtime, root, &diagnosis_of_service(model, root, diagnoses))
 }
 
-/// Like [`explain_service_downtime`], with the diagnosis of `root` alone.
+/// Like [`explain_service_downtime`], but takes a `diagnosis` that covers only `root`.
 fn explain_with(model: &Model, downtime: &ServiceDowntime, root: &ServiceDowntime, diagnosis: &Diagnosis) -> String {
     let (name, root_name) = (&downtime.service, &root.service);
     let subject = match reason_of(model, downtime) {
@@ -177,7 +178,7 @@ fn explain_with(model: &Model, downtime: &ServiceDowntime, root: &ServiceDowntim
     };
     let causes = main_outage_causes(diagnosis);
     let Some(first) = causes.first() else { return format!("{subject} {failure}") };
-    // These sentences name the service, and need no introduction.
+    // The texts of these causes already name the service, so they need no introduction.
     let is_self_contained = matches!(first.cause, Cause::SingleReplica | Cause::ReplicasInOneZone)
         && matches!(reason_of(model, downtime), DownReason::NoServingPod)
         && !root.never_ran;

@@ -16,7 +16,7 @@ pub enum Stage {
     TaintQueue,
     /// The time until the pod's toleration of the node's `not-ready` or `unreachable` taint expires.
     Toleration,
-    /// The time until a drain or rollout may remove the pod, and the pod has terminated.
+    /// The time that a drain or rollout waits to remove the pod, plus the pod's termination time.
     Eviction,
     /// The time until a controller creates the replacement pod.
     Creation,

@@ -19,7 +19,8 @@ pub fn set_flags(sets: &[String]) -> String {
     sets.iter().map(|set| format!("--set {}", shell_quote(set))).collect::<Vec<_>>().join(" ")
 }
 
-/// Describes the result of the search for a fix, if one was run. A lockout without a simulated fix gets a manual step.
+/// Describes the result of the search for a fix, if a search was run. If API clients are locked out and no simulated
+/// fix exists, the sentence suggests a manual step.
 pub(super) fn suggested_fix_sentence(results: &RunResults, verdict: &Verdict) -> Option<Sentence> {
     let mut missed = verdict.objectives.iter().filter(|it| it.outcome == VerdictStatus::Missed);
     let is_lockout = |it: &Figure| it.estimate.name == LOCKED_OUT_CLIENTS && it.outcome == VerdictStatus::Missed;

@@ -101,8 +101,8 @@ fn longest_downtime(services: &[&ServiceResult]) -> String {
     format!("{bound}{}", show(Unit::Seconds, seconds))
 }
 
-/// Returns the sentence that names the services over their limits. `is_met` tells whether the limits are met anyway,
-/// because they are exceeded rarely enough.
+/// Returns the sentence that names the services over their limits. `is_met` is true if the limits are exceeded too
+/// rarely to count as a miss.
 pub(super) fn over_limit_sentence(limits: &LimitResults, is_met: bool) -> Option<Sentence> {
     let describe = |service: &&ServiceResult| {
         let time = format_outage_duration(service.downtime_s, service.is_unfinished);
@@ -117,7 +117,7 @@ pub(super) fn over_limit_sentence(limits: &LimitResults, is_met: bool) -> Option
     })
 }
 
-/// Returns a caveat that names the API clients that a change locks out, if no objective judges lockouts.
+/// Returns a caveat that names the API clients locked out by a change, unless an objective already covers lockouts.
 pub(super) fn lockout_caveat(report: &Report) -> Option<Sentence> {
     let is_judged = report.plan.objectives.iter().any(|objective| objective.measure == LOCKED_OUT_CLIENTS);
     if is_judged || report.spec().steps().all(|step| step.is_fault()) {
@@ -134,8 +134,8 @@ pub(super) fn lockout_caveat(report: &Report) -> Option<Sentence> {
     })
 }
 
-/// Returns one short sentence each on the guessed callers, the other services, reduced redundancy, the Kubernetes API
-/// and the requests. Returns nothing for a scenario without limits.
+/// Returns one short sentence each on the callers that are probably affected, the services within their limits, reduced
+/// redundancy, the Kubernetes API and the requests. Returns nothing for a scenario without limits.
 pub(crate) fn overview_sentences(report: &Report) -> Vec<Sentence> {
     let Some(limits) = &report.blast_radius.limits else { return Vec::new() };
     let texts = [
@@ -221,7 +221,8 @@ fn describe_api(report: &Report, class: &str) -> Option<String> {
     Some(format!("{availability} of {class} requests succeed{latency}"))
 }
 
-/// Describes the highest p99 latency of any time window before the first fault or change, and while they last.
+/// Describes the peak p99 API latency of a client class, both before and during the faults and changes. Each peak is
+/// the highest value of any time window.
 fn peak_api_latency(report: &Report, class: &str) -> Option<String> {
     let band = report.findings.bands.iter().find(|band| band.name == format!("api.latency.p99.{class}"))?;
     let seconds = |time: sim_kernel::SimTime| time.saturating_since(sim_kernel::SimTime::ZERO).as_secs_f64();

@@ -53,7 +53,8 @@ pub(crate) fn zone_scope_suffix(report: &Report, first: &Judgement, if_met: &str
     zones + &describe_notably_worse_zone(first, others).unwrap_or_default()
 }
 
-/// Returns whether an objective's values are those of the worst zone of each placement, instead of those of one zone.
+/// Returns whether an objective's values come from the worst zone failure for each pod placement, rather than from the
+/// failure of one fixed zone.
 fn is_by_placement(report: &Report, judgement: &Judgement) -> bool {
     limits::has_limits(&report.findings) && limits::is_judged_by_placement(&judgement.objective)
 }

@@ -64,13 +64,13 @@ pub fn render_replay_section(report: &Report) -> String {
     render_player(&report.replays.iter().map(embed).collect::<Vec<_>>())
 }
 
-/// Converts a replay of `model` to the form in which an audit's result stores it for the page.
+/// Serializes a replay of `model`, so that an audit's result can store it for the HTML report.
 pub fn replay_to_store(model: &Model, replay: Replay) -> Value {
     let run = embedded_run("Worst run".to_owned(), &model.objects.schedule(&model.plan), replay);
     serde_json::to_value(run).expect("a replay is serializable")
 }
 
-/// Reads a value of [`replay_to_store`]. Returns `None` if the value is damaged.
+/// Deserializes a value that [`replay_to_store`] returned. Returns `None` if the value is corrupt.
 pub(super) fn stored_run(value: &Value) -> Option<EmbeddedRun> {
     EmbeddedRun::deserialize(value).ok()
 }

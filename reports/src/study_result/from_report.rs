@@ -55,8 +55,8 @@ impl Report {
         result
     }
 
-    /// Returns the table of the services' own pods, and the table of their limits. If there are limits, the rows of the
-    /// first table are left to the data files.
+    /// Returns the table of services that lose pods, and the table that compares downtimes with service limits. If
+    /// there are limits, all rows of the first table get `is_minor`, so that summaries omit them.
     fn service_tables(&self) -> Vec<Detail> {
         let mut pods = self.blast_radius.to_table();
         let Some(limits) = &self.blast_radius.limits else { return Vec::from_iter(pods) };

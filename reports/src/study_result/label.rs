@@ -55,7 +55,7 @@ pub enum Label {
     Fargate,
     /// The services that are down for longer than their limits.
     OverLimit,
-    /// The callers that an outage probably affects, by guessed calls.
+    /// The callers that an outage probably affects, based on calls that were guessed from their configuration.
     ProbablyAffected,
     /// The services that stay within their limits.
     WithinLimits,

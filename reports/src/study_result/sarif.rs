@@ -1,4 +1,5 @@
-//! Renders an audit as SARIF 2.1.0, with one result for each weakness. GitHub code scanning shows a result on its line.
+//! Renders an audit as SARIF 2.1.0, with one result for each weakness. GitHub code scanning shows each result at the
+//! source line that it refers to.
 
 use super::StudyResult;
 use crate::audit::{AuditData, Weakness};
@@ -67,7 +68,7 @@ fn result(weakness: &Weakness) -> Value {
     let (file, line) = split_source(weakness.source.as_deref().unwrap_or(UNKNOWN_FILE));
     let mut fingerprints = json!({"weakness/v1": weakness.name});
     if line.is_none() {
-        // GitHub tells results apart by a hash of their line, and would merge those that have no line of their own.
+        // GitHub identifies a result by a hash of its source line, and would merge results that have no line.
         fingerprints["primaryLocationLineHash"] = json!(weakness.name);
     }
     json!({

@@ -1,7 +1,7 @@
 //! The scorecard of `ekssim benchmark`, formatted for display.
 //!
 //! The stored table has one column for each architecture, and each cell has its own metric and target. Programs rely on
-//! that layout. For people, the metric and the target get a column.
+//! that layout. The displayed table has an extra column with each row's metric and target.
 
 use super::{Cell, Column, Row, StudyResult};
 use serde_json::json;
@@ -30,7 +30,8 @@ impl StudyResult {
                 targets.push(target);
             }
         }
-        // Show "n/a" if the scenario passed without its fault, because that says nothing about the architecture.
+        // Show "n/a" if the scenario passed but its fault did not apply. Such a pass says nothing about the
+        // architecture.
         let cells = self.columns.iter().zip(&row.cells).map(|(column, cell)| match cell.outcome {
             Some(VerdictStatus::Met) if self.runs_without_fault(row, column) => {
                 Cell { why: cell.why.clone(), ..Cell::words("n/a") }

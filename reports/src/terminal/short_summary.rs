@@ -55,8 +55,7 @@ struct ShownContent {
 
 impl View {
     /// Renders the short summary, which never exceeds 25 lines of 100 columns. `page` is the path of the HTML report,
-    /// if one was written. Lines end with `
-    /// `.
+    /// if one was written. Lines end with `\n`.
     pub fn to_brief(&self, style: Style, page: Option<&Path>) -> String {
         self.brief_lines(style, page).into_iter().map(|line| line + "\n").collect()
     }
@@ -134,7 +133,8 @@ impl View {
         steps
     }
 
-    /// Returns the steps that add the first N rows of the table of this kind, where N rows satisfy `is_counted`.
+    /// Returns the additions that show the first N rows of each table of `kind`. N is the number of rows that satisfy
+    /// `is_counted`, up to the row limit.
     fn leading_rows(&self, kind: TableKind, is_counted: fn(&ViewRow) -> bool) -> impl Iterator<Item = ContentAddition> {
         let tables = self.tables.iter().enumerate().filter(move |(_, table)| table.kind == kind);
         tables.flat_map(move |(table, ViewTable { rows, .. })| {
@@ -261,9 +261,9 @@ impl SummaryRenderer<'_> {
     }
 }
 
-/// Wraps the first two sentences of a fix. The second is its drawback, without which the fix could be unsafe to follow.
-/// If they are long, the result is the first sentence and a notice to read the rest. `prefixes` are the fix's
-/// [`sentence_format::sentence_prefixes`].
+/// Wraps the first two sentences of a fix. The second states the drawback, and applying the fix without knowing the
+/// drawback could be unsafe. If the two sentences are too long, the result is the first sentence and a notice to read
+/// the rest. `prefixes` are the fix's [`sentence_format::sentence_prefixes`].
 fn shortest_form_of_fix(prefixes: &[&str], columns: usize) -> Vec<String> {
     let whole = wrap_breaking_words(prefixes.get(1).unwrap_or(&prefixes[0]), columns);
     let mut abridged = wrap_breaking_words(prefixes[0], columns);

@@ -6,17 +6,17 @@ use sim_eks::record::{
 };
 use sim_study::{Decision, Findings, InterimAnalysis, Objective};
 
-/// The metric that [`SERVICE_RECOVERY`] replaces.
+/// The metric that [`SERVICE_RECOVERY`] replaces in a scenario with service limits.
 pub(crate) const RECOVERY: &str = "workload.recovery";
 
-/// Returns whether an objective is one of those that the service limits add.
+/// Returns whether an objective was derived from the service limits.
 pub(crate) fn is_limit(objective: &Objective) -> bool {
     objective.share_of_runs.is_some_and(|share| share < 1.0)
         && [SERVICES_OVER_LIMIT, DEADLOCKED_ROLLOUTS, FAILED_NODE_GROUP_UPDATES, LOCKED_OUT_CLIENTS]
             .contains(&objective.measure.as_str())
 }
 
-/// Returns whether a scenario with service limits judges an objective by the worst zone of each placement.
+/// Returns whether a scenario with service limits judges an objective by the worst zone failure for each pod placement.
 pub fn is_judged_by_placement(objective: &Objective) -> bool {
     let metric = objective.measure.as_str();
     is_limit(objective) || objective.is_upper() && (metric == RECOVERY || is_about_service_graph(metric))
@@ -42,7 +42,8 @@ pub fn reported_metric<'m>(metric: &'m str, findings: &Findings) -> &'m str {
     if findings.runs.iter().any(|run| run.values.get(part) < run.values.get(whole)) { judged } else { metric }
 }
 
-/// Evaluates an objective at one interim analysis. `met` and `missed` are the divisors of [`Decision::among`].
+/// Evaluates an objective at one interim analysis. `met` and `missed` divide the allowed error rates of the two
+/// verdicts (Bonferroni correction), as in [`Decision::among`].
 pub fn decide(
     analysis: InterimAnalysis,
     objective: &Objective,

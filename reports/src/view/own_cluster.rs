@@ -4,8 +4,8 @@ use super::{Importance, Note, View, sentence_format};
 use crate::{Report, VerdictStatus};
 use sim_eks::spec::Spec;
 
-/// Returns the view of a run, with the help of `build`. If the scenario was adapted to the user's cluster, the view
-/// leaves the variants to the details, and says what the scenario acts on or why it does not apply.
+/// Builds the view of a run with `build`. If the scenario was adapted to the user's cluster, the view says what the
+/// scenario targets or why it does not apply. Secondary variants then appear only in the detailed output.
 pub(super) fn view_of(report: &Report, build: fn(&Report) -> View) -> View {
     let spec = Spec::of_plan(&report.plan);
     if let Some(reason) = spec.why_not_applicable() {

@@ -120,8 +120,9 @@ pub(super) fn api_clients_table(report: &Report) -> Option<ViewTable> {
     )
 }
 
-/// Returns whether a client on the internet is the only one of its class, and is named after it. The metrics of the class
-/// are then the same quantities, and their estimates are the more precise ones that the objectives use.
+/// Returns whether the client `name` is on the internet, is the only client of its class, and has the name of that
+/// class. The client and its class then have equivalent metrics. The class's estimates are more precise, and the
+/// objectives use them.
 fn is_only_client_of_class(report: &Report, name: &str) -> bool {
     let clients = &report.plan.clients;
     clients.iter().find(|client| client.name == name).is_some_and(|client| {
@@ -191,8 +192,8 @@ fn objective_remark(report: &Report, judgement: &Judgement) -> String {
     }
 }
 
-/// Returns the table of objectives. Unmet objectives come first. The objectives that the service limits add are left
-/// out if they are met.
+/// Returns the table of objectives. Unmet objectives come first. Objectives derived from the service limits are omitted
+/// if they are met.
 pub(super) fn objectives_table(report: &Report, verdict: &Verdict) -> Option<ViewTable> {
     let first = verdict.deciding().first().copied();
     let objective_row = |judgement: &Judgement| {

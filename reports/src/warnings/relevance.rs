@@ -54,8 +54,8 @@ fn topic_of(note: &Note) -> Option<WarningTopic> {
     }
 }
 
-/// Returns whether a warning belongs on the first screen of a report. Without faults and changes, a scenario asks about
-/// the cluster as a whole, so every warning does.
+/// Returns whether a warning belongs in the short summary. A scenario without faults or changes evaluates the cluster
+/// as a whole, so every warning is relevant to it.
 pub(super) fn is_relevant(note: &Note, report: &Report) -> bool {
     let Some(topic) = topic_of(note) else { return true };
     let specs = std::iter::once(report.spec()).chain(report.variant_specs());
@@ -73,7 +73,7 @@ pub(super) fn is_relevant(note: &Note, report: &Report) -> bool {
             workload_steps.next().is_some() || report.plan.has_traffic() || are_pods_disrupted()
         }
         WarningTopic::Rollout => workload_steps.any(|step| step.updated_workload().is_some()),
-        // The stored runs cover only one of the zones that a fault is placed in.
+        // A zonal fault always counts, because the stored runs cover only one of the zones that the fault targets.
         WarningTopic::NodeLaunch => {
             workload_steps.any(|step| step.affected_zone().is_some())
                 || has_occurred(report, &NODE_LAUNCH_METRICS, NODE_LAUNCH_EVENTS)
@@ -95,8 +95,8 @@ fn has_occurred(report: &Report, metrics: &[&str], events: &[EventKind]) -> bool
         || report.records.iter().flat_map(|record| &record.timeline).any(|event| event.is_any(events))
 }
 
-/// Returns whether a step acts on the API servers, etcd or the access to them. Such a step reaches pods only through
-/// effects that the metrics show.
+/// Returns whether a step acts on the API servers, etcd or the access to them. If such a step affects pods indirectly,
+/// the metrics show the effect.
 fn acts_only_on_control_plane(step: StepSpec<'_>) -> bool {
     use Change::{
         ApiServerCrash, ApiServerLoss, ApiServerTermination, EtcdMemberLoss, EtcdPartition, EtcdStorage,
@@ -121,7 +121,8 @@ fn acts_only_on_control_plane(step: StepSpec<'_>) -> bool {
         )
 }
 
-/// Returns whether a step scales or updates a workload. Neither fails a node, nor consults a PodDisruptionBudget.
+/// Returns whether a step scales or updates a workload. Such a step neither fails a node nor checks a
+/// PodDisruptionBudget.
 fn scales_or_updates_workload(step: StepSpec<'_>) -> bool {
     step.updated_workload().is_some() || step.scaled_workload_and_replicas().is_some()
 }

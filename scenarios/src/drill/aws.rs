@@ -5,7 +5,7 @@ use super::fields::Fields;
 use crate::problem::InputError;
 use sim_eks::internal::Transition::{DatabaseFailedOver, InstanceLaunched, ZonalShiftStarted};
 
-/// Reads a response, or one item that `--query` took from it. Returns whether it is one that this module knows.
+/// Reads an AWS CLI response, or one item that `--query` extracted from it. Returns whether the format was recognized.
 pub(super) fn read(object: Fields<'_>, observations: &mut Observations) -> Result<bool, InputError> {
     let has = |field: &str| object.at(field).is_some();
     if has("Activities") {

@@ -32,8 +32,8 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Returns the time in the first of `fields` that is present, in seconds since 1970. Version 1 of the AWS CLI prints
-    /// some times as such numbers.
+    /// Returns the time in the first of `fields` that is present, in seconds since 1970. Version 1 of the AWS CLI
+    /// prints some times as Unix timestamps.
     pub fn time(self, fields: &[&str]) -> Result<Option<f64>, InputError> {
         let Some((field, found)) = fields.iter().find_map(|field| Some((*field, self.at(field)?))) else {
             return Ok(None);

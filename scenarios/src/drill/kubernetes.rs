@@ -51,8 +51,9 @@ fn read_event(event: Fields<'_>, observations: &mut Observations) -> Result<(), 
     Ok(())
 }
 
-/// Adds the registration of each new node that only events show. A new leader of the controller manager emits
-/// `RegisteredNode` for every node, so a node is new only if it next became Ready, and had not been NotReady.
+/// Adds a `NodeRegistered` transition for each new node that is known only from events. A new leader of the controller
+/// manager emits `RegisteredNode` for every node. A node therefore counts as new only if it first became Ready after
+/// the event, and had not been NotReady before.
 pub(super) fn add_registrations_from_events(observations: &mut Observations) {
     let mut earliest: BTreeMap<(Transition, &str), f64> = BTreeMap::new();
     for found in &observations.occurrences {

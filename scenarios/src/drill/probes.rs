@@ -46,7 +46,8 @@ const STATUS_COLUMNS: [&str; 12] = [
 const SUCCESS_WORDS: [&str; 6] = ["ok", "success", "true", "up", "pass", "yes"];
 const FAILURE_WORDS: [&str; 12] =
     ["error", "err", "timed", "fail", "failed", "failure", "false", "down", "timeout", "refused", "reset", "no"];
-/// A failure is ignored as noise if no other failure is within this many seconds, and within ten requests.
+/// A failure is ignored as noise if no other failure occurs within this many seconds or ten probe intervals, whichever
+/// is longer.
 const ISOLATED_FAILURE_GAP_S: f64 = 60.0;
 
 /// Returns the table, if the text has a header with a time and a status.
@@ -128,8 +129,8 @@ fn read_row(
     Ok((at_s, succeeded.ok_or_else(|| table.invalid_cell_error(row, status, expected))?))
 }
 
-/// Returns whether a status is a success. curl prints `000` if it gets no response, scripts print -1 or nothing,
-/// and a flag is 1 for a success.
+/// Returns whether a status means success, or `None` if it is not recognized. Without a response, curl prints `000`,
+/// and scripts print -1 or nothing. The value 1 is read as a boolean success flag.
 fn is_success(status: &str) -> Option<bool> {
     let status = status.to_lowercase();
     match status.split([' ', '.', ',']).next()?.parse::<i16>() {

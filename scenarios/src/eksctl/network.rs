@@ -31,7 +31,7 @@ pub(super) struct Network {
     pub zones: Vec<Zone>,
     /// The existing subnets that the file lists. Empty if eksctl creates the VPC.
     pub existing_subnets: Vec<ExistingSubnet>,
-    /// The resolved VPC. Its subnet list starts with the entries of `subnets`, in the same order.
+    /// The resolved VPC. Its subnet list starts with the entries of `existing_subnets`, in the same order.
     pub vpc: Vpc,
 }
 

@@ -301,7 +301,7 @@ impl<'a> Field<'a> {
         self.node.peek_entries()
     }
 
-    /// Rejects each key that the space-separated list `known` lacks.
+    /// Rejects each key that is not in the space-separated list `known`.
     fn check_keys(&self, known: &str) {
         for entry in self.entries().iter().filter(|entry| !known.split(' ').any(|key| key == entry.key)) {
             let problem = format!("unknown key{}", did_you_mean(&entry.key, known.split(' ')));
@@ -365,7 +365,8 @@ impl<'a> Field<'a> {
         self.items(key).iter().filter_map(Field::text).collect()
     }
 
-    /// Returns the entries of a map whose keys the user chooses, without the skeleton's example entry.
+    /// Returns the entries of a map whose keys the user chooses, without the example entry that
+    /// `--generate-cli-skeleton` writes.
     fn named_entries(&self, key: &str) -> Vec<(Text, Field<'a>)> {
         let Some(entry) = self.node.peek_entries().iter().find(|entry| entry.key == key) else { return Vec::new() };
         if entry.node.is_null() || entry.node.is_empty() {

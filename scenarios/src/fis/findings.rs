@@ -52,7 +52,7 @@ impl<'a> Findings<'a> {
         !self.errors.borrow().is_empty()
     }
 
-    /// Returns the warnings, or all errors if there is one.
+    /// Returns the warnings, or all errors if there are any.
     pub fn finish(self) -> Result<Vec<Note>, InputErrors> {
         if self.has_errors() { Err(InputErrors::new(self.errors.into_inner())) } else { Ok(self.warnings.into_inner()) }
     }

@@ -30,7 +30,7 @@ const ZONE_ATTRIBUTES: [&str; 7] = [
     "writerAvailabilityZoneIdentifiers",
 ];
 
-/// The filters that every simulated resource passes if they list the given value.
+/// The filters that every simulated resource passes, as (attribute path, value that the filter must list).
 const FILTERS_ALWAYS_PASSED: [(&str, &str); 8] = [
     ("State.Name", "running"),
     ("State.Code", "16"),
@@ -42,7 +42,8 @@ const FILTERS_ALWAYS_PASSED: [(&str, &str); 8] = [
     ("Attachments.DeleteOnTermination", "false"),
 ];
 
-/// The target of one action. A method returns `None` after it has reported why the action has no faults.
+/// Resolves the target of one action to resources in the model. A method that returns `None` has already reported why
+/// the action produces no faults.
 pub(super) struct Resolver<'a> {
     pub context: &'a Context<'a>,
     pub action: &'a Action,
@@ -130,8 +131,9 @@ impl<'a> Resolver<'a> {
         None
     }
 
-    /// Reports a target without resources, as `emptyTargetResolutionMode` says. A recorded action that ran had
-    /// resources, so the files must be incomplete.
+    /// Reports a target that matches no resources, as a warning or an error depending on `emptyTargetResolutionMode`.
+    /// If the action ran in a recorded experiment, this is always an error: the target had resources then, so the input
+    /// files must be incomplete.
     fn report_empty<T>(&self, reason: &str) -> Option<T> {
         let (action, target) = (&self.action.name, &self.target.name);
         if self.context.experiment.skips_empty_targets && self.action.recorded.start_unix_s.is_none() {
@@ -183,7 +185,7 @@ impl<'a> Resolver<'a> {
     }
 
     /// Rejects the filters and parameters that neither this module nor the caller evaluates. The caller evaluates those
-    /// in `handled`. A target that `--set fis.targets.NAME` maps needs none of them.
+    /// in `handled`. Nothing is rejected if `--set fis.targets.NAME` lists the target's resources.
     fn check_attributes(&self, handled: &[&str]) {
         let is_handled =
             |name: &str| ZONE_ATTRIBUTES.contains(&name) || handled.contains(&name) || self.mapped_names().is_some();
@@ -317,7 +319,7 @@ impl<'a> Resolver<'a> {
         }
     }
 
-    /// Applies the selection mode to resources that a fault must name.
+    /// Applies the target's `selectionMode` to resources that a fault selects by name. The first candidates are kept.
     fn select_named<T>(&self, mut candidates: Vec<Candidate<'a, T>>) -> Option<Vec<T>> {
         let total = candidates.len();
         candidates.truncate(self.selected_count(total as u32)? as usize);
@@ -358,7 +360,8 @@ impl<'a> Resolver<'a> {
         Some(self.with_counts(populations, count))
     }
 
-    /// Divides `count` among the populations. Returns those with a nonzero part, which is added to their keys.
+    /// Divides `count` among the populations, and adds each portion as a `count` key. Populations that get 0 are
+    /// dropped.
     fn with_counts(&self, populations: Vec<Population>, count: u32) -> Vec<Population> {
         self.warn_if_shared();
         if populations.len() > 1 {

@@ -34,7 +34,8 @@ pub(super) fn add_wait_for_replacement(run: &IndexedRun<'_>, span: &PhaseSpan<'_
     part.evidence_event_ids.push(batch.unwrap_or(detection).id);
 }
 
-/// Returns the event that reports that replacements had to wait for the next batch, if any did while the pod waited.
+/// Returns the first `GroupBatchFull` event during the pod's wait, if any. The event means that an Auto Scaling group
+/// postponed instance replacements to its next batch.
 pub(super) fn full_batch_event<'r>(run: &IndexedRun<'r>, span: &PhaseSpan<'_>) -> Option<&'r TimelineEvent> {
     run.events_in_window(EventKind::GroupBatchFull, (span.wait.from(), span.window.1)).next()
 }

@@ -41,7 +41,7 @@ pub(super) struct TimeAttribution<'w> {
 }
 
 impl<'w> PhaseSpan<'w> {
-    /// Returns a `PhaseSpan` for each phase of `wait`, with `seconds` set to the full length of the phase.
+    /// Returns a `PhaseSpan` for each phase of `wait`, with `attributed_seconds` set to the full length of the phase.
     pub fn all_of_wait(waits: &'w WorkloadWaits, wait: &'w PodWait) -> impl Iterator<Item = PhaseSpan<'w>> {
         wait.steps.iter().enumerate().map(move |(index, step)| {
             let window = (step.at, wait.steps.get(index + 1).map_or(wait.until, |next| next.at));

@@ -190,7 +190,7 @@ pub(super) fn diagnose_refused_evictions(run: &IndexedRun<'_>) -> Vec<Part> {
     run.events_of_kind(EventKind::PodRefused).iter().filter_map(to_part).collect()
 }
 
-/// Returns the setting of each workload in `blockers` that allows no eviction.
+/// Returns the setting that blocks all evictions, for each workload in `blockers`.
 pub(super) fn diagnose_drain_blockers(run: &IndexedRun<'_>, blockers: &[String]) -> Vec<Part> {
     let part = |workload: usize| {
         if run.spec().disruption_budgets_of(workload).count() > 1 || allows_no_eviction(run, workload) {

@@ -280,8 +280,8 @@ impl<'r> TrafficContext<'r> {
         faults::active_faults_cause(self.model, self.record, span, stage, applies)
     }
 
-    /// Returns the first timeline event that has one of `kinds` and began no later than the parameter
-    /// `server.sync_period` after `until`. Events about a workload other than that of `server` are skipped.
+    /// Returns the first timeline event that has one of `kinds` and began by `until` plus the model parameter
+    /// `server.sync_period`. Events about a workload other than that of `server` are skipped.
     pub fn find_event(
         &self,
         server: usize,

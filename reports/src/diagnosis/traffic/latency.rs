@@ -19,7 +19,7 @@ const SIGNIFICANT_DELAY_FRACTION: f64 = 0.15;
 const QUEUED_FRACTION_MIN: f64 = 0.01;
 
 /// A measured latency quantile, such as p99. `flows` selects the measured requests by their indices in
-/// `Context::flows`.
+/// `TrafficContext::flows`.
 pub(super) struct LatencyQuantile {
     pub flows: Vec<usize>,
     pub phase: Option<RunPhase>,

@@ -216,7 +216,7 @@ fn describe_busiest_pod(context: &TrafficContext<'_>, server: usize) -> Option<S
     Some(format!("one of the {pods} pods of {name} gets {share:.0} % of its requests"))
 }
 
-/// Explains why a server's busiest pod received as large a fraction of the requests as it did.
+/// Explains the fraction of a server's requests that its busiest pod received.
 pub(super) fn explain_busiest_pod(context: &TrafficContext<'_>, server: usize) -> Option<Part> {
     explain_pinned_connections(context, server).or_else(|| explain_zonal_routing(context, server)).or_else(|| {
         let replicas = count_with_noun(context.healthy_server_state(server).desired.into(), "replica");

@@ -10,8 +10,8 @@ use sim_study::Unit;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The maximum number of incidents of one kind that get a column each. More than that, such as the rollouts of all
-/// services, share one column, so that the matrix does not grow with the square of the cluster.
+/// The maximum number of incidents of one kind that get a column each. If there are more, as with the rollouts of all
+/// services, they share one column. Otherwise the matrix would grow quadratically with the number of services.
 const COLUMNS_PER_KIND_MAX: usize = 2;
 
 #[derive(Serialize)]
@@ -118,7 +118,7 @@ struct Columns<'a> {
     list: Vec<Column>,
     /// The kinds whose incidents share a column.
     shared_kinds: BTreeSet<&'a str>,
-    /// The index in `list` of each incident or pair, by the results of [`Columns::key`].
+    /// The index in `list` of each incident or pair, keyed by [`Columns::key`].
     indices: BTreeMap<Vec<&'a str>, usize>,
 }
 
@@ -143,7 +143,7 @@ impl<'a> Columns<'a> {
         columns
     }
 
-    /// Returns the kind of an incident that shares its column, and otherwise its name.
+    /// Returns an incident's column key: its kind if incidents of that kind share a column, and otherwise its name.
     fn key(&self, incident: &'a str) -> &'a str {
         if self.shared_kinds.contains(kind(incident)) { kind(incident) } else { incident }
     }

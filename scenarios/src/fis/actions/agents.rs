@@ -16,7 +16,8 @@ pub(super) fn delete_pods(parameters: &Parameters<'_>, target: &Resolver<'_>) ->
     Some(steps("pod.kill", target.pods()?, &effect, None))
 }
 
-/// Returns the size of a node, which `stress-ng` scales its load to, and warns that the size is assumed.
+/// Returns the allocatable resources of a node, and warns that the node size is assumed. The size matters because
+/// `stress-ng` scales its load to the node.
 fn assumed_node_size(parameters: &Parameters<'_>) -> Option<Resources> {
     let Some((_, offering)) = parameters.context.model.cluster.offerings().next() else {
         return parameters
@@ -80,7 +81,7 @@ fn read_traffic(parameters: &Parameters<'_>, target: &Resolver<'_>) -> Option<Tr
         "the sources {} are not simulated, only ALL, the target's one zone, or all other zones",
         quoted(&sources.value)
     );
-    // Addresses and domain names have a dot, and `S3` and `DYNAMODB` have no hyphen.
+    // Accept only zones. IP addresses and domain names have a dot, and `S3` and `DYNAMODB` have no hyphen.
     if sources.split().iter().any(|source| source.value.contains('.') || !source.value.contains('-')) {
         return parameters.refuse(sources, &problem);
     }

@@ -8,7 +8,7 @@ use sim_kernel::SimDuration;
 use std::cell::RefCell;
 use std::ops::RangeInclusive;
 
-/// The parameters that configure the tools that inject a fault, and not the fault.
+/// The parameters that configure only the fault injection tools, not the fault itself.
 const TOOL_PARAMETERS: [&str; 9] = [
     "kubernetesServiceAccount",
     "fisPodContainerImage",
@@ -102,7 +102,7 @@ impl<'a> Parameters<'a> {
         self.parse(key, &expected, &|text| text.parse().ok().filter(|number| range.contains(number)))
     }
 
-    /// Reads a required parameter of which only some values can be simulated.
+    /// Reads a required parameter, and rejects any value that is not in `simulated`.
     pub fn one_of(&self, key: &'static str, simulated: &[&'static str]) -> Option<&'static str> {
         let text = self.required(key)?;
         let problem = format!("the {key} {} is not simulated, only {}", quoted(&text.value), simulated.join(" and "));

@@ -46,7 +46,8 @@ impl<'a> Resolver<'a> {
         self.select_named(self.groups("Auto Scaling group", &|group| group.pool.is_none())?)
     }
 
-    /// Returns the groups whose instances the target's IAM roles launch. The files do not say who has which role.
+    /// Returns the node groups whose instances are launched with the target's IAM roles. The input files do not say
+    /// which component uses which role.
     pub fn groups_launched_by_roles(&self) -> Option<Vec<&'a NodeGroup>> {
         let all = self.group_candidates(&|_| true);
         if let Some(names) = self.mapped_names() {
@@ -193,7 +194,8 @@ impl<'a> Resolver<'a> {
         Some(populations)
     }
 
-    /// Returns the number of a group's instances at the start of the run, unless the run itself decides that number.
+    /// Returns the number of a group's instances at the start of the run, or `None` if the number is not known before
+    /// the run.
     pub fn instance_count(&self, group: &NodeGroup, zone: Option<ZoneId>, is_spot: bool) -> Option<u32> {
         let model = self.context.model;
         let observed: Vec<&Node> = model.objects.nodes.iter().filter(|node| node.group == group.name).collect();

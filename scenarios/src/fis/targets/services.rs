@@ -16,7 +16,8 @@ impl<'a> Resolver<'a> {
         self.select_named(self.identify("VPC endpoint", candidates, &has_arn, &|_, _, _| None)?)
     }
 
-    /// Returns the target's dependencies whose primary is in one of the target's zones. `noun` is the term for `kinds`.
+    /// Returns the target's dependencies whose primary is in one of the target's zones. `noun` describes `kinds` in
+    /// messages.
     pub fn dependencies(&self, noun: &str, kinds: &[DependencyKind]) -> Option<Vec<&'a Dependency>> {
         self.check_attributes(&[]);
         let (all, tags) = (&self.context.model.objects.dependencies, &self.context.ids.database_tags);

@@ -141,8 +141,9 @@ fn is_listed(subnets: &Subnets<'_>, key: &str) -> bool {
     subnets.iter().any(|subnet| subnet.tags.is_some_and(|tags| tags.contains_key(key)))
 }
 
-/// Returns the `subnets` key for the selected subnets of a zone, or `None` if the zone has none. A keyword also covers
-/// the subnets that the model does not list, such as those of a database.
+/// Returns the `subnets` key for the selected subnets of a zone, or `None` if the zone has none. The value is `all`,
+/// `private` or `public` if possible, because these keywords also cover the subnets that the model does not list, such
+/// as those of a database.
 fn subnets_key(all: &[Subnet], selected: &[&Subnet], zone: ZoneId) -> Option<String> {
     let names: Vec<&str> = selected.iter().filter(|it| it.zone == zone).map(|it| it.name.as_str()).collect();
     let equals = |public: Option<bool>| {
