@@ -116,11 +116,11 @@ impl Observations {
 
     /// Adds a transition, if it has a time.
     fn add(&mut self, transition: Transition, at_s: Option<f64>, object: &str) {
-        self.extend_to(at_s);
+        self.extend_end_time(at_s);
         self.occurrences.extend(at_s.map(|at_s| Occurrence { transition, at_s, object: object.to_owned() }));
     }
 
-    fn extend_to(&mut self, at_s: Option<f64>) {
+    fn extend_end_time(&mut self, at_s: Option<f64>) {
         self.end_s = self.end_s.max(at_s.unwrap_or_default());
     }
 }

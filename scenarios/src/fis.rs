@@ -101,7 +101,7 @@ impl Experiment {
         let findings = Findings::new(&self.path);
         let context = Context { experiment: self, model, ids, input, settings: Settings::read(sets, self)?, findings };
         example::warn_about_examples(input, &context.findings);
-        let slots = schedule::slots(self, &context.findings);
+        let slots = schedule::action_times(self, &context.findings);
         let mut steps: Vec<ScheduledStep<'_>> = Vec::new();
         for (action, slot) in self.actions.iter().zip(&slots) {
             if let Some(slot) = slot {

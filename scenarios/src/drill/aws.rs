@@ -32,7 +32,7 @@ pub(super) fn read(object: Fields<'_>, observations: &mut Observations) -> Resul
 fn read_activity(activity: Fields<'_>, observations: &mut Observations) -> Result<(), InputError> {
     observations.covered.insert(InstanceLaunched);
     let start = activity.time(&["StartTime"])?;
-    observations.extend_to(start);
+    observations.extend_end_time(start);
     // A launch that failed has a status reason in place of the instance ID.
     let description = Vec::from_iter(activity.text("Description").unwrap_or_default().split_whitespace()).join(" ");
     if let Some(instance) = description.strip_prefix("Launching a new EC2 instance")
@@ -49,7 +49,7 @@ fn read_activity(activity: Fields<'_>, observations: &mut Observations) -> Resul
 fn read_database_event(event: Fields<'_>, observations: &mut Observations) -> Result<(), InputError> {
     observations.covered.insert(DatabaseFailedOver);
     let (at, message) = (event.time(&["Date"])?, event.text("Message").unwrap_or_default().to_lowercase());
-    observations.extend_to(at);
+    observations.extend_end_time(at);
     if message.contains("failover") && message.contains("completed") {
         observations.add(DatabaseFailedOver, at, event.text("SourceIdentifier").unwrap_or_default());
     }
@@ -63,6 +63,6 @@ fn read_experiment(experiment: Fields<'_>, observations: &mut Observations) -> R
             observations.fault_s = observations.fault_s.into_iter().chain(start).reduce(f64::min);
         }
     }
-    observations.extend_to(experiment.time(&["endTime"])?);
+    observations.extend_end_time(experiment.time(&["endTime"])?);
     Ok(())
 }

@@ -26,7 +26,7 @@ pub(super) fn read(object: Fields<'_>, observations: &mut Observations) -> Resul
 fn read_event(event: Fields<'_>, observations: &mut Observations) -> Result<(), InputError> {
     observations.covered.extend([NodeNotReady, NodeDeleted, PodEvicted, PodCreated, PodUnschedulable, PodScheduled]);
     let times = [event.time(&FIRST_TIME)?, event.time(&LAST_TIME)?];
-    times.into_iter().for_each(|at| observations.extend_to(at));
+    times.into_iter().for_each(|at| observations.extend_end_time(at));
     let Some(subject) = event.at("involvedObject").or(event.at("regarding")) else { return Ok(()) };
     let (kind, mut name) = (subject.text("kind").unwrap_or_default(), subject.text("name").unwrap_or_default());
     let message = event.text("message").or(event.text("note")).unwrap_or_default();
@@ -107,7 +107,7 @@ fn read_node(node: Fields<'_>, observations: &mut Observations) -> Result<(), In
     observations.add(NodeReady, condition_time(node, "Ready", "True")?, name);
     observations.add(NodeNotReady, condition_time(node, "Ready", "Unknown")?, name);
     for condition in node.items("status.conditions") {
-        observations.extend_to(condition.time(&["lastHeartbeatTime"])?);
+        observations.extend_end_time(condition.time(&["lastHeartbeatTime"])?);
     }
     for taint in node.items("spec.taints") {
         if taint.text("key") == Some("node.kubernetes.io/unreachable") && taint.text("effect") == Some("NoExecute") {

@@ -80,7 +80,7 @@ pub(super) fn read(table: &Table<'_>, observations: &mut Observations) -> Result
         observations.warnings.push(format!("{}: ignored {count} as noise", table.file_name()));
     }
     observations.covered.insert(RequestFailed);
-    observations.extend_to(results.last().map(|(at_s, _)| *at_s));
+    observations.extend_end_time(results.last().map(|(at_s, _)| *at_s));
     observations.probe_interval_s = observations.probe_interval_s.max(interval_s);
     Ok(())
 }

@@ -50,7 +50,7 @@ pub(super) fn parse_action_duration(text: &str) -> Option<SimDuration> {
 }
 
 /// Returns the start and end of each action, or `None` for an action that did not run. Rejects a cycle of `startAfter`.
-pub(super) fn slots(experiment: &Experiment, findings: &Findings<'_>) -> Vec<Option<ActionTimes>> {
+pub(super) fn action_times(experiment: &Experiment, findings: &Findings<'_>) -> Vec<Option<ActionTimes>> {
     let actions = &experiment.actions;
     let mut slots: Vec<Option<ActionTimes>> = vec![None; actions.len()];
     let end_of = |slots: &[Option<ActionTimes>], name: &str| {

@@ -363,7 +363,7 @@ impl<'a> Resolver<'a> {
     /// Divides `count` among the populations, and adds each portion as a `count` key. Populations that get 0 are
     /// dropped.
     fn with_counts(&self, populations: Vec<Population>, count: u32) -> Vec<Population> {
-        self.warn_if_shared();
+        self.warn_if_target_is_shared();
         if populations.len() > 1 {
             let text = "FIS chooses at random across several groups, zones or workloads, but each gets a fixed part here, the largest first";
             self.warn(&self.target.name, text.to_owned());
@@ -376,7 +376,7 @@ impl<'a> Resolver<'a> {
         populations.into_iter().zip(counts).filter_map(with_count).collect()
     }
 
-    fn warn_if_shared(&self) {
+    fn warn_if_target_is_shared(&self) {
         let uses_target = |action: &&Action| action.targets.iter().any(|it| it.value == self.target.name.value);
         if self.context.experiment.actions.iter().filter(uses_target).count() > 1 {
             let text = "FIS gives all actions of this target the same resources, but each fault draws its own";
