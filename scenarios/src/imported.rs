@@ -65,7 +65,8 @@ impl Imported {
     }
 
     /// Returns the `-f` argument for the file at `index` in [`Imported::files`]. If the user selected one cluster in a
-    /// Terraform file, the argument has the form `FILE#ADDRESS`. An invalid settings file from a directory has none.
+    /// Terraform file, the argument has the form `FILE#ADDRESS`. Returns `None` for an invalid settings file that was
+    /// found in a directory.
     pub fn argument_of(&self, index: usize) -> Option<PathBuf> {
         let mut argument =
             self.files.get(index).filter(|file| !self.unused_files.contains(file))?.clone().into_os_string();

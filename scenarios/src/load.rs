@@ -105,7 +105,7 @@ fn load_named_scenario(request: &Request<'_>, extras: Extras<'_>, depth: LintDep
     }
     let mut loaded = load_source(&source, request, extras, depth);
     if let (Ok(model), Some(name)) = (&mut loaded, source.file.file_name()) {
-        // The scenario that runs may be in a directory of `-f`.
+        // A directory passed with `-f` may contain the scenario being loaded. Do not report that file as skipped.
         model.notes.retain(|note| note.text != SKIPPED_SCENARIO_TEXT || !Path::new(&note.field).ends_with(name));
     }
     let imported =
@@ -215,7 +215,8 @@ pub(crate) fn explicit_settings(request: &Request<'_>, extras: Extras<'_>) -> Re
 }
 
 /// Collects the command-line inputs that override the scenario. `--cluster` takes precedence over an imported eksctl
-/// file. The `fis.*` settings of an experiment are left out, because its conversion has applied them.
+/// file. The `fis.*` settings of an AWS FIS experiment are left out, because they were applied when the experiment was
+/// converted to a scenario.
 fn collect_overrides<'a>(request: &Request<'a>, extras: Extras<'a>, is_experiment: bool) -> Overrides<'a> {
     let sets: Vec<String> =
         request.sets.iter().filter(|set| !is_experiment || !fis::is_setting(set)).cloned().collect();

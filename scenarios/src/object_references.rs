@@ -1,20 +1,20 @@
-//! The references between the objects of an input, such as that of an Ingress to its Service, and whether they work.
+//! The references between the objects of an input, such as from an Ingress to its Service, and whether they resolve.
 //!
-//! An input rarely has all objects of a cluster, so a missing target is not necessarily an error. It very likely is one
-//! if the same reference worked before a change, which is what `ekssim diff` looks for.
+//! An input rarely has all objects of a cluster, so a missing target is not necessarily an error. An error is very
+//! likely, however, if the same reference resolved before a change. `ekssim diff` looks for that case.
 
 use crate::scenario::tree::Line;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
-/// The maximum number of objects that a message names as needing a broken target.
+/// The maximum number of referring objects that are listed in a message about a broken reference.
 pub(crate) const LISTED_SOURCES_MAX: usize = 3;
 
 /// All references of one input. Objects are identified by their display names, such as `Service shop/cart`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct References {
     pub all: Vec<Reference>,
-    /// Each workload, and whether a working route or call leads to it.
+    /// Whether a working route or call leads to each workload, by the workload's display name.
     pub is_reached_by_workload: SortedMap<String, bool>,
     /// The Services that have a selector.
     pub selecting_services: SortedSet<String>,
@@ -29,8 +29,8 @@ pub(crate) struct Reference {
     pub line: Line,
     pub kind: ReferenceKind,
     pub target: String,
-    /// Identifies the target as the source names it. For an address this is a digest, because a word that looks like a
-    /// host name may be a secret.
+    /// The identifier by which the source refers to the target. For a network address this is a digest, because a word
+    /// that looks like a host name may be a secret.
     pub key: String,
     /// `None` if the reference works.
     pub problem: Option<Problem>,
@@ -48,7 +48,7 @@ pub(crate) enum ReferenceKind {
     Selection,
     /// From one field of a workload to another.
     Internal,
-    /// To an object of this kind, by name.
+    /// To another object by name. The string is that object's kind.
     Object(&'static str),
     /// To a controller or an add-on.
     Component,
@@ -59,11 +59,11 @@ pub(crate) enum ReferenceKind {
 /// The reason why a reference does not work, or may not work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Problem {
-    /// The target may be defined elsewhere.
+    /// The target is not in the input, but may be defined elsewhere.
     NotInInput,
     /// The target is not in the input, although the input describes its namespace.
     Missing,
-    /// An address names a workload of the input, which has no Service of that name.
+    /// An address matches the name of a workload, but the input has no Service of that name.
     NoService,
     NoPods,
     NoReplicas,
@@ -96,7 +96,7 @@ impl Problem {
         matches!(self, Problem::NotInInput | Problem::Missing | Problem::NoService)
     }
 
-    /// Returns the predicate of a sentence whose subject is the target.
+    /// Describes the problem as a phrase that follows the target's name, such as `does not exist`.
     pub fn predicate(self) -> &'static str {
         match self {
             Problem::NotInInput | Problem::Missing | Problem::NoService => "is not in the input",
@@ -114,7 +114,7 @@ impl Problem {
     }
 }
 
-/// Appends the objects that need a target to `predicate`: `selects no pods, but Ingress shop/web needs it`.
+/// Appends the referring objects, `sources`, to `predicate`, as in `selects no pods, but Ingress shop/web needs it`.
 pub(crate) fn with_sources(predicate: &str, sources: &SortedSet<&str>) -> String {
     let names = short_list(sources.iter().copied(), LISTED_SOURCES_MAX, ListStyle::AndAllowingOneExtra);
     match sources.len() {

@@ -71,13 +71,15 @@ impl Redactor {
         }
     }
 
-    /// Remembers a Service or a ConfigMap in memory. A pod that is redacted later keeps the addresses of the known
-    /// Services in its configuration, which includes the known ConfigMaps that it uses.
+    /// Records a Service or a ConfigMap, in memory only. When a pod is redacted later, its configuration is searched
+    /// for the addresses of recorded Services, and these addresses are kept. The search includes the recorded
+    /// ConfigMaps that the pod uses.
     pub fn add_address_source(&mut self, object: &Value) {
         self.address_finder.note(object);
     }
 
-    /// Returns the namespace and name of each known ConfigMap that configures ingress-nginx, Istio or the priority expander.
+    /// Returns the namespace and name of each known ConfigMap that configures ingress-nginx, Istio or the priority
+    /// expander.
     pub fn controller_config_maps(&self) -> &BTreeSet<(String, String)> {
         &self.ingress_state.config_maps
     }

@@ -1,5 +1,5 @@
-//! The AWS IDs and tags in the user's files. The model does not need them, but the targets of an FIS experiment refer
-//! to resources by them.
+//! The AWS IDs and tags in the user's files. The model does not need them, but an AWS FIS experiment selects its
+//! targets by ID or tag.
 
 use crate::yaml::{self, Node, Value};
 use std::collections::BTreeMap;
@@ -10,7 +10,7 @@ pub(crate) type Tags = BTreeMap<String, String>;
 
 #[derive(Clone, Default, PartialEq)]
 pub(crate) struct ResourceIds {
-    /// The names of zones by their ID, such as `use1-az1`.
+    /// Maps each zone ID, such as `use1-az1`, to the zone's name.
     pub zones: BTreeMap<String, String>,
     /// The names of nodes by their instance ID.
     pub nodes: BTreeMap<String, String>,

@@ -297,8 +297,8 @@ impl Overrides<'_> {
         }
     }
 
-    /// Moves the `--set` overrides of cluster settings from `keys` to `eksctl_keys` if the cluster comes from an eksctl
-    /// file.
+    /// Moves the `--set` overrides of cluster settings from `scenario_keys` to `eksctl_keys` if the cluster comes from
+    /// an eksctl file.
     fn split_eksctl_keys(&mut self, scenario: &Item) {
         if self.eksctl_path.is_some() || scenario.text("cluster").is_some() {
             let targets_cluster =
@@ -344,7 +344,7 @@ impl ScenarioSource {
             || crate::library::library().iter().any(|known| known.text == self.text)
     }
 
-    /// Whether `ekssim scenarios` lists this scenario. The scenarios of the benchmark suites are built in too.
+    /// Whether `ekssim scenarios` lists this scenario. Unlike `is_built_in`, this is false for benchmark scenarios.
     fn is_in_library(&self) -> bool {
         library().iter().any(|known| known.name == self.name && known.text == self.text)
     }

@@ -50,7 +50,7 @@ pub struct Comparison {
     broken_references: Vec<BrokenReference>,
     /// The broken references and removals that the user accepts, as sentences.
     accepted: Vec<String>,
-    /// The names that the user accepts, and that belong to no broken reference or removal.
+    /// The names passed to `accept` that match no broken reference or removal.
     other_accepted_names: Vec<String>,
 }
 
@@ -159,7 +159,7 @@ impl Comparison {
         unsimulated_changes.extend(unsimulated_changes::endpoint_lockout_risk(self));
         unsimulated_changes.extend(unsimulated_changes::kubernetes_version_change(self));
         unsimulated_changes.append(&mut self.unsimulated);
-        // Of several entries for one subject, the one that reports its removal is kept.
+        // If a subject has several entries, keep the entry that reports its removal.
         unsimulated_changes.compact_sort_by(|a, b| {
             (&a.subject, !a.is_removal, &a.reason).cmp(&(&b.subject, !b.is_removal, &b.reason))
         });
@@ -232,7 +232,8 @@ impl Comparison {
         &self.accepted
     }
 
-    /// Returns the accepted names that [`Comparison::accepted`] does not describe, such as those of regressions.
+    /// Returns the names passed to `accept` that match no broken reference or removal, such as the names of
+    /// regressions. [`Comparison::accepted`] does not describe these names.
     #[doc(hidden)]
     pub fn other_accepted_names(&self) -> &[String] {
         &self.other_accepted_names

@@ -13,7 +13,7 @@ use std::path::Path;
 /// Returns the scenario file that gives the same results as the experiment in the file `experiment`.
 ///
 /// # Errors
-/// Returns the errors of a run, and rejects a `--set` argument that is not about the experiment.
+/// Returns the same input errors as running the experiment. Also rejects any `--set` argument other than `fis.*`.
 pub fn import_experiment(experiment: &str, sets: &[String], extras: Extras<'_>) -> Result<String, InputErrors> {
     if let Some(set) = sets.iter().find(|set| !fis::is_setting(set)) {
         let problem = "import accepts only the fis.* settings; pass other settings when you run the scenario";

@@ -8,8 +8,8 @@ use crate::load;
 use crate::problem::InputErrors;
 use std::path::PathBuf;
 
-/// Removes the optional files that make the input invalid from `scenario_files`, and returns them. `import` merges a
-/// list of scenario files with the other input.
+/// Removes from `scenario_files` each optional file that makes the input invalid, and returns the removed files. The
+/// callback `import` merges a list of scenario files with the other input.
 pub(super) fn remove_invalid(
     scenario_files: &mut Vec<UnparsedFile>,
     paths: &[PathBuf],

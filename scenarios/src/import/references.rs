@@ -1,7 +1,7 @@
 //! Finds the references between the objects of an input, and checks whether each of them works.
 //!
-//! The other importers drop what does not resolve, because a scenario cannot express it. This module keeps it, so that
-//! `check` and `run` can warn of it and `diff` can compare it.
+//! The other importers drop unresolved references, because a scenario cannot express them. This module keeps these
+//! references, so that `ekssim check` and `ekssim run` can warn about them and `ekssim diff` can compare them.
 //!
 //! [`declarations`] reads what each object needs and provides, [`components`] knows the controllers and add-ons,
 //! [`services`] follows a Service to its pods, and [`reporting`] turns broken references into warnings.
@@ -26,7 +26,7 @@ use sim_kernel::Digest;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use std::path::Path;
 
-/// What the objects that were read so far need and provide.
+/// An index of the objects read so far, with the objects and software that each one needs or provides.
 #[derive(Debug, Default)]
 pub(super) struct ReferenceIndex {
     declarations: SortedMap<ObjectName, Declaration>,
@@ -43,7 +43,7 @@ impl ReferenceIndex {
         self.declarations.extend(Declaration::read(file, object));
     }
 
-    /// Records the add-ons and ServiceAccounts of an eksctl file. The `eksctl` module reports its syntax errors.
+    /// Records the add-ons and ServiceAccounts of an eksctl file. Syntax errors are left to the `eksctl` module.
     pub fn record_eksctl_file(&mut self, text: &str) {
         for root in parse_fragment(Path::new(""), text, 0).map(|read| read.roots).unwrap_or_default() {
             self.software.extend(components::software_in_eksctl_file(&root));
@@ -55,8 +55,7 @@ impl ReferenceIndex {
         self.software.insert(components::chart_name(chart).to_owned());
     }
 
-    /// Resolves all references. Also returns an `unknown_entries` table for each workload that only a broken route
-    /// leads to.
+    /// Resolves all references. Also returns an `unknown_entries` table for each workload whose routes are all broken.
     pub fn resolve(&self, pod_sets: &[PodSet], databases: &DependencyCandidates) -> (References, Vec<Table>) {
         let provided = self.declarations.values().flat_map(|declaration| &declaration.provides);
         let installed = self.declarations.values().flat_map(|declaration| &declaration.software);
@@ -138,7 +137,7 @@ impl<'a> Resolver<'a> {
         }
     }
 
-    /// Adds the references of a Service, a PodDisruptionBudget or a Gateway to the workloads that it selects.
+    /// Adds a reference from a Service, PodDisruptionBudget or Gateway to each workload that it selects.
     fn add_selection(&mut self, name: &ObjectName, line: Line) {
         let source = name.to_string();
         self.references.selecting_services.extend((name.kind == "Service").then(|| source.clone()));
@@ -167,7 +166,7 @@ impl<'a> Resolver<'a> {
         self.references.all.push(reference);
     }
 
-    /// Records that requests lead to the workloads behind a Service, and returns these workloads.
+    /// Marks the workloads behind a Service as reachable, and returns their display names.
     fn mark_as_reached(&mut self, service: &ObjectName) -> Vec<String> {
         let names: Vec<String> = self.services.selected_by(service).iter().map(|pods| pods.display_name()).collect();
         self.references.is_reached_by_workload.extend(names.iter().map(|name| (name.clone(), true)));
@@ -200,7 +199,7 @@ impl<'a> Resolver<'a> {
             return;
         }
         self.mark_as_reached(&service);
-        // The client of a headless Service connects to the pods, on any port.
+        // Skip the port check for a headless Service, whose clients connect directly to the pods on any port.
         if !address.is_headless {
             let port = address.port.map(|port| port.to_string());
             let problem = self.services.port_problem(&service, port.as_deref());
@@ -208,9 +207,9 @@ impl<'a> Resolver<'a> {
         }
     }
 
-    /// Returns the name of an unknown host for messages, and whether it should be a Service of the input. Without a
-    /// port or a scheme, the word may not be a host at all, as in `CACHE_BACKEND=memory`. It may also be a secret, so
-    /// it is named only if a workload has the same name.
+    /// Returns a display name for an unknown host, and a `Problem` that says whether the input should have a Service
+    /// for the host. A value without a port or scheme may not be a host at all, as in `CACHE_BACKEND=memory`. The value
+    /// may also be a secret, so the display name includes it only if a workload has the same name.
     fn describe_unknown_host(&self, caller: &PodSet, address: &WorkloadAddress) -> (String, Problem) {
         let unnamed = |problem| (format!("the host of a new address in {}", caller.display_name()), problem);
         let mut labels = address.host.split('.');

@@ -78,7 +78,8 @@ fn missing_label_tag_warnings(model: &Model, positions: &SourcePositions<'_>) ->
 }
 
 /// Warns about workloads that request a resource such as `ephemeral-storage`, and fit only empty managed node groups
-/// whose tags are unknown. The simulation assumes that such a group has the tag, but EKS does not add one.
+/// whose tags are unknown. The simulation assumes that such a group has the `node-template` tag for the resource, but
+/// EKS does not add that tag.
 fn assumed_resource_tag_warnings(model: &Model, fit: &NodeGroupFit, positions: &SourcePositions<'_>) -> Vec<Note> {
     let stored = &model.objects.node_autoscaling;
     if model.autoscaler.iter().chain(&stored.second).all(|autoscaler| autoscaler.kind == AutoscalerKind::Karpenter) {

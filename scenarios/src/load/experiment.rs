@@ -11,11 +11,12 @@ use crate::scenario::{self, Hooks, ScenarioSource};
 use sim_eks::plan::Note;
 use std::path::Path;
 
-/// The keys whose overrides apply only once the scenario has its faults and its duration.
+/// The scenario keys whose `--set` overrides are deferred until the experiment's faults and duration have been added.
 const KEYS_SET_LATER: [&str; 8] =
     ["faults", "changes", "objectives", "duration", "warm_up", "stop_conditions", "variants", "base"];
 
-/// Reads the experiment that `request` names. The user's cluster is loaded first, because the targets depend on it.
+/// Reads the experiment that `request` names. The user's cluster is loaded first, because the experiment's targets are
+/// resolved against the cluster.
 pub(crate) fn read(request: &Request<'_>, extras: Extras<'_>) -> Result<ScenarioSource, InputErrors> {
     let path = Path::new(request.scenario);
     let experiment = Experiment::read(path)?;

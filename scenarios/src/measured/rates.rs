@@ -14,7 +14,7 @@ use sim_kernel::internal::{SortedMap, SortedSet};
 /// `model.traffic.servers`: either a workload that handles requests, or a Service that selects several workloads.
 pub(super) struct RequestFlows<'m> {
     model: &'m Model,
-    /// `visits[source][server]` is the mean number of times that one request from the traffic source reaches the
+    /// `visit_ratios[source][server]` is the mean number of times that one request from the traffic source reaches the
     /// server.
     visit_ratios: Vec<Vec<f64>>,
     /// The workloads behind each server that is a Service with several workloads, as indices into

@@ -1,6 +1,7 @@
 //! Keeps the user's secrets out of the patch directory, with the allow-list of `ekssim snapshot` ([`crate::redact`]).
 //!
-//! The copy of the manifests has only what the importer needs. A patch may repeat only what that copy has.
+//! The directory's copy of the user's manifests has only the values that the importer needs. A patch may repeat a value
+//! from the manifests only if that copy has the value too.
 
 use crate::manifests::Manifests;
 use crate::manifests::value::Value;
@@ -10,7 +11,7 @@ use serde_json::Value as Json;
 /// The fields below which every scalar is a string, even if it is not quoted.
 const STRING_FIELDS: [&str; 5] = ["annotations", "args", "command", "data", "env"];
 
-/// Returns the allowed part of each object, in the order of `manifests`.
+/// Returns each object reduced to its allow-listed fields, in the order of `manifests`.
 pub(super) fn allowed_objects(manifests: &Manifests) -> Vec<Value> {
     let objects = || manifests.objects.iter().map(|manifest| &manifest.object);
     let mut redactor = Redactor::default();
@@ -18,7 +19,8 @@ pub(super) fn allowed_objects(manifests: &Manifests) -> Vec<Value> {
         redactor.add_address_source(&to_json(object, false));
     }
     let mut allowed: Vec<Value> = objects().map(|object| allowed_part(object, &mut redactor)).collect();
-    // The ConfigMaps of controllers are known only after all workloads.
+    // A second pass is needed, because the ConfigMaps that controllers use are known only after all workloads have been
+    // redacted.
     for (object, allowed) in objects().zip(&mut allowed).filter(|(object, _)| object.kind() == "ConfigMap") {
         if redactor.controller_config_maps().contains(&(object.namespace().to_owned(), object.name().to_owned())) {
             *allowed = from_json(&redact_config_map(&to_json(object, false)), object);
@@ -33,7 +35,7 @@ fn allowed_part(object: &Value, redactor: &mut Redactor) -> Value {
     from_json(&json, object)
 }
 
-/// Whether all of a probe's or a hook's handler is on the allow-list, as in `{tcpSocket: {port: 80}}`.
+/// Whether a probe or lifecycle hook handler has only allow-listed values, such as `{tcpSocket: {port: 80}}`.
 pub(super) fn allows_handler(handler: &Value) -> bool {
     let original = to_json(handler, false);
     let mut allowed = original.clone();
@@ -74,7 +76,7 @@ fn add_replaced_strings<'v>(before: &'v Value, after: &Value, found: &mut Vec<&'
     }
 }
 
-/// Returns the number of strings in `object` that are not in `allowed`, its allowed part.
+/// Returns the number of strings in `object` that are missing from its redacted copy, `allowed`.
 pub(super) fn omitted_string_count(object: &Value, allowed: &Value) -> usize {
     let allowed = strings_of(allowed);
     strings_of(object).iter().filter(|text| !allowed.contains(text)).count()
@@ -131,7 +133,8 @@ fn to_json(value: &Value, is_string: bool) -> Json {
     }
 }
 
-/// Converts the allowed part of `original` back, with the original order of keys and spelling of scalars.
+/// Converts `json`, the redacted copy of `original`, back to a YAML value. Restores the original key order and the
+/// original spelling of scalars.
 fn from_json(json: &Json, original: &Value) -> Value {
     match json {
         Json::Null => Value::Null,
@@ -155,7 +158,8 @@ fn from_json(json: &Json, original: &Value) -> Value {
     }
 }
 
-/// Gives each volume and container port its merge key. Kustomize drops an item without one from a patched object.
+/// Gives each volume and container port its strategic merge key (`name` or `containerPort`). When Kustomize patches an
+/// object, it drops the list items that lack their merge key.
 fn with_merge_keys(field: &str, mut value: Value, original: &Value) -> Value {
     if let Value::List(items) = &mut value {
         for (index, (item, original)) in items.iter_mut().zip(original.items()).enumerate() {

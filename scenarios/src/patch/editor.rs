@@ -160,7 +160,7 @@ impl<'a> ManifestEditor<'a> {
         }
     }
 
-    /// Applies a `--set` argument to the Kubernetes objects that the argument affects. They are unchanged if it fails.
+    /// Applies a `--set` argument to the Kubernetes objects that it affects. On error, the objects are left unchanged.
     pub fn edit(&mut self, setting: &SetArgument<'_>) -> EditResult {
         let earlier: Vec<(usize, Value)> = self.edited_indices().map(|at| (at, self.objects[at].clone())).collect();
         let (object_count, note_count) = (self.objects.len(), self.notes.len());

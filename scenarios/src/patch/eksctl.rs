@@ -73,7 +73,7 @@ impl EksctlFileEditor {
     }
 
     /// Applies a `--set` argument to the eksctl file's text. Returns `None` if the change cannot be written in this
-    /// file, or only on a line that may hold a secret.
+    /// file, or if the diff would show a line that may hold a secret.
     pub fn edit(&mut self, setting: &SetArgument<'_>, model: &Model) -> Option<()> {
         let mut config = yaml_rewrite::parse_cluster_config(&self.edited_text)?;
         match setting.path()[..] {
@@ -113,8 +113,8 @@ impl EksctlFileEditor {
         Some((config.list_mut(&[list]).iter_mut().find(|group| has_name(group))?, list == "managedNodeGroups"))
     }
 
-    /// Returns the file's path and the diff, or `None` if nothing has changed. Adds to `notes` how to apply a diff
-    /// without context.
+    /// Returns the file's path and the diff, or `None` if nothing has changed. If the diff has no context lines, adds a
+    /// note that explains how to apply it.
     pub fn into_diff(self, notes: &mut Vec<String>) -> Option<(PathBuf, String)> {
         if self.original_text == self.edited_text {
             return None;

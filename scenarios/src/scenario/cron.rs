@@ -14,8 +14,8 @@ pub(super) struct CronSchedule {
     /// Whether neither the day-of-month field nor the day-of-week field is a wildcard. As in cron, such a schedule
     /// fires on every day that matches at least one of the two fields.
     matches_either_day_field: bool,
-    /// The interval of an `@every` schedule in minutes, rounded up. For such a schedule, the lists in `fields` are
-    /// empty.
+    /// The interval of an `@every` schedule in minutes, rounded up. For such a schedule, the lists in `allowed_values`
+    /// are empty.
     interval_minutes: Option<u64>,
 }
 

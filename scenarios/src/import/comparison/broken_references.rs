@@ -1,4 +1,4 @@
-//! Finds the references that a change breaks: those that worked before it, and no longer resolve after it.
+//! Finds the references between objects that work before a change and no longer resolve afterwards.
 
 use super::UnsimulatedChange;
 use super::unsimulated_changes::unsimulated_change;
@@ -14,13 +14,14 @@ use std::path::PathBuf;
 pub struct BrokenReference {
     /// The object, such as `Service shop/cart`.
     pub subject: String,
-    /// The rest of the sentence, such as `selects no pods in the input, but Ingress shop/cart needs it`.
+    /// A description of the problem that forms a sentence when appended to `subject`, such as
+    /// `selects no pods in the input, but Ingress shop/cart needs it`.
     pub problem: String,
 }
 
-/// What a change does to a reference that has a problem afterwards.
+/// The classification of a reference that does not resolve after the change.
 enum Outcome<'r> {
-    /// The target worked before under this name.
+    /// The change removes a target that used to work. The string is the target's display name before the change.
     Removed(&'r str),
     Broken,
     /// The reference has a new target, which may exist outside the input.
@@ -28,7 +29,7 @@ enum Outcome<'r> {
     Harmless,
 }
 
-/// The references of one side, by their source and kind.
+/// The references of the old or the new input, by source object and reference kind.
 type ReferencesBySource<'r> = SortedMap<(&'r str, ReferenceKind), Vec<&'r Reference>>;
 
 struct Sides<'r> {
@@ -36,7 +37,7 @@ struct Sides<'r> {
     after: &'r References,
     old_by_source: ReferencesBySource<'r>,
     new_by_source: ReferencesBySource<'r>,
-    /// The name of each target that worked before, by its key.
+    /// The display name of each target that worked before the change, by the reference's kind and key.
     working_targets: SortedMap<(ReferenceKind, &'r str), &'r str>,
     old_problems: SortedSet<(&'r str, Problem)>,
 }
@@ -65,7 +66,7 @@ pub(super) fn compare(before: &References, after: &References) -> (Vec<BrokenRef
             }
             Outcome::Harmless => continue,
         };
-        // The message about an address already names its workload.
+        // The display name of an unknown host already ends in the calling workload, so do not list that workload again.
         let is_named = finding.0.ends_with(source.as_str());
         sources_by_problem.entry(finding).or_default().extend((!is_named).then_some(source.as_str()));
     }
@@ -88,7 +89,7 @@ impl<'r> Sides<'r> {
         let (old, new) = (self.old_by_source.get(&group).map_or(&[][..], Vec::as_slice), &self.new_by_source[&group]);
         if reference.kind == ReferenceKind::Selection {
             let still_exists = |it: &&Reference| self.after.is_reached_by_workload.contains_key(&it.target);
-            // If the input shows no caller of a Service, its address is probably in the callers' code.
+            // If the input shows no caller of a Service, the Service's address is probably hard-coded in its callers.
             let has_unknown_callers = |it: &&Reference| {
                 self.after.selecting_services.contains(&it.source)
                     && self.before.is_reached_by_workload.get(&it.target) == Some(&false)
@@ -103,8 +104,8 @@ impl<'r> Sides<'r> {
         if let Some(&name) = self.working_targets.get(&(reference.kind, reference.key.as_str())) {
             return if problem.is_absence() { Outcome::Removed(name) } else { Outcome::Broken };
         }
-        // The reference is new. It probably takes the place of one that the source no longer has, or has less
-        // often: an Ingress can name the same Service for several paths.
+        // The reference is new, so it probably replaces a reference that the source has dropped. Compare counts to find
+        // the dropped references, because an Ingress can name the same Service for several paths.
         let count = |all: &[&Reference], key: &str| all.iter().filter(|it| it.key == key).count();
         let dropped: Vec<&Reference> =
             old.iter().copied().filter(|it| count(new, &it.key) < count(old, &it.key)).collect();
@@ -120,8 +121,8 @@ impl<'r> Sides<'r> {
         }
     }
 
-    /// The port of a call is only a guess, so a new call to a port that does not exist does not prove that anything is
-    /// broken.
+    /// Whether the reference's target did not have `problem` before the change. Always false for the port of a call:
+    /// that port is only a guess, so a new call to a missing port does not prove that anything is broken.
     fn is_new_problem(&self, reference: &'r Reference, problem: Problem) -> bool {
         reference.kind != ReferenceKind::CallPort && !self.old_problems.contains(&(reference.target.as_str(), problem))
     }
@@ -145,8 +146,8 @@ fn lost_entry_points(before: &References, after: &References) -> Vec<BrokenRefer
     lost
 }
 
-/// Returns the names of the settings files that `reading` reads, and that are invalid for the input of `skipping`.
-/// Their traffic, calls and other settings would apply to one side only.
+/// Returns the names of the settings files that the import `reading` uses and the import `skipping` rejects as invalid.
+/// The traffic, calls and other settings in these files would apply to only one side of the comparison.
 pub(super) fn settings_files_valid_only_for(reading: &Imported, skipping: &Imported) -> Vec<String> {
     let names = |paths: &[PathBuf]| -> SortedSet<String> {
         paths.iter().filter_map(|path| Some(path.file_name()?.to_string_lossy().into_owned())).collect()

@@ -19,7 +19,8 @@ use sim_kernel::internal::SortedSet;
 
 /// The kinds whose objects change between two snapshots without user action.
 const TRANSIENT_KINDS: [&str; 6] = ["Pod", "Node", "NodeClaim", "ReplicaSet", "Job", "PersistentVolume"];
-/// The suffixes of the kinds whose deletion is harmless, or fully shows in the simulation or as a broken reference.
+/// The name suffixes of the kinds whose deletion need not be listed as unsimulated. Such a deletion is harmless, is
+/// fully simulated, or is reported as a broken reference.
 const SAFELY_DELETED_KIND_SUFFIXES: &str = "ConfigMap HorizontalPodAutoscaler ScaledObject PodDisruptionBudget \
     ResourceQuota LimitRange PriorityClass NodePool NodeClass Snapshot Monitor PrometheusRule Dashboard Event Lease \
     Endpoints EndpointSlice ControllerRevision";

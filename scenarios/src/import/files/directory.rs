@@ -1,5 +1,5 @@
-//! Lists the input files of a directory. A file that may be input is either read or named in a warning. The output of
-//! ekssim and unrelated files, such as a README, are left out.
+//! Lists the input files of a directory. Every file that looks like input is either read or reported in a warning.
+//! Unrelated files, such as a README, and ekssim's own output are skipped silently.
 
 use crate::diagnostics::SkippedFile;
 use crate::import::terraform;
@@ -20,7 +20,7 @@ use std::path::{Path, PathBuf};
 const TOML_SIZE_MAX_MIB: u64 = 4;
 /// The extensions of the files that are read from a directory. Each may also be followed by `.gz`.
 const EXTENSIONS: [&str; 6] = ["yaml", "yml", "json", "jsonl", "ndjson", "tfstate"];
-/// The number of entries after which the search for input in a skipped subdirectory ends.
+/// The maximum number of entries to examine when checking whether a skipped subdirectory contains input files.
 const SEARCHED_ENTRIES_MAX: usize = 2_000;
 /// The default directory for results and unfinished runs.
 const DEFAULT_OUT_DIRECTORY: &str = "ekssim-out";
@@ -38,10 +38,10 @@ pub(super) struct DirectoryListing {
     pub has_terraform_sources: bool,
 }
 
-/// What happens to a file in a directory.
+/// The action to take for a file in a directory.
 enum FileAction {
     Read,
-    /// The file is read if it is valid. The field is its text.
+    /// The file is read if it is valid. The string holds the file's contents.
     ReadIfValid(String),
     /// The file is named in a warning with this text.
     Warn(String),
@@ -121,7 +121,8 @@ fn action_for_toml(path: &Path) -> FileAction {
     let Ok(text) = source::read(path, TOML_SIZE_MAX_MIB, "TOML") else {
         return warn("it is unreadable or too large. For details, pass it with -f");
     };
-    // An error in the service limits fails the command, because the default limits may be looser than the team's.
+    // Always read a file with `service_limits`, so that an error in the file fails the command. Skipping the file would
+    // apply the default limits, which may be looser than the user's.
     let tables = match tree::parse(&text) {
         Ok(tables) => tables,
         Err(_) if text.contains("service_limits") => return FileAction::Read,
@@ -148,8 +149,8 @@ fn action_for_toml(path: &Path) -> FileAction {
     }
 }
 
-/// A file that starts with the output of `date` is the log of a shell loop, and may have the output of other commands
-/// too. It is read only if it is valid.
+/// Decides whether to read a file of `kubectl top` output. A file that starts with the output of `date` is the log of a
+/// shell loop, and may contain the output of other commands too. Such a file is read only if it is valid.
 fn action_for_kubectl_top(path: &Path, start: &str) -> FileAction {
     let is_valid = || {
         let text = source::read(path, super::KUBECTL_TOP_BYTES_MAX >> 20, "the output of kubectl top");
@@ -164,7 +165,7 @@ fn action_for_kubectl_top(path: &Path, start: &str) -> FileAction {
     }
 }
 
-/// Whether a file that is not read has the name or the content of an input file, as `web.YAML` and `dump.out` do.
+/// Whether a skipped file has the name or the content of an input file. Examples are `web.YAML` and `dump.out`.
 fn looks_like_input(path: &Path, start: &str) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
     let mut lines = start.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with(['#', '-']));
@@ -213,7 +214,7 @@ fn is_own_result(path: &Path) -> bool {
     start.starts_with("{\"schema\":") && start.contains("\"program\":\"ekssim")
 }
 
-/// Returns the first 4 KiB of a file's text, or nothing if it is not a readable, regular file.
+/// Returns the first 4 KiB of a file's text, or an empty string if `path` is not a readable, regular file.
 fn start_of(path: &Path) -> String {
     let mut start = Vec::new();
     if path.is_file() {

@@ -39,8 +39,9 @@ impl InputFile {
     }
 }
 
-/// Returns the inputs in argument order, without duplicates. The files of a directory are sorted by name. Its settings
-/// files come before all other TOML files, which therefore take precedence. Adds its skipped files to `diagnostics`.
+/// Returns the inputs in argument order, without duplicates. The files of a directory are sorted by name. Settings
+/// files found in a directory are placed before all other TOML files, so the other files take precedence. Files that
+/// are skipped in a directory are added to `diagnostics`.
 pub(super) fn expand_arguments(
     paths: &[PathBuf],
     recursive: bool,
@@ -89,7 +90,7 @@ pub(super) fn expand_arguments(
     inputs.splice(first_toml..first_toml, settings);
     for file in skipped {
         let path = canonical(&file.path);
-        // Another argument may name the file, or a file in the subdirectory.
+        // Do not report a file or subdirectory as skipped if another argument names it or a file inside it.
         if !seen.iter().any(|read| read.starts_with(&path)) {
             seen.insert(path);
             diagnostics.skipped_files.push(file);

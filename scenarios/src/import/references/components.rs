@@ -51,7 +51,7 @@ const PROVIDERS: [(Component, &[&str]); 10] = [
 ];
 
 impl Component {
-    /// The components that every cluster needs, as (what needs it, component).
+    /// The components that every cluster needs. Each string describes the component's dependents in messages.
     pub const ALWAYS_NEEDED: [(&str, Component); 3] =
         [("every pod", Component::Dns), ("every pod", Component::Cni), ("every Service", Component::KubeProxy)];
 
@@ -96,7 +96,7 @@ pub(super) fn software_in_aws_response(response: &Node) -> Option<String> {
     text_at(response, "addon.addonName").or(is_auto_mode.then_some(AUTO_MODE)).map(str::to_owned)
 }
 
-/// Returns the software that an eksctl file installs, and that would be missing if the file did not name it.
+/// Returns the software that an eksctl file installs, except for the add-ons that eksctl would install by default.
 pub(super) fn software_in_eksctl_file(config: &Node) -> Vec<String> {
     let is_on = |path| nodes_at(config, path).first().and_then(|flag| flag.boolean()) == Some(true);
     let has_defaults = !is_on("addonsConfig.disableDefaultAddons");

@@ -10,7 +10,7 @@ use crate::scenario::tree::Line;
 use crate::yaml::{Node, Value};
 use std::fmt;
 
-/// The kinds without a namespace that can be the source or the target of a reference.
+/// The cluster-scoped kinds that can be the source or the target of a reference.
 const CLUSTER_SCOPED_KINDS: &str = "ClusterRole ClusterRoleBinding CustomResourceDefinition EC2NodeClass GatewayClass \
     IngressClass MutatingWebhookConfiguration Namespace NodeClass NodePool PriorityClass RuntimeClass StorageClass \
     ValidatingWebhookConfiguration";
@@ -51,7 +51,7 @@ pub(super) struct ObjectName {
     pub name: String,
 }
 
-/// What one object needs and provides.
+/// The dependencies of one object, and the objects, software and ports that it provides.
 #[derive(Debug, Default)]
 pub(super) struct Declaration {
     pub line: Line,
@@ -69,7 +69,7 @@ pub(super) struct Declaration {
 
 #[derive(Debug)]
 pub(super) enum Need {
-    /// An object of this kind.
+    /// Another object, referenced by name. The string is that object's kind.
     Object(&'static str, ObjectName),
     ConfigMapKey {
         config_map: ObjectName,
@@ -153,8 +153,8 @@ pub(super) fn eksctl_service_accounts(config: &Node) -> Vec<ObjectName> {
 }
 
 impl Declaration {
-    /// Reads a Kubernetes object. Returns `None` for other input, and for the pods and Jobs that a controller creates,
-    /// because they still follow an earlier template.
+    /// Reads a Kubernetes object. Returns `None` for other input. Also returns `None` for the pods and Jobs that a
+    /// controller owns, because they may have been created from an outdated template.
     pub fn read(file: u32, object: &Node) -> Option<(ObjectName, Declaration)> {
         let (kind, name) = (text_at(object, "kind")?, text_at(object, "metadata.name")?);
         let is_owned = || !nodes_at(object, "metadata.ownerReferences").is_empty();
@@ -162,7 +162,7 @@ impl Declaration {
         {
             return None;
         }
-        // Knative has a kind Service too.
+        // Skip custom resources whose kind is also called Service, such as Knative's.
         if kind == "Service" && text_at(object, "apiVersion").is_some_and(|version| version.contains('/')) {
             return None;
         }
@@ -312,7 +312,7 @@ impl Reader<'_> {
     fn read_own_selector(&mut self) {
         let labels = string_map(self.object, "spec.template.metadata.labels");
         let selector = string_map(self.object, "spec.selector.matchLabels");
-        // An Argo Rollout can take its template from a Deployment.
+        // Missing template labels are not a mismatch, because an Argo Rollout can take its template from a Deployment.
         let is_mismatch = !labels.is_empty() && selector.iter().any(|label| !labels.contains(label));
         let problem = is_mismatch.then_some(Problem::SelectorMismatch);
         self.declaration.needs.push(Need::Internal { field: "the selector", problem });
@@ -384,7 +384,8 @@ impl Reader<'_> {
 
     fn read_alb_action(&mut self, action: &str) {
         let text = self.annotation(&format!("alb.ingress.kubernetes.io/actions.{action}")).unwrap_or_default();
-        // The controller ignores the case of the keys, and the names of Services and ports are in lower case.
+        // The AWS Load Balancer Controller ignores the case of JSON keys. Lowercasing the whole text is safe, because
+        // Service and port names are already in lower case.
         let Ok(action) = serde_json::from_str(&text.to_ascii_lowercase()) else { return };
         let action = json_to_node(&action);
         for group in nodes_at(&action, "forwardconfig.targetgroups").into_iter().filter(|group| has_weight(group)) {

@@ -10,11 +10,12 @@ use crate::scenario::tree::Line;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
-/// The field of the warnings about routes and calls that lead to no pod. Reports add them as a caveat to a MET verdict.
+/// The `Note::field` of the warnings about routes and calls that reach no pod. Reports show these warnings as a caveat
+/// next to a MET verdict.
 const BROKEN_REFERENCE_FIELD: &str = "broken reference";
 
-/// Adds one warning for each broken target. Missing ConfigMaps, classes and controllers get none, because most inputs
-/// leave out some of them. Autoscalers and NodePools have their own warnings.
+/// Adds one warning for each target of a broken reference. Missing ConfigMaps, classes and controllers cause no
+/// warning, because most inputs omit some of these objects. Autoscalers and NodePools have their own warnings.
 pub(in crate::import) fn warn_of_broken_references(references: &References, diagnostics: &mut Diagnostics) {
     let mut by_target: SortedMap<(&str, Problem), (Line, SortedSet<&str>)> = SortedMap::new();
     for Reference { source, line, kind, target, problem, .. } in &references.all {
@@ -38,13 +39,13 @@ pub(in crate::import) fn warn_of_broken_references(references: &References, diag
             _ => Diagnostic { line, subject: BROKEN_REFERENCE_FIELD.to_owned(), text: format!("{target} {text}") },
         }
     });
-    // Reports show only the first few warnings.
+    // Put these warnings first, because reports show only the first few.
     diagnostics.warnings.splice(..0, warnings);
     diagnostics.warnings.extend(unknown_address_warning(references));
 }
 
-/// Returns one warning for all addresses that name no Service and no workload of a namespace that the input describes.
-/// Such an address is misspelled, or the input is incomplete.
+/// Returns a single warning that covers all unknown addresses. An address is unknown if the input describes its
+/// namespace but has no Service or workload of that name. Either the address is misspelled, or the input is incomplete.
 fn unknown_address_warning(references: &References) -> Option<Diagnostic> {
     let calls = references.all.iter().filter(|it| it.kind == ReferenceKind::Call);
     let unknown: Vec<&Reference> = calls.filter(|it| it.problem == Some(Problem::Missing)).collect();
@@ -56,8 +57,8 @@ fn unknown_address_warning(references: &References) -> Option<Diagnostic> {
     Some(Diagnostic { line, subject: "addresses".to_owned(), text })
 }
 
-/// Returns an `unknown_entries` table for each workload that a broken route is probably meant for, unless a working
-/// route leads to it. Without the table, traffic would reach the workload through an assumed load balancer.
+/// Returns an `unknown_entries` table for each workload that is the likely target of a broken route and has no working
+/// route. Without the table, traffic would reach the workload through an assumed load balancer.
 pub(super) fn broken_entry_tables(
     broken_routes: &[(&ObjectName, Reference)],
     services: &Services<'_>,

@@ -53,7 +53,8 @@ impl<'a> Services<'a> {
         if is_described { Problem::Missing } else { Problem::NotInInput }
     }
 
-    /// Returns why a Service has no endpoints. A Service without a selector is assumed to get them in another way.
+    /// Returns why a Service has no endpoints, or `None` if it has some. The endpoints of a Service without a selector
+    /// are assumed to be managed externally.
     pub fn problem(&self, service: &ObjectName) -> Option<Problem> {
         let Some(declaration) = self.declarations.get(service) else {
             return Some(self.problem_if_missing_from(&service.namespace));

@@ -143,9 +143,9 @@ pub(super) const UNIMPORTED_WORKLOAD_TYPES: &str = "kubernetes_deployment kubern
     kubernetes_stateful_set_v1 kubernetes_daemonset kubernetes_daemon_set_v1 kubernetes_pod_disruption_budget \
     kubernetes_pod_disruption_budget_v1";
 
-/// The prefixes of the resource types that no cluster or workload depends on. Logs and alarms only observe, and a new
-/// generated value shows as a change to the resources that use it. Of every other type that is not imported, a hash is
-/// kept to detect changes.
+/// The prefixes of the resource types that no cluster or workload depends on. Logs and alarms only observe the cluster.
+/// If a generated value such as a `random_id` changes, the resources that use the value show the change. For every
+/// other type that is not imported, a hash of each resource is kept to detect changes.
 const HARMLESS_TYPE_PREFIXES: &str = "null_resource terraform_data random_ time_ tls_ local_ archive_ aws_budgets_ \
     aws_cloudwatch_log_ aws_cloudwatch_dashboard aws_cloudwatch_metric_alarm aws_cloudwatch_composite_alarm aws_flow_log \
     aws_cloudtrail aws_prometheus_ aws_grafana_ grafana_ datadog_ newrelic_ pagerduty_";

@@ -57,8 +57,8 @@ pub(super) fn of_value(value: &Value) -> u64 {
     DigestVisitor.deserialize(value).expect("every JSON value has a digest")
 }
 
-/// Returns the digest of the labels and annotations of a Kubernetes provider's resource. The rest of its `metadata`, and
-/// all of a Helm release's, is computed.
+/// Returns the digest of the labels and annotations in the `metadata` block of a Kubernetes provider resource. The
+/// block's other fields are ignored because they are computed, as is the whole `metadata` of a Helm release.
 fn of_metadata(metadata: &Value) -> u64 {
     let block = metadata.get(0).unwrap_or(metadata);
     ["labels", "annotations"]

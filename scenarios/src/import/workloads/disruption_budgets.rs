@@ -78,7 +78,8 @@ impl DisruptionBudgets {
         }
     }
 
-    /// Removes each derived budget that selects no pods, or whose pods have an operator's budget in the input.
+    /// Removes each budget that was derived from a custom resource but is not needed: either it selects no pods, or the
+    /// input already has an operator-owned budget for its pods.
     fn remove_needless_derived_budgets(&mut self, registry: &WorkloadRegistry) {
         let owned = self.0.iter().filter(|(_, budget)| budget.operator.is_some() && !budget.is_derived);
         let covered: Vec<WorkloadKey> = owned.flat_map(|(key, budget)| budget.select(&key.0, registry)).collect();

@@ -1,4 +1,4 @@
-//! Summarizes each workload for the check of references.
+//! Summarizes each workload for the `references` module, which checks the references between objects.
 
 pub(in crate::import) use super::addresses::Address as WorkloadAddress;
 use super::pod::is_generated_label;

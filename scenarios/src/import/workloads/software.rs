@@ -20,16 +20,17 @@ use matching::{Evidence, is_image_of};
 use sim_kernel::internal::{SortedMap, SortedSet};
 use table::{ROWS, Row};
 
-/// The name of the row that the condition `@sentinel` looks for.
+/// The name of the `known.txt` row that the condition `@sentinel` looks for.
 const SENTINEL: &str = "Redis Sentinel";
 
 /// The longest failover time that is written, in seconds. It is the maximum that a scenario accepts.
 const FAILOVER_SECONDS_MAX: u64 = 86_400;
 
-/// The namespace, the family and the values of the settings that identify an installation.
+/// Identifies an installation: the workloads that together form one system, such as a Kafka cluster. The key holds the
+/// namespace, the software family, and the values of the settings in the `group` line of `known.txt`.
 type InstallationKey = (String, &'static str, Vec<Option<String>>);
 
-/// A Deployment or StatefulSet, with the row that describes it.
+/// A Deployment or StatefulSet, with its matching row in `known.txt`, if any.
 struct Candidate<'a> {
     evidence: Evidence<'a>,
     row: Option<&'static Row>,
@@ -53,7 +54,7 @@ pub(super) fn write_keys(registry: &mut WorkloadRegistry, resolver: &AddressReso
         let members = found.map_or(&alone[..], Vec::as_slice);
         let mut table = candidate.to_table(members);
         if members.len() > 1 {
-            // The group is named after a member, because the settings that identify it may be secrets.
+            // Name the group after its first workload, because the settings that identify the group may be secrets.
             table.set_text("software_group", table.line(), registry.name_in_scenario(members[0].evidence.key));
         }
         candidate.note_assumptions(members, &mut notes);
@@ -68,8 +69,8 @@ pub(super) fn write_keys(registry: &mut WorkloadRegistry, resolver: &AddressReso
     notes.flush_to(diagnostics);
 }
 
-/// Returns whether an image is that of a known server that keeps data. For a workload in a scenario file, unlike an
-/// imported one, the image is the only clue to its software.
+/// Returns whether an image belongs to a known data store. For a workload that is defined in a scenario file rather
+/// than imported, the image is the only clue to its software.
 pub fn is_data_store_image(image: &str) -> bool {
     let mut names = ROWS.iter().filter(|row| !row.ports.is_empty()).flat_map(|row| &row.images);
     names.any(|name| strip_image_tag(image).ends_with(*name))
@@ -108,7 +109,7 @@ fn recognize<'a>(registry: &'a WorkloadRegistry, resolver: &'a AddressResolver) 
     candidates
 }
 
-/// Returns what identifies the installation of a workload, or `None` if the workload is an installation of its own.
+/// Returns the key of the installation that a workload belongs to, or `None` for a standalone workload.
 fn installation_key(evidence: &Evidence<'_>, row: &'static Row) -> Option<InstallationKey> {
     let (family, keys) = row.group.split_first()?;
     let value = |key: &&str| evidence.settings().values(key).first().map(|value| (*value).to_owned());
@@ -126,7 +127,8 @@ impl Candidate<'_> {
         installation_key(&self.evidence, self.row?)
     }
 
-    /// Returns the scenario keys. `members` are the workloads of the installation, including this workload.
+    /// Returns the scenario keys that describe this workload's software. `members` holds all workloads of the same
+    /// installation, including this one.
     fn to_table(&self, members: &[&Candidate<'_>]) -> Table {
         let line = self.evidence.pod.scenario_table.line();
         let mut table = Table::new(line);

@@ -19,7 +19,7 @@ pub(super) fn faults_or_changes_override(scenario: &str, plan: &Plan) -> Option<
     Some(format!("{list}=[{}]", tables.join(", ")))
 }
 
-/// Returns what the cluster lacks, if that leaves the scenario without its fault.
+/// Returns the target of the scenario's fault, such as `Spot Instances`, if the cluster has no such target.
 pub(super) fn missing_fault_target(scenario: &str, plan: &Plan) -> Option<&'static str> {
     match scenario {
         "suite-2/spot-wave" => spot_reclaim_faults(plan).is_empty().then_some("Spot Instances"),

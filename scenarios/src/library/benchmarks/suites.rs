@@ -51,8 +51,8 @@ impl Suite {
         }
     }
 
-    /// Returns what the cluster lacks, such as `Spot Instances`, if the suite's scenario therefore runs without its
-    /// fault.
+    /// Returns the target of the scenario's fault, such as `Spot Instances`, if the cluster has no such target. The
+    /// scenario then runs without its fault.
     pub fn missing_fault_target(scenario: &str, plan: &sim_eks::Plan) -> Option<&'static str> {
         super::suite_2_overrides::missing_fault_target(scenario, plan)
     }

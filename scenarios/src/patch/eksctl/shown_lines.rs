@@ -9,7 +9,8 @@ use std::ops::Range;
 /// The usual number of context lines in a unified diff.
 const CONTEXT_LINES_MAX: usize = 3;
 
-/// The keys whose values may be shown, at any depth below other such keys. Numbers and Booleans are always shown.
+/// The keys whose values a diff may show, provided that all enclosing keys are in this list too. Numbers and Booleans
+/// are always shown.
 const SHOWN_KEYS: [&str; 33] = [
     "<<",
     "amiFamily",
@@ -61,7 +62,8 @@ pub(super) fn context_line_count(original: &str, edited: &str) -> Option<usize> 
     (0..=CONTEXT_LINES_MAX).rev().find(is_allowed)
 }
 
-/// Returns for each line whether it may be shown. Lines of comments and of other YAML documents may not.
+/// Returns for each line whether a diff may show it. Comment lines and lines outside the ClusterConfig document are
+/// never shown.
 fn classify_lines(text: &str) -> Option<Vec<bool>> {
     let text = strip_bom(text);
     let root = parse_config_syntax(text)?;

@@ -176,7 +176,7 @@ impl SubnetUsage {
     }
 
     /// Returns the node groups and NodePools whose nodes get a public IP address only if their subnet assigns one. Each
-    /// has its display name and its line.
+    /// is returned with its display name and source line.
     pub fn sources_with_default_addressing(&self, eks: &EksResponses) -> Vec<(NodeSource, String, Line)> {
         let groups = eks.node_groups.iter().filter(|(_, group)| !group.may_associate_public_ip);
         let groups =

@@ -47,8 +47,8 @@ pub(super) struct ReferenceSearch<'a, 'c> {
     /// The results of the references that are already resolved. The key is the module instance, the reference, and the
     /// object field that was asked for.
     cache: SortedMap<(ModuleId, &'c str, Option<&'c str>), Candidates<'c>>,
-    /// For each module instance, the new resources of `kind` in that module and its descendants. A resource is new if
-    /// the plan creates it. Computed on first use.
+    /// For each module instance, the new resources of `target_kind` in that module and its descendants. A resource is
+    /// new if the plan creates it. Computed on first use.
     new_resources_by_module: Option<SortedMap<ModuleId, Vec<Candidate>>>,
 }
 

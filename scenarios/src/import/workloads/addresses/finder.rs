@@ -31,8 +31,8 @@ impl AddressFinder {
         self.0.addresses(namespace, &configuration).iter().filter_map(backend_url).collect()
     }
 
-    /// Returns environment variables from which the importer recognizes the same software as from the whole configuration
-    /// in a pod spec. They contain none of the configuration's text.
+    /// Returns environment variables that replace a pod spec's configuration for software detection. The importer
+    /// detects the same software from these variables, but they contain none of the configuration's text.
     #[doc(hidden)]
     pub fn software_variables(&self, namespace: &str, pod_spec: &Json) -> Vec<(String, String)> {
         let configuration = PodConfiguration::read(FieldCursor::new(1, &json_to_node(pod_spec)));

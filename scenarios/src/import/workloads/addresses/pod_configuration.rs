@@ -124,7 +124,7 @@ impl PodConfiguration {
         for (name, keys) in &self.mounted_config_maps {
             let files = config_maps.get(name).into_iter().flatten();
             let mounted = files.filter(|(key, _)| keys.is_empty() || keys.contains(key));
-            // A script shows what the software might do, and not how it is configured.
+            // Skip shell scripts, which show what the software might do rather than how it is configured.
             text.files.extend(mounted.filter(|(key, _)| !key.ends_with(".sh")).map(|(_, (file, _))| file.clone()));
         }
         text

@@ -1,4 +1,5 @@
-//! The custom resources of database and message broker operators that differ only in the names of their fields.
+//! Derives StatefulSets from the custom resources of database and message broker operators. These resources differ only
+//! in their field names, so one table describes them all.
 //!
 //! The fields and defaults follow each operator's API reference. The pod labels include only those that Services,
 //! PodDisruptionBudgets and scheduling constraints usually select, or that identify the software.
@@ -14,11 +15,12 @@ use sim_eks::objects::HOSTNAME_LABEL;
 
 const RABBITMQ_NO_SPREAD_ANNOTATION: &str = "rabbitmq.com/disable-default-topology-spread-constraints";
 
-/// Where a custom resource has the settings of its pods.
+/// The field paths and defaults of the pod settings in one kind of custom resource.
 pub(super) struct Layout {
     group: &'static str,
     kind: &'static str,
-    /// The path in `spec` of a set of pods, or of a list of such sets. The other paths are relative to a set.
+    /// The path within `spec` to the settings of one group of pods, or to a list of such groups. All other paths are
+    /// relative to a group.
     part: &'static str,
     /// The suffix of the StatefulSet's name.
     suffix: &'static str,
@@ -28,7 +30,8 @@ pub(super) struct Layout {
     name_label: &'static str,
     /// Other pod labels.
     labels: &'static [(&'static str, &'static str)],
-    /// Pod labels that the operator's budget does not select. `NAME` stands for the name of the custom resource.
+    /// Pod labels that are not in the selector of the operator's PodDisruptionBudget. `NAME` is replaced with the
+    /// custom resource's name.
     more_labels: &'static [(&'static str, &'static str)],
     /// The path of the user's own pod labels.
     own_labels: &'static str,
@@ -40,13 +43,14 @@ pub(super) struct Layout {
     resources: &'static str,
     /// The main container's requests if the resource gives none, in millicores and bytes.
     default_requests: Option<(u128, u128)>,
-    /// The fields that change where the pods run or which of them vote, and that are not read.
+    /// The fields that the importer does not read, although they affect pod placement or quorum membership.
     unread: &'static [&'static str],
     /// The paths of the volume's size and of its StorageClass.
     storage: (&'static str, &'static str),
-    /// The size of the volume in GiB if the resource gives none. With 0, there is then no volume.
+    /// The volume size in GiB if the custom resource sets none. 0 means that the pods have no volume by default.
     default_gib: u64,
-    /// The name of the operator's PodDisruptionBudget, if it creates one. `NAME` stands for that of the custom resource.
+    /// The name of the PodDisruptionBudget that the operator creates, if any. `NAME` is replaced with the custom
+    /// resource's name.
     pub budget_name: Option<&'static str>,
 }
 
@@ -178,7 +182,7 @@ pub(super) fn layout_of(group: &str, kind: &str) -> Option<&'static Layout> {
 }
 
 impl Layout {
-    /// Returns the labels of all pods of the custom resource `name`.
+    /// Returns the labels that all pods of the custom resource `name` share.
     pub fn selector_labels<'a>(&self, name: &'a str) -> Vec<(&'static str, &'a str)> {
         let mut labels: Vec<(&'static str, &'a str)> = self.labels.to_vec();
         labels.push((self.name_label, name));
@@ -187,7 +191,7 @@ impl Layout {
 }
 
 impl<'a> StatefulSetBuilder<'a> {
-    /// Derives one StatefulSet for each set of pods in the resource.
+    /// Derives one StatefulSet for each group of pods in the custom resource.
     pub(super) fn derive_data_store(&self, layout: &Layout) -> Vec<(String, u64, Pod)> {
         let Some(part) = self.spec.at(layout.part) else { return Vec::new() };
         if !layout.part.to_ascii_lowercase().ends_with("pools") {
@@ -226,7 +230,7 @@ impl<'a> StatefulSetBuilder<'a> {
         (name, part.count(replicas_path).unwrap_or(default_replicas), pod)
     }
 
-    /// Adds the scheduling constraints that an operator sets by default, or takes from fields of its own.
+    /// Adds the scheduling constraints that an operator sets by default or derives from operator-specific fields.
     fn add_scheduling_rules(&self, layout: &Layout, part: FieldCursor<'a>, pod: &mut Pod) {
         let (labels, origin) = (labels_from_pairs(&layout.selector_labels(self.name)), SourceLine(part.line()));
         match layout.kind {

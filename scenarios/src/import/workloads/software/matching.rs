@@ -1,4 +1,4 @@
-//! Finds the row of the table of known software that describes a workload.
+//! Matches a workload against the rows of `known.txt`, the table of known software.
 
 use super::super::addresses::{AddressResolver, ConfigurationText};
 use super::super::lifecycle::strip_image_tag;
@@ -41,7 +41,7 @@ pub(super) struct Evidence<'a> {
     words: Vec<&'a str>,
     /// The ports of all containers.
     pub ports: Vec<u64>,
-    /// The settings, which are read only if a row asks for them.
+    /// The pod's settings. They are parsed on first use, when a row of `known.txt` checks a setting.
     settings: OnceCell<Settings>,
 }
 
@@ -99,7 +99,8 @@ impl<'a> Evidence<'a> {
             || row.images.iter().any(is_named) && (row.ports.is_empty() || has_usual_port || !self.is_client())
     }
 
-    /// Returns whether the pod runs a client. The startup script of a StatefulSet may call one before its server.
+    /// Returns whether the pod runs a client program instead of the server. For a StatefulSet, only the first word of
+    /// the command line counts, because a startup script may run a client before it starts the server.
     fn is_client(&self) -> bool {
         let searched = if self.is_stateful_set() { 1 } else { self.words.len() };
         self.words.iter().take(searched).any(|word| CLIENT_PROGRAMS.contains(word))

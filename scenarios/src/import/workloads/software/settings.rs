@@ -39,7 +39,8 @@ impl Settings {
         }
     }
 
-    /// Adds the lines `key=value`, `key: value` and `key value`. The items of a YAML list join the value of their key.
+    /// Adds a file's lines of the forms `key=value`, `key: value` and `key value`. The items of a YAML list are
+    /// appended to the value of the preceding key.
     fn add_file(&mut self, file: &str) {
         for line in file.lines().map(str::trim).filter(|line| !line.starts_with('#')) {
             if let (Some(item), Some((_, value))) = (line.strip_prefix("- "), self.0.last_mut()) {
@@ -53,7 +54,7 @@ impl Settings {
         }
     }
 
-    /// Returns the values of the settings whose key ends in the words of `key`.
+    /// Returns the values of the settings whose key ends in `_` followed by `key`.
     pub fn values(&self, key: &str) -> Vec<&str> {
         let ending = format!("_{key}");
         self.0.iter().filter(|(name, _)| name.ends_with(&ending)).map(|(_, value)| value.as_str()).collect()
@@ -70,7 +71,7 @@ impl Settings {
         }
     }
 
-    /// Returns the number at the end of a setting, such as that of `down-after-milliseconds mymaster 5000`.
+    /// Returns the number at the end of a setting's value, such as 5000 for `down-after-milliseconds mymaster 5000`.
     pub fn number(&self, key: &str) -> Option<u32> {
         self.values(key).into_iter().find_map(|value| value.rsplit(' ').next()?.parse().ok())
     }

@@ -7,8 +7,8 @@ use super::super::selectors::Labels;
 use super::settings::Settings;
 use super::table::{ROWS, Row};
 
-/// Returns environment variables that satisfy the same conditions as the configuration of a pod with these images. Their
-/// values are words from the table, timers or checksums, and never the user's text.
+/// Returns environment variables that satisfy the same `known.txt` conditions as `text`, the configuration of a pod
+/// that runs `images`. Each value is a word from `known.txt`, a timeout or a checksum, and never the user's text.
 pub(in crate::import::workloads) fn equivalent_variables(
     images: &[&str],
     text: &ConfigurationText,
@@ -48,7 +48,7 @@ fn settings_of_row(row: &'static Row, settings: &Settings) -> Vec<(&'static str,
     kept
 }
 
-/// Returns a number that tells the installations in a namespace apart, and is too short to reveal the text.
+/// Returns a checksum that distinguishes the installations in a namespace, but is too short to reveal `text`.
 fn checksum(text: &str) -> u16 {
     text.bytes().fold(0_u16, |sum, byte| sum.wrapping_mul(31).wrapping_add(u16::from(byte)))
 }

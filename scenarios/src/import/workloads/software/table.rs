@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-/// One way to run a piece of software. An empty field is one that the row does not set.
+/// An entry of `known.txt`, which describes one deployment mode of a piece of software. Unset fields are empty.
 #[derive(Debug, Default)]
 pub(super) struct Row {
     pub name: &'static str,
@@ -11,7 +11,8 @@ pub(super) struct Row {
     pub peer_ports: Vec<u64>,
     pub ports: Vec<u64>,
     pub conditions: Vec<&'static str>,
-    /// The family, followed by the settings that identify an installation.
+    /// The software family, such as `kafka`, followed by setting names. Workloads of one family form one installation
+    /// if they have the same values for these settings.
     pub group: Vec<&'static str>,
     pub availability: &'static str,
     pub votes: Option<bool>,
@@ -27,7 +28,7 @@ pub(super) struct Row {
     pub warning: &'static str,
     /// The condition under which `warning` does not apply.
     pub unless: &'static str,
-    /// What the simulation assumes about the software.
+    /// An assumption that the simulation makes about the software.
     pub assumption: &'static str,
     source: &'static str,
 }

@@ -81,8 +81,8 @@ impl<'c> ReferenceSearch<'_, 'c> {
         Candidates::from_list(ids.map(|id| self.new_candidate(id, false)).collect())
     }
 
-    /// Finds the nearest module in which the plan creates resources of `self.kind`. The search starts at `module` and
-    /// moves up to the root module. Returns that module and its new resources.
+    /// Finds the nearest module in which the plan creates resources of `self.target_kind`. The search starts at
+    /// `module` and moves up to the root module. Returns that module and its new resources.
     pub fn nearest_module_with_new_resources(&mut self, module: ModuleId) -> Option<(ModuleId, Vec<Candidate>)> {
         if self.new_resources_by_module.is_none() {
             let mut created: SortedMap<ModuleId, Vec<Candidate>> = SortedMap::new();
