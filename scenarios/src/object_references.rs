@@ -15,7 +15,7 @@ pub(crate) const LISTED_SOURCES_MAX: usize = 3;
 pub(crate) struct References {
     pub all: Vec<Reference>,
     /// Whether a working route or call leads to each workload, by the workload's display name.
-    pub is_reached_by_workload: SortedMap<String, bool>,
+    pub workload_reachability: SortedMap<String, bool>,
     /// The Services that have a selector.
     pub selecting_services: SortedSet<String>,
     /// The workloads that each Ingress, route or load balancer leads to.

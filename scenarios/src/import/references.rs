@@ -67,7 +67,7 @@ impl ReferenceIndex {
             references: References::default(),
             broken_routes: Vec::new(),
         };
-        resolver.references.is_reached_by_workload = pod_sets.iter().map(|pods| (pods.display_name(), false)).collect();
+        resolver.references.workload_reachability = pod_sets.iter().map(|pods| (pods.display_name(), false)).collect();
         for (source, component) in Component::ALWAYS_NEEDED {
             resolver.add_component(source, Line::default(), component);
         }
@@ -121,7 +121,7 @@ impl<'a> Resolver<'a> {
                 Need::Component(component) => self.add_component(&source, line, *component),
                 Need::Workload(target) => {
                     let target = target.to_string();
-                    let exists = self.references.is_reached_by_workload.contains_key(&target);
+                    let exists = self.references.workload_reachability.contains_key(&target);
                     self.add(&source, line, ReferenceKind::Selection, target, (!exists).then_some(Problem::Missing));
                 }
                 Need::Backend { service, port, is_entry_point } => {
@@ -169,7 +169,7 @@ impl<'a> Resolver<'a> {
     /// Marks the workloads behind a Service as reachable, and returns their display names.
     fn mark_as_reached(&mut self, service: &ObjectName) -> Vec<String> {
         let names: Vec<String> = self.services.selected_by(service).iter().map(|pods| pods.display_name()).collect();
-        self.references.is_reached_by_workload.extend(names.iter().map(|name| (name.clone(), true)));
+        self.references.workload_reachability.extend(names.iter().map(|name| (name.clone(), true)));
         names
     }
 

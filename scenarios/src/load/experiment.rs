@@ -12,7 +12,7 @@ use sim_eks::plan::Note;
 use std::path::Path;
 
 /// The scenario keys whose `--set` overrides are deferred until the experiment's faults and duration have been added.
-const KEYS_SET_LATER: [&str; 8] =
+const DEFERRED_OVERRIDE_KEYS: [&str; 8] =
     ["faults", "changes", "objectives", "duration", "warm_up", "stop_conditions", "variants", "base"];
 
 /// Reads the experiment that `request` names. The user's cluster is loaded first, because the experiment's targets are
@@ -30,11 +30,11 @@ pub(crate) fn read(request: &Request<'_>, extras: Extras<'_>) -> Result<Scenario
         text: String::new(),
         converted: Some((tables, notes)),
     };
-    let is_set_later = |set: &String| {
+    let is_deferred = |set: &String| {
         let segments = split_key_path(set.split(['=', '+']).next().unwrap_or_default().trim());
-        segments.first().is_some_and(|key| KEYS_SET_LATER.contains(&key.as_str()))
+        segments.first().is_some_and(|key| DEFERRED_OVERRIDE_KEYS.contains(&key.as_str()))
     };
-    let sets: Vec<String> = request.sets.iter().filter(|set| !is_set_later(set)).cloned().collect();
+    let sets: Vec<String> = request.sets.iter().filter(|set| !is_deferred(set)).cloned().collect();
     let overrides = collect_overrides(&Request { sets: &sets, ..*request }, extras, true);
     let input = UserInput { has_cluster: overrides.replaces_cluster, has_workloads: overrides.has_workloads() };
     let hooks = Hooks { read_eksctl: &|path, sets| read_eksctl(path, sets, extras), lint: &|_, _| {} };

@@ -45,7 +45,7 @@ pub(super) fn allows_handler(handler: &Value) -> bool {
 
 /// Whether `patch`, which turns `before` into `after`, repeats a value that is not on the allow-list. This can happen
 /// because a patch replaces most lists as a whole.
-pub(super) fn repeats_private_value(before: &Value, after: &Value, patch: &Value) -> bool {
+pub(super) fn repeats_redacted_value(before: &Value, after: &Value, patch: &Value) -> bool {
     let mut replaced = Vec::new();
     add_replaced_strings(before, after, &mut replaced);
     let written = strings_of(patch);

@@ -184,7 +184,7 @@ impl<'a> ManifestEditor<'a> {
     fn check_allow_list(&self) -> EditResult {
         let repeats = |index: usize| {
             let (before, after) = (&self.manifests.objects[index].object, &self.objects[index]);
-            allow_list::repeats_private_value(before, after, &kustomize::patch_between(before, after))
+            allow_list::repeats_redacted_value(before, after, &kustomize::patch_between(before, after))
         };
         if self.edited_indices().any(repeats) { Err(PatchError::MayRepeatSecret) } else { Ok(()) }
     }

@@ -88,11 +88,11 @@ impl<'r> Sides<'r> {
         let group = (reference.source.as_str(), reference.kind);
         let (old, new) = (self.old_by_source.get(&group).map_or(&[][..], Vec::as_slice), &self.new_by_source[&group]);
         if reference.kind == ReferenceKind::Selection {
-            let still_exists = |it: &&Reference| self.after.is_reached_by_workload.contains_key(&it.target);
+            let still_exists = |it: &&Reference| self.after.workload_reachability.contains_key(&it.target);
             // If the input shows no caller of a Service, the Service's address is probably hard-coded in its callers.
             let has_unknown_callers = |it: &&Reference| {
                 self.after.selecting_services.contains(&it.source)
-                    && self.before.is_reached_by_workload.get(&it.target) == Some(&false)
+                    && self.before.workload_reachability.get(&it.target) == Some(&false)
             };
             let loses_workload =
                 old.iter().any(|it| it.problem.is_none() && (still_exists(it) || has_unknown_callers(it)));
@@ -137,7 +137,7 @@ fn bare_name(reference: &Reference) -> &str {
 fn lost_entry_points(before: &References, after: &References) -> Vec<BrokenReference> {
     let mut lost = Vec::new();
     for (entry_point, workloads) in &before.workloads_by_entry_point {
-        let unreached = workloads.iter().find(|workload| after.is_reached_by_workload.get(*workload) == Some(&false));
+        let unreached = workloads.iter().find(|workload| after.workload_reachability.get(*workload) == Some(&false));
         if let Some(workload) = unreached.filter(|_| !after.workloads_by_entry_point.contains_key(entry_point)) {
             let problem = format!("is removed, and no other route or call leads to {workload}");
             lost.push(BrokenReference { subject: entry_point.clone(), problem });

@@ -68,7 +68,7 @@ fn classify_lines(text: &str) -> Option<Vec<bool>> {
     let text = strip_bom(text);
     let root = parse_config_syntax(text)?;
     let mut private = Vec::new();
-    add_private_ranges(&root, &mut private);
+    add_hidden_ranges(&root, &mut private);
     let mut end = 0;
     let is_shown = |line: &str| {
         let start = end;
@@ -80,15 +80,15 @@ fn classify_lines(text: &str) -> Option<Vec<bool>> {
     Some(text.split_inclusive('\n').map(is_shown).collect())
 }
 
-fn add_private_ranges(node: &SyntaxNode, found: &mut Vec<Range<usize>>) {
+fn add_hidden_ranges(node: &SyntaxNode, found: &mut Vec<Range<usize>>) {
     match &node.kind {
         SyntaxKind::Scalar(_) => {}
-        SyntaxKind::List(items) => items.iter().for_each(|item| add_private_ranges(item, found)),
+        SyntaxKind::List(items) => items.iter().for_each(|item| add_hidden_ranges(item, found)),
         SyntaxKind::Map(entries) => {
             for (key, value) in entries {
                 match (&key.kind, &value.kind) {
                     (SyntaxKind::Scalar(key), _) if SHOWN_KEYS.contains(&key.as_str()) => {
-                        add_private_ranges(value, found);
+                        add_hidden_ranges(value, found);
                     }
                     (_, SyntaxKind::Scalar(text)) if text.is_empty() || is_boolean_or_numeric(text) => {}
                     _ => found.push(value.range.clone()),

@@ -32,9 +32,9 @@ pub(super) struct Layout {
     labels: &'static [(&'static str, &'static str)],
     /// Pod labels that are not in the selector of the operator's PodDisruptionBudget. `NAME` is replaced with the
     /// custom resource's name.
-    more_labels: &'static [(&'static str, &'static str)],
+    non_selector_labels: &'static [(&'static str, &'static str)],
     /// The path of the user's own pod labels.
-    own_labels: &'static str,
+    user_labels_path: &'static str,
     /// The field with the replica count, and its default.
     replicas: (&'static str, u64),
     /// The path of the mapping that has `tolerations`, `nodeSelector` and, usually, `affinity`.
@@ -62,8 +62,8 @@ const COMMON: Layout = Layout {
     container: "",
     name_label: "app.kubernetes.io/instance",
     labels: &[],
-    more_labels: &[],
-    own_labels: "labels",
+    non_selector_labels: &[],
+    user_labels_path: "labels",
     replicas: ("replicas", 3),
     pod_spec: "",
     resources: "",
@@ -82,7 +82,7 @@ static LAYOUTS: [Layout; 8] = [
         container: "rabbitmq",
         name_label: "app.kubernetes.io/name",
         labels: &[("app.kubernetes.io/component", "rabbitmq")],
-        own_labels: "override.statefulSet.spec.template.metadata.labels",
+        user_labels_path: "override.statefulSet.spec.template.metadata.labels",
         replicas: ("replicas", 1),
         default_requests: Some((1_000, 2 << 30)),
         storage: ("persistence.storage", "persistence.storageClassName"),
@@ -105,8 +105,8 @@ static LAYOUTS: [Layout; 8] = [
         group: "mongodbcommunity.mongodb.com",
         kind: "MongoDBCommunity",
         container: "mongod",
-        more_labels: &[("app", "NAME-svc")],
-        own_labels: "statefulSet.spec.template.metadata.labels",
+        non_selector_labels: &[("app", "NAME-svc")],
+        user_labels_path: "statefulSet.spec.template.metadata.labels",
         replicas: ("members", 3),
         default_requests: Some((500, 400_000_000)),
         unread: &["arbiters"],
@@ -145,8 +145,8 @@ static LAYOUTS: [Layout; 8] = [
         kind: "ZookeeperCluster",
         container: "zookeeper",
         labels: &[("kind", "ZookeeperMember")],
-        more_labels: &[("app", "NAME"), ("release", "NAME")],
-        own_labels: "pod.labels",
+        non_selector_labels: &[("app", "NAME"), ("release", "NAME")],
+        user_labels_path: "pod.labels",
         pod_spec: "pod",
         resources: "pod",
         storage: ("persistence.spec.resources.requests.storage", "persistence.spec.storageClassName"),
@@ -195,19 +195,19 @@ impl<'a> StatefulSetBuilder<'a> {
     pub(super) fn derive_data_store(&self, layout: &Layout) -> Vec<(String, u64, Pod)> {
         let Some(part) = self.spec.at(layout.part) else { return Vec::new() };
         if !layout.part.to_ascii_lowercase().ends_with("pools") {
-            return vec![self.derive_part(layout, part, format!("{}{}", self.name, layout.suffix))];
+            return vec![self.derive_pod_group(layout, part, format!("{}{}", self.name, layout.suffix))];
         }
         let derive_pool = |(index, pool): (usize, FieldCursor<'a>)| {
             let name = pool.text("name").or(pool.text("component")).map_or(format!("pool-{index}"), str::to_owned);
-            self.derive_part(layout, pool, format!("{}-{name}", self.name))
+            self.derive_pod_group(layout, pool, format!("{}-{name}", self.name))
         };
         part.items("").enumerate().map(derive_pool).collect()
     }
 
-    fn derive_part(&self, layout: &Layout, part: FieldCursor<'a>, name: String) -> (String, u64, Pod) {
-        let mut labels = part.string_map(layout.own_labels);
+    fn derive_pod_group(&self, layout: &Layout, part: FieldCursor<'a>, name: String) -> (String, u64, Pod) {
+        let mut labels = part.string_map(layout.user_labels_path);
         labels.extend(labels_from_pairs(&layout.selector_labels(self.name)));
-        for (key, pattern) in layout.more_labels {
+        for (key, pattern) in layout.non_selector_labels {
             labels.entry((*key).to_owned()).or_insert(pattern.replace("NAME", self.name));
         }
         if part.get("roles").is_some() {
