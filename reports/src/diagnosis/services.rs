@@ -79,7 +79,12 @@ pub fn diagnose_outages<'r>(
             whole.restricted_to(|_| true)
         });
         let causes = main_outage_causes(diagnosis).iter().map(|ranked| ranked.parts[0].clone()).collect();
-        OutageDiagnosis { downtime, root, causes, explanation: explain_downtime_from_diagnosis(model, downtime, root, diagnosis) }
+        OutageDiagnosis {
+            downtime,
+            root,
+            causes,
+            explanation: explain_downtime_from_diagnosis(model, downtime, root, diagnosis),
+        }
     };
     outages.iter().map(diagnose).collect()
 }
@@ -157,7 +162,12 @@ pub(crate) fn explain_service_downtime(
 }
 
 /// Like [`explain_service_downtime`], but takes a `diagnosis` that covers only `root`.
-fn explain_downtime_from_diagnosis(model: &Model, downtime: &ServiceDowntime, root: &ServiceDowntime, diagnosis: &Diagnosis) -> String {
+fn explain_downtime_from_diagnosis(
+    model: &Model,
+    downtime: &ServiceDowntime,
+    root: &ServiceDowntime,
+    diagnosis: &Diagnosis,
+) -> String {
     let (name, root_name) = (&downtime.service, &root.service);
     let subject = match reason_of(model, downtime) {
         DownReason::Needs { service, .. } if service != root_name => {

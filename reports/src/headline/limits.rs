@@ -68,7 +68,12 @@ pub(crate) fn describe_met_limits(limits: &LimitResults) -> String {
         }
         [] if limits.services.is_empty() => "every service keeps working".to_owned(),
         [] => "every service stays within its limit".to_owned(),
-        [only] => format!("{} pauses for {}, {}", name_or_count(&paused), longest_downtime(&paused), describe_limit_status(only)),
+        [only] => format!(
+            "{} pauses for {}, {}",
+            name_or_count(&paused),
+            longest_downtime(&paused),
+            describe_limit_status(only)
+        ),
         _ => format!("{} pause for {}, which their limits allow", name_or_count(&paused), longest_downtime(&paused)),
     }
 }

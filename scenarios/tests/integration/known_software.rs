@@ -141,8 +141,10 @@ fn only_master_eligible_nodes_of_the_same_cluster_vote() {
 #[test]
 fn redis_fails_over_with_the_quorum_and_timer_of_its_sentinels() {
     let sentinel = single_container("redis:7", &["--sentinel", "REDIS_SENTINEL_DOWN_AFTER_MILLISECONDS=5000"]);
-    let sets =
-        [workload("StatefulSet", "cache", 2, single_container("redis:7", &[])), workload("StatefulSet", "watch", 3, sentinel)];
+    let sets = [
+        workload("StatefulSet", "cache", 2, single_container("redis:7", &[])),
+        workload("StatefulSet", "watch", 3, sentinel),
+    ];
     let model = load_with(&sets, "");
     let software = spec_of(&model, "cache").software();
     assert_eq!((software.availability, software.failover_time.as_secs_f64()), (Availability::Failover, 10.0));
@@ -324,7 +326,8 @@ fn vault_without_auto_unseal_causes_a_warning() {
     for (settings, expected) in
         [(&["STORAGE=raft"][..], true), (&["STORAGE=raft", "VAULT_SEAL_TYPE=awskms"][..], false)]
     {
-        let model = load_with(&[workload("StatefulSet", "vault", 3, single_container("hashicorp/vault:1.19", settings))], "");
+        let model =
+            load_with(&[workload("StatefulSet", "vault", 3, single_container("hashicorp/vault:1.19", settings))], "");
         assert_eq!(has_warning(&model, "stays sealed"), expected, "{settings:?}");
     }
 }

@@ -177,7 +177,9 @@ fn objectives_stay_unless_they_cannot_have_a_value() {
     assert!(with.objects.reports_zero_autoscaler_waits && !without.objects.reports_zero_autoscaler_waits);
     assert!(has_objective(&load("private-endpoint-lockout", "", &[]), "api.outage.admin"));
     let at_maximum = load("scale-out-10x", "", &["deployments.store.hpa_max=4", "deployments.store.load=200m"]);
-    assert!(!has_objective(&at_maximum, "workload.growth") && has_objective(&at_maximum, "workload.store.replicas.peak"));
+    assert!(
+        !has_objective(&at_maximum, "workload.growth") && has_objective(&at_maximum, "workload.store.replicas.peak")
+    );
 }
 
 #[test]

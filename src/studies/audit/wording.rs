@@ -169,7 +169,10 @@ pub(super) fn not_covered(survey: &Survey) -> Vec<String> {
     let has_self_managed = groups_with_nodes(model).any(|(_, group)| !group.managed && group.pool.is_none());
     let conditional = [
         (!model.has_traffic(), "requests lost in routine operations, because no traffic is stated or measured"),
-        (survey.has_baseline_request_failures(), "requests lost in routine operations, because some fail even without one"),
+        (
+            survey.has_baseline_request_failures(),
+            "requests lost in routine operations, because some fail even without one",
+        ),
         (model.objects.measured.workloads.is_empty(), "peak load, because none is measured"),
         (!model.objects.dependencies.is_empty(), "a cut of the databases' own subnets"),
         (is_upgrade_blocked, "the rest of a node upgrade after the drain that is blocked"),

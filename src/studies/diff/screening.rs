@@ -73,7 +73,8 @@ impl Diff<'_> {
     pub(super) fn screening(&self, runner: &Runner<'_>) -> Result<Screening, StudyError> {
         let is_useful = !matches!(runner.options.runs, StoppingRule::Exactly(_))
             && self.incidents.iter().any(|it| it.needs_simulation() && screened_zone_count(it).is_some());
-        let at_rest = self.at_rest.as_ref().filter(|it| is_useful && it.edits_only_applications && preserves_headroom(it));
+        let at_rest =
+            self.at_rest.as_ref().filter(|it| is_useful && it.edits_only_applications && preserves_headroom(it));
         let Some(at_rest) = at_rest else { return Ok(Screening::default()) };
         let draw = |side: usize| {
             draw_exposures(&at_rest.models[side], &at_rest.graphs[side], DEFAULT_REPLICATIONS_MAX, runner)

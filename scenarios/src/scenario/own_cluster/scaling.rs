@@ -35,7 +35,8 @@ pub(super) fn remove_unmeasured_objectives(adapted: &mut AdaptedScenario, model:
 
 /// Returns whether the model has both a node autoscaler and an objective on the wait for new nodes.
 pub(super) fn has_autoscaler_wait_objective(model: &Model) -> bool {
-    model.autoscaler.is_some() && model.objectives.iter().any(|it| AUTOSCALER_WAIT_METRICS.contains(&it.measure.as_str()))
+    model.autoscaler.is_some()
+        && model.objectives.iter().any(|it| AUTOSCALER_WAIT_METRICS.contains(&it.measure.as_str()))
 }
 
 /// Makes the scenario scale the target workload by `factor`. The replica count is capped at the `maxReplicas` of the

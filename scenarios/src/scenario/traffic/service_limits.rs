@@ -48,13 +48,14 @@ fn read(table: &Fields, names: &Names, errors: &mut Errors) -> ServiceLimits {
     }
     for (key, is_public) in [("public_services", true), ("internal_services", false)] {
         for name in table.texts(key).into_iter().flatten() {
-            let result =
-                names.get_or_add_limit(&name.text, &mut limits).and_then(|setting| match setting.public.replace(is_public) {
+            let result = names.get_or_add_limit(&name.text, &mut limits).and_then(|setting| {
+                match setting.public.replace(is_public) {
                     Some(other) if other != is_public => {
                         Err(format!("{} is also in public_services", quoted(&name.text)))
                     }
                     _ => Ok(()),
-                });
+                }
+            });
             report(name.line, table.key_path(key), result);
         }
     }

@@ -48,7 +48,8 @@ pub(super) fn cluster_request_profiles(profiles: &[(RequestProfile, f64)], max_c
     if profiles.len() <= max_clusters {
         return (0..profiles.len()).map(|index| vec![index]).collect();
     }
-    let points: Vec<(Features, f64)> = profiles.iter().map(|(profile, weight)| (feature_values(profile), *weight)).collect();
+    let points: Vec<(Features, f64)> =
+        profiles.iter().map(|(profile, weight)| (feature_values(profile), *weight)).collect();
     let all: Vec<usize> = (0..points.len()).collect();
     let totals = sums_and_sums_of_squares(&points, &all);
     let with_split = |members: Vec<usize>| (best_split(&points, &members, &totals), members);

@@ -39,7 +39,12 @@ fn deadlocked_rollouts(model: &Model, record: &DetailedRecord, end: SimTime) -> 
 
 /// Returns whether a rollout that should be replacing pods has started no pod within the progress deadline. This
 /// happens if a quota or webhook rejects its surge pod while all old pods still serve.
-fn has_missed_progress_deadline(rollout: &Rollout, waits: Option<&WorkloadWaits>, start: SimTime, end: SimTime) -> bool {
+fn has_missed_progress_deadline(
+    rollout: &Rollout,
+    waits: Option<&WorkloadWaits>,
+    start: SimTime,
+    end: SimTime,
+) -> bool {
     let is_automatic = matches!(rollout.strategy, UpdateStrategy::RollingUpdate | UpdateStrategy::Recreate);
     let last_progress = waits.iter().flat_map(|waits| &waits.waits).map(|wait| wait.until).fold(start, SimTime::max);
     is_automatic

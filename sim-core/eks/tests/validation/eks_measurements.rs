@@ -51,7 +51,8 @@ impl Runs {
     /// Returns the seconds from the fault or change to the first timeline event that matches `query`.
     fn seconds_until(&self, query: &str) -> Sample {
         self.sample(|record| {
-            find_timeline_event(record, query).unwrap_or_else(|| panic!("{query}")).first.as_secs_f64() - STEP_START_SECONDS
+            find_timeline_event(record, query).unwrap_or_else(|| panic!("{query}")).first.as_secs_f64()
+                - STEP_START_SECONDS
         })
     }
 

@@ -2,7 +2,7 @@
 
 use super::{CandidateStep, Search, with_proposal_merged};
 use crate::studies::advice::modified_cluster::{ClusterRunResults, ModifiedCluster};
-use crate::studies::advice::remedies::{Proposal, RemedyKind, MULTI_ZONE_PREREQUISITES, ZONE_SPREADS, propose};
+use crate::studies::advice::remedies::{MULTI_ZONE_PREREQUISITES, Proposal, RemedyKind, ZONE_SPREADS, propose};
 use sim_kernel::internal::SortedSet;
 use sim_study::StudyError;
 

@@ -33,7 +33,9 @@ impl World {
                 tracked.latest_event = outage.flatten().or(cause);
             }
             tracked.state.has_outage_fault = outage.is_some();
-            tracked.state.update_zone_states(now, spec, self.key, |zone| instance_zone_state(zones, vpc, spec.kind, zone));
+            tracked
+                .state
+                .update_zone_states(now, spec, self.key, |zone| instance_zone_state(zones, vpc, spec.kind, zone));
             self.advance_dependency(now, index, calendar);
         }
     }
