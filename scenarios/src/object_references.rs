@@ -89,7 +89,15 @@ impl Reference {
 impl Problem {
     /// Whether the reference is broken even if the input is incomplete.
     pub fn is_certain(self) -> bool {
-        matches!(self, Problem::NoSuchPort | Problem::NoNamedPort | Problem::NoSubnets | Problem::NoPublicAddress)
+        matches!(
+            self,
+            Problem::NoSuchPort
+                | Problem::NoNamedPort
+                | Problem::NoSubnets
+                | Problem::NoPublicAddress
+                | Problem::NoProbePort
+                | Problem::SelectorMismatch
+        )
     }
 
     pub fn is_absence(self) -> bool {

@@ -55,6 +55,12 @@ fn run_restricts_its_verdict_and_names_a_broken_route_or_call() {
             "Apart from 1 broken",
             "Service shop/cart is not in the input, but Deployment shop/storefront",
         ),
+        (
+            "matchLabels:\n      app: cart",
+            "matchLabels:\n      app: a",
+            "Apart from 1 broken",
+            "match its pod template",
+        ),
         ("http://cart", "http://planted", "No service", "shop/storefront has the address of a Service that is not in"),
     ] {
         let run = "run steady-state -f new.yaml -f cluster.yaml --set duration=1m --replications 2 --brief";

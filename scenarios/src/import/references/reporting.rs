@@ -26,10 +26,12 @@ pub(in crate::import) fn warn_of_broken_references(references: &References, diag
                 | (ReferenceKind::BackendPort, Problem::NoSuchPort | Problem::NoNamedPort)
                 | (ReferenceKind::Call, Problem::NoPods | Problem::NoService)
                 | (ReferenceKind::CallPort, Problem::NoNamedPort)
+                | (ReferenceKind::Internal, Problem::NoProbePort | Problem::SelectorMismatch)
                 | (ReferenceKind::Subnets, Problem::NoPublicAddress)
         ) {
             let (_, sources) = by_target.entry((target, problem)).or_insert((*line, SortedSet::new()));
-            sources.extend((source != target).then_some(source.as_str()));
+            let is_other_object = source != target && *kind != ReferenceKind::Internal;
+            sources.extend(is_other_object.then_some(source.as_str()));
         }
     }
     let warnings = by_target.into_iter().map(|((target, problem), (line, sources))| {

@@ -153,6 +153,11 @@ fn inconsistent_fields_within_a_workload_break_a_reference() {
     assert_breaks(&compare(with("wbe", "http")), "the selector of Deployment default/web does not match");
     assert_breaks(&compare(with("web", "htp")), "a probe of Deployment default/web names a port");
     assert_eq!(broken(&compare(with("web", "8081"))), [""; 0]);
+
+    let add = |workload: String| compare(format!("{}---\n{}", with("web", "http"), workload.replace("web", "api")));
+    assert_breaks(&add(with("wbe", "http")), "the selector of Deployment default/api does not match");
+    assert_breaks(&add(with("web", "htp")), "a probe of Deployment default/api names a port");
+    assert_eq!(broken(&add(with("web", "http"))), [""; 0]);
 }
 
 #[test]
