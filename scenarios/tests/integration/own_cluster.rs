@@ -105,6 +105,16 @@ fn scale_out_acts_on_the_main_service_or_the_named_one() {
 }
 
 #[test]
+fn derived_node_group_size_is_not_reported_if_the_user_sets_one() {
+    let reports_size = |sets: &[&str]| {
+        let model = load("botched-node-rollover", "", sets);
+        Spec::of(&model).subject().is_some_and(|text| text.contains("own is scaled to 6 nodes"))
+    };
+    assert!(reports_size(&[]));
+    assert!(!reports_size(&["changes.0.desired=5"]));
+}
+
+#[test]
 fn hpa_that_stops_the_scale_out_adds_an_objective() {
     let sets = ["deployments.store.hpa_max=12", "deployments.store.load=200m"];
     let model = load("scale-out-10x", "", &sets);
@@ -199,7 +209,11 @@ fn creation_does_not_apply_to_files_with_an_autoscaler() {
 #[test]
 fn endpoint_switch_names_the_default_range_and_no_invented_address() {
     let open = load("private-endpoint-switch", "", &[]);
-    assert!(Spec::of(&open).subject().is_some_and(|text| text.contains("0.0.0.0/0") && text.contains("TCP 443")));
+    assert!(
+        Spec::of(&open)
+            .subject()
+            .is_some_and(|text| text.contains("0.0.0.0/0") && text.contains("Only your nodes can reach"))
+    );
     let closed = load("private-endpoint-switch", "[network]\npublic_access_cidrs = [\"nat-gateways\"]\n", &[]);
     assert_eq!(client_names(&closed), ["a host in the VPC"]);
 }

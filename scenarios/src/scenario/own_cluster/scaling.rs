@@ -19,10 +19,12 @@ pub(super) fn apply_factor(adapted: &mut AdaptedScenario, model: &Model, sets: &
     let sets_size = |set: &KeyOverride| {
         set.segments[0] == "changes" && set.segments.get(2).is_none_or(|key| key == "replicas" || key == "desired")
     };
-    if !sets.iter().any(sets_size) {
+    let is_size_set = sets.iter().any(sets_size);
+    if !is_size_set {
         scale_target(adapted, model, factor);
     }
-    scale_node_group(adapted, model, factor);
+    let description = scale_node_group(adapted, model, factor);
+    adapted.subject.extend(description.filter(|_| !is_size_set));
 }
 
 /// Removes the objectives on the wait for new nodes if the cluster has no node autoscaler. Their metrics would have no
@@ -82,14 +84,18 @@ fn require_replicas(adapted: &mut AdaptedScenario, model: &Model, index: usize, 
     }
 }
 
-fn scale_node_group(adapted: &mut AdaptedScenario, model: &Model, factor: u32) {
-    let Some(group) = model.cluster.node_groups.iter().find(|group| group.pool.is_none()) else { return };
+/// Makes the scenario scale the first node group by `factor`. Returns a sentence that gives the new size, or `None` if
+/// the scenario scales no node group.
+fn scale_node_group(adapted: &mut AdaptedScenario, model: &Model, factor: u32) -> Option<String> {
+    let group = model.cluster.node_groups.iter().find(|group| group.pool.is_none())?;
+    let mut is_scaled = false;
     let desired = group.desired.max(1).saturating_mul(factor);
     for step in steps_mut(&mut adapted.scenario).filter(|step| step.text("kind") == Some("node_group.scale")) {
         step.set_node("node_group", Node::Text(group.name.clone()));
         for (key, size) in [("desired", desired), ("min", group.min), ("max", group.max.max(desired))] {
             step.set_node(key, Node::Integer(size.to_string()));
         }
-        adapted.subject.push(format!("The node group {} is scaled to {desired} nodes", group.name));
+        is_scaled = true;
     }
+    is_scaled.then(|| format!("The node group {} is scaled to {desired} nodes", group.name))
 }
