@@ -3,7 +3,7 @@
 //! The largest size shows which outages and missed objectives no size avoids. But a cluster may also fail for being
 //! large, because Kubernetes evicts the nodes of a lost zone at a fixed rate. So a candidate with failing runs is
 //! compared with the next sizes instead. And if that rate already slows the candidate, the first size that can lose
-//! a zone without a wait for capacity stands in for the largest.
+//! a zone stands in for the largest, unless that size may still lack capacity or the candidate has outages.
 
 use super::capacity_check::CapacityCheck;
 use super::failing_runs::FailingRuns;

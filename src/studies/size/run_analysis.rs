@@ -154,7 +154,8 @@ impl MissedObjective<'_> {
     }
 
     fn recovers_in_every_run(&self) -> bool {
-        count_unfinished_runs(self.objective, self.findings) == 0
+        let metric = judged_metric(&self.objective.measure, self.findings);
+        !self.findings.total.iter().any(|estimate| estimate.name == metric && estimate.unfinished > 0)
     }
 
     /// A run that ends before the cluster recovers may hide a wait for capacity behind a cause that grows with size.
