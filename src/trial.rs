@@ -265,7 +265,7 @@ impl Task {
         zones.adopt_decisions(&self.known_decisions);
         for runs in EARLY_CHECK_RUN_COUNTS.into_iter().filter(|runs| *runs < self.first_batch_size()) {
             let error_probability = EARLY_CHECK_ERROR_PROBABILITY / f64::from(tests);
-            if self.checks_for_early_miss && zones.run_early_miss_check(runs, error_probability, &executor)? {
+            if self.checks_for_early_miss && zones.screen_for_missed_objectives(runs, error_probability, &executor)? {
                 return Ok(zones.into_trial());
             }
             if let Some(limit) = &self.failure_limit

@@ -66,9 +66,9 @@ impl<'a> ZoneSamplers<'a> {
         }
     }
 
-    /// Runs up to `runs` replications for each zone, and returns whether any zone clearly misses an objective. `error_probability`
-    /// is the allowed probability of a false MISSED verdict, and is divided among the zones.
-    pub fn run_early_miss_check(
+    /// Runs up to `runs` replications for each zone, and returns whether any zone clearly misses an objective.
+    /// `error_probability` is the allowed probability of a false MISSED verdict, and is divided among the zones.
+    pub fn screen_for_missed_objectives(
         &mut self,
         runs: u32,
         error_probability: f64,

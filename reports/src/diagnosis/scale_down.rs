@@ -9,7 +9,8 @@ use sim_eks::record::{DetailedRecord, EventKind, NodeGroupUse};
 use sim_eks::spec::Spec;
 
 /// Returns the workloads that keep the node autoscaler from removing nodes, for `nodes.end` and `nodes.removed`.
-/// Returns an empty list if the cluster has no spare nodes, or if an objective favors keeping nodes.
+/// Returns an empty list if the cluster has no spare nodes or has grown since the last scaling, or if an objective
+/// favors keeping nodes.
 pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &str, value: f64) -> Vec<Part> {
     let mut objectives = model.objectives.iter().filter(|objective| objective.measure == metric);
     let wants_more_nodes = objectives.any(|objective| objective.is_upper() == (metric == "nodes.removed"));

@@ -159,7 +159,8 @@ impl<'a> Resolver<'a> {
         !self.attribute_values(&ZONE_ATTRIBUTES).is_empty()
     }
 
-    /// Returns the zones that the target is limited to, or all zones of the cluster.
+    /// Returns the zones that the target is limited to, or all zones of the cluster. Returns `None` after reporting an
+    /// error in the target.
     pub fn zones(&self) -> Option<Vec<ZoneId>> {
         let mut zones: Vec<ZoneId> = self.context.cluster_zones().collect();
         let mut limits = self.attribute_values(&ZONE_ATTRIBUTES);

@@ -12,7 +12,7 @@ use sim_eks::spec::{Spec, StepSpec};
 /// The target of every objective that this module adds.
 const TARGET: &str = "<= 0 in 90% of runs";
 
-/// Gives a built-in scenario the default service limits. Then adds the objectives to any scenario that has limits.
+/// Gives a scenario in `library()` the default service limits. Then adds the objectives to any scenario with limits.
 pub(super) fn resolve(file: &Fields, source: &ScenarioSource, overrides: &[KeyOverride], model: &mut Model) {
     let is_in_library = library().iter().any(|built_in| built_in.text == source.text);
     let replaces_defaults = |set: &KeyOverride| {

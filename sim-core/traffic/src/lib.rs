@@ -34,8 +34,7 @@
 //! - A request's completion time is fixed when it gets a worker. Later changes to its pod's CPU share or limit do not
 //!   affect it.
 //! - Proxies have no circuit breakers, slow start, consistent hashing, or ejection by success rate. The workers of one
-//!   proxy pod share one round-robin position, and the per-attempt timeout includes connecting. gRPC reconnects to a
-//!   pod without backoff.
+//!   proxy pod share one round-robin position. gRPC reconnects to a pod without backoff.
 
 mod aggregation;
 mod balancing;

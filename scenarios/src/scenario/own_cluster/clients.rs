@@ -186,8 +186,8 @@ fn internet_client(range: IpNet) -> Table {
     table
 }
 
-/// Returns a client located in `peer`, which is the source of a security group rule. Returns `None` if no host in
-/// `peer` can reach the private endpoint.
+/// Returns a client located in `peer`, which is the source of a security group rule. Returns `None` for a CIDR block
+/// without a usable IPv4 address in the VPC's subnets, a connected network or a private range.
 ///
 /// A private CIDR block outside the VPC and its known connected networks is added to `connected`, because the rule
 /// would be useless without a route from that block.

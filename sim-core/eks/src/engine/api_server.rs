@@ -7,7 +7,7 @@
 //!
 //! A request is simulated in one of two ways:
 //!
-//! - *Full simulation* has an event for each step. Tests use it as the reference.
+//! - *Full simulation* (also called the plain path) has an event for each step. Tests use it as the reference.
 //! - The *fast path* copies the latency and CPU cost from a *sample*, which is a recent, fully simulated request.
 //!
 //! Routine requests take the fast path while the control plane is healthy and lightly loaded. Samples already include

@@ -180,7 +180,7 @@ pub enum Event {
     /// A timer of an application's external dependency, such as a database, fires. Payload: dependency index.
     DependencyTimer(u32),
     /// A timer of the node CPU model fires.
-    Cpu(CpuStep),
+    Cpu(CpuTimer),
     /// The response to an API request reaches the client. Used for requests on the fast path, which computes the whole
     /// latency at once instead of simulating each step.
     FastPathResponse(RequestRef),
@@ -188,7 +188,7 @@ pub enum Event {
 
 /// A timer of the node CPU model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum CpuStep {
+pub enum CpuTimer {
     /// Each node's CPU usage is recorded, and its CPU is reallocated. In runs with application traffic,
     /// `TrafficStep::Sync` triggers this work instead.
     Sync,

@@ -52,7 +52,7 @@ pub struct ServiceDowntime {
     /// The longest periods in which the service did not work, in time order. A new period starts when the reason
     /// changes, so one period can start where another ends.
     pub periods: Vec<DownPeriod>,
-    /// The services that probably failed too, because they depend on this service through an inferred call. They are
+    /// The services that probably failed too, because they depend on this service through a guessed call. They are
     /// not counted as down. The list holds the 50 nearest callers, and is empty unless the failure originated in this
     /// service.
     #[serde(skip_serializing_if = "is_default")]

@@ -31,7 +31,7 @@ pub struct ServiceGraph {
     /// For each member, the indices of the entries of `needs` that the member can satisfy.
     needs_by_callee: Vec<Vec<usize>>,
     /// For each member, the workloads that may fail while the member is down. Their call to the member is either
-    /// inferred or one of several alternatives.
+    /// guessed or one of several alternatives.
     possible_callers: Vec<Vec<usize>>,
     /// The CoreDNS workload; `None` if DNS runs on each node.
     dns: Option<usize>,
@@ -140,7 +140,7 @@ impl ServiceGraph {
     }
 
     /// Returns the services that probably fail while `service` is down, nearest callers first. Every call chain from
-    /// such a service to `service` includes a call that is inferred or is one of several alternatives. Only services
+    /// such a service to `service` includes a call that is guessed or is one of several alternatives. Only services
     /// with `is_judged` are listed.
     pub fn probably_affected(&self, service: usize) -> Vec<usize> {
         let mut is_reached = vec![false; self.member_count()];

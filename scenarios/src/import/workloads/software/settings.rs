@@ -54,7 +54,7 @@ impl Settings {
         }
     }
 
-    /// Returns the values of the settings whose key ends in `_` followed by `key`.
+    /// Returns the values of the settings whose normalized key is `key`, or ends in `_` followed by `key`.
     pub fn values(&self, key: &str) -> Vec<&str> {
         let ending = format!("_{key}");
         self.0.iter().filter(|(name, _)| name.ends_with(&ending)).map(|(_, value)| value.as_str()).collect()

@@ -12,7 +12,7 @@
 
 mod probes;
 
-use crate::engine::event::{Calendar, CpuStep, Event};
+use crate::engine::event::{Calendar, CpuTimer, Event};
 use crate::engine::kubelet::cpu::CpuModel;
 use crate::engine::kubelet::cpu::node::SyncSchedule;
 use crate::engine::kubelet::cpu::profile::CpuProfile;
@@ -55,9 +55,9 @@ impl World {
         // In a run with traffic, the periodic traffic sync calls `sync_cpu`, so no separate event is needed.
         if !plan.has_traffic() {
             let first = self.key.draw(FIRST_SYNC_OFFSET_STREAM, 0, 0).part_of(parameters.server.sync_period);
-            calendar.schedule(now + first, Event::Cpu(CpuStep::Sync));
+            calendar.schedule(now + first, Event::Cpu(CpuTimer::Sync));
         }
-        calendar.schedule(now + first_scrape_offset(plan, self.key), Event::Cpu(CpuStep::Scrape));
+        calendar.schedule(now + first_scrape_offset(plan, self.key), Event::Cpu(CpuTimer::Scrape));
         let view = KubeletView { model: plan, key: self.key, cluster: &self.cluster, faults: &self.faults };
         for node in (0..self.cluster.node_count()).map(NodeId) {
             cpu.update_consumers(view, self.traffic.as_deref_mut(), now, node);
@@ -67,13 +67,13 @@ impl World {
     }
 
     #[cold]
-    pub(crate) fn handle_cpu_event(&mut self, now: SimTime, step: CpuStep, calendar: &mut Calendar) {
+    pub(crate) fn handle_cpu_event(&mut self, now: SimTime, step: CpuTimer, calendar: &mut Calendar) {
         let period = match step {
-            CpuStep::Sync => {
+            CpuTimer::Sync => {
                 self.sync_cpu(now, calendar);
                 self.model.parameters.server.sync_period
             }
-            CpuStep::Scrape => {
+            CpuTimer::Scrape => {
                 self.scrape_cpu_metrics(now);
                 self.model.parameters.hpa.metrics_period
             }
