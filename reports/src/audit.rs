@@ -16,7 +16,7 @@ pub struct AuditData {
     pub weaknesses: Vec<Weakness>,
     /// One entry for each combination of a service and a minimal set of incidents that harms it.
     pub findings: Vec<AuditFinding>,
-    /// The outages in single incidents that stay within their limit.
+    /// The outages that stay within the service's downtime limit. Covers single incidents, but not pairs.
     pub within_limit: Vec<OutageWithinLimit>,
     /// What the audit did not test, as sentences without a final period.
     pub not_covered: Vec<String>,

@@ -6,7 +6,7 @@
 //! ```
 //!
 //! A *case* is one incident or a pair of incidents. A *placement* is the assignment of pods to nodes in one
-//! replication. A case *exposes* a service in a placement if it removes the service's last pod, quorum or primary.
+//! replication. A service is *at risk* in a placement if the case removes its last pod, quorum or primary.
 //! *Harm* is an outage over the service's downtime limit, a blocked operation, or failed requests during an operation.
 //!
 //! `schedule`, `node_batches` and `follow_up` choose the runs, `survey` simulates them, `harm` and `roots` read one

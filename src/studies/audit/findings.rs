@@ -163,7 +163,7 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding
     let &(worst, impact) = hits.iter().rev().max_by(|a, b| a.1.downtime_s.total_cmp(&b.1.downtime_s))?;
     let (cluster, case) = (&survey.cluster, &survey.cluster.cases[worst.case]);
     let root = cluster.graph.find(&impact.root);
-    let exposing = |run: &PlannedRun| run.workload_of_exposed(root?);
+    let workload_at_risk = |run: &PlannedRun| run.workload_at_risk(root?);
     let hit_runs = || hits.iter().map(|(run, _)| *run);
     let fraction_hit = |is_counted: &dyn Fn(&PlannedRun) -> bool| {
         let all = survey.runs.iter().map(|(run, _)| run).filter(|run| run.case == worst.case);
@@ -177,8 +177,8 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding
     let mut run = worst.clone();
     // A random node failure may have hit the root-cause service by chance. Target its workload explicitly, so that the
     // command also reproduces the finding with another seed.
-    let exposed_root = root.filter(|_| exposure.chance() > 0.0).map(|root| cluster.graph.services()[root].members[0]);
-    if let Some(workload) = exposing(worst).or(exposed_root).filter(|_| case.first.scope == Scope::Node) {
+    let root_at_risk = root.filter(|_| exposure.chance() > 0.0).map(|root| cluster.graph.services()[root].members[0]);
+    if let Some(workload) = workload_at_risk(worst).or(root_at_risk).filter(|_| case.first.scope == Scope::Node) {
         run.sets = case.sets_with(node_failure_of(&cluster.model, workload));
     }
     let size = simulated_placements(survey, &run);
@@ -186,15 +186,15 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding
     let simulated = Sample { harmful: counted.map(|hit| hit.replication).collect(), size };
     // Runs in which the service loses its pods were selected on purpose. Their failure rate therefore applies only to
     // such placements, not to all.
-    let hit_if_exposed = fraction_hit(&|run| exposing(run).is_some());
-    let unexposed: Vec<&PlannedRun> = hit_runs().filter(|run| exposing(run).is_none()).collect();
-    let chances = unexposed.iter().map(|hit| fraction_hit(&|run| run.has_same_command(hit)));
+    let hit_if_at_risk = fraction_hit(&|run| workload_at_risk(run).is_some());
+    let unpredicted: Vec<&PlannedRun> = hit_runs().filter(|run| workload_at_risk(run).is_none()).collect();
+    let chances = unpredicted.iter().map(|hit| fraction_hit(&|run| run.has_same_command(hit)));
     let chance = match size >= exposure.size && simulated.chance() > 0.0 {
         true => simulated.chance(),
-        false => chances.fold(exposure.chance() * hit_if_exposed, f64::max),
+        false => chances.fold(exposure.chance() * hit_if_at_risk, f64::max),
     };
-    let is_certain_if_exposed = hit_if_exposed >= 1.0;
-    let predicted = if is_certain_if_exposed { exposure } else { Sample { harmful: SortedSet::new(), ..exposure } };
+    let is_certain_if_at_risk = hit_if_at_risk >= 1.0;
+    let predicted = if is_certain_if_at_risk { exposure } else { Sample { harmful: SortedSet::new(), ..exposure } };
     let mut impact = impact.clone();
     if let (Scope::NodeGroup(group), true) = (case.first.scope, impact.cause.kind == Cause::ReplicasOnOneNode.name()) {
         impact.cause = RootCause::one_node_group(&cluster.model.cluster.node_groups[group].name);
@@ -205,8 +205,8 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding
         first_replication: hit_runs().map(|hit| hit.replication).min()?,
         chance,
         is_confirmed: false,
-        is_isolated: hits.len() == 1 && unexposed.len() == 1,
-        is_predicted: is_certain_if_exposed && unexposed.is_empty(),
+        is_isolated: hits.len() == 1 && unpredicted.len() == 1,
+        is_predicted: is_certain_if_at_risk && unpredicted.is_empty(),
         own: Evidence { simulated, predicted, is_missed: false },
         command: Evidence::default(),
     })

@@ -55,7 +55,7 @@ pub(super) fn runs(survey: &Survey, findings: &[Finding], count: u32, simulator:
             sets: sets.clone(),
             zone,
             replication,
-            exposed: vec![],
+            at_risk: vec![],
         }));
     }
     planned
@@ -86,21 +86,21 @@ fn suspicious_incidents(survey: &Survey, findings: &[Finding]) -> SortedSet<(usi
     for (run, outcome) in &survey.runs {
         let case = &cluster.cases[run.case];
         let exposure = &survey.exposure[&run.case];
-        let exposed_root =
+        let root_at_risk =
             |outage: &OutageWithinLimit| cluster.graph.find(&outage.root).filter(|root| exposure.contains_key(root));
         let is_suspicious = |outage: &&OutageWithinLimit| {
             let service = &outage.service[..];
             match case.second {
                 Some(_) => outage.is_near_limit && !known.contains(&(name_of(run.case), service)),
                 None if outage.is_near_limit => true,
-                None => case.first.scope == Scope::Zone && fragile.contains(service) && exposed_root(outage).is_none(),
+                None => case.first.scope == Scope::Zone && fragile.contains(service) && root_at_risk(outage).is_none(),
             }
         };
         let mut by_root: SortedMap<&str, Option<Vec<String>>> = SortedMap::new();
         for outage in outcome.outages_within_limit.iter().filter(is_suspicious) {
             let sets = by_root.entry(&outage.root).or_default();
             if !harmed.contains(&(run.case, &outage.service[..])) {
-                let root = exposed_root(outage).filter(|_| case.first.scope == Scope::Node);
+                let root = root_at_risk(outage).filter(|_| case.first.scope == Scope::Node);
                 let target = root.map(|it| node_failure_of(&cluster.model, cluster.graph.services()[it].members[0]));
                 *sets = Some(target.map_or_else(|| run.sets.clone(), |target| case.sets_with(target)));
             }

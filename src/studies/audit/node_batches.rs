@@ -24,7 +24,7 @@ pub(super) struct Batch {
 /// Splits `runs` into batches of node failures and the remaining runs, which are simulated individually.
 pub(super) fn combine(runs: Vec<PlannedRun>, cluster: &Cluster) -> (Vec<Batch>, Vec<PlannedRun>) {
     let size = (cluster.node_count() / NODES_PER_FAILURE).min(BATCH_SIZE_MAX) as usize;
-    let is_targeted = |run: &PlannedRun| cluster.cases[run.case].first.scope == Scope::Node && !run.exposed.is_empty();
+    let is_targeted = |run: &PlannedRun| cluster.cases[run.case].first.scope == Scope::Node && !run.at_risk.is_empty();
     let (targeted, mut single): (Vec<_>, Vec<_>) = runs.into_iter().partition(|run| size > 1 && is_targeted(run));
     let mut batches = Vec::new();
     for same_placement in targeted.chunk_by(|a, b| (a.case, a.replication) == (b.case, b.replication)) {
@@ -43,17 +43,20 @@ impl Batch {
         // The first `--set` argument of each run selects the node to stop.
         let targets = parts.iter().map(|part| part.sets[0].clone());
         let sets = targets.chain(cluster.cases[parts[0].case].sets()).collect();
-        let exposed = parts.iter().flat_map(|part| part.exposed.iter().copied()).collect();
-        Batch { combined: PlannedRun { sets, exposed, ..parts[0].clone() }, parts: parts.to_vec() }
+        let at_risk = parts.iter().flat_map(|part| part.at_risk.iter().copied()).collect();
+        Batch { combined: PlannedRun { sets, at_risk, ..parts[0].clone() }, parts: parts.to_vec() }
     }
 
     /// Removes the impacts from the combined run's outcome, and returns the single-node runs that may have caused them.
     pub fn take_suspects(self, outcome: &mut Outcome, cluster: &Cluster) -> Vec<PlannedRun> {
         let roots: Vec<Option<usize>> =
             outcome.take_suspect_roots().iter().map(|root| cluster.graph.find(root)).collect();
-        let exposes =
-            |run: &PlannedRun, root: &Option<usize>| root.and_then(|it| run.workload_of_exposed(it)).is_some();
-        let is_unexplained = roots.iter().any(|root| !exposes(&self.combined, root));
-        self.parts.into_iter().filter(|part| is_unexplained || roots.iter().any(|root| exposes(part, root))).collect()
+        let puts_at_risk =
+            |run: &PlannedRun, root: &Option<usize>| root.and_then(|it| run.workload_at_risk(it)).is_some();
+        let is_unexplained = roots.iter().any(|root| !puts_at_risk(&self.combined, root));
+        self.parts
+            .into_iter()
+            .filter(|part| is_unexplained || roots.iter().any(|root| puts_at_risk(part, root)))
+            .collect()
     }
 }

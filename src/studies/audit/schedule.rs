@@ -1,9 +1,9 @@
 //! Chooses the runs of an audit.
 //!
-//! Every case runs in the first few pod placements, which finds the problems that do not depend on placement. A run
-//! *exposes* a service if it removes the service's last pod, quorum or primary. More placements are added until each
-//! service that can be exposed has been exposed twice, and each zone has had such a run. For the nodes whose loss
-//! exposes no service, one random node per node group is tested.
+//! Each case is simulated with a few pod placements, to find the problems that do not depend on placement. A service is
+//! *at risk* in a run that removes its last pod, quorum or primary. More placements are added until each vulnerable
+//! service has been at risk in two runs, and each zone has had such a run. Of the nodes whose loss puts no service at
+//! risk, one per node group is tested at random.
 
 use super::survey::Cluster;
 use crate::studies::cluster_incidents::{
@@ -20,7 +20,7 @@ pub(super) const FIRST_PLACEMENTS: u32 = 3;
 /// A cluster with at least this many nodes is assumed to have similar spare capacity in all pod placements.
 const LARGE_CLUSTER_NODES_MIN: u32 = 40;
 /// The number of runs to simulate in which a given service loses its last pod, quorum or primary.
-const EXPOSURES_PER_SERVICE: u32 = 2;
+const RUNS_AT_RISK_PER_SERVICE: u32 = 2;
 
 /// A single incident, or a pair of incidents.
 #[derive(Clone, Debug)]
@@ -40,7 +40,7 @@ pub(super) struct PlannedRun {
     pub zone: Option<ZoneId>,
     pub replication: u32,
     /// The services that lose their last pod, quorum or primary, each with a workload that has a pod on the lost node.
-    pub exposed: Vec<(usize, usize)>,
+    pub at_risk: Vec<(usize, usize)>,
 }
 
 /// The runs of one case.
@@ -96,9 +96,9 @@ impl PlannedRun {
         self.case == other.case && self.sets == other.sets
     }
 
-    /// Returns the workload that `node.stop` must name to select the lost node, if `service` is in `exposed`.
-    pub fn workload_of_exposed(&self, service: usize) -> Option<usize> {
-        self.exposed.iter().find(|(exposed, _)| *exposed == service).map(|(_, workload)| *workload)
+    /// Returns the workload that `node.stop` must name to select the lost node, if `service` is in `at_risk`.
+    pub fn workload_at_risk(&self, service: usize) -> Option<usize> {
+        self.at_risk.iter().find(|(at_risk, _)| *at_risk == service).map(|(_, workload)| *workload)
     }
 }
 
@@ -107,7 +107,7 @@ impl Schedule {
     pub fn of(cluster: &Cluster, index: usize, placements: &[Placement], is_exhaustive: bool) -> Schedule {
         let mut schedule = Schedule { runs: Vec::new(), exposure: SortedMap::new() };
         let mut simulated: SortedMap<usize, u32> = SortedMap::new();
-        let mut exposing_zones: SortedSet<Option<ZoneId>> = SortedSet::new();
+        let mut zones_with_risk: SortedSet<Option<ZoneId>> = SortedSet::new();
         // The runs of the two single incidents already cover the control plane's placements. The pair differs from
         // those runs only in that no new nodes can launch.
         let lacks_new_nodes = cluster.cases[index].second.as_ref().is_some_and(|second| !second.is_peak_load());
@@ -115,17 +115,17 @@ impl Schedule {
         let first_placements = if lacks_new_nodes && is_large { 1 } else { FIRST_PLACEMENTS };
         for (replication, placement) in (0..).zip(placements) {
             for (run, is_targeted) in possible_runs(cluster, index, replication, placement) {
-                for (service, _) in &run.exposed {
+                for (service, _) in &run.at_risk {
                     schedule.exposure.entry(*service).or_default().insert(replication);
                 }
                 let is_new = |(service, _): &(usize, usize)| {
-                    simulated.get(service).is_none_or(|count| *count < EXPOSURES_PER_SERVICE)
+                    simulated.get(service).is_none_or(|count| *count < RUNS_AT_RISK_PER_SERVICE)
                 };
                 // The zones are not alike: one may have the only NAT gateway, or the only nodes that fit.
-                let is_new_zone = !run.exposed.is_empty() && exposing_zones.insert(run.zone);
+                let is_new_zone = !run.at_risk.is_empty() && zones_with_risk.insert(run.zone);
                 let is_first = replication < first_placements && !is_targeted;
-                if is_exhaustive || is_first || is_new_zone || run.exposed.iter().any(is_new) {
-                    run.exposed.iter().for_each(|(service, _)| *simulated.entry(*service).or_default() += 1);
+                if is_exhaustive || is_first || is_new_zone || run.at_risk.iter().any(is_new) {
+                    run.at_risk.iter().for_each(|(service, _)| *simulated.entry(*service).or_default() += 1);
                     schedule.runs.push(run);
                 }
             }
@@ -138,13 +138,13 @@ impl Schedule {
 /// specific services.
 fn possible_runs(cluster: &Cluster, index: usize, replication: u32, placement: &Placement) -> Vec<(PlannedRun, bool)> {
     let (case, model) = (&cluster.cases[index], &*cluster.model);
-    let run = |sets, zone, exposed| PlannedRun { case: index, sets, zone, replication, exposed };
-    let exposed_by = |is_lost: &dyn Fn(&ServingPod) -> bool| -> Vec<(usize, usize)> {
-        let exposed = cluster.judged_services().filter(|(_, service)| placement.exposes(service, is_lost));
-        exposed.map(|(index, service)| (index, service.members[0])).collect()
+    let run = |sets, zone, at_risk| PlannedRun { case: index, sets, zone, replication, at_risk };
+    let at_risk_from = |is_lost: &dyn Fn(&ServingPod) -> bool| -> Vec<(usize, usize)> {
+        let at_risk = cluster.judged_services().filter(|(_, service)| placement.puts_at_risk(service, is_lost));
+        at_risk.map(|(index, service)| (index, service.members[0])).collect()
     };
-    let whole = |exposed| vec![(run(case.sets(), None, exposed), false)];
-    let in_zone = |zone: &ZoneId| (run(case.sets(), Some(*zone), exposed_by(&|pod| pod.zone == *zone)), false);
+    let whole = |at_risk| vec![(run(case.sets(), None, at_risk), false)];
+    let in_zone = |zone: &ZoneId| (run(case.sets(), Some(*zone), at_risk_from(&|pod| pod.zone == *zone)), false);
     match case.first.scope {
         Scope::Cluster => whole(Vec::new()),
         Scope::Zone => cluster.zones.iter().map(in_zone).collect(),
@@ -152,18 +152,18 @@ fn possible_runs(cluster: &Cluster, index: usize, replication: u32, placement: &
             let has_gateway = |zone: &&ZoneId| model.cluster.network.nat_gateways.iter().any(|it| it.zone == **zone);
             cluster.zones.iter().filter(has_gateway).map(in_zone).collect()
         }
-        Scope::Spot => whole(exposed_by(&|pod| pod.is_on_spot)),
-        Scope::NodeGroup(group) => whole(exposed_by(&|pod| pod.node_group == Some(group))),
+        Scope::Spot => whole(at_risk_from(&|pod| pod.is_on_spot)),
+        Scope::NodeGroup(group) => whole(at_risk_from(&|pod| pod.node_group == Some(group))),
         Scope::Drain(group) => {
-            let exposed = exposed_by_node(cluster, placement).into_values().flatten();
+            let at_risk = at_risk_by_node(cluster, placement).into_values().flatten();
             whole(
-                exposed.filter(|(_, pod)| pod.node_group == Some(group)).map(|(it, pod)| (it, pod.workload)).collect(),
+                at_risk.filter(|(_, pod)| pod.node_group == Some(group)).map(|(it, pod)| (it, pod.workload)).collect(),
             )
         }
         Scope::Node => {
-            let targeted = exposed_by_node(cluster, placement).into_values().map(|exposed| {
-                let sets = case.sets_with(node_failure_of(model, exposed[0].1.workload));
-                (run(sets, None, exposed.iter().map(|(service, pod)| (*service, pod.workload)).collect()), true)
+            let targeted = at_risk_by_node(cluster, placement).into_values().map(|at_risk| {
+                let sets = case.sets_with(node_failure_of(model, at_risk[0].1.workload));
+                (run(sets, None, at_risk.iter().map(|(service, pod)| (*service, pod.workload)).collect()), true)
             });
             let on_fargate = (!model.cluster.fargate_profiles.is_empty()).then_some(None);
             let groups = groups_with_nodes(model).map(|(_, group)| Some(group)).chain(on_fargate);
@@ -180,7 +180,7 @@ fn possible_runs(cluster: &Cluster, index: usize, replication: u32, placement: &
 
 /// Returns, for each node, the services that its loss can take down, each with one of its pods on the node. Services
 /// with a higher priority than some application are included, because their replacement pods can preempt other pods.
-fn exposed_by_node(cluster: &Cluster, placement: &Placement) -> SortedMap<u32, Vec<(usize, ServingPod)>> {
+fn at_risk_by_node(cluster: &Cluster, placement: &Placement) -> SortedMap<u32, Vec<(usize, ServingPod)>> {
     let model = &*cluster.model;
     let applications = running_workloads(model).filter(|index| is_application(&model.deployments[*index]));
     let lowest_priority = applications.map(|index| model.priority(index)).filter(|priority| *priority >= 0).min();
@@ -188,7 +188,7 @@ fn exposed_by_node(cluster: &Cluster, placement: &Placement) -> SortedMap<u32, V
     for (index, service) in cluster.judged_services() {
         let Some(pod) = placement.busiest_node_of(service) else { continue };
         let can_preempt = lowest_priority.is_some_and(|lowest| model.priority(pod.workload) > lowest);
-        if can_preempt || placement.exposes(service, &|other| other.node == pod.node) {
+        if can_preempt || placement.puts_at_risk(service, &|other| other.node == pod.node) {
             by_node.entry(pod.node).or_default().push((index, pod));
         }
     }

@@ -241,7 +241,7 @@ impl Survey {
         let runs_of = |workload| {
             let sets = cases[case].sets_with(rollout_of(model, workload));
             let run =
-                move |replication| PlannedRun { case, sets: sets.clone(), zone: None, replication, exposed: vec![] };
+                move |replication| PlannedRun { case, sets: sets.clone(), zone: None, replication, at_risk: vec![] };
             (0..replications).map(run)
         };
         running_workloads(model)

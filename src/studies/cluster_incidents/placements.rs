@@ -65,12 +65,12 @@ impl Placement {
     }
 
     /// Returns whether a service can go down if the pods that `is_lost` selects stop serving.
-    pub fn exposes(&self, service: &GraphService, is_lost: &dyn Fn(&ServingPod) -> bool) -> bool {
+    pub fn puts_at_risk(&self, service: &GraphService, is_lost: &dyn Fn(&ServingPod) -> bool) -> bool {
         let mut running = service.members.iter().filter(|member| !self.pods_of(**member).is_empty()).peekable();
-        running.peek().is_some() && running.all(|member| self.exposes_workload(*member, is_lost))
+        running.peek().is_some() && running.all(|member| self.puts_workload_at_risk(*member, is_lost))
     }
 
-    fn exposes_workload(&self, workload: usize, is_lost: &dyn Fn(&ServingPod) -> bool) -> bool {
+    fn puts_workload_at_risk(&self, workload: usize, is_lost: &dyn Fn(&ServingPod) -> bool) -> bool {
         let left = |workload: usize| self.pods_of(workload).iter().filter(|pod| !is_lost(pod)).count();
         let needs = &self.needs[workload];
         let lacks_quorum =

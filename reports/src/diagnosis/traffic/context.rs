@@ -329,7 +329,7 @@ fn resolve_balancers(model: &Model) -> Vec<BalancerSettings<'_>> {
 }
 
 impl BalancerSettings<'_> {
-    /// Creates a `Part` with amount 1 that blames this load balancer.
+    /// Returns a part of a diagnosis that names this load balancer as the cause. Its `amount` is 1.
     pub fn blame(&self, stage: Stage, cause: Cause, text: String) -> Part {
         Part::new(stage, cause, Subject::LoadBalancer(self.spec.name.clone()), 1.0, text)
     }

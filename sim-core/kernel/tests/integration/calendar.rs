@@ -184,7 +184,7 @@ fn any_operation() -> impl Strategy<Value = Operation> {
 
 /// A simple reference implementation of the calendar. It keeps the pending events in a list and pops the smallest by
 /// (time, queue, sequence number). The queue is 0 for a regular event. For an event in a fixed-delay queue (`Lane`), it
-/// is 1 plus the index into `LANE_DELAYS`.
+/// is 1 plus the index into `FIXED_QUEUE_DELAYS`.
 #[derive(Default)]
 struct ReferenceCalendar {
     pending: Vec<(u64, usize, u32)>,
@@ -199,7 +199,7 @@ impl ReferenceCalendar {
     }
 }
 
-const LANE_DELAYS: [u64; 3] = [100, 0, 1 << 30];
+const FIXED_QUEUE_DELAYS: [u64; 3] = [100, 0, 1 << 30];
 
 struct CalendarWithReference {
     calendar: Calendar<u32>,
@@ -211,7 +211,7 @@ struct CalendarWithReference {
 impl CalendarWithReference {
     fn new() -> CalendarWithReference {
         let mut calendar = Calendar::new();
-        let lanes = LANE_DELAYS.map(|delay| calendar.lane(duration_nanos(delay)));
+        let lanes = FIXED_QUEUE_DELAYS.map(|delay| calendar.lane(duration_nanos(delay)));
         CalendarWithReference { calendar, lanes, reference: ReferenceCalendar::default(), scheduled_count: 0 }
     }
 
@@ -223,7 +223,7 @@ impl CalendarWithReference {
     }
 
     fn schedule_in_lane(&mut self, lane: usize) {
-        let time = self.calendar.now() + duration_nanos(LANE_DELAYS[lane]);
+        let time = self.calendar.now() + duration_nanos(FIXED_QUEUE_DELAYS[lane]);
         self.calendar.schedule_in_lane(self.lanes[lane], self.scheduled_count);
         self.reference.pending.push((time.as_nanos(), 1 + lane, self.scheduled_count));
         self.scheduled_count += 1;

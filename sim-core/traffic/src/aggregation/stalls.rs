@@ -111,7 +111,7 @@ impl Traffic {
     }
 
     /// Returns the mean number of direct and indirect calls that each Service receives for one request to `service`.
-    /// `members` lists, for each Service, the Services whose pods are its endpoints.
+    /// `members[i]` lists the backends whose pods receive the requests to Service `i`.
     fn calls_per_request(&self, service: usize, members: &[Vec<usize>]) -> Vec<f64> {
         let (mut total, mut callers) = (vec![0.0; members.len()], vec![(service, 1.0)]);
         for _depth in 0..members.len() {

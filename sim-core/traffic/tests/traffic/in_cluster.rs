@@ -122,7 +122,7 @@ fn service_with_members_routes_to_all_member_pods_which_keep_their_settings() {
 }
 
 #[test]
-fn service_with_members_has_same_counts_with_and_without_fast_path() {
+fn multi_workload_service_has_same_counts_with_and_without_fast_path() {
     let mut fast = start_with_multi_member_service(|layout| {
         layout.services[0].service_time = sim_kernel::Distribution::constant(5.0)
     });
