@@ -9,6 +9,7 @@
 //! - `preconditions` finds the reason why the replicas were lost.
 
 mod blockers;
+mod graceful_shutdown;
 mod indexed_run;
 mod instance_replacement;
 mod karpenter;
@@ -73,32 +74,41 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
 /// Splits a service's downtime by cause. Downtime is the time without a serving pod, a quorum or a primary. Amounts are
 /// in seconds.
 pub(super) fn diagnose_service_downtime(run: &IndexedRun<'_>, downtime: &ServiceDowntime) -> Vec<Part> {
-    let Some(service) = run.record.details.services.iter().find(|service| service.service == downtime.service) else {
-        return Vec::new();
-    };
-    let workloads = run.pod_waits_of_service(service);
+    let service = run.record.details.services.iter().find(|service| service.service == downtime.service);
+    let workload = service.and_then(|service| service.workloads.first()).unwrap_or(&downtime.service);
     let mut parts = Vec::new();
-    for period in &downtime.periods {
-        let window = (period.from, period.until.unwrap_or(run.end));
-        let seconds = indexed_run::window_seconds(window);
-        match period.reason {
-            DownReason::Needs { .. } => {}
-            DownReason::NoServingPod => parts.extend(diagnose_outages(run, service, window)),
-            _ => {
-                let blamed = time_attribution::attribute_time_to_pods(&workloads, &[window], BlameRule::FirstReady);
-                parts.extend(scale_amounts_to_total(time_attribution::weighted_causes(run, &blamed.spans), seconds));
-                for waits in &workloads {
-                    let during =
-                        |it: &&sim_eks::record::Shortage| indexed_run::overlap((it.from, it.until), window).is_some();
-                    let causes = waits
-                        .shortages
-                        .iter()
-                        .find(during)
-                        .map(|it| preconditions::shortage_preconditions(run, waits, it));
-                    parts.extend(causes.into_iter().flatten().map(|part| part.scaled(seconds)));
-                }
+    for period in downtime.periods.iter().filter(|period| !matches!(period.reason, DownReason::Needs { .. })) {
+        let (from, until) = (period.from, period.until.unwrap_or(run.end));
+        let window = match (graceful_shutdown::pod_exit_time(run, service, period), &period.reason) {
+            // A failover does not wait for the old primary to exit, but the loss of that pod is recorded only then.
+            (Some(exit), DownReason::PrimaryFailover) => (exit, exit + until.saturating_since(from)),
+            (Some(exit), DownReason::NoServingPod | DownReason::QuorumLost { .. } | DownReason::PrimaryLost) => {
+                parts.extend(graceful_shutdown::slow_exit_cause(run, workload, (from, exit.min(until))));
+                (exit.min(until), until)
             }
-        }
+            _ => (from, until),
+        };
+        let Some(service) = service.filter(|_| window.0 < window.1) else { continue };
+        let causes = match period.reason {
+            DownReason::NoServingPod => diagnose_outages(run, service, window),
+            _ => diagnose_lost_quorum_or_primary(run, service, window),
+        };
+        // A precondition, such as a single replica, accounts for the whole period.
+        let factor = indexed_run::window_seconds((from, until)) / indexed_run::window_seconds(window);
+        parts.extend(causes.into_iter().map(|it| if it.stage == Stage::Precondition { it.scaled(factor) } else { it }));
+    }
+    parts
+}
+
+/// Splits a `window` in which a service had serving pods, but was down, by cause.
+fn diagnose_lost_quorum_or_primary(run: &IndexedRun<'_>, service: &ServiceImpact, window: TimeWindow) -> Vec<Part> {
+    let (workloads, seconds) = (run.pod_waits_of_service(service), indexed_run::window_seconds(window));
+    let blamed = time_attribution::attribute_time_to_pods(&workloads, &[window], BlameRule::FirstReady);
+    let mut parts = scale_amounts_to_total(time_attribution::weighted_causes(run, &blamed.spans), seconds);
+    for waits in &workloads {
+        let shortage = waits.shortages.iter().find(|it| indexed_run::overlap((it.from, it.until), window).is_some());
+        let causes = shortage.map(|shortage| preconditions::shortage_preconditions(run, waits, shortage));
+        parts.extend(causes.into_iter().flatten().map(|part| part.scaled(seconds)));
     }
     parts
 }

@@ -265,3 +265,21 @@ fn invalid_limits_are_errors_with_a_suggestion() {
         assert!(error.contains("limits.toml") && error.contains(expected), "{error}");
     }
 }
+
+/// Returns how many seconds after the termination of its instance a workload with one replica goes down.
+fn seconds_until_down_in_graceful_shutdown(settings: &str, traffic: &str) -> f64 {
+    let fault = r#"faults = [{ kind = "node.terminate", zone = "a", count = 2, at = "1m" }]"#;
+    let toml = scenario(&[pinned("web", "a", settings)], traffic).replace(ZONE_A_OUTAGE, fault);
+    let record = run_detailed(&load(&[], &toml), 0);
+    let web = downtime(&record, "default/web");
+    assert!(!web.is_down_at_end);
+    web.periods[0].from.saturating_since(sim_kernel::SimTime::ZERO).as_secs_f64().round() - 60.0
+}
+
+#[test]
+fn pod_in_a_graceful_node_shutdown_is_down_once_it_closes_its_port() {
+    let traffic = r#"traffic = [{ name = "web", rate = "1/s" }]"#;
+    assert_eq!(seconds_until_down_in_graceful_shutdown("", ""), 0.0);
+    assert_eq!(seconds_until_down_in_graceful_shutdown(r#", pre_stop = "20s""#, traffic), 20.0);
+    assert_eq!(seconds_until_down_in_graceful_shutdown(r#", on_sigterm = "ignore""#, traffic), 30.0);
+}

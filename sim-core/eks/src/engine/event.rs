@@ -184,6 +184,8 @@ pub enum Event {
     /// The response to an API request reaches the client. Used for requests on the fast path, which computes the whole
     /// latency at once instead of simulating each step.
     FastPathResponse(RequestRef),
+    /// A pod stops accepting connections during its node's graceful shutdown. Payload: pod, container generation.
+    PortClosed(PodId, u32),
 }
 
 /// A timer of the node CPU model.

@@ -18,6 +18,7 @@ use crate::engine::faults::state::Faults;
 use crate::engine::kubelet::cpu::CpuModel;
 use crate::engine::metrics::Metrics;
 use crate::engine::metrics::bill::{BaselineBill, Bill};
+use crate::engine::metrics::replica_loss;
 use crate::engine::network::api_endpoint_dns::Addresses;
 use crate::engine::network::state::Network;
 use crate::engine::network::vpc::Vpc;
@@ -387,6 +388,7 @@ impl World {
             Event::Creation(task, step) => self.handle_creation_event(now, task, step, calendar),
             Event::Fargate(generation, step) => self.handle_fargate_event(now, generation, step, calendar),
             Event::Cpu(step) => self.handle_cpu_event(now, step, calendar),
+            Event::PortClosed(pod, generation) => replica_loss::on_port_closed(&mut self.cluster, now, pod, generation),
             Event::SidecarExit(pod, generation) => self.on_sidecar_exit(now, pod, generation),
             Event::Traffic(step) => self.handle_traffic_event(now, step, calendar),
             Event::DependencyTimer(index) => self.advance_dependency(now, index as usize, calendar),

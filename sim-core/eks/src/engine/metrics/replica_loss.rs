@@ -18,6 +18,17 @@ pub(crate) fn on_pod_serving_changed(cluster: &mut ClusterState, now: SimTime, p
     collector.on_serving_changed(now, pod, workloads, loss);
 }
 
+/// Tells the service graph that a terminating pod refuses connections, although it is still an endpoint.
+#[cold]
+pub(crate) fn on_port_closed(cluster: &mut ClusterState, now: SimTime, pod: PodId, generation: u32) {
+    let state = &cluster.pods[pod.index()];
+    let is_counted = state.life() == generation && !state.is_daemon();
+    if is_counted && let Some(loss) = classify_replica_loss(cluster, state, now) {
+        let (collector, workloads) = cluster.service_graph_and_workloads();
+        collector.on_port_closed(pod, workloads, loss);
+    }
+}
+
 fn classify_replica_loss(cluster: &ClusterState, pod: &Pod, at: SimTime) -> Option<PodLoss> {
     let (workload, id) = (pod.deployment, pod.node?);
     let (node, deployment) = (&cluster.nodes[id.index()], &cluster.deployments[workload.index()]);

@@ -7,13 +7,15 @@
 //! ```
 //!
 //! A pod remains a Service endpoint until its kubelet reports that it has terminated (kubernetes/kubernetes issue
-//! 116965).
+//! 116965). It usually closes its port earlier, so the service graph stops counting it then.
 
 use crate::engine::cluster::pod::Pod;
 use crate::engine::event::steps::{InstanceStep, PodStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
-use crate::ids::{NodeId, PodId};
+use crate::ids::{NodeId, PodId, WorkloadId};
+use crate::model::Model;
+use crate::plan::traffic::OnSigterm;
 use crate::plan::{AmiFamily, SYSTEM_CLUSTER_CRITICAL};
 use crate::record::{EventKind, Weight};
 use sim_kernel::{SimDuration, SimTime};
@@ -80,11 +82,34 @@ impl World {
             state.has_failed = true;
             let stop = self.model.pod_start(state.deployment).stop;
             let stopped = signal_offset + stop.takes(self.model.parameters.pod.termination_grace).min(grace);
+            let closed = time_until_port_closes(&self.model, state.deployment).map(|time| signal_offset + time);
             self.update_pod(now, pod, Pod::stops);
             self.run_pre_stop_hook(now + signal_offset, pod, calendar);
-            calendar.schedule(now + stopped, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Stopped));
+            let generation = self.cluster.pods[pod.index()].life();
+            if let Some(closed) = closed.filter(|closed| *closed < stopped) {
+                calendar.schedule(now + closed, Event::PortClosed(pod, generation));
+            }
+            calendar.schedule(now + stopped, Event::Pod(pod, generation, PodStep::Stopped));
             last_stopped = last_stopped.max(stopped);
         }
         last_stopped
+    }
+}
+
+/// Returns the time from the start of a pod's termination until it refuses connections, or `None` if it accepts them
+/// until it exits. A workload without simulated traffic is assumed to close its port on SIGTERM.
+fn time_until_port_closes(model: &Model, workload: WorkloadId) -> Option<SimDuration> {
+    let (servers, sigterm) = (&model.traffic.servers, model.pod_start(workload).stop.pre_stop);
+    // A Service with several workloads has an earlier entry that repeats the index of one of them.
+    let Some(server) = servers.iter().rposition(|server| server.deployment == workload.index()) else {
+        return Some(sigterm);
+    };
+    let closes = (servers[server].on_sigterm != OnSigterm::Ignore).then_some(sigterm);
+    match model.proxy_of(server) {
+        Some(gateway) if !gateway.is_sidecar() => {
+            Some(closes? + gateway.closes_after().unwrap_or(gateway.shutdown_delay))
+        }
+        Some(sidecar) if !sidecar.native => closes.into_iter().chain([sidecar.exits_after()]).min(),
+        _ => closes,
     }
 }

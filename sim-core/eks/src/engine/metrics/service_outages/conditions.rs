@@ -68,6 +68,8 @@ pub(super) struct Conditions {
     /// The condition changes of each workload, in time order. During a failover, the last entry is the failover's end,
     /// which is in the future.
     histories: Vec<Vec<(SimTime, Condition)>>,
+    /// The pods that have closed their port in a node shutdown, each with its workload's index.
+    closed_pods: BTreeSet<(usize, PodId)>,
     /// Whether faults make the lookups of cluster DNS fail.
     pub is_dns_failing: bool,
 }
@@ -81,7 +83,7 @@ impl Conditions {
         }
         let histories = vec![Vec::new(); model.deployments.len()];
         let mut conditions =
-            Conditions { requirements: requirements.into(), installations, histories, is_dns_failing: false };
+            Conditions { requirements: requirements.into(), installations, histories, ..Conditions::default() };
         conditions.add_initial_pods(workloads, key);
         let tracked = (0..model.deployments.len()).filter(|workload| !graph.services_of(*workload).is_empty());
         tracked.for_each(|workload| conditions.record(SimTime::ZERO, workload, workloads, false));
@@ -107,15 +109,26 @@ impl Conditions {
 
     /// Updates the primary of a pod's installation after the pod has started or stopped serving.
     pub fn on_serving_changed(&mut self, now: SimTime, pod: PodId, workload: WorkloadId, loss: Option<PodLoss>) {
+        let has_exited = |loss: PodLoss| matches!(loss.reason, ReplicaLoss::Crashed | ReplicaLoss::NodeDown);
+        if loss.is_some_and(has_exited) {
+            self.closed_pods.remove(&(workload.index(), pod));
+        }
         let Some(index) = self.requirements.get(workload.index()).and_then(|needs| needs.installation) else { return };
         let installation = &mut self.installations[index];
         match loss {
             Some(loss) => installation.remove(now, pod, loss.reason),
+            None if self.closed_pods.contains(&(workload.index(), pod)) => {}
             None => {
                 installation.serving.insert(pod);
                 installation.primary.get_or_insert(pod);
             }
         }
+    }
+
+    /// Stops counting a pod that is still an endpoint, but refuses connections.
+    pub fn on_port_closed(&mut self, pod: PodId, loss: PodLoss) {
+        self.on_serving_changed(loss.at, pod, loss.workload, Some(loss));
+        self.closed_pods.insert((loss.workload.index(), pod));
     }
 
     /// Records the condition of a workload whose replicas have changed, and of the workloads whose condition depends on
@@ -174,7 +187,7 @@ impl Conditions {
 
     /// Returns a workload's failure, if any. Failovers are excluded, because they end by themselves.
     fn persistent_failure(&self, workload: usize, workloads: Workloads<'_>) -> Option<OwnFailure> {
-        if workloads.deployments[workload].serving == 0 {
+        if self.count_accepting_pods(workload, workloads) == 0 {
             return Some(OwnFailure::NoServingPod);
         }
         let needs = &self.requirements[workload];
@@ -183,9 +196,27 @@ impl Conditions {
         }
         let lost_primary = || {
             let set = workloads.stateful_set(workload).filter(|_| needs.has_fixed_primary)?;
-            (!set.pod_at(0).is_some_and(|pod| workloads.is_serving(pod))).then_some(OwnFailure::PrimaryLost)
+            let accepts = |pod| workloads.is_serving(pod) && !self.closed_pods.contains(&(workload, pod));
+            (!set.pod_at(0).is_some_and(accepts)).then_some(OwnFailure::PrimaryLost)
         };
-        needs.quorum.as_ref().and_then(|quorum| lost_quorum(quorum, workloads)).or_else(lost_primary)
+        needs.quorum.as_ref().and_then(|quorum| self.lost_quorum(quorum, workloads)).or_else(lost_primary)
+    }
+
+    /// Counts the serving pods of a workload that accept connections.
+    fn count_accepting_pods(&self, workload: usize, workloads: Workloads<'_>) -> u32 {
+        let closed = self.closed_pods.range((workload, PodId(0))..(workload + 1, PodId(0)));
+        let closed = closed.filter(|(_, pod)| workloads.is_serving(*pod)).count();
+        workloads.deployments[workload].serving.saturating_sub(closed as u32)
+    }
+
+    /// Returns `QuorumLost` if too few voters are serving. After a scale-in, the removed voters are assumed to have
+    /// left the membership, so a majority of the new size is enough.
+    fn lost_quorum(&self, quorum: &QuorumSpec, workloads: Workloads<'_>) -> Option<OwnFailure> {
+        let voters = || quorum.workloads.iter().filter_map(|it| Some((*it, workloads.deployments.get(*it)?.wanted())));
+        let desired: u32 = voters().map(|(_, desired)| desired).sum();
+        let left: u32 = voters().map(|(voter, desired)| self.count_accepting_pods(voter, workloads).min(desired)).sum();
+        let needed = if desired < quorum.members { quorum.needed.min(desired / 2 + 1) } else { quorum.needed };
+        (left < needed).then_some(OwnFailure::QuorumLost { left, needed })
     }
 }
 
@@ -202,16 +233,6 @@ impl Installation {
         self.primary = self.serving.last().copied();
         self.promoted_at = if self.primary.is_some() { self.promoted_at.max(now + delay) } else { now };
     }
-}
-
-/// Returns `QuorumLost` if too few voters are serving. After a scale-in, the removed voters are assumed to have left
-/// the membership, so a majority of the new size is enough.
-fn lost_quorum(quorum: &QuorumSpec, workloads: Workloads<'_>) -> Option<OwnFailure> {
-    let voters = || quorum.workloads.iter().filter_map(|workload| workloads.deployments.get(*workload));
-    let desired: u32 = voters().map(|voter| voter.wanted()).sum();
-    let left: u32 = voters().map(|voter| voter.serving.min(voter.wanted())).sum();
-    let needed = if desired < quorum.members { quorum.needed.min(desired / 2 + 1) } else { quorum.needed };
-    (left < needed).then_some(OwnFailure::QuorumLost { left, needed })
 }
 
 /// Returns the requirements of the first `count` workloads, and the installations that they refer to.

@@ -59,6 +59,15 @@ impl ServiceGraphMetrics {
         self.update_recovery_with_related_workloads(now, workload.index(), workloads, is_lost);
     }
 
+    /// Records that a pod refuses connections, although it is still an endpoint. CoreDNS is exempt, because it answers
+    /// until it exits.
+    pub fn on_port_closed(&mut self, pod: PodId, workloads: Workloads<'_>, loss: PodLoss) {
+        if self.graph.cluster_dns() != Some(loss.workload.index()) {
+            self.conditions.on_port_closed(pod, loss);
+            self.conditions.update(loss.at, loss.workload.index(), workloads, false);
+        }
+    }
+
     /// Records that the desired replicas of a workload have changed.
     pub fn on_scaled(&mut self, now: SimTime, workload: WorkloadId, workloads: Workloads<'_>) {
         self.conditions.update(now, workload.index(), workloads, false);
