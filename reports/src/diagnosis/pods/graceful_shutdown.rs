@@ -7,7 +7,7 @@ use crate::diagnosis::{Cause, Part, Stage};
 use sim_eks::record::{DownPeriod, DownReason, EventKind, ServiceImpact};
 use sim_kernel::SimTime;
 
-/// Returns when the pods exit whose closed ports begin `period`. Returns `None` if the period begins in another way.
+/// If `period` starts because pods close their ports in a node shutdown, returns the time at which those pods exit.
 pub(super) fn pod_exit_time(
     run: &IndexedRun<'_>,
     service: Option<&ServiceImpact>,
@@ -21,7 +21,7 @@ pub(super) fn pod_exit_time(
     Some(starts.fold(shutdown.last + grace, SimTime::min)).filter(|exit| *exit > period.from)
 }
 
-/// Returns the periods in which the service lacked all its pods or, for another `reason` than that, any of them.
+/// Returns the service's outages if `reason` is `NoServingPod`, and otherwise its periods with missing replicas.
 fn recorded_losses(run: &IndexedRun<'_>, service: &ServiceImpact, reason: &DownReason) -> Vec<TimeWindow> {
     if *reason == DownReason::NoServingPod {
         return service.outages.iter().map(|outage| (outage.from, outage.until.unwrap_or(run.end))).collect();
