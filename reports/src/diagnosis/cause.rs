@@ -166,6 +166,8 @@ pub enum Cause {
     BlockedScaleDown,
     /// CoreDNS is scaled to zero replicas.
     ScaledToZero,
+    /// The time that a load balancer takes to register a new pod and find it healthy.
+    TargetRegistration,
     /// The injected fault itself, as opposed to a setting that made the fault's effect worse.
     Fault,
     /// Any other cause. A cause name that this ekssim version does not know also deserializes to this variant.

@@ -79,6 +79,10 @@ pub(super) fn diagnose_service_downtime(run: &IndexedRun<'_>, downtime: &Service
     let mut parts = Vec::new();
     for period in downtime.periods.iter().filter(|period| !matches!(period.reason, DownReason::Needs { .. })) {
         let (from, until) = (period.from, period.until.unwrap_or(run.end));
+        if period.reason == DownReason::NoHealthyTarget {
+            parts.extend(target_registration_cause(run, workload, (from, until)));
+            continue;
+        }
         let window = match (graceful_shutdown::pod_exit_time(run, service, period), &period.reason) {
             // A failover does not wait for the old primary to exit, but the loss of that pod is recorded only then.
             (Some(exit), DownReason::PrimaryFailover) => (exit, exit + until.saturating_since(from)),
@@ -93,11 +97,21 @@ pub(super) fn diagnose_service_downtime(run: &IndexedRun<'_>, downtime: &Service
             DownReason::NoServingPod => diagnose_outages(run, service, window),
             _ => diagnose_lost_quorum_or_primary(run, service, window),
         };
-        // A precondition, such as a single replica, accounts for the whole period.
+        // A precondition, such as a single replica, accounts for the whole period and the registration that follows it.
+        let registration = downtime.periods.iter().find(|it| it.from == until && it.reason == DownReason::NoHealthyTarget);
+        let until = registration.map_or(until, |period| period.until.unwrap_or(run.end));
         let factor = indexed_run::window_seconds((from, until)) / indexed_run::window_seconds(window);
         parts.extend(causes.into_iter().map(|it| if it.stage == Stage::Precondition { it.scaled(factor) } else { it }));
     }
     parts
+}
+
+fn target_registration_cause(run: &IndexedRun<'_>, workload: &str, window: TimeWindow) -> Option<Part> {
+    let workload = run.find_workload_index(workload)?;
+    let name = run.workload_display_name(workload);
+    let text = format!("the load balancer uses a new {name} pod only once its target is registered and healthy");
+    let part = run.workload_part(workload, Stage::Routing, Cause::TargetRegistration, text);
+    Some(part.scaled(indexed_run::window_seconds(window)))
 }
 
 /// Splits a `window` in which a service had serving pods, but was down, by cause.

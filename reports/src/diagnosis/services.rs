@@ -190,7 +190,7 @@ fn explain_downtime_from_diagnosis(
     let Some(first) = causes.first() else { return format!("{subject} {failure}") };
     // The texts of these causes already name the service, so they need no introduction.
     let is_self_contained = matches!(first.cause, Cause::SingleReplica | Cause::ReplicasInOneZone)
-        && matches!(reason_of(model, downtime), DownReason::NoServingPod)
+        && matches!(reason_of(model, downtime), DownReason::NoServingPod | DownReason::NoHealthyTarget)
         && !root.never_ran;
     let introduction = if is_self_contained { String::new() } else { format!("{subject} {failure}: ") };
     let second = causes.get(1).map_or_else(String::new, |second| format!(". {}", format_sentence(second.text())));

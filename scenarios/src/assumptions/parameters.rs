@@ -3,7 +3,7 @@
 
 use super::{Assumption, AssumptionKind, Mechanism, bound_with_unknown_effect, optimistic_bound, pessimistic_bound};
 use sim_eks::Model;
-use sim_eks::plan::traffic::{Demand, LoadBalancerKind, TargetType};
+use sim_eks::plan::traffic::{Demand, LoadBalancer, LoadBalancerKind, TargetType};
 use sim_eks::spec::Spec;
 
 const HOW_TO_MEASURE_DEREGISTRATION: &str = "delete a pod under load and time its last new request in its access log";
@@ -65,7 +65,7 @@ pub(super) static UNCERTAIN_PARAMETERS: &[Assumption] = &[
         ends: &[optimistic_bound("20s"), pessimistic_bound("3m")],
         source: "kubernetes-sigs/aws-load-balancer-controller issue 1834: about 60 s since September 2024, and minutes before; the lower end is assumed",
         look_up: HOW_TO_MEASURE_REGISTRATION,
-        kind: AssumptionKind::Parameter(has_nlb),
+        kind: AssumptionKind::Parameter(|model| has_nlb(model) || has_ip_targets(model, LoadBalancerKind::Nlb)),
     },
     Assumption {
         key: "alb.registration_time",
@@ -75,7 +75,7 @@ pub(super) static UNCERTAIN_PARAMETERS: &[Assumption] = &[
         source: "kubernetes-sigs/aws-load-balancer-controller issue 1834: from no delay to one health check interval; \
              the upper end is assumed",
         look_up: HOW_TO_MEASURE_REGISTRATION,
-        kind: AssumptionKind::Parameter(has_alb),
+        kind: AssumptionKind::Parameter(|model| has_alb(model) || has_ip_targets(model, LoadBalancerKind::Alb)),
     },
     Assumption {
         key: "classic_lb.registration_time",
@@ -358,6 +358,12 @@ fn has_load_balancer(model: &Model) -> bool {
 
 fn has_load_balancer_kind(model: &Model, kinds: &[LoadBalancerKind]) -> bool {
     model.traffic.load_balancers.iter().any(|balancer| kinds.contains(&balancer.kind))
+}
+
+/// Returns whether a load balancer of this kind has pods as its targets, with or without simulated traffic.
+fn has_ip_targets(model: &Model, kind: LoadBalancerKind) -> bool {
+    let settings = model.objects.service_map.entry_points.iter().filter_map(|entry| entry.load_balancer);
+    settings.map(LoadBalancer::from).any(|balancer| balancer.kind == kind && balancer.targets() == TargetType::Ip)
 }
 
 fn has_alb(model: &Model) -> bool {

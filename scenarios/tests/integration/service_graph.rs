@@ -283,3 +283,49 @@ fn pod_in_a_graceful_node_shutdown_is_down_once_it_closes_its_port() {
     assert_eq!(seconds_until_down_in_graceful_shutdown(r#", pre_stop = "20s""#, traffic), 20.0);
     assert_eq!(seconds_until_down_in_graceful_shutdown(r#", on_sigterm = "ignore""#, traffic), 30.0);
 }
+
+/// Kills the only pod of `edge`, which is behind a load balancer with these settings.
+fn run_with_killed_target(load_balancer: &str) -> DetailedRecord {
+    let scenario = format!(
+        r#"{CLUSTER}service_limits = true
+parameters = {{ service_nlb.registration_time = "70s", lb_controller.reconcile_time = "1s" }}
+deployments = [{{ name = "edge", replicas = 1 }}, {{ name = "web", replicas = 1 }}, {{ name = "caller", replicas = 1 }}]
+load_balancers = [{{ name = "edge", {load_balancer} }}]
+proxies = [{{ name = "edge" }}]
+routes = [{{ name = "web", proxy = "edge" }}]
+calls = [{{ from = "caller", to = "edge" }}]
+faults = [{{ kind = "pod.kill", deployment = "edge", at = "1m" }}]"#
+    );
+    run_detailed(&load(&[], &scenario), 0)
+}
+
+#[test]
+fn public_service_stays_down_until_its_new_pod_is_a_healthy_target() {
+    let record = run_with_killed_target(r#"type = "nlb""#);
+    let [edge, web, caller] = ["default/edge", "default/web", "default/caller"].map(|name| downtime(&record, name));
+    assert!(caller.down < SimDuration::from_secs(60), "the pod itself is back within the limit");
+    assert_eq!((edge.down, edge.status), (caller.down + SimDuration::from_secs(71), LimitStatus::Over));
+    assert_eq!(edge.periods[1].reason, DownReason::NoHealthyTarget);
+    assert_eq!(web.down, edge.down);
+}
+
+#[test]
+fn delay_of_a_new_target_follows_the_target_type_and_the_health_checks() {
+    let cases = [
+        (r#"type = "nlb", target_type = "instance""#, 0.0..=0.0),
+        (r#"type = "nlb", target_type = "instance", external_traffic_policy = "Local", healthy_threshold = 5"#, 40.0..=50.0),
+        (r#"type = "alb", check_interval = "2s", check_timeout = "1s""#, 2.0..=3.0),
+    ];
+    for (settings, expected_s) in cases {
+        let record = run_with_killed_target(settings);
+        let delay_s = metric(&record, "service.edge.downtime") - metric(&record, "service.caller.downtime");
+        assert!(expected_s.contains(&delay_s), "{settings}: {delay_s} s");
+    }
+}
+
+#[test]
+fn target_that_was_only_cut_off_needs_no_registration() {
+    let scenario = scenario(&[pinned("web", "a", "")], r#"load_balancers = [{ name = "web", type = "nlb" }]"#);
+    let scenario = scenario.replace("zone.power_loss", "zone.cut_off").replace("12m", "20s");
+    assert_eq!(metric(&run_detailed(&load(&[], &scenario), 0), "service.web.downtime"), 20.0);
+}

@@ -319,7 +319,7 @@ pub struct TargetGroup {
 }
 
 /// The type of the targets in a target group.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TargetType {
     /// Pods, registered by IP address.

@@ -11,7 +11,7 @@ use reports::{Judgement, VerdictStatus};
 use scenarios::assumptions::{AppliedAssumption, Mechanism};
 use sim_eks::plan::Change;
 use sim_eks::record::EventKind::{self, *};
-use sim_eks::record::{is_about_dependencies, is_about_requests};
+use sim_eks::record::{DownReason, is_about_dependencies, is_about_requests};
 use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::internal::CompactSort;
 
@@ -61,7 +61,7 @@ fn relevance_criteria_of(mechanism: Mechanism) -> RelevanceCriteria {
     let (causes, stages, events, weights): (&[Cause], &[Stage], &[EventKind], _) = match mechanism {
         Mechanism::Egress => (&[C::SingleNatGateway, C::EndpointAccess], &[], ZONE_FAILURE_EVENTS, [1.0, 1.0, 0.5]),
         Mechanism::Deregistration => (&[C::PreStop], &[], POD_TERMINATION_EVENTS, [0.9, 0.0, 0.0]),
-        Mechanism::Registration => (&[C::ReadinessGate], &[], &[TrafficRegistered], [0.6, 0.2, 0.0]),
+        Mechanism::Registration => (&[C::ReadinessGate, C::TargetRegistration], &[], &[TrafficRegistered], [0.6, 0.2, 0.0]),
         Mechanism::Ejection => (&[C::HealthCheck], &[], &[TrafficUnhealthy], [0.6, 0.0, 0.0]),
         Mechanism::ZoneInDns => (&[C::ZoneInDns, C::ClientDnsCache], &[], ZONE_FAILURE_EVENTS, [0.8, 0.0, 0.0]),
         Mechanism::RequestCost => (
@@ -142,6 +142,11 @@ pub(super) fn rank_assumptions(
             None if mechanism == Mechanism::ControlPlaneMaintenance && updates_without_upgrade(baseline) => 0.0,
             // A lack of capacity points to this mechanism only if a node has failed.
             None if mechanism == Mechanism::NodeReplacement && !has_any_event(baseline, NODE_FAILURE_EVENTS) => 0.0,
+            // Without simulated traffic, a registration leaves no event in the timeline.
+            None if mechanism == Mechanism::Registration && has_waited_for_a_target(baseline) => {
+                let criteria = RelevanceCriteria { events: &[], ..relevance_criteria_of(mechanism) };
+                relevance_score(&criteria, deciding, baseline)
+            }
             None => relevance_score(&relevance_criteria_of(mechanism), deciding, baseline),
         };
         scored.push((one, score));
@@ -156,6 +161,11 @@ fn updates_without_upgrade(baseline: &Baseline<'_>) -> bool {
     let mut steps = Spec::of(baseline.model).steps();
     steps.clone().any(StepSpec::updates_control_plane)
         && !steps.any(|step| matches!(step.as_change(), Some(Change::UpgradeControlPlane)))
+}
+
+fn has_waited_for_a_target(baseline: &Baseline<'_>) -> bool {
+    let downtimes = baseline.records.iter().flat_map(|record| &record.details.service_downtimes);
+    downtimes.flat_map(|downtime| &downtime.periods).any(|period| period.reason == DownReason::NoHealthyTarget)
 }
 
 fn has_any_event(baseline: &Baseline<'_>, kinds: &[EventKind]) -> bool {

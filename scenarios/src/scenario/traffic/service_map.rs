@@ -50,7 +50,9 @@ fn add_routes(file: &Fields, directory: &TargetDirectory, model: &mut Model, err
         let behind: Vec<String> = full_workload_names(&directory.workloads_of(target), model);
         let gateway = model.workload_full_name(gateway);
         model.objects.service_map.routed.entry(gateway.clone()).or_default().extend(behind);
-        add_entry_point(target, Some(gateway), directory, model);
+        let mut entry = entry_point_to(target, directory, model);
+        entry.proxy = Some(gateway);
+        model.objects.service_map.entry_points.insert(entry);
     }
     pairs.into_iter().map(|(gateway, _)| gateway).collect()
 }
@@ -59,8 +61,11 @@ fn add_routes(file: &Fields, directory: &TargetDirectory, model: &mut Model, err
 fn add_load_balancers(file: &Fields, directory: &TargetDirectory, model: &mut Model, errors: &mut Errors) {
     let (_, balancers) = load_balancers::read(file, directory, errors);
     let unknown = tables(file, "unknown_entries").iter().filter_map(|it| directory.resolve_service(it, "name", errors));
-    for target in balancers.iter().map(|balancer| balancer.server).chain(unknown) {
-        add_entry_point(target, None, directory, model);
+    let known = balancers.iter().map(|balancer| (balancer.server, Some(balancer.into())));
+    for (target, settings) in known.chain(unknown.map(|target| (target, None))) {
+        let mut entry = entry_point_to(target, directory, model);
+        entry.load_balancer = settings;
+        model.objects.service_map.entry_points.insert(entry);
     }
     warn_about_instance_targets_on_fargate(file, &balancers, directory, model, errors);
 }
@@ -90,10 +95,10 @@ fn warn_about_instance_targets_on_fargate(
     }
 }
 
-fn add_entry_point(target: usize, proxy: Option<String>, directory: &TargetDirectory, model: &mut Model) {
+fn entry_point_to(target: usize, directory: &TargetDirectory, model: &Model) -> ServiceEntryPoint {
     let mut entry = ServiceEntryPoint::default();
-    (entry.workloads, entry.proxy) = (sorted_workload_names(target, directory, model), proxy);
-    model.objects.service_map.entry_points.insert(entry);
+    entry.workloads = sorted_workload_names(target, directory, model);
+    entry
 }
 
 /// Adds the required calls. A call from or to a gateway is skipped if it was only guessed from a configured address.

@@ -1,9 +1,8 @@
 //! Converts a model's traffic to a `sim-traffic` topology.
 
 use super::Model;
-use crate::objects::target_group_defaults::first_health_check_delay;
-use crate::parameters::{AlbParameters, ClassicLbParameters};
-use sim_traffic::{BalancerKind, LayoutError, ServiceId, Topology};
+use crate::plan::traffic::first_health_check_delay;
+use sim_traffic::{LayoutError, ServiceId, Topology};
 
 impl Model {
     /// Validates the traffic against the simulator's limits.
@@ -33,20 +32,12 @@ impl Model {
         topology
     }
 
-    /// Makes the first health check of a new ALB or Classic Load Balancer target run within one check interval, unless
-    /// the user has set the registration time. NLBs are left unchanged, because their registration time is a measured
-    /// value and is much longer.
+    /// Derives the registration time of each target group from its health check interval.
     fn derive_registration_times(&self, topology: &mut Topology) {
-        let (alb, classic) = (AlbParameters::default(), ClassicLbParameters::default());
         for (options, group) in topology.groups.iter_mut().zip(&topology.layout.groups) {
             let balancer = &topology.layout.balancers[group.balancer.index()];
-            let default = match balancer.kind {
-                BalancerKind::Application => &alb.registration_time,
-                BalancerKind::ClassicTcp | BalancerKind::ClassicHttp => &classic.registration_time,
-                BalancerKind::Network => continue,
-            };
-            if balancer.registration == *default {
-                options.registration = Some(first_health_check_delay(group.check.interval));
+            if let Some(delay) = first_health_check_delay(balancer, group.check.interval) {
+                options.registration = Some(delay);
             }
         }
     }

@@ -1,6 +1,8 @@
 //! Services that select several workloads, and the entry points and calls that connect services.
 
 use super::{PodSelector, is_default};
+use crate::plan::traffic::{LoadBalancer, LoadBalancerKind, TargetType};
+use sim_kernel::SimDuration;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -54,6 +56,31 @@ pub struct ServiceEntryPoint {
     /// The full name of the workload that forwards the requests; `None` if they pass through no known proxy.
     #[serde(skip_serializing_if = "is_default")]
     pub proxy: Option<String>,
+    /// The settings of the load balancer that sends requests directly to the workloads, if there is a known one.
+    #[serde(skip_serializing_if = "is_default")]
+    pub load_balancer: Option<TargetGroupSettings>,
+}
+
+/// The settings of a [`LoadBalancer`] that decide how soon it uses a new pod.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TargetGroupSettings {
+    kind: LoadBalancerKind,
+    target_type: Option<TargetType>,
+    check_interval: Option<SimDuration>,
+    healthy_threshold: Option<u32>,
+}
+
+impl From<&LoadBalancer> for TargetGroupSettings {
+    fn from(&LoadBalancer { kind, target_type, check_interval, healthy_threshold, .. }: &LoadBalancer) -> Self {
+        TargetGroupSettings { kind, target_type, check_interval, healthy_threshold }
+    }
+}
+
+impl From<TargetGroupSettings> for LoadBalancer {
+    fn from(TargetGroupSettings { kind, target_type, check_interval, healthy_threshold }: TargetGroupSettings) -> Self {
+        LoadBalancer { kind, target_type, check_interval, healthy_threshold, ..LoadBalancer::default() }
+    }
 }
 
 /// A required call to workloads or to a dependency.

@@ -5,6 +5,9 @@
 
 mod fault;
 mod layout;
+mod target_delay;
+
+pub(crate) use target_delay::{TargetDelay, first_health_check_delay};
 
 use super::Plan;
 pub use fault::TrafficFault;
@@ -234,7 +237,7 @@ pub struct LoadBalancer {
 }
 
 /// The types of load balancer, with the controller that manages each.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LoadBalancerKind {
     /// An Application Load Balancer of the AWS Load Balancer Controller.

@@ -16,8 +16,9 @@ pub use failures::{MemberState, ServiceFailure};
 use super::Spec;
 use crate::model::Model;
 use crate::objects::{DowntimeLimit, ServiceLimit, ServiceLimits};
+use crate::plan::traffic::TargetDelay;
 use sim_kernel::SimDuration;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 /// The services of a model, and what each of them needs. A service is identified by its index in
 /// [`ServiceGraph::services`].
@@ -38,6 +39,8 @@ pub struct ServiceGraph {
     /// The workloads that make a DNS lookup for each required call. The `bool` is true if the DNS name is outside the
     /// cluster.
     dns_clients: Vec<(usize, bool)>,
+    /// The delay of each load balancer of a workload. A workload is absent if any entry point reaches it at once.
+    target_delays: BTreeMap<usize, Vec<TargetDelay>>,
 }
 
 /// A service or a dependency.
@@ -86,6 +89,7 @@ impl ServiceGraph {
             possible_callers: vec![Vec::new(); member_count],
             dns: names.workload("kube-system/coredns").filter(|_| !Spec::of(model).has_node_local_dns()),
             dns_clients: Vec::new(),
+            target_delays: links::target_delays(model, &names),
         };
         graph.index_services_by_member();
         graph.add_entry_points(model, &names);
@@ -115,6 +119,11 @@ impl ServiceGraph {
     /// outside the cluster. A workload can occur more than once.
     pub(crate) fn dns_clients(&self) -> &[(usize, bool)] {
         &self.dns_clients
+    }
+
+    /// Returns the time that each load balancer of a workload takes to use a new pod, or `None` if there is no delay.
+    pub(crate) fn target_delays(&self, workload: usize) -> Option<&[TargetDelay]> {
+        self.target_delays.get(&workload).map(Vec::as_slice)
     }
 
     /// Returns the number of members: all workloads and dependencies.

@@ -12,6 +12,7 @@ mod conditions;
 mod downtime;
 mod graph;
 mod redundancy;
+mod registration;
 mod workloads;
 
 pub(crate) use graph::ServiceGraphMetrics;

@@ -13,6 +13,15 @@ pub enum MemberState {
     Idle,
     /// The member cannot serve requests.
     Down,
+    /// The member serves callers in the cluster, but its load balancers have no healthy target yet.
+    Registering,
+}
+
+impl MemberState {
+    /// Returns whether the member serves callers in the cluster.
+    pub(crate) fn is_serving(self) -> bool {
+        matches!(self, MemberState::Works | MemberState::Registering)
+    }
 }
 
 /// The reason why a service does not work.
@@ -52,6 +61,12 @@ impl FailedMembers<'_> {
         let is_out = |member: &usize| self.failures[*member].is_some() || self.states[*member] == MemberState::Idle;
         members.iter().all(is_out).then(|| members.iter().find_map(|member| self.failures[*member])).flatten()
     }
+
+    /// Returns a failure if all working `members` still wait for their load balancer.
+    fn missing_target(&self, members: &[usize]) -> Option<ServiceFailure> {
+        let find = |state| members.iter().copied().find(|it| self.states[*it] == state && self.failures[*it].is_none());
+        find(MemberState::Registering).filter(|_| find(MemberState::Works).is_none()).map(ServiceFailure::Own)
+    }
 }
 
 impl ServiceGraph {
@@ -59,7 +74,7 @@ impl ServiceGraph {
     pub fn failures(&self, states: &[MemberState]) -> Vec<Option<ServiceFailure>> {
         let failed = self.failed_members(states);
         let failure = |service: &GraphService| {
-            failed.failure_if_none_works(&service.members).or_else(|| self.proxy_or_dns_failure(service, &failed))
+            failed.failure_if_none_works(&service.members).or_else(|| self.external_path_failure(service, &failed))
         };
         self.services.iter().map(failure).collect()
     }
@@ -75,7 +90,7 @@ impl ServiceGraph {
         }
         while let Some((member, root)) = queue.pop_front() {
             for need in self.needs_by_callee[member].iter().map(|need| &self.needs[*need]) {
-                let has_worked = states[need.caller] == MemberState::Works && failed.failures[need.caller].is_none();
+                let has_worked = states[need.caller].is_serving() && failed.failures[need.caller].is_none();
                 if has_worked && failed.failure_if_none_works(&need.callees).is_some() {
                     let kind = if self.dns == Some(member) { NeedKind::Dns } else { NeedKind::Call };
                     failed.failures[need.caller] = Some(ServiceFailure::Needs { member, kind, root });
@@ -86,8 +101,8 @@ impl ServiceGraph {
         failed
     }
 
-    /// Returns the failure of a public service's proxies or of cluster DNS.
-    fn proxy_or_dns_failure(&self, service: &GraphService, failed: &FailedMembers<'_>) -> Option<ServiceFailure> {
+    /// Returns the failure of a public service's load balancer, of its proxies or of cluster DNS.
+    fn external_path_failure(&self, service: &GraphService, failed: &FailedMembers<'_>) -> Option<ServiceFailure> {
         let is_idle = service.members.iter().all(|member| failed.states[*member] == MemberState::Idle);
         if !service.is_public || service.is_dependency || is_idle {
             return None;
@@ -96,7 +111,7 @@ impl ServiceGraph {
             let member = self.dns?;
             Some(ServiceFailure::Needs { member, kind: NeedKind::Dns, root: failed.failures[member]?.root() })
         };
-        self.proxy_failure(&service.proxies, failed).or_else(dns_failure)
+        self.proxy_failure(&service.proxies, failed).or_else(dns_failure).or_else(|| failed.missing_target(&service.members))
     }
 
     /// Returns the failure that blocks the paths through `proxies`, or `None` if one path from outside is open.
@@ -107,7 +122,7 @@ impl ServiceGraph {
         let (mut next, mut blocking) = (0, None);
         while let Some(&(proxy, member)) = paths.get(next) {
             next += 1;
-            if let Some(failure) = failed.failures[proxy] {
+            if let Some(failure) = failed.failures[proxy].or_else(|| failed.missing_target(&[proxy])) {
                 blocking.get_or_insert(ServiceFailure::Needs { member, kind: NeedKind::Proxy, root: failure.root() });
             } else if failed.states[proxy] == MemberState::Works {
                 let in_front = &self.services[*self.services_of(proxy).first()?].proxies;

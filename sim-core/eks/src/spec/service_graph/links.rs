@@ -3,6 +3,7 @@
 use super::{RequiredCall, ServiceGraph};
 use crate::model::Model;
 use crate::objects::ServiceCall;
+use crate::plan::traffic::{LoadBalancer, TargetDelay};
 use std::collections::BTreeMap;
 
 /// The member indices of workloads and dependencies, by name.
@@ -35,6 +36,31 @@ impl MemberNames {
     }
 }
 
+/// Returns the delays of the workloads whose entry points all need time to use a new pod.
+pub(super) fn target_delays(model: &Model, names: &MemberNames) -> BTreeMap<usize, Vec<TargetDelay>> {
+    let mut delays: BTreeMap<usize, Vec<Option<TargetDelay>>> = BTreeMap::new();
+    for entry in &model.objects.service_map.entry_points {
+        let delay = entry.load_balancer.and_then(|settings| TargetDelay::of(&settings.into(), &model.parameters));
+        for workload in names.workloads(&entry.workloads) {
+            delays.entry(workload).or_default().push(delay.clone());
+        }
+    }
+    // With a simulated readiness gate, a pod serves only once it is a healthy target.
+    for (_, workloads) in simulated_load_balancers(model).filter(|(balancer, _)| balancer.readiness_gate) {
+        delays.retain(|workload, _| !workloads.contains(workload));
+    }
+    delays.into_iter().filter_map(|(workload, all)| Some((workload, all.into_iter().collect::<Option<_>>()?))).collect()
+}
+
+/// Returns each load balancer that carries simulated traffic, with the workloads behind it.
+fn simulated_load_balancers(model: &Model) -> impl Iterator<Item = (&LoadBalancer, Vec<usize>)> {
+    let members = if model.traffic.load_balancers.is_empty() { Vec::new() } else { model.service_members() };
+    model.traffic.load_balancers.iter().map(move |balancer| {
+        let servers = members[balancer.server].iter().chain([&balancer.server]);
+        (balancer, servers.map(|server| model.traffic.servers[*server].deployment).collect())
+    })
+}
+
 impl ServiceGraph {
     /// Marks the services that are public, and stores their proxies.
     pub(super) fn add_entry_points(&mut self, model: &Model, names: &MemberNames) {
@@ -52,10 +78,7 @@ impl ServiceGraph {
         services.filter(|(_, is_direct)| *is_direct).for_each(|(service, _)| service.proxies.clear());
         // Simulated traffic can arrive through a load balancer that the simulator assumes. Such a load balancer makes
         // its service public, but does not bypass the service's real proxies.
-        let members = if model.traffic.load_balancers.is_empty() { Vec::new() } else { model.service_members() };
-        for balancer in &model.traffic.load_balancers {
-            let servers = members[balancer.server].iter().chain([&balancer.server]);
-            let workloads: Vec<usize> = servers.map(|server| model.traffic.servers[*server].deployment).collect();
+        for (_, workloads) in simulated_load_balancers(model) {
             self.services_behind(&workloads).into_iter().for_each(|index| self.services[index].is_public = true);
         }
     }

@@ -23,6 +23,7 @@ pub(super) enum OwnFailure {
     PrimaryLost,
     LookupsFail,
     DependencyUnavailable,
+    NoHealthyTarget,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,6 +2,7 @@
 //! downtime of each service with its limit.
 
 use super::conditions::{Condition, OwnFailure};
+use super::registration::TargetRegistrations;
 use super::{MAX_OUTAGE_RECORDS, MeasurementPeriod};
 use crate::objects::Dependency;
 use crate::record::{DependencyOutage, DownPeriod, DownReason, LimitStatus, NeedKind, ServiceDowntime};
@@ -43,12 +44,17 @@ impl MemberChange {
     fn down(at: SimTime, member: usize, failure: OwnFailure) -> MemberChange {
         MemberChange { failure, ..MemberChange::new(at, member, MemberState::Down) }
     }
+
+    fn fails_requests(&self) -> bool {
+        matches!(self.state, MemberState::Down | MemberState::Registering)
+    }
 }
 
 /// Converts a workload's history to state changes. A starting workload is idle until its startup counts as an outage.
 pub(super) fn workload_changes(
     member: usize,
     history: &[(SimTime, Condition)],
+    registrations: &TargetRegistrations,
     period: MeasurementPeriod,
     end: SimTime,
 ) -> Vec<MemberChange> {
@@ -60,7 +66,15 @@ pub(super) fn workload_changes(
         let state = |state| MemberChange::new(since, member, state);
         match entries[entries.len() - 1].1 {
             Condition::Idle => changes.push(state(MemberState::Idle)),
-            Condition::Works => changes.push(state(MemberState::Works)),
+            Condition::Works => {
+                let healthy_at = registrations.pending_until(member, since).unwrap_or(since);
+                if healthy_at > since {
+                    changes.push(MemberChange { failure: OwnFailure::NoHealthyTarget, ..state(MemberState::Registering) });
+                }
+                if until.is_none_or(|until| healthy_at <= until) {
+                    changes.push(MemberChange::new(healthy_at, member, MemberState::Works));
+                }
+            }
             Condition::Down(failure) => changes.push(MemberChange::down(since, member, failure)),
             Condition::Starting(failure) => {
                 changes.push(state(MemberState::Idle));
@@ -140,7 +154,7 @@ pub(super) fn service_downtimes(
             if from < until && lookups != FailingLookups::None {
                 let members = with_failed_dns_clients(graph, members.clone(), lookups);
                 add_interval(graph, &members, lookups, (from, until), &mut tallies);
-            } else if from < until && members.iter().any(|member| member.state == MemberState::Down) {
+            } else if from < until && members.iter().any(MemberChange::fails_requests) {
                 add_interval(graph, &members, lookups, (from, until), &mut tallies);
             }
         }
@@ -155,7 +169,7 @@ fn with_failed_dns_clients(
     lookups: FailingLookups,
 ) -> Vec<MemberChange> {
     for &(client, is_external) in graph.dns_clients() {
-        if (is_external || lookups == FailingLookups::All) && members[client].state == MemberState::Works {
+        if (is_external || lookups == FailingLookups::All) && members[client].state.is_serving() {
             members[client] = MemberChange::down(members[client].at, client, OwnFailure::LookupsFail);
         }
     }
@@ -184,7 +198,7 @@ fn add_interval(
         let GraphService { is_public, is_dependency, members: own, .. } = &graph.services()[service];
         let lacks_dns = lookups == FailingLookups::All && *is_public && !is_dependency;
         let Some(failure) = failures[service] else {
-            if lacks_dns && own.iter().any(|member| members[*member].state == MemberState::Works) {
+            if lacks_dns && own.iter().any(|member| members[*member].state.is_serving()) {
                 tally.add(Period { from, until, reason: Reason::Own(OwnFailure::LookupsFail) });
             }
             continue;
@@ -262,6 +276,7 @@ impl Reason {
             Reason::Own(OwnFailure::PrimaryLost) => DownReason::PrimaryLost,
             Reason::Own(OwnFailure::LookupsFail) => DownReason::LookupsFail,
             Reason::Own(OwnFailure::DependencyUnavailable) => DownReason::DependencyUnavailable,
+            Reason::Own(OwnFailure::NoHealthyTarget) => DownReason::NoHealthyTarget,
             Reason::Needs { service, kind, root } => {
                 DownReason::Needs { service: name(service), kind, root: name(root) }
             }

@@ -6,7 +6,9 @@
 use super::conditions::{Condition, Conditions, OwnFailure};
 use super::downtime::{FailingLookups, dependency_changes, service_downtimes, workload_changes};
 use super::redundancy::{ReplicaRecovery, WaitingReplicas};
+use super::registration::TargetRegistrations;
 use super::{MeasurementPeriod, PodLoss, Workloads};
+use crate::engine::cluster::pod::Pod;
 use crate::ids::{PodId, WorkloadId};
 use crate::measures::{build_metric, duration_metric};
 use crate::model::Model;
@@ -15,9 +17,11 @@ use crate::record::{
     SERVICES_OVER_LIMIT, ServiceDowntime, WORKLOADS_TOLD, service_downtime_metric,
 };
 use crate::spec::ServiceGraph;
-use sim_kernel::{RunKey, SimDuration, SimTime};
+use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
 use sim_study::Metric;
 use std::sync::Arc;
+
+const REGISTRATION_STREAM: StreamId = StreamId::new("service/target-registration");
 
 /// Collects the metrics of the service graph.
 #[derive(Clone, Debug, Default)]
@@ -25,6 +29,9 @@ pub(crate) struct ServiceGraphMetrics {
     graph: Arc<ServiceGraph>,
     conditions: Conditions,
     recovery: ReplicaRecovery,
+    registrations: TargetRegistrations,
+    /// The run's key; `None` until the cluster's pods exist.
+    key: Option<RunKey>,
     /// The history of DNS failures at resolvers outside the service graph, in time order.
     failing_lookups: Vec<(SimTime, FailingLookups)>,
 }
@@ -47,16 +54,30 @@ impl ServiceGraphMetrics {
         let graph = ServiceGraph::of(model);
         let conditions = Conditions::new(model, &graph, workloads, key);
         let recovery = ReplicaRecovery::new(workloads);
-        ServiceGraphMetrics { graph: Arc::new(graph), conditions, recovery, failing_lookups: Vec::new() }
+        ServiceGraphMetrics { graph: Arc::new(graph), conditions, recovery, key: Some(key), ..Self::default() }
     }
 
     /// Records that a pod has stopped serving, or has started serving if `loss` is `None`.
     pub fn on_serving_changed(&mut self, now: SimTime, pod: PodId, workloads: Workloads<'_>, loss: Option<PodLoss>) {
         let workload = workloads.pods[pod.index()].deployment;
+        self.update_registrations(now, &workloads.pods[pod.index()], loss);
         self.conditions.on_serving_changed(now, pod, workload, loss);
         self.conditions.update(now, workload.index(), workloads, loss.is_some_and(|loss| loss.has_ready_replacement));
         let is_lost = loss.is_some_and(|loss| !workloads.nodes[loss.node.index()].is_emptied_by_will());
         self.update_recovery_with_related_workloads(now, workload.index(), workloads, is_lost);
+    }
+
+    /// Updates the targets of a pod's load balancers. Call it before the workload's condition is updated.
+    fn update_registrations(&mut self, now: SimTime, pod: &Pod, loss: Option<PodLoss>) {
+        let workload = pod.deployment.index();
+        let (Some(key), Some(delays)) = (self.key, self.graph.target_delays(workload)) else { return };
+        if let Some(loss) = loss {
+            return self.registrations.on_pod_lost(pod, loss);
+        }
+        let mut draw = key.draw(REGISTRATION_STREAM, pod.entity(), pod.life().into());
+        let delay = delays.iter().map(|delay| delay.sample(&mut draw)).min().unwrap_or_default();
+        let ends_outage = self.conditions.condition_at(now, workload) == Condition::Down(OwnFailure::NoServingPod);
+        self.registrations.on_pod_serving(pod, workload, now..now + delay, ends_outage);
     }
 
     /// Records that a pod refuses connections, although it is still an endpoint. CoreDNS is exempt, because it answers
@@ -157,7 +178,7 @@ impl ServiceGraphMetrics {
         let period = MeasurementPeriod::of(model);
         let histories = self.conditions.histories().iter().enumerate();
         let mut changes: Vec<_> =
-            histories.flat_map(|(workload, history)| workload_changes(workload, history, period, end)).collect();
+            histories.flat_map(|(workload, history)| workload_changes(workload, history, &self.registrations, period, end)).collect();
         for ((spec, record), member) in
             model.objects.dependencies.iter().zip(dependencies).zip(model.workload_count()..)
         {

@@ -1,0 +1,48 @@
+//! The time that a load balancer takes to send requests to a new pod.
+
+use super::layout::{build_load_balancer, build_target_group};
+use super::{LoadBalancer, TargetType};
+use crate::parameters::{AlbParameters, ClassicLbParameters, Parameters};
+use sim_kernel::{Distribution, Draw, SimDuration};
+use sim_traffic::{Balancer, BalancerId, BalancerKind};
+
+/// The consecutive steps from a pod becoming an endpoint until its target is healthy, each in seconds.
+#[derive(Clone, Debug)]
+pub(crate) struct TargetDelay(Vec<Distribution>);
+
+impl TargetDelay {
+    /// Returns the delay of a load balancer, or `None` if kube-proxy on any node forwards to the pod at once.
+    pub fn of(planned: &LoadBalancer, parameters: &Parameters) -> Option<TargetDelay> {
+        let check = build_target_group(planned, BalancerId(0), parameters).check;
+        match planned.targets() {
+            TargetType::Instance => None,
+            // The node is registered already, but has failed its health checks for lack of a local pod.
+            TargetType::InstanceLocal => {
+                let interval = check.interval.as_secs_f64();
+                let longest = interval * f64::from(check.healthy_threshold.max(1));
+                Some(TargetDelay(vec![Distribution::uniform(longest - interval, longest)]))
+            }
+            TargetType::Ip => {
+                let balancer = build_load_balancer(planned, &[], parameters);
+                let registration = first_health_check_delay(&balancer, check.interval).unwrap_or(balancer.registration);
+                Some(TargetDelay(vec![parameters.lb_controller.reconcile_time.clone(), registration]))
+            }
+        }
+    }
+
+    pub fn sample(&self, draw: &mut Draw) -> SimDuration {
+        self.0.iter().map(|step| step.duration(draw)).sum()
+    }
+}
+
+/// Returns the delay from a target's registration to its first health check, which runs within one check `interval`.
+/// Returns `None` if the user has set the registration time, and for an NLB, whose time is measured and much longer.
+pub(crate) fn first_health_check_delay(balancer: &Balancer, interval: SimDuration) -> Option<Distribution> {
+    let default = match balancer.kind {
+        BalancerKind::Application => AlbParameters::default().registration_time,
+        BalancerKind::ClassicTcp | BalancerKind::ClassicHttp => ClassicLbParameters::default().registration_time,
+        BalancerKind::Network => return None,
+    };
+    let interval = interval.as_secs_f64();
+    (balancer.registration == default).then(|| Distribution::uniform((interval / 2.0).min(1.0), interval))
+}
