@@ -11,16 +11,20 @@ mod allocation;
 mod consumer;
 mod fair_share;
 mod instance_limits;
+mod load_receivers;
 mod metrics_server_samples;
 pub(crate) mod node;
+mod node_table;
 mod pod_tracking;
 pub(super) mod profile;
 pub(crate) mod usage;
 
 use crate::ids::{NodeId, PodId};
 use consumer::CpuConsumer;
+use load_receivers::LoadReceivers;
 use metrics_server_samples::MetricsServerSamples;
-use node::{NodeCpu, SyncSchedule};
+use node::SyncSchedule;
+use node_table::NodeTable;
 use profile::CpuProfile;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeMap;
@@ -31,9 +35,8 @@ use usage::PodUsage;
 pub(crate) struct CpuModel {
     /// The CPU settings of each workload.
     pub workload_profiles: Vec<CpuProfile>,
-    /// The CPU state of each node. A node's state is boxed, because it is moved out of the map while the node's pods
-    /// are updated.
-    pub nodes: BTreeMap<NodeId, Box<NodeCpu>>,
+    pub nodes: NodeTable,
+    pub(super) load_receivers: LoadReceivers,
     pub metrics_server_samples: MetricsServerSamples,
     /// The usage totals of terminated containers, keyed by `Pod::entity`.
     pub terminated_container_usage: BTreeMap<u64, PodUsage>,
@@ -46,12 +49,17 @@ pub(crate) struct CpuModel {
 }
 
 impl CpuModel {
+    pub(super) fn new(workload_profiles: Vec<CpuProfile>, sync_schedule: SyncSchedule) -> CpuModel {
+        let load_receivers = LoadReceivers::new(workload_profiles.len());
+        CpuModel { workload_profiles, sync_schedule, load_receivers, ..CpuModel::default() }
+    }
+
     fn consumer(&self, pod: PodId, node: NodeId) -> Option<&CpuConsumer> {
-        self.nodes.get(&node)?.consumers.iter().find(|consumer| consumer.pod == pod)
+        self.nodes.get(node)?.consumers.iter().find(|consumer| consumer.pod == pod)
     }
 
     pub fn consumers(&self) -> impl Iterator<Item = &CpuConsumer> {
-        self.nodes.values().flat_map(|node| &node.consumers)
+        self.nodes.iter().flat_map(|(_, node)| &node.consumers)
     }
 
     /// Returns whether any workload uses CPU, while running or while starting.
@@ -81,9 +89,11 @@ impl CpuModel {
     /// Brings all usage totals up to date. The periodic CPU accounting skips nodes with constant usage (dormant nodes),
     /// so their usage is added here.
     pub fn catch_up_dormant_nodes(&mut self) {
-        self.nodes
-            .values_mut()
-            .for_each(|node| node.catch_up_skipped_syncs(self.sync_schedule, &self.workload_profiles));
+        for id in self.nodes.iter().map(|(id, _)| id).collect::<Vec<_>>() {
+            if let Some(node) = self.nodes.activate(id) {
+                node.catch_up_skipped_syncs(self.sync_schedule, &self.workload_profiles);
+            }
+        }
     }
 
     /// Saves the usage totals of a terminated container.

@@ -32,7 +32,7 @@ pub(crate) fn cpu_results(
         .nodes
         .iter()
         .filter(|(_, node)| node.usage.total.used_milli_cpu_seconds > 0.0 || node.usage.total.network_bytes > 0.0);
-    let mut nodes: Vec<NodeLoad> = busy.map(|(id, node)| node_cpu_summary(model, cluster, *id, node)).collect();
+    let mut nodes: Vec<NodeLoad> = busy.map(|(id, node)| node_cpu_summary(model, cluster, id, node)).collect();
     nodes.sort_by(|one, other| {
         let saturated_time = |node: &NodeLoad| node.was_saturated().then_some(node.saturated);
         saturated_time(other).cmp(&saturated_time(one)).then(other.peak_utilization.total_cmp(&one.peak_utilization))
@@ -103,7 +103,7 @@ fn workload_cpu_summary(model: &Model, cpu: &CpuModel, workload: WorkloadId, pod
     let mut delays: BTreeMap<NodeId, (f64, f64)> = BTreeMap::new();
     for pod in pods {
         sum.add(pod);
-        let on_fargate = cpu.nodes.get(&pod.node).is_some_and(|node| node.instance_capacity.is_fargate);
+        let on_fargate = cpu.nodes.get(pod.node).is_some_and(|node| node.instance_capacity.is_fargate);
         // On Fargate, the CPU limit that throttles a pod is the size of the pod's node. Time spent throttled therefore
         // counts as waiting for the node's CPU.
         let (waited, starved) = delays.entry(pod.node).or_default();

@@ -40,7 +40,7 @@ impl World {
         let load = &mut self.cluster.cpu_loads[workload.index()];
         load.changes(now, milli_cpu);
         load.story = cause;
-        self.on_cpu_load_changed(now);
+        self.on_cpu_load_changed(now, workload);
     }
 
     /// Starts the sync of a workload's HPA by reading its metrics. Returns `true` if the sync still has to wait for an

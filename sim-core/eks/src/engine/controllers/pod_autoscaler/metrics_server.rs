@@ -57,7 +57,7 @@ impl MetricsServer<'_> {
         };
         let window = self.model.parameters.hpa.metrics_period;
         let (mut total, mut sidecar_total) = (0.0_f64, 0.0_f64);
-        for (id, pod) in self.active_pods(workload) {
+        self.active_pods(workload).for_each(|(id, pod)| {
             let is_starting = pod.containers() == Containers::Started;
             let sample = cpu
                 .metrics_server_samples
@@ -66,14 +66,14 @@ impl MetricsServer<'_> {
             let sampled_at = sample.map(|_| cpu.metrics_server_samples.scraped_at()).or(is_starting.then_some(scrape));
             if pod.is_pending() || sampled_at.is_some_and(|at| is_cpu_sample_from_startup(pod, now, at, window)) {
                 groups.unready_pods += 1;
-                continue;
+                return;
             }
-            // Round the running total instead of each sample, so that rounding errors do not accumulate.
-            let before = round_to_millicores(total);
             total += sample.map_or(0.0, |sample| sample.main_container + sample.sidecars);
             sidecar_total += sample.map_or(0.0, |sample| sample.sidecars);
-            groups.add_running_pod(sampled_at.map(|_| round_to_millicores(total) - before));
-        }
+            groups.add_running_pod(sampled_at.map(|_| 0));
+        });
+        // Round the total instead of each sample, so that rounding errors do not accumulate.
+        groups.total_usage = round_to_millicores(total);
         (groups, round_to_millicores(sidecar_total))
     }
 

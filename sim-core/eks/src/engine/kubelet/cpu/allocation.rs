@@ -24,9 +24,9 @@ impl CpuModel {
             divide_loads_among_ready_pods(self, loads);
         }
         let mut traffic = traffic_state.map(|traffic_state| &mut traffic_state.simulation);
-        for (id, node) in self.nodes.iter_mut().filter(|(_, node)| node.needs_reallocation) {
+        for (id, node) in self.nodes.active_mut().filter(|(_, node)| node.needs_reallocation) {
             self.are_samples_current = false;
-            reallocate_node(now, *id, node, &self.workload_profiles, traffic.as_deref_mut());
+            reallocate_node(now, id, node, &self.workload_profiles, traffic.as_deref_mut());
         }
     }
 
@@ -46,7 +46,7 @@ impl CpuModel {
     /// Queues `work`, the CPU time that the container runtime needs to start a pod. Returns the maximum millicores that
     /// the runtime can get on the node.
     pub(in crate::engine::kubelet) fn add_container_runtime_work(&mut self, node: NodeId, work: SimDuration) -> f64 {
-        let Some(state) = self.nodes.get_mut(&node) else { return f64::INFINITY };
+        let Some(state) = self.nodes.activate(node) else { return f64::INFINITY };
         state.catch_up_skipped_syncs(self.sync_schedule, &self.workload_profiles);
         state.pending_container_runtime_work += 1000.0 * work.as_secs_f64();
         state.needs_reallocation = true;
@@ -56,18 +56,18 @@ impl CpuModel {
 
 /// Divides each workload's configured CPU `load` among its ready pods.
 fn divide_loads_among_ready_pods(cpu: &mut CpuModel, loads: &[Load]) {
-    let mut ready_pod_counts = vec![0_u32; cpu.workload_profiles.len()];
-    cpu.consumers()
-        .for_each(|consumer| ready_pod_counts[consumer.workload.index()] += u32::from(consumer.receives_load));
-    let load_per_pod = |((load, profile), ready_pods): ((&Load, &CpuProfile), u32)| {
-        let request_load = profile.server.map_or(0, |server| server.load_replaced_by_traffic);
-        load.current_milli_cpu().saturating_sub(request_load) as f64 / f64::from(ready_pods)
+    let changed_nodes = cpu.load_receivers.take_changed_nodes();
+    let load_of = |consumer: &CpuConsumer| {
+        let workload = consumer.workload;
+        if !consumer.receives_load {
+            return 0.0;
+        }
+        let request_load = cpu.workload_profiles[workload.index()].server.map_or(0, |it| it.load_replaced_by_traffic);
+        let total = loads[workload.index()].current_milli_cpu().saturating_sub(request_load);
+        total as f64 / cpu.load_receivers.count(workload) as f64
     };
-    let loads_per_pod: Vec<f64> =
-        loads.iter().zip(&cpu.workload_profiles).zip(ready_pod_counts).map(load_per_pod).collect();
-    let load_of =
-        |consumer: &CpuConsumer| if consumer.receives_load { loads_per_pod[consumer.workload.index()] } else { 0.0 };
-    for node in cpu.nodes.values_mut() {
+    for id in changed_nodes {
+        let Some(node) = cpu.nodes.activate(id) else { continue };
         if node.consumers.iter().any(|consumer| consumer.load_milli_cpu != load_of(consumer)) {
             node.catch_up_skipped_syncs(cpu.sync_schedule, &cpu.workload_profiles);
             node.consumers.iter_mut().for_each(|consumer| consumer.load_milli_cpu = load_of(consumer));

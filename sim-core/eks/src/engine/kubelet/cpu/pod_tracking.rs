@@ -27,7 +27,7 @@ impl CpuModel {
         if view.model.objects.exact || view.uses_cpu(self, pod) || view.faults.node_cpu_stress_fraction(id) > 0.0 {
             return false;
         }
-        let Some(node) = self.nodes.get(&id) else { return true };
+        let Some(node) = self.nodes.get(id) else { return true };
         if node.stress_milli_cpu > 0.0
             || !node.has_stable_allocation()
             || node.consumers.iter().any(|consumer| consumer.pod == pod)
@@ -35,7 +35,7 @@ impl CpuModel {
             return false;
         }
         let requests = view.burstable_cpu_requests(self, id);
-        if let Some(node) = self.nodes.get_mut(&id) {
+        if let Some(node) = self.nodes.activate(id) {
             node.burstable_cpu_requests = requests;
         }
         true
@@ -53,7 +53,7 @@ impl CpuModel {
         let pods: Vec<PodId> = host.pods().iter().copied().filter(|pod| view.uses_cpu(self, *pod)).collect();
         let stress =
             if host.lives() && !view.cluster.is_micro_vm(id) { view.faults.node_cpu_stress_fraction(id) } else { 0.0 };
-        let existing = self.nodes.remove(&id);
+        let existing = self.nodes.remove(id);
         if existing.is_some() || !pods.is_empty() || stress > 0.0 {
             let new = || Box::new(NodeCpu::new(now, view.node_capacity(now, id, pods.first().copied())));
             let mut node = existing.unwrap_or_else(new);
@@ -62,9 +62,12 @@ impl CpuModel {
             let is_current = |consumer: &CpuConsumer| {
                 pods.contains(&consumer.pod) && view.cluster.pods[consumer.pod.index()].entity() == consumer.pod_entity
             };
-            node.consumers
-                .extract_if(.., |consumer| !is_current(consumer))
-                .for_each(|consumer| self.save_terminated_usage(consumer));
+            for consumer in node.consumers.extract_if(.., |consumer| !is_current(consumer)) {
+                if consumer.receives_load {
+                    self.load_receivers.remove(consumer.workload, id);
+                }
+                self.save_terminated_usage(consumer);
+            }
             for pod in pods {
                 let at = node.consumers.iter().position(|consumer| consumer.pod == pod).unwrap_or_else(|| {
                     let state = &view.cluster.pods[pod.index()];
@@ -72,7 +75,14 @@ impl CpuModel {
                     node.consumers.push(CpuConsumer::new(pod, state.entity(), usage));
                     node.consumers.len() - 1
                 });
-                view.update_consumer(now, self, traffic_state.as_deref_mut(), &mut node.consumers[at]);
+                let consumer = &mut node.consumers[at];
+                let received_load = consumer.receives_load;
+                view.update_consumer(now, self, traffic_state.as_deref_mut(), consumer);
+                match (received_load, consumer.receives_load) {
+                    (false, true) => self.load_receivers.add(consumer.workload, id),
+                    (true, false) => self.load_receivers.remove(consumer.workload, id),
+                    _ => {}
+                }
             }
             node.stress_milli_cpu = stress * node.instance_capacity.total_milli_cpu;
             node.burstable_cpu_requests = view.burstable_cpu_requests(self, id);

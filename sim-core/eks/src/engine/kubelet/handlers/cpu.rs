@@ -12,6 +12,7 @@
 
 mod probes;
 
+use crate::engine::cluster::node::Instance;
 use crate::engine::event::{Calendar, CpuTimer, Event};
 use crate::engine::kubelet::cpu::CpuModel;
 use crate::engine::kubelet::cpu::node::SyncSchedule;
@@ -20,7 +21,7 @@ use crate::engine::kubelet::cpu::usage::PEAK_WINDOW_SECONDS;
 use crate::engine::kubelet::cpu_demand::first_scrape_offset;
 use crate::engine::kubelet::view::KubeletView;
 use crate::engine::world::World;
-use crate::ids::{NodeId, PodId};
+use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::plan::Change;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{SimTime, StreamId};
@@ -51,7 +52,7 @@ impl World {
         let (now, parameters) = (SimTime::ZERO, &plan.parameters);
         let syncs =
             SyncSchedule { last_sync_at: now, period: parameters.server.sync_period, warm_up_end: now + plan.warm_up };
-        let mut cpu = Box::new(CpuModel { workload_profiles: profiles, sync_schedule: syncs, ..CpuModel::default() });
+        let mut cpu = Box::new(CpuModel::new(profiles, syncs));
         // In a run with traffic, the periodic traffic sync calls `sync_cpu`, so no separate event is needed.
         if !plan.has_traffic() {
             let first = self.key.draw(FIRST_SYNC_OFFSET_STREAM, 0, 0).part_of(parameters.server.sync_period);
@@ -85,7 +86,7 @@ impl World {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
         let reader = self.traffic.as_deref_mut().map(|serving| serving.simulation.at(now));
         let (mut newly_saturated, mut all_dormant) = (Vec::new(), cpu.is_load_distribution_current);
-        for (id, node) in &mut cpu.nodes {
+        for (id, node) in cpu.nodes.active_mut() {
             let is_running = self.cluster.nodes[id.index()].lives();
             if node.is_dormant && is_running {
                 continue;
@@ -109,7 +110,7 @@ impl World {
             if previous_saturation_seconds < PEAK_WINDOW_SECONDS
                 && node.usage.current_saturation_seconds >= PEAK_WINDOW_SECONDS
             {
-                newly_saturated.push((*id, node.usable_milli_cpu < node.instance_capacity.total_milli_cpu));
+                newly_saturated.push((id, node.usable_milli_cpu < node.instance_capacity.total_milli_cpu));
             }
             node.is_dormant = !self.model.objects.exact && node.is_steady();
             all_dormant = false;
@@ -118,6 +119,11 @@ impl World {
         if all_dormant {
             return;
         }
+        // A node that stops is activated again by the loss of its pods. An empty node has to be watched instead.
+        cpu.nodes.retain_active(|id, node| match node.consumers.is_empty() {
+            true => self.cluster.nodes[id.index()].instance() != Instance::Terminated,
+            false => !node.is_dormant,
+        });
         cpu.are_samples_current = false;
         for (node, is_out_of_credits) in newly_saturated {
             self.record_cpu_saturation(now, node, is_out_of_credits);
@@ -138,9 +144,10 @@ impl World {
         self.metrics.timeline.record(now, Weight::Step, self.faults.latest_cause, kind, zone, || text);
     }
 
-    /// Redistributes each workload's CPU demand (its `load` setting) among its pods after the demand has changed.
-    pub(crate) fn on_cpu_load_changed(&mut self, now: SimTime) {
+    /// Redistributes a workload's CPU demand (its `load` setting) among its pods after the demand has changed.
+    pub(crate) fn on_cpu_load_changed(&mut self, now: SimTime, workload: WorkloadId) {
         if let Some(cpu) = self.cpu.as_deref_mut() {
+            cpu.load_receivers.mark_changed(workload);
             cpu.is_load_distribution_current = false;
             cpu.distribute_loads(now, &self.cluster.cpu_loads, self.traffic.as_deref_mut());
         }

@@ -11,7 +11,7 @@ impl World {
     pub(super) fn probe_pods_under_cpu_load(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
         let (mut unready, mut to_report, mut to_restart) = (Vec::new(), Vec::new(), Vec::new());
-        let active_nodes = cpu.nodes.values_mut().filter(|node| !node.is_dormant);
+        let active_nodes = cpu.nodes.active_mut().map(|(_, node)| node).filter(|node| !node.is_dormant);
         for consumer in active_nodes.flat_map(|node| &mut node.consumers).filter(|consumer| consumer.probers.is_some())
         {
             let (profile, wait) =
