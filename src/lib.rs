@@ -118,7 +118,7 @@ impl RunOptions<'_> {
 /// # Errors
 /// [`StudyError::Interrupted`] if `stop` was set, or another [`StudyError`] if the system or the simulator fails.
 pub fn study_model(model: Model, study: &RunOptions<'_>) -> Result<Report, StudyError> {
-    run_study(model, study, true)
+    run_study(model, study, true, None)
 }
 
 /// Like [`study_model`], but without [`Report::replays`], for callers that do not render the HTML report.
@@ -126,10 +126,28 @@ pub fn study_model(model: Model, study: &RunOptions<'_>) -> Result<Report, Study
 /// # Errors
 /// Fails in the same cases as [`study_model`].
 pub fn study_model_without_replays(model: Model, study: &RunOptions<'_>) -> Result<Report, StudyError> {
-    run_study(model, study, false)
+    run_study(model, study, false, None)
 }
 
-fn run_study(model: Model, study: &RunOptions<'_>, has_replays: bool) -> Result<Report, StudyError> {
+/// Like [`study_model`], but calls `on_verdict` once, as soon as more runs cannot change the overall verdict. That
+/// report has no replays. After a miss it may have fewer runs than the final one, and so other figures.
+///
+/// # Errors
+/// Fails in the same cases as [`study_model`].
+pub fn study_model_with_preview(
+    model: Model,
+    study: &RunOptions<'_>,
+    on_verdict: &dyn Fn(Report),
+) -> Result<Report, StudyError> {
+    run_study(model, study, true, Some(on_verdict))
+}
+
+fn run_study(
+    model: Model,
+    study: &RunOptions<'_>,
+    has_replays: bool,
+    mut on_verdict: Option<&dyn Fn(Report)>,
+) -> Result<Report, StudyError> {
     let analyses: Vec<_> = study.runs.interim_analyses(&model).iter().collect();
     let executor = RunContext::new(study, study.thread_count_for(&model));
     let variants: Vec<Arc<Model>> = model.variant_models().map(Arc::new).collect();
@@ -149,16 +167,29 @@ fn run_study(model: Model, study: &RunOptions<'_>, has_replays: bool) -> Result<
     };
     let mut zone_trials: Vec<ZoneSamplers<'_>> =
         sources.iter().map(|zones| ZoneSamplers::new(zones, analyses.clone(), rules)).collect();
+    let mut preview = |zone_trials: &[ZoneSamplers<'_>]| {
+        if let Some(on_verdict) = on_verdict.take() {
+            let trials = zone_trials.iter().cloned().map(ZoneSamplers::into_trial).collect();
+            on_verdict(build_report(Model::clone(&model), trials, study.seed));
+        }
+    };
     let mut finished_runs = 0;
     for analysis in &analyses {
         let model_count = if finished_runs == 0 { sources.iter().map(Vec::len).sum() } else { zone_trials.len() };
         executor.extend_progress_total((analysis.runs - finished_runs).saturating_mul(model_count as u32));
+        if finished_runs == 0 {
+            zone_trials.iter_mut().try_for_each(|zones| zones.run_first_placements(&executor))?;
+        }
+        if variants.is_empty() && zone_trials[0].has_missed_objective() {
+            preview(&zone_trials);
+        }
         zone_trials.iter_mut().try_for_each(|zones| zones.run_next_batch(&executor))?;
         finished_runs = analysis.runs;
         if zone_trials.iter().all(ZoneSamplers::has_enough_runs) {
             break;
         }
     }
+    preview(&zone_trials);
     let trials: Vec<Trial> = zone_trials.into_iter().map(ZoneSamplers::into_trial).collect();
     let replays =
         if has_replays { replays::record_selected_replays(&model, &sources, &trials, study)? } else { Vec::new() };

@@ -35,6 +35,8 @@ use std::time::Duration;
 #[derive(Debug)]
 pub struct Store {
     runs: Mutex<BTreeMap<(String, u32), StoredRecord>>,
+    /// The first replications among the runs that finished before the journal started. The search for a fix reuses them.
+    unsaved_runs: Mutex<BTreeMap<(String, u32), StoredRecord>>,
     /// The compressed size of the runs that this process has added, in bytes.
     added_bytes: AtomicUsize,
     /// The size limit in bytes. New runs are not stored once `added_bytes` has reached this limit.
@@ -63,7 +65,13 @@ impl Default for Store {
     /// Creates an empty store without a size limit.
     fn default() -> Store {
         let (added_bytes, bytes_max) = (AtomicUsize::new(0), AtomicUsize::new(usize::MAX));
-        Store { runs: Mutex::default(), added_bytes, bytes_max, journal: Mutex::default() }
+        Store {
+            runs: Mutex::default(),
+            unsaved_runs: Mutex::default(),
+            added_bytes,
+            bytes_max,
+            journal: Mutex::default(),
+        }
     }
 }
 
@@ -108,6 +116,8 @@ pub enum StoreError {
     },
 }
 
+/// The number of replications of each plan that are kept even before the journal starts.
+const REUSED_REPLICATIONS: u32 = 2;
 /// The maximum length of a header line, in bytes.
 const LINE_BYTES_MAX: u64 = 1 << 20;
 /// The maximum size of a record's JSON, in bytes.
@@ -134,7 +144,7 @@ impl Store {
     /// file to which each run is appended as soon as it finishes. Returns the number of loaded runs that were not yet
     /// in the store.
     ///
-    /// Runs that finish within `delay` of this call are neither written to the journal nor kept in the store.
+    /// Runs that finish within `delay` of this call are neither written to the journal nor counted.
     pub fn open_journal(&self, path_prefix: &Path, delay: Duration) -> usize {
         let before = self.len();
         self.runs().extend(
@@ -176,6 +186,10 @@ impl Store {
 
     fn runs(&self) -> MutexGuard<'_, BTreeMap<(String, u32), StoredRecord>> {
         self.runs.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn unsaved_runs(&self) -> MutexGuard<'_, BTreeMap<(String, u32), StoredRecord>> {
+        self.unsaved_runs.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Writes all runs to a file atomically, by renaming a temporary file.
@@ -276,7 +290,9 @@ impl RunCache<DetailedRecord> for StoredRuns<'_> {
     /// Returns a stored run. Returns `None` if the record is missing or unreadable, and the caller then simulates the
     /// replication again.
     fn find(&self, replication: u32) -> Option<DetailedRecord> {
-        let stored = self.store.runs().get(&(self.key.clone(), replication)).cloned()?;
+        let key = (self.key.clone(), replication);
+        let saved = self.store.runs().get(&key).cloned();
+        let stored = saved.or_else(|| self.store.unsaved_runs().get(&key).cloned())?;
         let compressed = stored.into_bytes().ok()?;
         let mut json = String::new();
         GzDecoder::new(&compressed[..]).take(RECORD_BYTES_MAX).read_to_string(&mut json).ok()?;
@@ -286,7 +302,9 @@ impl RunCache<DetailedRecord> for StoredRuns<'_> {
     fn keep(&self, replication: u32, record: &DetailedRecord) {
         let Store { added_bytes, bytes_max, .. } = self.store;
         let is_early = self.store.journal().as_ref().is_some_and(|journal| !journal.has_started());
-        if is_early || added_bytes.load(Ordering::Relaxed) >= bytes_max.load(Ordering::Relaxed) {
+        if is_early && replication >= REUSED_REPLICATIONS
+            || added_bytes.load(Ordering::Relaxed) >= bytes_max.load(Ordering::Relaxed)
+        {
             return;
         }
         let json = serde_json::to_vec(&(&record.record, &record.details)).expect("a record serializes to JSON");
@@ -295,6 +313,10 @@ impl RunCache<DetailedRecord> for StoredRuns<'_> {
             encoder.write_all(&json).and_then(|()| encoder.finish()).expect("writing to a Vec cannot fail");
         compressed.shrink_to_fit();
         added_bytes.fetch_add(compressed.len(), Ordering::Relaxed);
+        if is_early {
+            self.store.unsaved_runs().insert((self.key.clone(), replication), StoredRecord::InMemory(compressed));
+            return;
+        }
         let position =
             self.store.journal().as_mut().and_then(|journal| journal.append(&self.key, replication, &compressed));
         let stored = position.map_or(StoredRecord::InMemory(compressed), StoredRecord::InJournal);

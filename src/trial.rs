@@ -274,6 +274,7 @@ impl Task {
                 return Ok(zones.into_trial());
             }
         }
+        zones.run_first_placements(&executor)?;
         for _ in analyses {
             zones.run_next_batch(&executor)?;
             if zones.has_enough_runs() {

@@ -10,7 +10,7 @@ use crate::run_log::{RunLog, Stopwatch};
 use crate::signals::Signals;
 use crate::{output, shell, terminal};
 use ekssim::studies::{AssumptionCheck, Depth};
-use ekssim::{PlannedRuns, StoppingRule, study_model};
+use ekssim::{PlannedRuns, StoppingRule, study_model, study_model_with_preview};
 use reports::{Report, WriteOptions};
 use sim_eks::Model;
 use sim_eks::plan::Modes;
@@ -61,8 +61,16 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
         execution.progress.show_preview(next_step, text);
     };
     let mut report = execution.run_all(JOURNAL_DELAY, |options| {
-        let mut report = study_model(model, options)?;
-        report.fit = fit.run(options)?;
+        let fit = fit.run(options)?;
+        let on_verdict = |mut report: Report| {
+            report.fit.clone_from(&fit);
+            preview(&report, "Completing the figures");
+        };
+        let mut report = match has_preview {
+            true => study_model_with_preview(model, options, &on_verdict)?,
+            false => study_model(model, options)?,
+        };
+        report.fit = fit;
         preview(&report, "Searching for a fix");
         add_follow_up_results(&loader, &mut report, options)?;
         if let Some(depth) = depth {

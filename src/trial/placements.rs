@@ -13,6 +13,7 @@ use sim_kernel::internal::CompactSort;
 use sim_study::{Decision, Findings, InterimAnalysis, Objective, VerdictStatus, misses_by_far};
 
 /// The objectives that are judged by the worst zone of each placement, with their verdicts so far.
+#[derive(Clone)]
 pub(super) struct PlacementVerdicts {
     objectives: Vec<Objective>,
     decisions: Vec<Decision>,
@@ -29,7 +30,10 @@ impl PlacementVerdicts {
 
     /// Tests the objectives on the placements that have run in all `zones`. A conclusive verdict is final.
     pub fn analyze(&mut self, zones: &[&Findings], analysis: InterimAnalysis, correction: MultipleTestCorrection) {
-        let latest = self.decisions_at(zones, analysis, correction);
+        self.update(self.decisions_at(zones, analysis, correction));
+    }
+
+    fn update(&mut self, latest: Vec<Decision>) {
         self.decisions = match std::mem::take(&mut self.decisions) {
             none if none.is_empty() => latest,
             earlier => earlier.into_iter().zip(latest).map(|(earlier, latest)| earlier.then(latest)).collect(),
@@ -40,11 +44,12 @@ impl PlacementVerdicts {
     pub fn analyze_first_runs(&mut self, zones: &[&Findings], analyses: u32, correction: MultipleTestCorrection) {
         let missed_error_divisor = correction.missed_error_divisor.saturating_mul(2);
         let analysis = InterimAnalysis { runs: 0, of: analyses, is_last: false };
-        self.decisions =
+        let mut latest =
             self.decisions_at(zones, analysis, MultipleTestCorrection { missed_error_divisor, ..correction });
-        for decision in self.decisions.iter_mut().filter(|decision| decision.outcome == VerdictStatus::Met) {
+        for decision in latest.iter_mut().filter(|decision| decision.outcome == VerdictStatus::Met) {
             decision.outcome = VerdictStatus::Open;
         }
+        self.update(latest);
     }
 
     /// Marks the objectives that the first few placements clearly miss, and returns whether there are any.

@@ -41,6 +41,7 @@ impl<'a> RunContext<'a> {
 }
 
 /// The runs of a model whose faults target one particular zone, with the verdicts from those runs so far.
+#[derive(Clone)]
 pub(super) struct ZoneSampler<'a> {
     pub source: &'a RunSource<'a>,
     /// The objectives that are judged for each zone separately.
@@ -71,13 +72,45 @@ impl<'a> ZoneSampler<'a> {
 
     /// Runs more replications until the total is at least `count`.
     pub fn run_replications_up_to(&mut self, count: u32, context: &RunContext<'_>) -> Result<(), StudyError> {
-        if count > self.findings.replications {
-            context.extend_progress_total(count - self.findings.replications);
-            let replications = Replications { count, threads: context.threads };
-            self.runner.run_to(replications, &|_, _| context.report_completed_run(), context.options.stop)?;
-            self.findings = self.runner.findings();
-        }
+        Self::run_together([self], count, context)
+    }
+
+    /// Runs more replications until each sampler has at least `count`. The samplers' models must differ only in the
+    /// zone of their faults, because their runs share the time before the first fault.
+    pub fn run_together<'s>(
+        samplers: impl IntoIterator<Item = &'s mut Self>,
+        count: u32,
+        context: &RunContext<'_>,
+    ) -> Result<(), StudyError>
+    where
+        'a: 's,
+    {
+        let mut behind: Vec<&mut Self> = samplers.into_iter().filter(|it| it.findings.replications < count).collect();
+        let Some(first) = behind.first() else { return Ok(()) };
+        let shared_start = ModelRun::shared_start_of_zones(&first.source.model);
+        context.extend_progress_total(
+            behind.iter().map(|it| count - it.findings.replications).fold(0, u32::saturating_add),
+        );
+        ReplicationRunner::run_together(
+            &mut behind.iter_mut().map(|sampler| &mut sampler.runner).collect::<Vec<_>>(),
+            Replications { count, threads: context.threads },
+            shared_start.as_ref(),
+            &|| context.report_completed_run(),
+            context.options.stop,
+        )?;
+        behind.into_iter().for_each(|sampler| sampler.findings = sampler.runner.findings());
         Ok(())
+    }
+
+    /// Returns whether the runs so far suggest that an objective will be missed.
+    pub fn is_heading_for_a_miss(&self) -> bool {
+        let analysis = InterimAnalysis { runs: self.findings.replications, of: 1, is_last: true };
+        self.objectives.iter().any(|objective| {
+            Decision::at(analysis, objective, &self.findings).value.is_some_and(|value| match objective.share_of_runs {
+                Some(required) => value < required,
+                None => !objective.keeps(value),
+            })
+        })
     }
 
     /// Performs an interim analysis, which tests each objective against the runs so far. If an earlier analysis has

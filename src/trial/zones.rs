@@ -23,6 +23,9 @@ use std::collections::BTreeMap;
 /// The minimum number of runs for each zone. These runs show whether a zone does worse than the worst zone so far. They
 /// are made even if an objective is already missed.
 const MIN_RUNS_PER_ZONE: u32 = 6;
+/// The number of placements at which the other objectives are tested again, once one is missed. A clear miss then needs
+/// no full batch in every zone.
+const PLACEMENTS_AFTER_A_MISS: u32 = 10;
 
 /// The rules that decide when to stop running replications, and how to correct the verdicts for multiple comparisons.
 #[derive(Clone, Copy)]
@@ -35,6 +38,7 @@ pub(crate) struct SamplingPolicy {
 
 /// The runs of one model, grouped by the zone that the faults target. Each [`ZoneSampler`] holds the runs for one zone.
 /// There is only one sampler unless a fault has `zone = "every"`.
+#[derive(Clone)]
 pub(crate) struct ZoneSamplers<'a> {
     samplers: Vec<ZoneSampler<'a>>,
     /// The objectives that are judged for each zone separately. `placements` judges the others.
@@ -92,16 +96,37 @@ impl<'a> ZoneSamplers<'a> {
 
     /// Runs up to `runs` replications for each zone, and returns the results of each.
     pub fn run_all_zones(&mut self, runs: u32, context: &RunContext<'_>) -> Result<Vec<&Findings>, StudyError> {
-        self.samplers.iter_mut().try_for_each(|sampler| sampler.run_replications_up_to(runs, context))?;
+        ZoneSampler::run_together(&mut self.samplers, runs, context)?;
         Ok(findings_of(&self.samplers))
+    }
+
+    /// Runs the few replications that every zone gets, and tests whether they already miss a service limit or another
+    /// objective that is judged by placement. Call this once, before the first batch.
+    pub fn run_first_placements(&mut self, context: &RunContext<'_>) -> Result<(), StudyError> {
+        self.test_first_placements(MIN_RUNS_PER_ZONE, context)
+    }
+
+    fn test_first_placements(&mut self, count: u32, context: &RunContext<'_>) -> Result<(), StudyError> {
+        let Some(&first_batch) = self.interim_analyses.first() else { return Ok(()) };
+        if self.samplers.len() > 1 && count < first_batch.runs {
+            self.run_all_zones(count, context)?;
+            self.placements.analyze_first_runs(&findings_of(&self.samplers), first_batch.of, self.placement_correction);
+        }
+        Ok(())
     }
 
     /// Runs the next batch of replications for the worst zone so far, and tests the objectives. Then does the same for
     /// each other zone that needs more runs.
     pub fn run_next_batch(&mut self, context: &RunContext<'_>) -> Result<(), StudyError> {
+        let batch = self.samplers[self.worst_zone_index].analyses_done;
+        let is_until_decided = matches!(self.policy.stopping_rule, StoppingRule::UntilDecided { .. });
+        if batch == 0 && is_until_decided && self.has_missed_objective() && self.will_run_all_zones(batch) {
+            self.test_first_placements(PLACEMENTS_AFTER_A_MISS, context)?;
+        }
+        if self.will_run_all_zones(batch) {
+            self.run_all_zones(self.interim_analyses[batch].runs, context)?;
+        }
         self.run_next_analysis(self.worst_zone_index, context)?;
-        let min_runs = MIN_RUNS_PER_ZONE.min(self.samplers[self.worst_zone_index].findings.replications);
-        self.run_all_zones(min_runs, context)?;
         self.analyze_placements(context)?;
         while let Some(next) = self.next_zone_to_run() {
             self.run_next_analysis(next, context)?;
@@ -112,6 +137,18 @@ impl<'a> ZoneSamplers<'a> {
             }
         }
         Ok(())
+    }
+
+    /// Returns whether every zone is expected to need the batch with this index. The zones then run together, which
+    /// is cheaper. Otherwise the worst zone runs first, because a miss there makes the other runs unnecessary.
+    fn will_run_all_zones(&self, batch: usize) -> bool {
+        if matches!(self.policy.stopping_rule, StoppingRule::Exactly(_))
+            || self.interim_analyses[batch].runs <= MIN_RUNS_PER_ZONE
+        {
+            return true;
+        }
+        let is_needed = self.needs_more_placements() || batch == 0 && !self.has_missed_objective();
+        is_needed && !self.should_stop_after_miss() && !self.samplers.iter().any(ZoneSampler::is_heading_for_a_miss)
     }
 
     /// Returns whether no more runs are needed.
@@ -131,11 +168,7 @@ impl<'a> ZoneSamplers<'a> {
         }
         let analyses_done = self.samplers[self.worst_zone_index].analyses_done;
         let analysis = self.interim_analyses[analyses_done - 1];
-        if analyses_done == 1 && self.samplers.iter().any(|sampler| sampler.findings.replications < analysis.runs) {
-            self.placements.analyze_first_runs(&findings_of(&self.samplers), analysis.of, self.placement_correction);
-        }
-        let is_exact = matches!(self.policy.stopping_rule, StoppingRule::Exactly(_));
-        if is_exact || self.needs_more_placements() && !self.should_stop_after_miss() {
+        if self.needs_more_placements() && !self.should_stop_after_miss() {
             self.run_all_zones(analysis.runs, context)?;
         }
         let is_complete = self.samplers.iter().all(|sampler| sampler.findings.replications >= analysis.runs);
@@ -157,7 +190,7 @@ impl<'a> ZoneSamplers<'a> {
         }
     }
 
-    fn has_missed_objective(&self) -> bool {
+    pub fn has_missed_objective(&self) -> bool {
         self.placements.has_missed_objective() || self.samplers.iter().any(ZoneSampler::has_missed_objective)
     }
 

@@ -98,7 +98,8 @@ pub(super) fn diagnose_service_downtime(run: &IndexedRun<'_>, downtime: &Service
             _ => diagnose_lost_quorum_or_primary(run, service, window),
         };
         // A precondition, such as a single replica, accounts for the whole period and the registration that follows it.
-        let registration = downtime.periods.iter().find(|it| it.from == until && it.reason == DownReason::NoHealthyTarget);
+        let registration =
+            downtime.periods.iter().find(|it| it.from == until && it.reason == DownReason::NoHealthyTarget);
         let until = registration.map_or(until, |period| period.until.unwrap_or(run.end));
         let factor = indexed_run::window_seconds((from, until)) / indexed_run::window_seconds(window);
         parts.extend(causes.into_iter().map(|it| if it.stage == Stage::Precondition { it.scaled(factor) } else { it }));

@@ -313,7 +313,10 @@ fn public_service_stays_down_until_its_new_pod_is_a_healthy_target() {
 fn delay_of_a_new_target_follows_the_target_type_and_the_health_checks() {
     let cases = [
         (r#"type = "nlb", target_type = "instance""#, 0.0..=0.0),
-        (r#"type = "nlb", target_type = "instance", external_traffic_policy = "Local", healthy_threshold = 5"#, 40.0..=50.0),
+        (
+            r#"type = "nlb", target_type = "instance", external_traffic_policy = "Local", healthy_threshold = 5"#,
+            40.0..=50.0,
+        ),
         (r#"type = "alb", check_interval = "2s", check_timeout = "1s""#, 2.0..=3.0),
     ];
     for (settings, expected_s) in cases {

@@ -6,6 +6,7 @@ mod hung_requests;
 pub(crate) mod object_counts;
 pub(crate) mod placement;
 mod service_calls;
+mod shared_start;
 mod splitting;
 
 use crate::api_op::Level;
@@ -190,7 +191,7 @@ impl Run {
         if model.modes.shuffle_ties {
             calendar.shuffle_ties(key.draw(SIMULTANEOUS_EVENT_ORDER_STREAM, 0, 0).next_u64());
         }
-        let plan = model.with_max_pods().map_or_else(|| model.clone(), |plan| Arc::new(model.with_plan(plan)));
+        let plan = model_to_simulate(model);
         let mut world = World::new(plan.clone(), &placement, key, &mut calendar);
         world.start_reachability_sampling(replication == 0);
         let mut simulation = Simulation::new(Engine(world));
@@ -406,6 +407,11 @@ impl Run {
     pub fn open_connections(&self, class: &str) -> (usize, usize) {
         self.simulation.model.0.connections.count_open_by_endpoint_type(class)
     }
+}
+
+/// Returns the model with the pod limits of its nodes resolved.
+fn model_to_simulate(model: &Arc<Model>) -> Arc<Model> {
+    model.with_max_pods().map_or_else(|| model.clone(), |plan| Arc::new(model.with_plan(plan)))
 }
 
 /// Returns, for each workload in `last_pods`, how long its pods tolerate an unreachable node. `last_pods` maps a metric

@@ -11,6 +11,7 @@ const MAX_MEDIAN_SAMPLES: usize = 1_000;
 /// The running aggregate of the replications added so far. `R` is the record (the result) of one replication. The
 /// aggregator stores one row of metric values per replication. For time series of durations, it also stores up to
 /// [`MAX_MEDIAN_SAMPLES`] values per window.
+#[derive(Clone)]
 pub(crate) struct ReplicationAggregator<R> {
     /// The metric definitions, taken from the first record.
     metric_definitions: Vec<Metric>,
@@ -24,6 +25,7 @@ pub(crate) struct ReplicationAggregator<R> {
     rows: Vec<RunRow>,
 }
 
+#[derive(Clone)]
 struct CaseAggregator<R> {
     case: Case,
     replication_count: u32,
@@ -32,6 +34,7 @@ struct CaseAggregator<R> {
     first_record: R,
 }
 
+#[derive(Clone)]
 struct SeriesAggregator {
     name: String,
     unit: Unit,

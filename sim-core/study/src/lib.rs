@@ -38,7 +38,9 @@ pub use findings::{Band, CaseFindings, Estimate, Findings, RunRow};
 pub use model::{Better, Case, Metric, Outcome, ReplicableModel, Series, Unit};
 pub use objective::{Bound, Objective};
 pub use paired::{paired, paired_among};
-pub use replicate::{ReplicationResults, ReplicationRunner, Replications, RunCache, StudyError, recorded, replicate};
+pub use replicate::{
+    ReplicationResults, ReplicationRunner, Replications, RunCache, SharedStart, StudyError, recorded, replicate,
+};
 pub use stratified_mean::{Mean, Point};
 pub use verdict::{AnalysisSchedule, Decision, InterimAnalysis, VerdictStatus};
 

@@ -1,11 +1,15 @@
 //! Runs the replications of one plan on several threads and aggregates them in order.
 
 mod batch;
+mod job;
+
+pub use job::SharedStart;
 
 use crate::aggregator::ReplicationAggregator;
 use crate::findings::Findings;
-use crate::model::{Outcome, ReplicableModel};
+use crate::model::ReplicableModel;
 use batch::Batch;
+use job::{Job, RunInput};
 use rayon::ThreadPoolBuilder;
 use rayon::prelude::*;
 use sim_kernel::{LivelockError, SimTime};
@@ -59,14 +63,6 @@ pub enum StudyError {
     Threads(String),
 }
 
-/// The number of replications per thread in one batch. All threads finish a batch before the next batch starts. Results
-/// must be aggregated in order, so the batch size limits how many results can wait in memory for a slow earlier
-/// replication.
-const BATCH_RUNS_PER_THREAD: u32 = 32;
-
-/// The number of times that a run checks the stop flag.
-const STOP_CHECKS_PER_RUN: u64 = 100;
-
 /// Runs replications 0, 1, 2, ... of `plan` with the given `seed`. Their results are aggregated in that order, so the
 /// outcome is identical for any number of threads.
 ///
@@ -103,22 +99,27 @@ pub trait RunCache<R>: Sync {
 /// Runs the replications of one plan incrementally. Adding replications in steps gives the same result as running them
 /// all at once.
 pub struct ReplicationRunner<'a, S: ReplicableModel> {
-    plan: &'a S::Plan,
-    seed: u64,
+    input: RunInput<'a, S>,
     completed_count: u32,
     aggregator: ReplicationAggregator<S::Record>,
-    cache: Option<&'a dyn RunCache<S::Record>>,
+}
+
+impl<S: ReplicableModel<Record: Clone>> Clone for ReplicationRunner<'_, S> {
+    fn clone(&self) -> Self {
+        ReplicationRunner { input: RunInput { ..self.input }, aggregator: self.aggregator.clone(), ..*self }
+    }
 }
 
 impl<'a, S: ReplicableModel> ReplicationRunner<'a, S> {
     /// Creates a runner that has not run any replications yet.
     pub fn new(plan: &'a S::Plan, seed: u64) -> Self {
-        ReplicationRunner { plan, seed, completed_count: 0, aggregator: ReplicationAggregator::new(), cache: None }
+        let input = RunInput { plan, seed, cache: None };
+        ReplicationRunner { input, completed_count: 0, aggregator: ReplicationAggregator::new() }
     }
 
     /// Sets a cache of completed runs. A replication that is in the cache is not run again.
     pub fn beside(self, cache: Option<&'a dyn RunCache<S::Record>>) -> Self {
-        ReplicationRunner { cache, ..self }
+        ReplicationRunner { input: RunInput { cache, ..self.input }, ..self }
     }
 
     /// Adds replications until there are `replications.count`, as [`replicate`] does.
@@ -131,31 +132,44 @@ impl<'a, S: ReplicableModel> ReplicationRunner<'a, S> {
         progress: &(dyn Fn(u32, u32) + Sync),
         stop: &AtomicBool,
     ) -> Result<(), StudyError> {
+        let completed = AtomicU32::new(self.completed_count);
+        let on_run = || progress(completed.fetch_add(1, Ordering::Relaxed) + 1, replications.count);
+        Self::run_together(&mut [self], replications, None, &on_run, stop)
+    }
+
+    /// Adds replications to several runners with the same seed, until each has `replications.count`. With a
+    /// `shared_start`, the common past of their plans is simulated once per replication. The results are the same
+    /// without it. `on_run` is called after each run.
+    ///
+    /// # Errors
+    /// See [`replicate`]. Replications that were already aggregated are kept.
+    pub fn run_together(
+        runners: &mut [&mut Self],
+        replications: Replications,
+        shared_start: Option<&SharedStart<S>>,
+        on_run: &(dyn Fn() + Sync),
+        stop: &AtomicBool,
+    ) -> Result<(), StudyError> {
         let dedicated_pool =
             (replications.threads > 1).then(|| ThreadPoolBuilder::new().num_threads(replications.threads).build());
         let pool = dedicated_pool.transpose().map_err(|error| StudyError::Threads(error.to_string()))?;
-        let completed = AtomicU32::new(self.completed_count);
-        let (plan_and_seed, cache) = ((self.plan, self.seed), self.cache);
-        let run = |replication: u32| {
-            let record = recorded::<S>(plan_and_seed, replication, cache, stop)?;
-            progress(completed.fetch_add(1, Ordering::Relaxed) + 1, replications.count);
-            Ok(record)
-        };
         let threads = match replications.threads {
             0 => rayon::current_num_threads(),
             threads => threads,
         };
-        while self.completed_count < replications.count {
-            let end = self
-                .completed_count
-                .saturating_add(BATCH_RUNS_PER_THREAD.saturating_mul(threads as u32))
-                .min(replications.count);
-            let batch = Mutex::new(Batch::new(&mut self.aggregator, &mut self.completed_count, end));
+        let inputs: Vec<RunInput<'_, S>> = runners.iter().map(|runner| RunInput { ..runner.input }).collect();
+        loop {
+            let completed: Vec<u32> = runners.iter().map(|runner| runner.completed_count).collect();
+            let jobs = Job::next_batch(&completed, replications.count, threads, shared_start.is_some());
+            if jobs.is_empty() {
+                return Ok(());
+            }
+            let batch = Mutex::new(Batch::new(&jobs, runners));
             let lock = || batch.lock().unwrap_or_else(PoisonError::into_inner);
             let work = |_| {
-                for replication in std::iter::from_fn(|| lock().take_next_replication()) {
-                    let record = run(replication);
-                    lock().record_result(replication, record);
+                for index in std::iter::from_fn(|| lock().take_next_job()) {
+                    let records = jobs[index].run(&inputs, shared_start, on_run, stop);
+                    lock().record_result(index, records);
                 }
             };
             let run_in_parallel = || (0..threads).into_par_iter().with_max_len(1).for_each(work);
@@ -168,7 +182,6 @@ impl<'a, S: ReplicableModel> ReplicationRunner<'a, S> {
             }
             lock().take_first_error().map_or(Ok(()), Err)?;
         }
-        Ok(())
     }
 
     /// Returns the aggregated results so far.
@@ -193,36 +206,10 @@ pub fn recorded<S: ReplicableModel>(
     cache: Option<&dyn RunCache<S::Record>>,
     stop: &AtomicBool,
 ) -> Result<S::Record, StudyError> {
-    if let Some(record) = cache.and_then(|cache| cache.find(replication)) {
-        return Ok(record);
-    }
-    let record = run_replication::<S>(plan, seed, replication, stop)?;
-    cache.inspect(|cache| cache.keep(replication, &record));
-    Ok(record)
-}
-
-fn run_replication<S: ReplicableModel>(
-    plan: &S::Plan,
-    seed: u64,
-    replication: u32,
-    stop: &AtomicBool,
-) -> Result<S::Record, StudyError> {
-    let mut run = S::start(plan, seed, replication);
-    let end = S::end(plan);
-    for part in 1..=STOP_CHECKS_PER_RUN {
-        if stop.load(Ordering::Relaxed) {
-            return Err(StudyError::Interrupted);
-        }
-        let until = if part == STOP_CHECKS_PER_RUN {
-            end
-        } else {
-            SimTime::from_nanos(end.as_nanos() / STOP_CHECKS_PER_RUN * part)
-        };
-        run.run_until(until).map_err(|stuck| StudyError::Stuck { replication, stuck })?;
-    }
-    let record = run.finish();
-    match record.contradiction() {
-        Some(what) => Err(StudyError::Contradiction { replication, what }),
-        None => Ok(record),
-    }
+    RunInput::<S> { plan, seed, cache }.record(
+        replication,
+        || Ok(S::start(plan, seed, replication)),
+        SimTime::ZERO,
+        stop,
+    )
 }

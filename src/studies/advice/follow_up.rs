@@ -184,6 +184,7 @@ fn find_fix(
 ) -> Result<Option<Fix>, StudyError> {
     let runner = Runner::new(options)?;
     let mut search = Search::new(model, resolve, &runner, affordable_runs);
+    search.original_collection = Some(model.collection);
     let down = names_of_down_services(&report.blast_radius).collect();
     let evidence = FullRunResults {
         findings: &report.findings,

@@ -83,23 +83,17 @@ pub(super) fn names_of_down_services(blast_radius: &BlastRadius) -> impl Iterato
 }
 
 impl ClusterRunResults {
-    /// Runs all models in parallel, and returns the results of each. A model whose faults can be placed in several
-    /// zones gets `runs` runs for each of those zones.
-    pub fn run_all(
-        models: &[Arc<Model>],
-        seed: u64,
-        runs: u32,
-        runner: &Runner<'_>,
-    ) -> Result<Vec<ClusterRunResults>, StudyError> {
-        let zones: Vec<Vec<Arc<Model>>> = models.iter().map(model_for_each_zone).collect();
-        let task = |model| Task { seed, ..Task::new(model, runner.options) }.with_exact_runs(runs);
-        let tasks: Vec<Task> = zones.iter().flatten().map(task).collect();
-        let results = runner.run_tasks(&tasks, |_, trial| (trial.findings, trial.diagnoses, trial.blast_radius))?;
+    /// Runs all tasks in parallel, and returns the results of each. A model whose faults can be placed in several
+    /// zones gets its task's runs for each of those zones.
+    pub fn run_all(tasks: &[Task], runner: &Runner<'_>) -> Result<Vec<ClusterRunResults>, StudyError> {
+        let zones: Vec<Vec<Task>> = tasks.iter().map(task_for_each_zone).collect();
+        let results =
+            runner.run_tasks(&zones.concat(), |_, trial| (trial.findings, trial.diagnoses, trial.blast_radius))?;
         let mut results = results.into_iter();
-        let sample = |(model, zones): (&Arc<Model>, &Vec<Arc<Model>>)| {
+        let sample = |(task, zones): (&Task, &Vec<Task>)| {
             let (findings, diagnoses, down, demand) = Default::default();
             let mut sample = ClusterRunResults {
-                model: Arc::clone(model),
+                model: Arc::clone(&task.plan),
                 findings_by_zone: findings,
                 diagnoses,
                 services_down: down,
@@ -113,12 +107,12 @@ impl ClusterRunResults {
                 sample.services_down.extend(names_of_down_services(&blast_radius));
                 let without_pods: u32 = significant_outages(&blast_radius).map(|it| it.runs_down).sum();
                 let with_pods: u32 = outages_with_serving_pods(&blast_radius).map(|it| it.affected_placements).sum();
-                sample.outages_per_run += f64::from(without_pods + with_pods) / f64::from(runs);
+                sample.outages_per_run += f64::from(without_pods + with_pods) / f64::from(task.max_runs());
                 sample.over_limit.extend(services_over_limit(&blast_radius).map(|it| it.name.clone()));
             }
             sample
         };
-        Ok(models.iter().zip(&zones).map(sample).collect())
+        Ok(tasks.iter().zip(&zones).map(sample).collect())
     }
 
     pub fn demand(&self) -> &PeakDemand {
@@ -156,7 +150,8 @@ impl ClusterRunResults {
     }
 }
 
-fn model_for_each_zone(model: &Arc<Model>) -> Vec<Arc<Model>> {
-    let zones: Vec<_> = model.in_every_zone().into_iter().map(|(_, model)| Arc::new(model.in_this_zone())).collect();
-    if zones.is_empty() { vec![Arc::clone(model)] } else { zones }
+fn task_for_each_zone(task: &Task) -> Vec<Task> {
+    let in_zone = |(_, model): (String, Model)| Task { plan: Arc::new(model.in_this_zone()), ..task.clone() };
+    let zones: Vec<Task> = task.plan.in_every_zone().into_iter().map(in_zone).collect();
+    if zones.is_empty() { vec![task.clone()] } else { zones }
 }

@@ -15,10 +15,11 @@ use super::hypotheses::{Hypotheses, Hypothesis, ProposalBatch, Urgency};
 use super::modified_cluster::{ClusterRunResults, ModifiedCluster, set_arguments_of};
 use super::remedies::{Effort, PeakDemand, Proposal};
 use crate::studies::Runner;
+use crate::trial::Task;
 pub(super) use change_impact::Alternative;
 use change_impact::ChangeImpact;
 use reports::diagnosis::{Cause, Diagnosis};
-use sim_eks::Model;
+use sim_eks::{Collection, Model};
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::{Findings, StudyError};
 use std::rc::Rc;
@@ -56,6 +57,9 @@ pub(super) struct FullRunResults<'e> {
 
 pub(super) struct Search<'a> {
     original_model: Arc<Model>,
+    /// The metrics that the caller's runs of the original model have collected, if these are more than a search needs.
+    /// Asking for the same metrics lets the search reuse those runs from the store.
+    pub original_collection: Option<Collection>,
     load_model: ModelLoader<'a>,
     runner: &'a Runner<'a>,
     pub goals: Vec<Goal>,
@@ -102,6 +106,7 @@ impl<'a> Search<'a> {
     pub fn new(model: &Arc<Model>, load_model: ModelLoader<'a>, runner: &'a Runner<'a>, budget: u32) -> Self {
         Search {
             original_model: Arc::clone(model),
+            original_collection: None,
             load_model,
             runner,
             goals: Goal::for_objectives(model),
@@ -365,6 +370,12 @@ impl<'a> Search<'a> {
         Some(ModifiedCluster { changes, model: Arc::new(model) })
     }
 
+    fn task_for(&self, version: &ModifiedCluster) -> Task {
+        let task = Task::new(&version.model, self.runner.options).with_exact_runs(self.runs_per_zone);
+        let collection = self.original_collection.filter(|_| version.changes.is_empty());
+        Task { seed: self.seed, metric_collection: collection.unwrap_or(task.metric_collection), ..task }
+    }
+
     /// Returns the results of running a version, or `None` if too few runs are left in the budget.
     fn run_version(&mut self, version: &ModifiedCluster) -> Result<Option<Rc<ClusterRunResults>>, StudyError> {
         Ok(self.run_versions(std::slice::from_ref(version))?.pop())
@@ -373,7 +384,7 @@ impl<'a> Search<'a> {
     /// Returns the results of running each of `versions`, in order, and caches them. If the run budget is exhausted,
     /// the results of the last versions are missing.
     fn run_versions(&mut self, versions: &[ModifiedCluster]) -> Result<Vec<Rc<ClusterRunResults>>, StudyError> {
-        let (mut keys, mut missing, mut models) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut keys, mut missing, mut tasks) = (Vec::new(), Vec::new(), Vec::new());
         for version in versions {
             let key = (version.sets(), self.runs_per_zone);
             if !self.cached_results.contains_key(&key) {
@@ -381,11 +392,11 @@ impl<'a> Search<'a> {
                 let Some(left) = self.runs_left.checked_sub(cost) else { break };
                 self.runs_left = left;
                 missing.push(key.clone());
-                models.push(Arc::clone(&version.model));
+                tasks.push(self.task_for(version));
             }
             keys.push(key);
         }
-        let taken = ClusterRunResults::run_all(&models, self.seed, self.runs_per_zone, self.runner)?;
+        let taken = ClusterRunResults::run_all(&tasks, self.runner)?;
         self.cached_results.extend(missing.into_iter().zip(taken.into_iter().map(Rc::new)));
         Ok(keys.iter().map(|key| Rc::clone(&self.cached_results[key])).collect())
     }

@@ -27,7 +27,10 @@ pub(super) fn outages_by_root(
     let mut outages: Vec<ServiceDowntime> = recorded.cloned().collect();
     let Some(lowest_limit) = outages.iter().filter_map(|outage| outage.limit).min() else { return outages };
     for root in downtimes {
-        let own = root.periods.iter().filter(|period| !matches!(period.reason, DownReason::Needs { .. } | DownReason::NoHealthyTarget));
+        let own = root
+            .periods
+            .iter()
+            .filter(|period| !matches!(period.reason, DownReason::Needs { .. } | DownReason::NoHealthyTarget));
         let duration = |period: &DownPeriod| period.until.unwrap_or(end).saturating_since(period.from);
         let down = own.clone().map(duration).fold(SimDuration::ZERO, |sum, it| sum + it);
         let exceeds = |limit: SimDuration| down > limit + root.excused;

@@ -61,7 +61,9 @@ fn relevance_criteria_of(mechanism: Mechanism) -> RelevanceCriteria {
     let (causes, stages, events, weights): (&[Cause], &[Stage], &[EventKind], _) = match mechanism {
         Mechanism::Egress => (&[C::SingleNatGateway, C::EndpointAccess], &[], ZONE_FAILURE_EVENTS, [1.0, 1.0, 0.5]),
         Mechanism::Deregistration => (&[C::PreStop], &[], POD_TERMINATION_EVENTS, [0.9, 0.0, 0.0]),
-        Mechanism::Registration => (&[C::ReadinessGate, C::TargetRegistration], &[], &[TrafficRegistered], [0.6, 0.2, 0.0]),
+        Mechanism::Registration => {
+            (&[C::ReadinessGate, C::TargetRegistration], &[], &[TrafficRegistered], [0.6, 0.2, 0.0])
+        }
         Mechanism::Ejection => (&[C::HealthCheck], &[], &[TrafficUnhealthy], [0.6, 0.0, 0.0]),
         Mechanism::ZoneInDns => (&[C::ZoneInDns, C::ClientDnsCache], &[], ZONE_FAILURE_EVENTS, [0.8, 0.0, 0.0]),
         Mechanism::RequestCost => (

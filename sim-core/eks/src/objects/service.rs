@@ -2,8 +2,8 @@
 
 use super::{PodSelector, is_default};
 use crate::plan::traffic::{LoadBalancer, LoadBalancerKind, TargetType};
-use sim_kernel::SimDuration;
 use serde::{Deserialize, Serialize};
+use sim_kernel::SimDuration;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A Service that receives traffic and selects the pods of several workloads.

@@ -152,6 +152,12 @@ impl Faults {
         }
     }
 
+    /// Replaces the planned steps with those of a model that has the same kinds of steps at the same times.
+    pub fn replace_planned_steps(&mut self, model: &Model) {
+        let planned = compile(model);
+        Arc::make_mut(&mut self.plan_steps).splice(..planned.len(), planned);
+    }
+
     pub fn step(&self, index: u32) -> &FaultOrChange {
         &self.plan_steps[index as usize]
     }

@@ -111,7 +111,9 @@ impl ServiceGraph {
             let member = self.dns?;
             Some(ServiceFailure::Needs { member, kind: NeedKind::Dns, root: failed.failures[member]?.root() })
         };
-        self.proxy_failure(&service.proxies, failed).or_else(dns_failure).or_else(|| failed.missing_target(&service.members))
+        self.proxy_failure(&service.proxies, failed)
+            .or_else(dns_failure)
+            .or_else(|| failed.missing_target(&service.members))
     }
 
     /// Returns the failure that blocks the paths through `proxies`, or `None` if one path from outside is open.

@@ -69,7 +69,8 @@ pub(super) fn workload_changes(
             Condition::Works => {
                 let healthy_at = registrations.pending_until(member, since).unwrap_or(since);
                 if healthy_at > since {
-                    changes.push(MemberChange { failure: OwnFailure::NoHealthyTarget, ..state(MemberState::Registering) });
+                    changes
+                        .push(MemberChange { failure: OwnFailure::NoHealthyTarget, ..state(MemberState::Registering) });
                 }
                 if until.is_none_or(|until| healthy_at <= until) {
                     changes.push(MemberChange::new(healthy_at, member, MemberState::Works));

@@ -177,8 +177,9 @@ impl ServiceGraphMetrics {
     ) -> ServiceGraphResults {
         let period = MeasurementPeriod::of(model);
         let histories = self.conditions.histories().iter().enumerate();
-        let mut changes: Vec<_> =
-            histories.flat_map(|(workload, history)| workload_changes(workload, history, &self.registrations, period, end)).collect();
+        let mut changes: Vec<_> = histories
+            .flat_map(|(workload, history)| workload_changes(workload, history, &self.registrations, period, end))
+            .collect();
         for ((spec, record), member) in
             model.objects.dependencies.iter().zip(dependencies).zip(model.workload_count()..)
         {
