@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 /// are made even if an objective is already missed.
 const MIN_RUNS_PER_ZONE: u32 = 6;
 /// The number of placements at which the other objectives are tested again, once one is missed. A clear miss then needs
-/// no full batch in every zone.
+/// no full batch in every zone. The value is assumed.
 const PLACEMENTS_AFTER_A_MISS: u32 = 10;
 
 /// The rules that decide when to stop running replications, and how to correct the verdicts for multiple comparisons.

@@ -16,7 +16,8 @@ impl ModelRun {
         // A stop condition edits the run's model, and a copy of a large cluster takes too much memory.
         let can_copy = model.stop_conditions.is_empty() && model.cluster.nodes() < MAX_NODES_TO_SPLIT;
         // The copies of run splitting already simulate the fault.
-        let until = model.objects.first_step(model)?.as_nanos().checked_sub(SPLIT_LEAD_TIME.as_nanos() + 1)?;
+        let until =
+            model.objects.first_step(model)?.min(model.end()).as_nanos().checked_sub(SPLIT_LEAD_TIME.as_nanos() + 1)?;
         (can_copy && !initial_state_depends_on_zone(model))
             .then(|| SharedStart::new(SimTime::from_nanos(until), ModelRun::switch_zone))
     }
