@@ -186,7 +186,11 @@ fn explain_downtime_from_diagnosis(
         _ if root.never_ran => "does not run even before the fault".to_owned(),
         _ => "goes down".to_owned(),
     };
-    let causes = main_outage_causes(diagnosis);
+    let mut causes = main_outage_causes(diagnosis);
+    // Callers in the cluster do not wait for the load balancer.
+    if matches!(reason_of(model, downtime), DownReason::Needs { kind: NeedKind::Call | NeedKind::Dns, .. }) {
+        causes.retain(|ranked| ranked.cause != Cause::TargetRegistration);
+    }
     let Some(first) = causes.first() else { return format!("{subject} {failure}") };
     // The texts of these causes already name the service, so they need no introduction.
     let is_self_contained = matches!(first.cause, Cause::SingleReplica | Cause::ReplicasInOneZone)

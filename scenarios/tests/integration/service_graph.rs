@@ -332,3 +332,22 @@ fn target_that_was_only_cut_off_needs_no_registration() {
     let scenario = scenario.replace("zone.power_loss", "zone.cut_off").replace("12m", "20s");
     assert_eq!(metric(&run_detailed(&load(&[], &scenario), 0), "service.web.downtime"), 20.0);
 }
+
+#[test]
+fn service_is_down_if_its_last_healthy_target_fails_while_another_pod_registers() {
+    let scenario = format!(
+        r#"{CLUSTER}service_limits = true
+parameters = {{ service_nlb.registration_time = "2m", lb_controller.reconcile_time = "1s" }}
+deployments = [{{ name = "web", replicas = 3, zone_skew = 1 }}]
+load_balancers = [{{ name = "web", type = "nlb" }}]
+faults = [
+    {{ kind = "pod.kill", deployment = "web", zone = "a", at = "60s" }},
+    {{ kind = "pod.kill", deployment = "web", zone = "b", at = "90s" }},
+    {{ kind = "pod.kill", deployment = "web", zone = "c", at = "90s" }},
+]"#
+    );
+    let record = run_detailed(&load(&[], &scenario), 0);
+    let web = downtime(&record, "default/web");
+    assert!(web.periods.iter().all(|period| period.reason == DownReason::NoHealthyTarget), "{web:?}");
+    assert!((90.0..120.0).contains(&web.down.as_secs_f64()) && web.status == LimitStatus::Over, "{web:?}");
+}

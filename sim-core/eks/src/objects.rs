@@ -29,6 +29,7 @@ mod service;
 mod service_limits;
 mod software;
 mod subnet_disruption;
+pub(crate) mod target_group_defaults;
 mod traffic;
 mod volume;
 mod webhook;

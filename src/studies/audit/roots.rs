@@ -5,7 +5,7 @@
 
 use sim_eks::objects::ServiceLimits;
 use sim_eks::record::{DownPeriod, DownReason, LimitStatus, NeedKind, ServiceDowntime};
-use sim_eks::spec::ServiceGraph;
+use sim_eks::spec::{MemberState, ServiceGraph};
 use sim_kernel::internal::SortedMap;
 use sim_kernel::{SimDuration, SimTime};
 
@@ -27,25 +27,36 @@ pub(super) fn outages_by_root(
     let mut outages: Vec<ServiceDowntime> = recorded.cloned().collect();
     let Some(lowest_limit) = outages.iter().filter_map(|outage| outage.limit).min() else { return outages };
     for root in downtimes {
-        let own = root
-            .periods
-            .iter()
-            .filter(|period| !matches!(period.reason, DownReason::Needs { .. } | DownReason::NoHealthyTarget));
-        let duration = |period: &DownPeriod| period.until.unwrap_or(end).saturating_since(period.from);
-        let down = own.clone().map(duration).fold(SimDuration::ZERO, |sum, it| sum + it);
-        let exceeds = |limit: SimDuration| down > limit + root.excused;
-        let Some(index) = exceeds(lowest_limit).then(|| graph.find(&root.service)).flatten() else { continue };
+        let own = root.periods.iter().filter(|period| !matches!(period.reason, DownReason::Needs { .. }));
+        let is_long = total_duration(own.clone(), end) > lowest_limit + root.excused;
+        let Some(index) = is_long.then(|| graph.find(&root.service)).flatten() else { continue };
+        let waits_for_target = services_behind_load_balancer(graph, index);
         for service in graph.dependents(index).into_iter().chain([index]) {
             let Some(whole) = over_limit.get(graph.services()[service].name.as_str()) else { continue };
-            if whole.limit.is_some_and(exceeds) && recorded_root(whole, end) != root.service {
+            let periods =
+                own.clone().filter(|it| it.reason != DownReason::NoHealthyTarget || waits_for_target[service]);
+            let down = total_duration(periods.clone(), end);
+            if whole.limit.is_some_and(|limit| down > limit + root.excused) && recorded_root(whole, end) != root.service
+            {
                 let mut part = (*whole).clone();
-                part.periods = own.clone().map(|period| period_for(whole, root, period)).collect();
-                (part.down, part.is_down_at_end) = (down, own.clone().any(|period| period.until.is_none()));
+                part.periods = periods.map(|period| period_for(whole, root, period)).collect();
+                (part.down, part.is_down_at_end) = (down, part.periods.iter().any(|period| period.until.is_none()));
                 outages.push(part);
             }
         }
     }
     outages
+}
+
+fn total_duration<'p>(periods: impl Iterator<Item = &'p DownPeriod>, end: SimTime) -> SimDuration {
+    periods.map(|period| period.until.unwrap_or(end).saturating_since(period.from)).sum()
+}
+
+/// Returns, for each service, whether it fails while the load balancer of `root` has no healthy target.
+fn services_behind_load_balancer(graph: &ServiceGraph, root: usize) -> Vec<bool> {
+    let mut states = vec![MemberState::Works; graph.member_count()];
+    graph.services()[root].members.iter().for_each(|member| states[*member] = MemberState::Registering);
+    graph.failures(&states).iter().map(Option::is_some).collect()
 }
 
 /// Returns the service whose own failure caused the longest part of an outage.

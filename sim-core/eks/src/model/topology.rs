@@ -1,7 +1,7 @@
 //! Converts a model's traffic to a `sim-traffic` topology.
 
 use super::Model;
-use crate::plan::traffic::first_health_check_delay;
+use crate::plan::traffic::derived_registration_time;
 use sim_traffic::{LayoutError, ServiceId, Topology};
 
 impl Model {
@@ -36,7 +36,7 @@ impl Model {
     fn derive_registration_times(&self, topology: &mut Topology) {
         for (options, group) in topology.groups.iter_mut().zip(&topology.layout.groups) {
             let balancer = &topology.layout.balancers[group.balancer.index()];
-            if let Some(delay) = first_health_check_delay(balancer, group.check.interval) {
+            if let Some(delay) = derived_registration_time(balancer, group.check.interval) {
                 options.registration = Some(delay);
             }
         }

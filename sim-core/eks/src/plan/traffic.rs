@@ -7,11 +7,12 @@ mod fault;
 mod layout;
 mod target_delay;
 
-pub(crate) use target_delay::{TargetDelay, first_health_check_delay};
+pub(crate) use target_delay::{TargetDelay, derived_registration_time};
 
 use super::Plan;
 pub use fault::TrafficFault;
 use serde::{Deserialize, Serialize};
+use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_kernel::{SimDuration, SimTime};
 pub use sim_traffic::{Algorithm, TargetType, TrafficDistribution};
 
@@ -358,6 +359,13 @@ impl Traffic {
         self.servers[server + 1..].iter().any(|later| later.deployment == self.servers[server].deployment)
     }
 
+    /// Returns the indices of the servers for which [`Traffic::is_shared_service`] is false, in ascending order.
+    pub fn workload_servers(&self) -> Vec<usize> {
+        let last_by_workload: SortedMap<usize, usize> =
+            self.servers.iter().map(|server| server.deployment).zip(0..).collect();
+        (0..self.servers.len()).filter(|index| last_by_workload[&self.servers[*index].deployment] == *index).collect()
+    }
+
     /// Returns whether a traffic source or a calling workload sends requests directly to this server. The result is
     /// false for a workload that receives requests only through a Service that selects several workloads.
     pub fn is_addressed(&self, server: usize) -> bool {
@@ -367,7 +375,9 @@ impl Traffic {
     /// Iterates over the servers for which [`Traffic::is_addressed`] is true, with their indices. Each of these servers
     /// has `service.NAME` metrics.
     pub fn addressed_servers(&self) -> impl Iterator<Item = (usize, &Server)> {
-        self.servers.iter().enumerate().filter(|(index, _)| self.is_addressed(*index))
+        let entry_points = self.sources.iter().map(|source| source.server);
+        let addressed: SortedSet<usize> = entry_points.chain(self.calls().map(|call| call.to)).collect();
+        self.servers.iter().enumerate().filter(move |(index, _)| addressed.contains(index))
     }
 
     /// Whether any workload calls this server over a single long-lived HTTP/2 or gRPC connection.

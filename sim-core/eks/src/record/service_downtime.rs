@@ -122,7 +122,7 @@ pub enum DownReason {
     /// A fault made at least half of the DNS lookups fail. Either the service is CoreDNS, or its lookups failed on the
     /// nodes' own DNS servers or at the VPC resolver.
     LookupsFail,
-    /// A pod was serving again, but was not yet a healthy target of the service's load balancer.
+    /// Pods were serving, but none was yet a healthy target of the service's load balancer.
     NoHealthyTarget,
 }
 

@@ -39,7 +39,7 @@ pub struct ServiceGraph {
     /// The workloads that make a DNS lookup for each required call. The `bool` is true if the DNS name is outside the
     /// cluster.
     dns_clients: Vec<(usize, bool)>,
-    /// The delay of each load balancer of a workload. A workload is absent if any entry point reaches it at once.
+    /// The delay of each load balancer of a workload. A workload is absent if any of them reaches it at once.
     target_delays: BTreeMap<usize, Vec<TargetDelay>>,
 }
 

@@ -2,6 +2,7 @@
 
 use super::layout::{build_load_balancer, build_target_group};
 use super::{LoadBalancer, TargetType};
+use crate::objects::target_group_defaults::{first_health_check_delay, recovery_delay};
 use crate::parameters::{AlbParameters, ClassicLbParameters, Parameters};
 use sim_kernel::{Distribution, Draw, SimDuration};
 use sim_traffic::{Balancer, BalancerId, BalancerKind};
@@ -18,13 +19,12 @@ impl TargetDelay {
             TargetType::Instance => None,
             // The node is registered already, but has failed its health checks for lack of a local pod.
             TargetType::InstanceLocal => {
-                let interval = check.interval.as_secs_f64();
-                let longest = interval * f64::from(check.healthy_threshold.max(1));
-                Some(TargetDelay(vec![Distribution::uniform(longest - interval, longest)]))
+                Some(TargetDelay(vec![recovery_delay(check.interval, check.healthy_threshold)]))
             }
             TargetType::Ip => {
                 let balancer = build_load_balancer(planned, &[], parameters);
-                let registration = first_health_check_delay(&balancer, check.interval).unwrap_or(balancer.registration);
+                let registration =
+                    derived_registration_time(&balancer, check.interval).unwrap_or(balancer.registration);
                 Some(TargetDelay(vec![parameters.lb_controller.reconcile_time.clone(), registration]))
             }
         }
@@ -37,12 +37,11 @@ impl TargetDelay {
 
 /// Returns the delay from a target's registration to its first health check, which runs within one check `interval`.
 /// Returns `None` if the user has set the registration time, and for an NLB, whose time is measured and much longer.
-pub(crate) fn first_health_check_delay(balancer: &Balancer, interval: SimDuration) -> Option<Distribution> {
+pub(crate) fn derived_registration_time(balancer: &Balancer, interval: SimDuration) -> Option<Distribution> {
     let default = match balancer.kind {
         BalancerKind::Application => AlbParameters::default().registration_time,
         BalancerKind::ClassicTcp | BalancerKind::ClassicHttp => ClassicLbParameters::default().registration_time,
         BalancerKind::Network => return None,
     };
-    let interval = interval.as_secs_f64();
-    (balancer.registration == default).then(|| Distribution::uniform((interval / 2.0).min(1.0), interval))
+    (balancer.registration == default).then(|| first_health_check_delay(interval))
 }

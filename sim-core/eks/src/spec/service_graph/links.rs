@@ -36,10 +36,11 @@ impl MemberNames {
     }
 }
 
-/// Returns the delays of the workloads whose entry points all need time to use a new pod.
+/// Returns the delays of the workloads whose load balancers all need time to use a new pod. A route through a proxy is
+/// no substitute, because the proxy may be down too.
 pub(super) fn target_delays(model: &Model, names: &MemberNames) -> BTreeMap<usize, Vec<TargetDelay>> {
     let mut delays: BTreeMap<usize, Vec<Option<TargetDelay>>> = BTreeMap::new();
-    for entry in &model.objects.service_map.entry_points {
+    for entry in model.objects.service_map.entry_points.iter().filter(|entry| entry.proxy.is_none()) {
         let delay = entry.load_balancer.and_then(|settings| TargetDelay::of(&settings.into(), &model.parameters));
         for workload in names.workloads(&entry.workloads) {
             delays.entry(workload).or_default().push(delay.clone());

@@ -2,13 +2,13 @@
 //! downtime of each service with its limit.
 
 use super::conditions::{Condition, OwnFailure};
-use super::registration::TargetRegistrations;
 use super::{MAX_OUTAGE_RECORDS, MeasurementPeriod};
 use crate::objects::Dependency;
 use crate::record::{DependencyOutage, DownPeriod, DownReason, LimitStatus, NeedKind, ServiceDowntime};
 use crate::spec::{GraphService, MemberState, ServiceFailure, ServiceGraph};
 use sim_kernel::internal::CompactSort;
 use sim_kernel::{SimDuration, SimTime};
+use std::ops::Range;
 
 /// The maximum number of probably affected services that are listed for one service.
 const MAX_PROBABLY_AFFECTED: usize = 50;
@@ -54,7 +54,7 @@ impl MemberChange {
 pub(super) fn workload_changes(
     member: usize,
     history: &[(SimTime, Condition)],
-    registrations: &TargetRegistrations,
+    without_target: &[Range<SimTime>],
     period: MeasurementPeriod,
     end: SimTime,
 ) -> Vec<MemberChange> {
@@ -67,14 +67,8 @@ pub(super) fn workload_changes(
         match entries[entries.len() - 1].1 {
             Condition::Idle => changes.push(state(MemberState::Idle)),
             Condition::Works => {
-                let healthy_at = registrations.pending_until(member, since).unwrap_or(since);
-                if healthy_at > since {
-                    changes
-                        .push(MemberChange { failure: OwnFailure::NoHealthyTarget, ..state(MemberState::Registering) });
-                }
-                if until.is_none_or(|until| healthy_at <= until) {
-                    changes.push(MemberChange::new(healthy_at, member, MemberState::Works));
-                }
+                changes.push(state(MemberState::Works));
+                changes.extend(registration_changes(member, without_target, since..until.unwrap_or(end)));
             }
             Condition::Down(failure) => changes.push(MemberChange::down(since, member, failure)),
             Condition::Starting(failure) => {
@@ -85,6 +79,21 @@ pub(super) fn workload_changes(
                     .extend(from.map(|at| MemberChange { never_ran: true, ..MemberChange::down(at, member, failure) }));
             }
         }
+    }
+    changes
+}
+
+/// Returns the state changes for the periods without a healthy target, as far as they overlap the `working` period.
+fn registration_changes(
+    member: usize,
+    without_target: &[Range<SimTime>],
+    working: Range<SimTime>,
+) -> Vec<MemberChange> {
+    let mut changes = Vec::new();
+    for period in without_target.iter().filter(|period| period.start < working.end && period.end > working.start) {
+        let registering = MemberChange::new(period.start.max(working.start), member, MemberState::Registering);
+        changes.push(MemberChange { failure: OwnFailure::NoHealthyTarget, ..registering });
+        changes.extend((period.end < working.end).then(|| MemberChange::new(period.end, member, MemberState::Works)));
     }
     changes
 }

@@ -6,19 +6,20 @@
 use super::conditions::{Condition, Conditions, OwnFailure};
 use super::downtime::{FailingLookups, dependency_changes, service_downtimes, workload_changes};
 use super::redundancy::{ReplicaRecovery, WaitingReplicas};
-use super::registration::TargetRegistrations;
+use super::registration::{TargetLoss, Targets};
 use super::{MeasurementPeriod, PodLoss, Workloads};
 use crate::engine::cluster::pod::Pod;
 use crate::ids::{PodId, WorkloadId};
 use crate::measures::{build_metric, duration_metric};
 use crate::model::Model;
 use crate::record::{
-    DependencyRecord, LimitStatus, PUBLIC_DOWNTIME, ReducedRedundancy, SERVICE_DOWNTIME, SERVICE_RECOVERY,
+    DependencyRecord, LimitStatus, PUBLIC_DOWNTIME, ReducedRedundancy, ReplicaLoss, SERVICE_DOWNTIME, SERVICE_RECOVERY,
     SERVICES_OVER_LIMIT, ServiceDowntime, WORKLOADS_TOLD, service_downtime_metric,
 };
 use crate::spec::ServiceGraph;
 use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
 use sim_study::Metric;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 const REGISTRATION_STREAM: StreamId = StreamId::new("service/target-registration");
@@ -29,7 +30,8 @@ pub(crate) struct ServiceGraphMetrics {
     graph: Arc<ServiceGraph>,
     conditions: Conditions,
     recovery: ReplicaRecovery,
-    registrations: TargetRegistrations,
+    /// The targets of the workloads whose load balancers need time to use a new pod, by workload index.
+    targets: BTreeMap<usize, Targets>,
     /// The run's key; `None` until the cluster's pods exist.
     key: Option<RunKey>,
     /// The history of DNS failures at resolvers outside the service graph, in time order.
@@ -54,36 +56,52 @@ impl ServiceGraphMetrics {
         let graph = ServiceGraph::of(model);
         let conditions = Conditions::new(model, &graph, workloads, key);
         let recovery = ReplicaRecovery::new(workloads);
-        ServiceGraphMetrics { graph: Arc::new(graph), conditions, recovery, key: Some(key), ..Self::default() }
+        let mut targets: BTreeMap<usize, Targets> = BTreeMap::new();
+        for pod in workloads.pods.iter().filter(|pod| pod.standing().serving) {
+            if graph.target_delays(pod.deployment.index()).is_some() {
+                targets.entry(pod.deployment.index()).or_default().add(SimTime::ZERO, pod.entity(), SimTime::ZERO);
+            }
+        }
+        ServiceGraphMetrics { graph: Arc::new(graph), conditions, recovery, targets, key: Some(key), ..Self::default() }
     }
 
     /// Records that a pod has stopped serving, or has started serving if `loss` is `None`.
     pub fn on_serving_changed(&mut self, now: SimTime, pod: PodId, workloads: Workloads<'_>, loss: Option<PodLoss>) {
         let workload = workloads.pods[pod.index()].deployment;
-        self.update_registrations(now, &workloads.pods[pod.index()], loss);
+        match loss {
+            Some(loss) => self.remove_target(now, &workloads.pods[pod.index()], target_loss(loss, workloads)),
+            None => self.add_target(now, &workloads.pods[pod.index()]),
+        }
         self.conditions.on_serving_changed(now, pod, workload, loss);
         self.conditions.update(now, workload.index(), workloads, loss.is_some_and(|loss| loss.has_ready_replacement));
         let is_lost = loss.is_some_and(|loss| !workloads.nodes[loss.node.index()].is_emptied_by_will());
         self.update_recovery_with_related_workloads(now, workload.index(), workloads, is_lost);
     }
 
-    /// Updates the targets of a pod's load balancers. Call it before the workload's condition is updated.
-    fn update_registrations(&mut self, now: SimTime, pod: &Pod, loss: Option<PodLoss>) {
+    /// Registers a pod with its load balancers. Call it before the workload's condition is updated.
+    fn add_target(&mut self, now: SimTime, pod: &Pod) {
         let workload = pod.deployment.index();
         let (Some(key), Some(delays)) = (self.key, self.graph.target_delays(workload)) else { return };
-        if let Some(loss) = loss {
-            return self.registrations.on_pod_lost(pod, loss);
-        }
         let mut draw = key.draw(REGISTRATION_STREAM, pod.entity(), pod.life().into());
-        let delay = delays.iter().map(|delay| delay.sample(&mut draw)).min().unwrap_or_default();
-        let ends_outage = self.conditions.condition_at(now, workload) == Condition::Down(OwnFailure::NoServingPod);
-        self.registrations.on_pod_serving(pod, workload, now..now + delay, ends_outage);
+        let delay = match self.conditions.condition_at(now, workload) {
+            // Neither the first start of a workload nor a handover in a rollout is an outage.
+            Condition::Idle | Condition::Starting(_) => SimDuration::ZERO,
+            _ => delays.iter().map(|delay| delay.sample(&mut draw)).min().unwrap_or_default(),
+        };
+        self.targets.entry(workload).or_default().add(now, pod.entity(), now + delay);
+    }
+
+    fn remove_target(&mut self, now: SimTime, pod: &Pod, loss: TargetLoss) {
+        if let Some(targets) = self.targets.get_mut(&pod.deployment.index()) {
+            targets.remove(now, pod.entity(), loss);
+        }
     }
 
     /// Records that a pod refuses connections, although it is still an endpoint. CoreDNS is exempt, because it answers
     /// until it exits.
     pub fn on_port_closed(&mut self, pod: PodId, workloads: Workloads<'_>, loss: PodLoss) {
         if self.graph.cluster_dns() != Some(loss.workload.index()) {
+            self.remove_target(loss.at, &workloads.pods[pod.index()], TargetLoss::Failed);
             self.conditions.on_port_closed(pod, loss);
             self.conditions.update(loss.at, loss.workload.index(), workloads, false);
         }
@@ -176,10 +194,11 @@ impl ServiceGraphMetrics {
         end: SimTime,
     ) -> ServiceGraphResults {
         let period = MeasurementPeriod::of(model);
-        let histories = self.conditions.histories().iter().enumerate();
-        let mut changes: Vec<_> = histories
-            .flat_map(|(workload, history)| workload_changes(workload, history, &self.registrations, period, end))
-            .collect();
+        let mut changes = Vec::new();
+        for (workload, history) in self.conditions.histories().iter().enumerate() {
+            let without_target = self.targets.get(&workload).map_or(&[][..], Targets::unhealthy_periods);
+            changes.extend(workload_changes(workload, history, without_target, period, end));
+        }
         for ((spec, record), member) in
             model.objects.dependencies.iter().zip(dependencies).zip(model.workload_count()..)
         {
@@ -217,5 +236,14 @@ impl ServiceGraphResults {
             self.totals.push(duration_metric(name, Some(longest)));
             self.unfinished_metrics.extend(included.any(|downtime| downtime.is_down_at_end).then(|| name.to_owned()));
         }
+    }
+}
+
+fn target_loss(loss: PodLoss, workloads: Workloads<'_>) -> TargetLoss {
+    match loss.reason {
+        ReplicaLoss::Replaced => TargetLoss::Planned,
+        ReplicaLoss::Deleted if workloads.nodes[loss.node.index()].is_emptied_by_will() => TargetLoss::Planned,
+        ReplicaLoss::ZoneCutOff | ReplicaLoss::SubnetDisrupted => TargetLoss::Unreachable,
+        _ => TargetLoss::Failed,
     }
 }
