@@ -49,7 +49,8 @@ class Cost:
 def measure(program: Path, command: str, directory: Path) -> Cost:
     """Runs a command on one thread, and returns what the operating system accounts for it."""
     with tempfile.TemporaryDirectory() as out, tempfile.TemporaryFile("w+") as errors:
-        words = [str(program), *shlex.split(command), "--threads", "1", "--out", f"{out}/result"]
+        options = [] if command.startswith("check ") else ["--threads", "1", "--out", f"{out}/result"]
+        words = [str(program), *shlex.split(command), *options]
         process = subprocess.Popen(words, cwd=directory, stdout=subprocess.DEVNULL, stderr=errors)
         _, status, usage = os.wait4(process.pid, 0)
         process.returncode = os.waitstatus_to_exitcode(status)

@@ -102,3 +102,72 @@ def pod_trace(file: Path, pods: int) -> None:
         duration_s = rng.expovariate(1 / 500) + 1
         lines.append(f"pod-{pod},{arrival_s:.6f},{cpu_milli},{cpu_milli * 2048 // 1000},{duration_s:.3f}")
     file.write_text("\n".join(lines) + "\n")
+
+
+def cluster_dump(file: Path, pods: int, registry: str) -> None:
+    """Writes what `kubectl get nodes,deployments,pods` prints for 5 pods per Deployment and 20 per node."""
+    rng = random.Random(1)
+    nodes = [node(index) for index in range(pods // 20)]
+    free_slots = [item["metadata"]["name"] for item in nodes] * 20
+    rng.shuffle(free_slots)
+    items = list(nodes)
+    for index in range(pods // 5):
+        items += running_deployment(f"app-{index}", registry, [free_slots.pop() for _ in range(5)])
+    file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+
+
+def node(index: int) -> Json:
+    labels = {
+        "eks.amazonaws.com/nodegroup": "general",
+        "node.kubernetes.io/instance-type": "m6i.2xlarge",
+        "topology.kubernetes.io/region": "eu-west-1",
+        "topology.kubernetes.io/zone": f"eu-west-1{'abc'[index % 3]}",
+    }
+    return {"apiVersion": "v1", "kind": "Node", "metadata": {"name": f"node-{index}", "labels": labels}}
+
+
+def running_deployment(name: str, registry: str, node_names: list[str]) -> list[Json]:
+    """Returns a Deployment, and one of its pods on each of the nodes."""
+    labels = {"app": name}
+    resources = {"requests": {"cpu": "300m", "memory": "512Mi"}}
+    pod = {"containers": [{"name": "app", "image": f"{registry}/{name}:1", "resources": resources}]}
+    template = {"metadata": {"labels": labels}, "spec": pod}
+    spec = {"replicas": len(node_names), "selector": {"matchLabels": labels}, "template": template}
+    items: list[Json] = [{"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name}, "spec": spec}]
+    owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": f"{name}-5d8f7c9b6", "controller": True}
+    metadata = {"labels": {**labels, "pod-template-hash": "5d8f7c9b6"}, "ownerReferences": [owner]}
+    for index, node_name in enumerate(node_names):
+        state = {"spec": {**pod, "nodeName": node_name}, "status": {"phase": "Running"}}
+        items.append({"apiVersion": "v1", "kind": "Pod", "metadata": {**metadata, "name": f"{name}-{index}"}, **state})
+    return items
+
+
+def service_traces(file: Path, services: int) -> None:
+    """Writes OTLP JSON Lines. The services form a tree with ten callees each, and a trace follows one branch."""
+    rng = random.Random(1)
+    with file.open("w") as lines:
+        for trace in range(1, 10 * services + 1):
+            branch = [trace % services]
+            while branch[0] > 0:
+                branch.insert(0, (branch[0] - 1) // 10)
+            start_ns = 1_750_000_000 * 10**9 + rng.randrange(300 * 10**9)
+            step_ns = rng.randrange(1_000_000, 3_000_000)
+            spans = []
+            for depth, service in enumerate(branch):
+                times = (start_ns + depth * step_ns, start_ns + (2 * len(branch) - depth) * step_ns)
+                spans.append(server_span(f"service-{service}", trace, depth, times))
+            print(json.dumps({"resourceSpans": spans}), file=lines)
+
+
+def server_span(service: str, trace: int, depth: int, times_ns: tuple[int, int]) -> Json:
+    span = {
+        "traceId": f"{trace:032x}",
+        "spanId": f"{depth + 1:016x}",
+        "parentSpanId": f"{depth:016x}" if depth else "",
+        "name": "GET /",
+        "kind": 2,
+        "startTimeUnixNano": str(times_ns[0]),
+        "endTimeUnixNano": str(times_ns[1]),
+    }
+    resource = {"attributes": [{"key": "service.name", "value": {"stringValue": service}}]}
+    return {"resource": resource, "scopeSpans": [{"spans": [span]}]}

@@ -20,6 +20,7 @@ mod capacity_buffers;
 mod cluster;
 mod cron;
 mod dependencies;
+mod deployment_index;
 pub(crate) mod explicit_input;
 mod fargate;
 mod fields;

@@ -14,6 +14,7 @@ mod volumes;
 mod webhooks;
 
 use super::cluster::string_map_of;
+use super::deployment_index::DeploymentIndex;
 use super::fields::{Errors, Fields};
 use super::scheduling::read_requirement_list;
 use sim_eks::Model;
@@ -57,17 +58,13 @@ pub(super) struct WorkloadTable<'f> {
     /// The full names (usually `NAMESPACE/NAME`) of the simulated workloads that this entry creates. A CronJob has one
     /// name for each Job that is due during the run. A suspended Job has none, and any other entry has one.
     pub full_names: Vec<String>,
+    /// The index of this Deployment or StatefulSet in `model.deployments`.
+    pub deployment_index: Option<usize>,
     /// The entry's source position, such as `web.yaml:12`.
     pub source_position: String,
 }
 
 impl WorkloadTable<'_> {
-    /// Returns the index of this Deployment or StatefulSet in `model.deployments`.
-    pub fn deployment_index(&self, model: &Model) -> Option<usize> {
-        let name = self.fields.text("name")?;
-        model.deployments.iter().position(|planned| planned.name == *name && planned.namespace == self.namespace)
-    }
-
     /// Applies `change` to the `Workload` object of each workload that comes from this entry. An object that has only
     /// default values is not stored.
     pub fn update_workloads(&self, model: &mut Model, mut change: impl FnMut(&mut Workload)) {
@@ -85,7 +82,7 @@ impl WorkloadTable<'_> {
 
 fn workload_tables<'f>(file: &'f Fields, model: &Model, errors: &Errors) -> Vec<WorkloadTable<'f>> {
     let planned: SortedSet<String> = (0..model.workload_count()).map(|index| model.workload_full_name(index)).collect();
-    let mut tables = Vec::new();
+    let (index, mut tables) = (DeploymentIndex::of(&model.deployments), Vec::new());
     for list in ["deployments", "jobs", "daemon_sets"] {
         for fields in file.tables(list).into_iter().flatten() {
             let Some(name) = fields.text("name") else { continue };
@@ -101,6 +98,7 @@ fn workload_tables<'f>(file: &'f Fields, model: &Model, errors: &Errors) -> Vec<
                 list_key: list,
                 namespace,
                 full_names,
+                deployment_index: index.find(namespace, name),
                 source_position: errors.format_position(fields.line),
             });
         }

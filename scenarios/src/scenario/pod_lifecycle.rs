@@ -6,6 +6,7 @@ use crate::quantity::{parse_memory, show_memory};
 use sim_eks::plan::{Image, InitContainer, PlannedWorkload, PodStart, PodStop, Readiness, Registry};
 use sim_eks::quantity::{parse_duration, show_duration};
 use sim_kernel::SimDuration;
+use sim_kernel::internal::SortedMap;
 
 /// The default period of a readiness probe. Source: Kubernetes API, SetDefaults_Probe, documented.
 const DEFAULT_PROBE_PERIOD: SimDuration = SimDuration::from_secs(10);
@@ -106,7 +107,7 @@ fn read_termination(fields: &Fields) -> PodStop {
 
 /// Reports workloads that use the same image name with different sizes or registries.
 pub(crate) fn check_shared_images(file: &Fields, deployments: &[PlannedWorkload], errors: &mut Errors) {
-    let mut known: Vec<&Image> = Vec::new();
+    let mut first_by_name: SortedMap<Option<&str>, &Image> = SortedMap::new();
     let listed = file.tables("deployments").into_iter().flatten();
     // The counts differ if a workload is invalid. That error has already been reported.
     if listed.clone().count() != deployments.len() {
@@ -117,11 +118,9 @@ pub(crate) fn check_shared_images(file: &Fields, deployments: &[PlannedWorkload]
         let inits = start.init_containers.iter().filter_map(|init| init.image.as_ref());
         let images = inits.map(|image| ("init_containers", image)).chain([("image", &start.image)]);
         for (key, image) in images.filter(|(_, image)| image.name.is_some()) {
-            let conflicts = |other: &&Image| (other.size_mib, other.registry) != (image.size_mib, image.registry);
-            match known.iter().find(|other| other.name == image.name).copied() {
-                Some(other) if conflicts(&other) => report_image_conflict(fields, key, image, other, errors),
-                Some(_) => {}
-                None => known.push(image),
+            let first = *first_by_name.entry(image.name.as_deref()).or_insert(image);
+            if (first.size_mib, first.registry) != (image.size_mib, image.registry) {
+                report_image_conflict(fields, key, image, first, errors);
             }
         }
     }

@@ -1,5 +1,6 @@
 //! Reads scheduling constraints: node affinity, pod affinity, topology spread, GPUs and scheduling gates.
 
+use super::deployment_index::DeploymentIndex;
 use super::fields::{Errors, Fields, LocatedText};
 use crate::problem::{did_you_mean, quoted};
 use sim_eks::plan::{NodeRequirement, Operator, PlannedWorkload, PodTerm, SchedulingConstraints, Topology};
@@ -91,10 +92,8 @@ fn parse_weighted<T>(text: &str, read: impl Fn(&str) -> Option<T>) -> Option<(u3
 pub(crate) fn resolve_pod_affinity(file: &Fields, deployments: &mut [PlannedWorkload], errors: &mut Errors) {
     let names: Vec<[String; 2]> =
         deployments.iter().map(|each| [each.name.clone(), format!("{}/{}", each.namespace, each.name)]).collect();
+    let index = DeploymentIndex::of(deployments);
     for fields in file.tables("deployments").into_iter().flatten() {
-        let is_match = |deployment: &&mut PlannedWorkload| {
-            fields.text("name") == Some(&deployment.name) && fields.text("namespace") == Some(&deployment.namespace)
-        };
         let mut terms = Vec::new();
         for (key, anti, is_preferred) in [
             ("pod_affinity", false, false),
@@ -104,8 +103,8 @@ pub(crate) fn resolve_pod_affinity(file: &Fields, deployments: &mut [PlannedWork
         ] {
             terms.extend(read_pod_affinity_terms(fields, key, anti, is_preferred, &names, errors));
         }
-        if let Some(deployment) = deployments.iter_mut().find(is_match) {
-            deployment.control.placing.pod_terms = terms;
+        if let Some(deployment) = index.find_table(fields) {
+            deployments[deployment].control.placing.pod_terms = terms;
         }
     }
 }

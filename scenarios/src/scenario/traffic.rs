@@ -21,6 +21,7 @@ mod target_directory;
 pub(super) mod target_workload;
 pub(super) mod values;
 
+use super::deployment_index::tables_by_deployment;
 use super::fields::{Errors, Fields, FlattenedEntry};
 use crate::problem::{did_you_mean, quoted, truncated_input};
 use operations::Operations;
@@ -30,6 +31,7 @@ use sim_eks::plan::{Change, ChaosFault, Note, NoteKind};
 use sim_eks::record::{is_about_requests, request_measures, traffic_measures};
 use sim_eks::spec::{Spec, StepSpec};
 use sim_eks::{Model, Plan};
+use sim_kernel::internal::SortedMap;
 use std::path::Path;
 use target_directory::TargetDirectory;
 
@@ -110,29 +112,29 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
     calls::guessed_calls::resolve(&mut calls, &directory, plan, errors);
     paths.route_calls_through_sidecars(&mut calls);
     let entries = plan.traffic.sources.iter().map(|source| source.server);
-    let Some(mut reached) = calls::reachable_targets(entries, &calls, &directory, errors) else { return };
+    let by_caller = calls::group_by_caller(&calls);
+    let Some(mut reached) = calls::reachable_targets(entries, &by_caller, &directory, errors) else { return };
     reached.retain(|target| directory.dependency_index(*target).is_none());
+    let server_by_target: SortedMap<usize, usize> = reached.iter().copied().zip(0..).collect();
     let server_index = |target: usize| match directory.dependency_index(target) {
         Some(dependency) => reached.len() + dependency,
-        None => reached
-            .iter()
-            .position(|known| *known == target)
-            .expect("`reached` has the target of every source and call"),
+        None => *server_by_target.get(&target).expect("`reached` has the target of every source and call"),
     };
     plan.traffic.sources.iter_mut().for_each(|source| source.server = server_index(source.server));
     plan.traffic.load_balancers.iter_mut().for_each(|balancer| balancer.server = server_index(balancer.server));
+    let deployment_tables = tables_by_deployment(file, &plan.deployments);
     for &target in &reached {
         let mut server = match directory.shared_services.get(&target) {
             Some(service) => servers::shared_service_server(target, service, &directory, plan),
-            None => servers::read(file, target, &directory, plan, errors),
+            None => servers::read(deployment_tables[target], target, &directory, plan, errors),
         };
-        server.calls = calls.iter().filter(|call| call.caller == target).map(|call| call.call.clone()).collect();
+        server.calls = by_caller.get(&target).into_iter().flatten().map(|call| call.call.clone()).collect();
         server.calls.iter_mut().for_each(|call| call.to = server_index(call.to));
         plan.traffic.servers.push(server);
     }
     let operations = Operations::read(file, &reached, &directory, plan, errors);
     plan.separate_dependency_calls();
-    calls::store_settings(calls.iter().filter(|call| reached.contains(&call.caller)), plan);
+    calls::store_settings(calls.iter().filter(|call| server_by_target.contains_key(&call.caller)), plan);
     paths.configure_servers(plan);
     let initial_rates = server_request_rates(plan, |[first, _]| first);
     servers::derive_cpu_and_note_defaults(plan, &initial_rates);
@@ -157,9 +159,8 @@ fn server_request_rates(plan: &Model, select: fn([f64; 2]) -> f64) -> Vec<f64> {
 }
 
 pub(super) fn check_simulator_limits(file: &Fields, plan: &Model, errors: &mut Errors) {
-    let peaks = server_request_rates(plan, |[_, peak]| peak).into_iter().enumerate();
-    let per_second: f64 =
-        peaks.filter(|(server, _)| !plan.traffic.is_shared_service(*server)).map(|(_, rate)| rate).sum();
+    let peaks = server_request_rates(plan, |[_, peak]| peak);
+    let per_second: f64 = plan.traffic.workload_servers().into_iter().map(|server| peaks[server]).sum();
     let requests = per_second * plan.duration.as_secs_f64();
     if let Err(error) = plan.check_traffic() {
         errors.add(file.line_of("traffic"), "traffic", error.to_string());

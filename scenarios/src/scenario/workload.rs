@@ -49,10 +49,8 @@ pub(crate) fn read_or_generate_deployments(
 ) -> Vec<PlannedWorkload> {
     let mut deployments = Vec::new();
     if let Some(listed) = file.tables("deployments") {
-        for fields in listed {
-            let read = read_deployment(fields, &deployments, errors);
-            deployments.extend(read);
-        }
+        let mut known_names = SortedSet::new();
+        deployments.extend(listed.iter().filter_map(|fields| read_deployment(fields, &mut known_names, errors)));
         pod_lifecycle::check_shared_images(file, &deployments, errors);
         scheduling::resolve_pod_affinity(file, &mut deployments, errors);
         let generates =
@@ -116,10 +114,14 @@ fn note_default(notes: &mut Vec<Note>, field: &str, text: String) {
     notes.push(Note { kind: NoteKind::Filled, place: String::new(), field: field.to_owned(), text });
 }
 
-fn read_deployment(fields: &Fields, existing: &[PlannedWorkload], errors: &mut Errors) -> Option<PlannedWorkload> {
+fn read_deployment(
+    fields: &Fields,
+    known_names: &mut SortedSet<String>,
+    errors: &mut Errors,
+) -> Option<PlannedWorkload> {
     let name = fields.text("name")?.clone();
     let namespace = fields.text("namespace")?.clone();
-    if existing.iter().any(|other| other.name == name && other.namespace == namespace) {
+    if !known_names.insert(format!("{namespace}/{name}")) {
         let problem = format!("duplicate Deployment {} in the namespace {namespace}", quoted(&name));
         errors.add(fields.line_of("name"), fields.key_path("name"), problem);
     }

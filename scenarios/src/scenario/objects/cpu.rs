@@ -39,7 +39,7 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
 pub(super) fn store_cpu_limit(table: &WorkloadTable<'_>, model: &mut Model) {
     let has_limit = |container: &Container| container.milli_cpu_limit.is_some_and(|limit| limit > 0);
     let Some(container) = implicit_container_with_limits(table.fields).filter(has_limit) else { return };
-    let index = table.deployment_index(model).filter(|_| table.list_key == "deployments");
+    let index = table.deployment_index.filter(|_| table.list_key == "deployments");
     let is_server = model.traffic.servers.iter().any(|server| Some(server.deployment) == index);
     let is_burstable_by_requests = container.memory_limit_mib.is_none() && container.milli_cpu > Some(0);
     if is_server && is_burstable_by_requests {
@@ -64,7 +64,7 @@ fn read_cpu_usage(table: &WorkloadTable<'_>, model: &Model, errors: &mut Errors)
         }
     }
     usage.main_milli = fields.count("cpu_use").copied().unwrap_or(usage.main_milli);
-    let Some(index) = table.deployment_index(model).filter(|_| table.list_key == "deployments") else { return usage };
+    let Some(index) = table.deployment_index.filter(|_| table.list_key == "deployments") else { return usage };
     usage.startup = fields.duration("startup_cpu").copied();
     if usage.startup.is_some_and(|work| work > HOUR) {
         errors.add(fields.line_of("startup_cpu"), fields.key_path("startup_cpu"), "expected at most 1h");

@@ -42,6 +42,7 @@ pub(super) fn autoscaler_workload_tables<'f>(
             list_key: key,
             namespace: fields.text("namespace").map_or("kube-system", String::as_str),
             full_names: vec![model.workload_full_name(*index)],
+            deployment_index: Some(*index),
             source_position: errors.format_position(fields.line),
         })
     };

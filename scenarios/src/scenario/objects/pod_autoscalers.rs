@@ -29,7 +29,7 @@ pub(super) fn resolve(_file: &Fields, workloads: &[WorkloadTable<'_>], model: &m
             }
             continue;
         }
-        let Some(index) = table.deployment_index(model) else { continue };
+        let Some(index) = table.deployment_index else { continue };
         let Some(bounds) = model.deployments[index].control.autoscaler else { continue };
         let shorthand = HorizontalPodAutoscaler::from(bounds);
         let mut autoscaler = shorthand.clone();

@@ -20,7 +20,7 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
     let may_be_cpu_starved = file.has("traffic") || model.uses_cpu();
     let (mut notes, mut unknown_startup_times) = (GroupedNotes::default(), Vec::new());
     for table in workloads.iter().filter(|table| table.list_key == "deployments") {
-        let Some(index) = table.deployment_index(model) else { continue };
+        let Some(index) = table.deployment_index else { continue };
         let listed = model.containers_of(index).iter().find(|container| container.is_main);
         let mut main = listed.cloned().unwrap_or_else(|| implicit_container(table.fields, model, index));
         main.liveness_probe = main.liveness_probe.or_else(|| read_workload_probe(table.fields, "liveness_probe"));

@@ -64,7 +64,7 @@ fn set_one_replica_per_node(table: &WorkloadTable<'_>, model: &mut Model) {
     if !is_set(table.fields, "one_per_node") {
         return;
     }
-    let Some(index) = table.deployment_index(model) else { return };
+    let Some(index) = table.deployment_index else { return };
     let nodes_of = |group: &usize| {
         let group = &model.cluster.node_groups[*group];
         let listed = model.objects.nodes.iter().filter(|node| node.group == group.name).count() as u32;
@@ -80,7 +80,7 @@ fn check_quorum_size(table: &WorkloadTable<'_>, model: &Model, errors: &mut Erro
     if !table.fields.has(KEY) {
         return;
     }
-    let quorum = table.deployment_index(model).and_then(|index| Spec::of(model).workload(index).quorum());
+    let quorum = table.deployment_index.and_then(|index| Spec::of(model).workload(index).quorum());
     if let Some(quorum) = quorum.filter(|quorum| quorum.needed > quorum.members) {
         let problem = format!("expected at most the number of voters, {}, found {}", quorum.members, quorum.needed);
         errors.add(table.fields.line_of(KEY), table.fields.key_path(KEY), problem);
@@ -90,7 +90,7 @@ fn check_quorum_size(table: &WorkloadTable<'_>, model: &Model, errors: &mut Erro
 fn note_assumed_replicas(deployments: &[&WorkloadTable<'_>], model: &mut Model) {
     let is_assumed = |table: &&WorkloadTable<'_>| {
         is_set(table.fields, "replicas_assumed")
-            && table.deployment_index(model).is_some_and(|index| Spec::of(model).workload(index).has_assumed_replicas())
+            && table.deployment_index.is_some_and(|index| Spec::of(model).workload(index).has_assumed_replicas())
     };
     let assumed: Vec<&WorkloadTable<'_>> = deployments.iter().copied().filter(is_assumed).collect();
     let Some(first) = assumed.first() else { return };

@@ -14,7 +14,7 @@ use crate::scenario::fields::{Errors, Fields};
 use sim_eks::Model;
 use sim_eks::objects::{Alternative, CallSettings, ClientBalancing};
 use sim_eks::plan::traffic::{Algorithm, Call, Reuse};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// Maximum number of workloads in one call chain.
 const DEPTH_MAX: usize = 64;
@@ -121,15 +121,30 @@ pub(super) fn store_settings<'a, 'f: 'a>(calls: impl Iterator<Item = &'a Declare
     model.objects.traffic.calls.extend(non_default.map(|listed| (listed.call.name.clone(), listed.settings.clone())));
 }
 
+/// The calls of each caller, in the order of their declaration.
+type CallsByCaller<'a, 'f> = SortedMap<usize, Vec<&'a DeclaredCall<'f>>>;
+
+pub(super) fn group_by_caller<'a, 'f>(calls: &'a [DeclaredCall<'f>]) -> CallsByCaller<'a, 'f> {
+    let mut by_caller = CallsByCaller::new();
+    calls.iter().for_each(|call| by_caller.entry(call.caller).or_default().push(call));
+    by_caller
+}
+
 /// Returns the destinations in `entries` and all destinations that they call, directly or indirectly. Callers come
 /// before their callees. Returns `None` if the calls form a cycle or are nested too deeply.
 pub(super) fn reachable_targets(
     entries: impl DoubleEndedIterator<Item = usize>,
-    calls: &[DeclaredCall<'_>],
+    calls: &CallsByCaller<'_, '_>,
     directory: &TargetDirectory,
     errors: &mut Errors,
 ) -> Option<Vec<usize>> {
-    let mut walk = CallGraphSearch { calls, directory, call_chain: Vec::new(), post_order: Vec::new() };
+    let mut walk = CallGraphSearch {
+        calls,
+        directory,
+        call_chain: Vec::new(),
+        finished: SortedSet::new(),
+        post_order: Vec::new(),
+    };
     for entry in entries.rev() {
         walk.visit(entry, errors)?;
     }
@@ -139,15 +154,16 @@ pub(super) fn reachable_targets(
 
 /// A depth-first search of the call graph.
 struct CallGraphSearch<'a, 'f> {
-    calls: &'a [DeclaredCall<'f>],
+    calls: &'a CallsByCaller<'a, 'f>,
     directory: &'a TargetDirectory,
     call_chain: Vec<usize>,
+    finished: SortedSet<usize>,
     post_order: Vec<usize>,
 }
 
 impl CallGraphSearch<'_, '_> {
     fn visit(&mut self, target: usize, errors: &mut Errors) -> Option<()> {
-        if self.post_order.contains(&target) {
+        if self.finished.contains(&target) {
             return Some(());
         }
         let (calls, directory) = (self.calls, self.directory);
@@ -155,7 +171,7 @@ impl CallGraphSearch<'_, '_> {
         for &member in directory.shared_service_workloads(target).iter().rev() {
             self.visit(member, errors)?;
         }
-        for DeclaredCall { call, fields, .. } in calls.iter().rev().filter(|listed| listed.caller == target) {
+        for DeclaredCall { call, fields, .. } in calls.get(&target).into_iter().flatten().rev() {
             if directory
                 .shared_service_workloads(call.to)
                 .iter()
@@ -172,6 +188,7 @@ impl CallGraphSearch<'_, '_> {
             }
             self.visit(call.to, errors)?;
         }
+        self.finished.insert(target);
         self.post_order.extend(self.call_chain.pop());
         Some(())
     }

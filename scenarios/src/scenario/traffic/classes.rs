@@ -7,6 +7,7 @@ use super::values::{
     reject,
 };
 use crate::problem::{did_you_mean, quoted};
+use crate::scenario::deployment_index::tables_by_deployment;
 use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::tree::Line;
 use sim_eks::Model;
@@ -34,11 +35,9 @@ pub(super) fn read(file: &Fields, model: &mut Model, errors: &mut Errors) {
             (settings.class, settings.max_connection_age) = (class, age);
         }
     }
-    for index in 0..model.traffic.servers.len() {
-        let workload = &model.deployments[model.traffic.servers[index].deployment];
-        let fields =
-            tables(file, "deployments").iter().find(|fields| super::servers::is_table_of_deployment(fields, workload));
-        if let Some(fields) = fields.filter(|_| !model.traffic.is_shared_service(index)) {
+    let deployment_tables = tables_by_deployment(file, &model.deployments);
+    for index in model.traffic.workload_servers() {
+        if let Some(fields) = deployment_tables[model.traffic.servers[index].deployment] {
             read_server_settings(fields, index, model, errors);
         }
     }

@@ -1,10 +1,11 @@
 //! Reads `operations`. An operation is one kind of request that a workload or dependency serves, such as an API
 //! endpoint. Each operation lists the calls that it makes, and an entry in that list is called a step.
 
+use super::tables;
 use super::target_directory::TargetDirectory;
 use super::values::{read_percent_fraction, read_time_distribution, read_u32, reject};
-use super::{servers, tables};
 use crate::problem::{did_you_mean, quoted};
+use crate::scenario::deployment_index::tables_by_deployment;
 use crate::scenario::fields::{Errors, Fields};
 use sim_eks::Model;
 use sim_eks::objects::{Operation, OperationStep};
@@ -34,11 +35,9 @@ impl Operations {
         model: &mut Model,
         errors: &mut Errors,
     ) -> Self {
+        let deployment_tables = tables_by_deployment(file, &model.deployments);
         let server_tables = model.traffic.servers.iter().zip(reached).map(|(server, target)| {
-            let mut workloads = tables(file, "deployments").iter();
-            let workload =
-                workloads.find(|fields| servers::is_table_of_deployment(fields, &model.deployments[server.deployment]));
-            workload.filter(|_| !directory.shared_services.contains_key(target))
+            deployment_tables[server.deployment].filter(|_| !directory.shared_services.contains_key(target))
         });
         let owners: Vec<Option<&Fields>> = server_tables.chain(tables(file, "dependencies").iter().map(Some)).collect();
         let mut all =

@@ -14,6 +14,7 @@ use super::values::{
     HOUR, SECOND, ZERO, optional_str, read_duration_in_range, read_time_distribution, reject, reject_keys_if_set,
 };
 use crate::problem::quoted;
+use crate::scenario::deployment_index::DeploymentIndex;
 use crate::scenario::fields::{Errors, Fields, unknown_name_message};
 pub(super) use paths::PathResolver;
 use policy::PolicyOverrides;
@@ -94,10 +95,9 @@ impl<'f> Proxies<'f> {
                 all.mesh_policies.entry(target).or_insert(policy);
             }
         }
+        let index = DeploymentIndex::of(&model.deployments);
         for fields in tables(file, "deployments").iter().filter(|fields| fields.has("sidecar")) {
-            let workload =
-                model.deployments.iter().position(|planned| super::servers::is_table_of_deployment(fields, planned));
-            if let (Some(workload), Some(sidecar)) = (workload, all.resolve_sidecar(fields, errors)) {
+            if let (Some(workload), Some(sidecar)) = (index.find_table(fields), all.resolve_sidecar(fields, errors)) {
                 all.sidecars.insert(workload, sidecar);
             }
         }

@@ -7,27 +7,27 @@ use super::values::{
 };
 use super::{note_assumption, tables};
 use crate::quantity::show_cpu;
+use crate::scenario::deployment_index::DeploymentIndex;
 use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::objects::pod_autoscalers::has_hpa_on_resource;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::objects::MetricResource;
-use sim_eks::plan::PlannedWorkload;
 use sim_eks::plan::traffic::{Credentials, OnSigterm, Probe, Server};
 use sim_eks::quantity::show_duration;
 use sim_eks::{Model, Plan};
 use sim_kernel::SimDuration;
+use sim_kernel::internal::SortedSet;
 
 /// Reads how a Deployment serves requests. The Deployment's calls to other services are left empty.
 pub(super) fn read(
-    file: &Fields,
+    table: Option<&Fields>,
     deployment: usize,
     directory: &TargetDirectory,
     model: &Model,
     errors: &mut Errors,
 ) -> Server {
     let (planned, unlisted) = (&model.deployments[deployment], Fields::default());
-    let fields =
-        tables(file, "deployments").iter().find(|fields| is_table_of_deployment(fields, planned)).unwrap_or(&unlisted);
+    let fields = table.unwrap_or(&unlisted);
     let main = model.containers_of(deployment).iter().find(|container| container.is_main);
     let workload_limit = fields.count("cpu_limit").copied().filter(|limit| *limit > 0);
     let server = Server {
@@ -77,7 +77,8 @@ pub(super) fn shared_service_server(
 /// the same name as the Service, that server's name gets the suffix `-workload` to keep metric names unique.
 pub(super) fn copy_settings_to_shared_services(plan: &mut Plan) {
     let traffic = &mut plan.traffic;
-    for index in 0..traffic.servers.len() {
+    let workload_servers = traffic.workload_servers();
+    for index in (0..traffic.servers.len()).filter(|index| workload_servers.binary_search(index).is_err()) {
         let Server { name, deployment, distribution, .. } = traffic.servers[index].clone();
         let Some(largest) = traffic.servers[index + 1..].iter().rfind(|later| later.deployment == deployment) else {
             continue;
@@ -89,10 +90,6 @@ pub(super) fn copy_settings_to_shared_services(plan: &mut Plan) {
             traffic.servers[workload].name.push_str("-workload");
         }
     }
-}
-
-pub(super) fn is_table_of_deployment(fields: &Fields, deployment: &PlannedWorkload) -> bool {
-    fields.text("name") == Some(&deployment.name) && fields.text("namespace") == Some(&deployment.namespace)
 }
 
 fn read_probe(deployment: &Fields, key: &str, errors: &mut Errors) -> Option<Probe> {
@@ -141,8 +138,8 @@ pub(super) fn derive_cpu_and_note_defaults(plan: &mut Plan, rates: &[f64]) {
         }
     }
     let traffic = &plan.traffic;
-    let workloads = (0..traffic.servers.len()).filter(|server| !traffic.is_shared_service(*server));
-    let workloads: Vec<&Server> = workloads.map(|server| &traffic.servers[server]).collect();
+    let workloads: Vec<&Server> =
+        traffic.workload_servers().into_iter().map(|server| &traffic.servers[server]).collect();
     let mut note = |key: &str, lacks: fn(&Server) -> bool| {
         let lacking: Vec<&String> =
             workloads.iter().filter(|server| lacks(server)).map(|server| &server.name).collect();
@@ -162,9 +159,9 @@ pub(super) fn derive_cpu_and_note_defaults(plan: &mut Plan, rates: &[f64]) {
 /// Validates the Deployments that receive no requests. An HPA on CPU requires the key `load` in such a Deployment, and
 /// the key `pre_stop` requires `ends_after`.
 pub(super) fn check_deployments_without_traffic(file: &Fields, plan: &Plan, errors: &mut Errors) {
-    let is_reached = |fields: &Fields| {
-        plan.traffic.servers.iter().any(|server| is_table_of_deployment(fields, &plan.deployments[server.deployment]))
-    };
+    let index = DeploymentIndex::of(&plan.deployments);
+    let reached: SortedSet<usize> = plan.traffic.servers.iter().map(|server| server.deployment).collect();
+    let is_reached = |fields: &Fields| index.find_table(fields).is_some_and(|deployment| reached.contains(&deployment));
     for fields in tables(file, "deployments").iter().filter(|fields| !is_reached(fields)) {
         read_time_distribution(fields, "service_time", errors);
         if has_hpa_on_resource(fields, MetricResource::Cpu) && !fields.has("load") {

@@ -57,10 +57,11 @@ fn server_measured_by_metric(model: &Model, prefix: &str, source: &Source) -> Op
 /// Returns the servers in which the requests of a traffic source spend a significant part of their time. Only `start`
 /// and the servers downstream of it are considered.
 fn slowest_servers(model: &Model, source: &Source, start: usize) -> Vec<usize> {
-    let mut times = model.visits_per_request(source, start);
-    for (index, (time, server)) in times.iter_mut().zip(&model.traffic.servers).enumerate() {
-        let distribution = model.given_service_time(server, source).unwrap_or(&model.parameters.server.service_time);
-        *time *= if model.traffic.is_shared_service(index) { 0.0 } else { distribution.mean() };
+    let visits = model.visits_per_request(source, start);
+    let mut times = vec![0.0; visits.len()];
+    for index in model.traffic.workload_servers() {
+        let given = model.given_service_time(&model.traffic.servers[index], source);
+        times[index] = visits[index] * given.unwrap_or(&model.parameters.server.service_time).mean();
     }
     // In a long call chain, every server may be below `MIN_TIME_FRACTION`. In that case, return the slowest servers.
     let threshold = (times.iter().sum::<f64>() * MIN_TIME_FRACTION).min(times.iter().copied().fold(0.0, f64::max));

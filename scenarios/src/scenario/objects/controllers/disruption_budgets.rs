@@ -40,7 +40,7 @@ fn convert_always_allow_budget(table: &WorkloadTable<'_>, model: &mut Model) {
     if table.list_key != "deployments" || table.fields.text(POLICY_KEY).is_none_or(|policy| policy != "AlwaysAllow") {
         return;
     }
-    let Some(index) = table.deployment_index(model) else { return };
+    let Some(index) = table.deployment_index else { return };
     let Some(limit) = model.deployments[index].control.budget.take() else { return };
     let mut budget = PodDisruptionBudget::default();
     (budget.source, budget.name) = (table.source_position.clone(), model.deployments[index].name.clone());

@@ -146,7 +146,7 @@ pub(super) fn ignored_max_unavailable_warnings(workloads: &[WorkloadTable<'_>], 
     let (mut dropped, mut zero) = (Vec::new(), Vec::new());
     for table in workloads.iter().filter(|table| table.fields.text("kind").is_some_and(|kind| kind == "StatefulSet")) {
         let declared = table.fields.text("max_unavailable").and_then(|text| parse_count_or_percentage(text));
-        let (Some(declared), Some(index)) = (declared, table.deployment_index(model)) else { continue };
+        let (Some(declared), Some(index)) = (declared, table.deployment_index) else { continue };
         let found = (&table.source_position, model.workload_full_name(index));
         if Spec::of(model).workload(index).rollout_settings().max_unavailable.is_none() {
             dropped.extend((declared != Amount::Pods(1)).then_some(found));

@@ -2,6 +2,7 @@
 //! finally the workload.
 
 use super::{Proxies, has_common_workload};
+use crate::scenario::deployment_index::tables_by_deployment;
 use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::traffic::target_directory::{NameIndex, TargetDirectory};
 use crate::scenario::traffic::values::{optional_str, reject};
@@ -280,8 +281,8 @@ impl<'a, 'f> PathResolver<'a, 'f> {
 
     /// Whether a target's workloads come from the user's files, and not from the scenario itself.
     fn is_from_user_files(&self, target: usize, model: &Model) -> bool {
-        let Some(workload) = model.deployments.get(self.directory.workloads_of(target)[0]) else { return false };
-        let describes = |fields: &&Fields| crate::scenario::traffic::servers::is_table_of_deployment(fields, workload);
-        tables(self.file, "deployments").iter().find(describes).is_some_and(|fields| fields.line.file != 0)
+        let tables = tables_by_deployment(self.file, &model.deployments);
+        let table = tables.get(self.directory.workloads_of(target)[0]).copied().flatten();
+        table.is_some_and(|fields| fields.line.file != 0)
     }
 }

@@ -27,10 +27,7 @@ impl<'f> PathResolver<'_, 'f> {
     /// gateway's workload sets explicitly are kept.
     pub(in crate::scenario::traffic) fn configure_servers(&self, model: &mut Model) {
         let plan = &mut model.plan;
-        for index in (0..plan.traffic.servers.len()).rev() {
-            if plan.traffic.is_shared_service(index) {
-                continue;
-            }
+        for index in plan.traffic.workload_servers().into_iter().rev() {
             let servers = &mut plan.traffic.servers;
             let backend_bytes = servers[index].calls.iter().filter_map(|call| servers.get(call.to)?.bytes).max();
             let server = &mut servers[index];
@@ -49,9 +46,7 @@ impl<'f> PathResolver<'_, 'f> {
     /// Stores each server's proxy in the model, and adds notes about proxy behavior that is not simulated. Proxies are
     /// stored by server name, so call this after all servers have been renamed.
     pub(in crate::scenario::traffic) fn store_proxies(&self, model: &mut Model, errors: &Errors) {
-        for index in
-            (0..model.traffic.servers.len()).filter(|it| !model.traffic.is_shared_service(*it)).collect::<Vec<_>>()
-        {
+        for index in model.traffic.workload_servers() {
             let Server { name, deployment, .. } = model.traffic.servers[index].clone();
             let (gateway, sidecar) = (self.gateway_proxy_of(deployment), self.sidecar_proxy_of(deployment));
             let Some(listed) = gateway.or(sidecar) else { continue };
