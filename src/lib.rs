@@ -130,14 +130,14 @@ pub fn study_model_without_replays(model: Model, study: &RunOptions<'_>) -> Resu
 }
 
 /// Like [`study_model`], but calls `on_verdict` once, as soon as more runs cannot change the overall verdict. That
-/// report has no replays. After a miss it may have fewer runs than the final one, and so other figures.
+/// report has no replays yet. After a miss it may be a separate report with fewer runs, and so with other values.
 ///
 /// # Errors
 /// Fails in the same cases as [`study_model`].
 pub fn study_model_with_preview(
     model: Model,
     study: &RunOptions<'_>,
-    on_verdict: &dyn Fn(Report),
+    on_verdict: &dyn Fn(&mut Report),
 ) -> Result<Report, StudyError> {
     run_study(model, study, true, Some(on_verdict))
 }
@@ -146,7 +146,7 @@ fn run_study(
     model: Model,
     study: &RunOptions<'_>,
     has_replays: bool,
-    mut on_verdict: Option<&dyn Fn(Report)>,
+    mut on_verdict: Option<&dyn Fn(&mut Report)>,
 ) -> Result<Report, StudyError> {
     let analyses: Vec<_> = study.runs.interim_analyses(&model).iter().collect();
     let executor = RunContext::new(study, study.thread_count_for(&model));
@@ -164,15 +164,10 @@ fn run_study(
         stopping_rule: study.runs,
         correction: MultipleTestCorrection::SINGLE_PLAN,
         stops_at_first_miss: false,
+        keeps_records: true,
     };
     let mut zone_trials: Vec<ZoneSamplers<'_>> =
         sources.iter().map(|zones| ZoneSamplers::new(zones, analyses.clone(), rules)).collect();
-    let mut preview = |zone_trials: &[ZoneSamplers<'_>]| {
-        if let Some(on_verdict) = on_verdict.take() {
-            let trials = zone_trials.iter().cloned().map(ZoneSamplers::into_trial).collect();
-            on_verdict(build_report(Model::clone(&model), trials, study.seed));
-        }
-    };
     let mut finished_runs = 0;
     for analysis in &analyses {
         let model_count = if finished_runs == 0 { sources.iter().map(Vec::len).sum() } else { zone_trials.len() };
@@ -180,8 +175,11 @@ fn run_study(
         if finished_runs == 0 {
             zone_trials.iter_mut().try_for_each(|zones| zones.run_first_placements(&executor))?;
         }
-        if variants.is_empty() && zone_trials[0].has_missed_objective() {
-            preview(&zone_trials);
+        if variants.is_empty()
+            && zone_trials[0].has_missed_objective()
+            && let Some(on_verdict) = on_verdict.take()
+        {
+            on_verdict(&mut build_report(Model::clone(&model), vec![zone_trials[0].clone().into_trial()], study.seed));
         }
         zone_trials.iter_mut().try_for_each(|zones| zones.run_next_batch(&executor))?;
         finished_runs = analysis.runs;
@@ -189,13 +187,15 @@ fn run_study(
             break;
         }
     }
-    preview(&zone_trials);
     let trials: Vec<Trial> = zone_trials.into_iter().map(ZoneSamplers::into_trial).collect();
-    let replays =
-        if has_replays { replays::record_selected_replays(&model, &sources, &trials, study)? } else { Vec::new() };
-    drop(sources);
+    let replays = has_replays.then(|| replays::plan_replays(&model, &sources, &trials));
     let mut report = build_report(Arc::unwrap_or_clone(model), trials, study.seed);
-    report.replays = replays;
+    if let Some(on_verdict) = on_verdict {
+        on_verdict(&mut report);
+    }
+    if let Some(replays) = replays {
+        report.replays = replays.record(study)?;
+    }
     Ok(report)
 }
 

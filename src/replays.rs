@@ -57,10 +57,18 @@ struct Recording {
     replay: Replay,
 }
 
+/// The replays that a report gets.
+pub(crate) struct PlannedReplays<'s> {
+    requests: Vec<ReplayRequest<'s>>,
+    ranking_metric: Option<String>,
+    /// The runs that are left out.
+    limits: Vec<Limit>,
+}
+
 /// One replay to record.
 struct ReplayRequest<'s> {
     source: &'s RunSource<'s>,
-    variant: Option<&'s str>,
+    variant: Option<String>,
     role: Role,
     replication: u32,
 }
@@ -127,14 +135,13 @@ pub(crate) fn attach_recorders<'a>(
     }
 }
 
-/// Records the replays for the report: the median run, one run of each variant, and the worst run if it is clearly
+/// Selects the replays for the report: the median run, one run of each variant, and the worst run if it is clearly
 /// worse than the median run. `sources` and `trials` both list the base plan first and then its variants.
-pub(crate) fn record_selected_replays(
+pub(crate) fn plan_replays<'s>(
     model: &Model,
-    sources: &[Vec<RunSource<'_>>],
+    sources: &'s [Vec<RunSource<'s>>],
     trials: &[Trial],
-    options: &RunOptions<'_>,
-) -> Result<Vec<Replay>, StudyError> {
+) -> PlannedReplays<'s> {
     let selection = ReplaySelection::from_trial(&trials[0]);
     let source = |plan: usize| {
         let model = match plan {
@@ -153,16 +160,21 @@ pub(crate) fn record_selected_replays(
         omitted => limits.extend(omitted.map(|replication| Limit::OmittedWorstRun { replication })),
     }
     for (plan, variant) in (1..).zip(&model.plan.variants).take(REPLAYED_VARIANTS_MAX) {
-        requests.push(request(plan, Some(variant.name.as_str()), Role::Paired, selection.median_replication));
+        requests.push(request(plan, Some(variant.name.clone()), Role::Paired, selection.median_replication));
     }
     let omitted = model.plan.variants.len().saturating_sub(REPLAYED_VARIANTS_MAX) as u64;
     limits.extend((omitted > 0).then_some(Limit::OmittedVariants { count: omitted }));
+    PlannedReplays { requests, ranking_metric: selection.ranking_metric, limits }
+}
 
-    let options = RunOptions { threads: Some(options.max_threads().min(requests.len())), ..*options };
-    let mut replays = Runner::new(&options)?
-        .parallel_map(&requests, |request| request.record_replay(selection.ranking_metric.as_deref()))?;
-    replays[0].limits.extend(limits);
-    Ok(replays)
+impl PlannedReplays<'_> {
+    pub fn record(self, options: &RunOptions<'_>) -> Result<Vec<Replay>, StudyError> {
+        let options = RunOptions { threads: Some(options.max_threads().min(self.requests.len())), ..*options };
+        let mut replays = Runner::new(&options)?
+            .parallel_map(&self.requests, |request| request.record_replay(self.ranking_metric.as_deref()))?;
+        replays[0].limits.extend(self.limits);
+        Ok(replays)
+    }
 }
 
 /// Simulates one run of an audit again, and returns its replay for [`reports::internal::Weakness::replay`].
@@ -195,7 +207,7 @@ impl ReplayRequest<'_> {
         let ranking_metric = record.measures.iter().find(|it| Some(it.name.as_str()) == metric);
         replay.run.metric = ranking_metric
             .map(|it| MetricValue::new(&it.name, it.unit, it.value, record.unfinished.contains(&it.name)));
-        replay.run.variant = self.variant.map(str::to_owned);
+        replay.run.variant.clone_from(&self.variant);
         replay.run.role = self.role;
         replay.run.zone.clone_from(zone);
         Ok(replay)

@@ -143,13 +143,6 @@ impl Trial {
         }
     }
 
-    /// Drops the detailed records, which take most of the memory.
-    pub fn without_records(mut self) -> Trial {
-        self.records = Vec::new();
-        self.other_zones.iter_mut().for_each(|zone| zone.records = Vec::new());
-        self
-    }
-
     /// Returns the diagnoses of all zones, starting with those of the worst zone.
     pub fn all_diagnoses(&self) -> impl Iterator<Item = &Diagnosis> {
         self.diagnoses.iter().chain(self.other_zones.iter().flat_map(|zone| &zone.diagnoses))
@@ -190,6 +183,9 @@ pub(crate) struct Task {
     pub known_decisions: Vec<Decision>,
     /// The metrics and time series that each run collects. By default, runs collect only what the objectives need.
     pub metric_collection: Collection,
+    /// Whether the trial has a record and estimates for each placement of the control plane. These take most of its
+    /// memory.
+    pub keeps_records: bool,
 }
 
 /// The run counts at which a task checks for a clearly missed objective and for too many failing runs, if those checks
@@ -215,12 +211,17 @@ impl Task {
             failure_limit: None,
             known_decisions: Vec::new(),
             metric_collection: collection,
+            keeps_records: true,
         }
     }
 
     /// Makes the runs collect all metrics, not only those that the objectives need.
     pub fn with_all_metrics(self) -> Task {
         Task { metric_collection: Collection::Metrics, ..self }
+    }
+
+    pub fn without_records(self) -> Task {
+        Task { keeps_records: false, ..self }
     }
 
     pub fn with_exact_runs(self, runs: u32) -> Task {
@@ -250,21 +251,9 @@ impl Task {
     pub fn run(&self, options: &RunOptions<'_>, threads: usize) -> Result<Trial, StudyError> {
         let sources = RunSource::one_per_zone(&self.plan, self.seed, self.metric_collection, options);
         let executor = RunContext::new(options, threads);
-        let analyses: Vec<_> = self.stopping_rule.interim_analyses(&self.plan).iter().collect();
-        let tests = self.correction.missed_error_divisor.saturating_mul(self.plan.objectives.len().max(1) as u32);
-        let multiplicity = MultipleTestCorrection {
-            missed_error_divisor: tests.saturating_mul(1 + u32::from(self.checks_for_early_miss)),
-            ..self.correction
-        };
-        let rules = SamplingPolicy {
-            stopping_rule: self.stopping_rule,
-            correction: multiplicity,
-            stops_at_first_miss: matches!(self.stopping_rule, StoppingRule::UntilDecided { .. }),
-        };
-        let mut zones = ZoneSamplers::new(&sources, analyses.clone(), rules);
-        zones.adopt_decisions(&self.known_decisions);
+        let mut zones = self.samplers(&sources);
         for runs in EARLY_CHECK_RUN_COUNTS.into_iter().filter(|runs| *runs < self.first_batch_size()) {
-            let error_probability = EARLY_CHECK_ERROR_PROBABILITY / f64::from(tests);
+            let error_probability = EARLY_CHECK_ERROR_PROBABILITY / f64::from(self.tests_for_a_miss());
             if self.checks_for_early_miss && zones.screen_for_missed_objectives(runs, error_probability, &executor)? {
                 return Ok(zones.into_trial());
             }
@@ -275,12 +264,40 @@ impl Task {
             }
         }
         zones.run_first_placements(&executor)?;
-        for _ in analyses {
+        for _ in self.stopping_rule.interim_analyses(&self.plan).iter() {
             zones.run_next_batch(&executor)?;
             if zones.has_enough_runs() {
                 break;
             }
         }
         Ok(zones.into_trial())
+    }
+
+    /// Runs the first batch in every zone, and returns a separate trial for each zone.
+    pub fn run_each_zone(&self, options: &RunOptions<'_>, threads: usize) -> Result<Vec<Trial>, StudyError> {
+        let sources = RunSource::one_per_zone(&self.plan, self.seed, self.metric_collection, options);
+        let context = RunContext::new(options, threads);
+        let mut zones = self.samplers(&sources);
+        zones.run_all_zones(self.first_batch_size(), &context)?;
+        zones.into_single_zones().map(|mut zone| zone.run_next_batch(&context).map(|()| zone.into_trial())).collect()
+    }
+
+    /// Returns the number of tests in the whole study that could report a miss by chance.
+    fn tests_for_a_miss(&self) -> u32 {
+        self.correction.missed_error_divisor.saturating_mul(self.plan.objectives.len().max(1) as u32)
+    }
+
+    fn samplers<'a>(&self, sources: &'a [RunSource<'a>]) -> ZoneSamplers<'a> {
+        let missed_error_divisor = self.tests_for_a_miss().saturating_mul(1 + u32::from(self.checks_for_early_miss));
+        let policy = SamplingPolicy {
+            stopping_rule: self.stopping_rule,
+            correction: MultipleTestCorrection { missed_error_divisor, ..self.correction },
+            stops_at_first_miss: matches!(self.stopping_rule, StoppingRule::UntilDecided { .. }),
+            keeps_records: self.keeps_records,
+        };
+        let analyses = self.stopping_rule.interim_analyses(&self.plan).iter().collect();
+        let mut zones = ZoneSamplers::new(sources, analyses, policy);
+        zones.adopt_decisions(&self.known_decisions);
+        zones
     }
 }

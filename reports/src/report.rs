@@ -214,7 +214,7 @@ impl Report {
             Cow::Borrowed(_) => Cow::Borrowed(self),
             Cow::Owned(document) => Cow::Owned(Report { document, ..self.clone() }),
         };
-        (report, format!("{entries}{additional_json}\n}}\n"))
+        (report, [entries, &additional_json, "\n}\n"].concat())
     }
 
     /// Returns the JSON of [`AdditionalRecordFields`], with a comma before each key.

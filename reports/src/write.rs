@@ -8,6 +8,7 @@ use crate::{Report, RunResults, StudyResult, Style};
 pub use directory::check_place;
 use directory::replace_directory;
 use plots::Plot;
+use std::borrow::Cow;
 use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -110,8 +111,10 @@ impl Report {
     /// # Errors
     /// `WriteError` if the output cannot be written. Existing files are then unchanged.
     pub fn write(&self, out: &Path, options: WriteOptions<'_>) -> Result<Vec<PathBuf>, WriteError> {
-        let (report, record) = self.reduce_to_size_limit();
-        report.write_with_record(&record, out, options)
+        replace_directory(out, |directory| {
+            let (report, record) = self.reduce_to_size_limit();
+            report.write_files(Cow::Owned(record), directory, options)
+        })
     }
 
     /// Like [`Report::write`], for a report that was parsed from the JSON text `record`. That text is copied to
@@ -126,19 +129,28 @@ impl Report {
         out: &Path,
         options: WriteOptions<'_>,
     ) -> Result<Vec<PathBuf>, WriteError> {
-        replace_directory(out, |directory| {
-            let mut files = OutputWriter { directory, options, written_paths: Vec::new() };
-            files.write_with_plots(plots::report_plots(self), |files| {
-                files.write("record.json", record.as_bytes())?;
-                files.write("result.json", self.answer().without_minor_detail_rows().to_json().as_bytes())?;
-                files.write("report.html", self.to_html().as_bytes())?;
-                files.write("summary.txt", self.to_text(SUMMARY_STYLE).as_bytes())
-            })?;
-            if let Some(log) = options.log {
-                files.write("run.log", log().as_bytes())?;
-            }
-            Ok(files.written_paths)
-        })
+        replace_directory(out, |directory| self.write_files(Cow::Borrowed(record), directory, options))
+    }
+
+    fn write_files(
+        &self,
+        record: Cow<'_, str>,
+        directory: &Path,
+        options: WriteOptions<'_>,
+    ) -> Result<Vec<PathBuf>, WriteError> {
+        let mut files = OutputWriter { directory, options, written_paths: Vec::new() };
+        files.write("record.json", record.as_bytes())?;
+        // Drawing the page and the plots is the command's peak in memory.
+        drop(record);
+        files.write_with_plots(plots::report_plots(self), |files| {
+            files.write("result.json", self.answer().without_minor_detail_rows().to_json().as_bytes())?;
+            files.write("report.html", self.to_html().as_bytes())?;
+            files.write("summary.txt", self.to_text(SUMMARY_STYLE).as_bytes())
+        })?;
+        if let Some(log) = options.log {
+            files.write("run.log", log().as_bytes())?;
+        }
+        Ok(files.written_paths)
     }
 }
 

@@ -62,9 +62,9 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     };
     let mut report = execution.run_all(JOURNAL_DELAY, |options| {
         let fit = fit.run(options)?;
-        let on_verdict = |mut report: Report| {
+        let on_verdict = |report: &mut Report| {
             report.fit.clone_from(&fit);
-            preview(&report, "Completing the figures");
+            preview(report, "Finishing the runs");
         };
         let mut report = match has_preview {
             true => study_model_with_preview(model, options, &on_verdict)?,

@@ -46,6 +46,17 @@ impl<'s> Runner<'s> {
         self.parallel_map(tasks, |task| Ok(read(task, self.run_with_progress(task)?)))
     }
 
+    /// Runs the first batch of all tasks in parallel, and returns the results of each task in each zone.
+    pub fn run_tasks_in_each_zone(&self, tasks: &[Task]) -> Result<Vec<Vec<Trial>>, StudyError> {
+        let runs = tasks.iter().map(|task| task.first_batch_size().saturating_mul(task.plan.zones_judged() as u32));
+        self.expected_runs.fetch_add(runs.fold(0, u32::saturating_add), Relaxed);
+        let progress = |_, _| {
+            (self.options.progress)(self.completed_runs.fetch_add(1, Relaxed) + 1, self.expected_runs.load(Relaxed));
+        };
+        let options = RunOptions { progress: &progress, ..*self.options };
+        self.parallel_map(tasks, |task| task.run_each_zone(&options, usize::from(self.pool.is_none())))
+    }
+
     /// Calls `work` for each item in parallel. If several calls fail, returns the error for the item that comes first
     /// in `items`, so the result does not depend on thread scheduling.
     pub fn parallel_map<I: Sync, T: Send>(

@@ -14,6 +14,7 @@ mod relevance;
 mod reruns;
 
 use super::Source;
+use crate::trial::is_external_client_metric;
 use crate::{Report, RunOptions, StoppingRule};
 use reports::diagnosis::Diagnosis;
 use reports::sensitivity::{Sensitivity, TestedAssumption, TestedEnd};
@@ -201,6 +202,8 @@ impl<'a> AssumptionCheck<'a> {
         // Copy the settings in which the original runs may differ from a freshly loaded model. A study may have added
         // objectives, and variants may have changed the default warm-up.
         model.objectives.clone_from(&baseline.model.objectives);
+        // A rerun is compared with one original run, so it needs no run splitting, which these objectives enable.
+        model.objectives.retain(|objective| !is_external_client_metric(&objective.measure));
         model.warm_up = baseline.model.warm_up;
         model.modes = baseline.model.modes;
         // If the cluster is assumed to have a single NAT gateway, its real zone is unknown. Test the worst case by

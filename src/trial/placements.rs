@@ -40,7 +40,8 @@ impl PlacementVerdicts {
         };
     }
 
-    /// Tests the objectives before the first batch is complete. These few placements can only show a miss.
+    /// Tests the objectives before the first batch is complete. These few placements can only show a miss. The
+    /// correction allows for one such test, because a second one is made only after a miss.
     pub fn analyze_first_runs(&mut self, zones: &[&Findings], analyses: u32, correction: MultipleTestCorrection) {
         let missed_error_divisor = correction.missed_error_divisor.saturating_mul(2);
         let analysis = InterimAnalysis { runs: 0, of: analyses, is_last: false };

@@ -57,8 +57,9 @@ pub(super) struct ZoneSampler<'a> {
 }
 
 impl<'a> ZoneSampler<'a> {
-    pub fn new(source: &'a RunSource<'a>, objectives: Vec<Objective>) -> Self {
-        let mut runs = ReplicationRunner::new(&source.model, source.seed).beside(Some(source));
+    pub fn new(source: &'a RunSource<'a>, objectives: Vec<Objective>, keeps_records: bool) -> Self {
+        let mut runs =
+            ReplicationRunner::new(&source.model, source.seed).beside(Some(source)).with_case_details(keeps_records);
         ZoneSampler {
             source,
             objectives,

@@ -34,6 +34,8 @@ pub(crate) struct SamplingPolicy {
     pub correction: MultipleTestCorrection,
     /// Whether all runs stop as soon as one objective is missed.
     pub stops_at_first_miss: bool,
+    /// See [`super::Task::keeps_records`].
+    pub keeps_records: bool,
 }
 
 /// The runs of one model, grouped by the zone that the faults target. Each [`ZoneSampler`] holds the runs for one zone.
@@ -60,7 +62,10 @@ impl<'a> ZoneSamplers<'a> {
             policy.correction.missed_error_divisor.saturating_mul(sources.len() as u32);
         let (placements, objectives) = PlacementVerdicts::split_objectives(&sources[0].model);
         ZoneSamplers {
-            samplers: sources.iter().map(|source| ZoneSampler::new(source, objectives.clone())).collect(),
+            samplers: sources
+                .iter()
+                .map(|source| ZoneSampler::new(source, objectives.clone(), policy.keeps_records))
+                .collect(),
             objectives,
             placements,
             placement_correction,
@@ -100,13 +105,20 @@ impl<'a> ZoneSamplers<'a> {
         Ok(findings_of(&self.samplers))
     }
 
+    /// Splits the zones, so that each is judged on its own. They keep the runs that they have made.
+    pub fn into_single_zones(mut self) -> impl Iterator<Item = Self> {
+        let samplers = std::mem::take(&mut self.samplers);
+        (self.policy.correction, self.worst_zone_index) = (self.placement_correction, 0);
+        samplers.into_iter().map(move |sampler| ZoneSamplers { samplers: vec![sampler], ..self.clone() })
+    }
+
     /// Runs the few replications that every zone gets, and tests whether they already miss a service limit or another
     /// objective that is judged by placement. Call this once, before the first batch.
     pub fn run_first_placements(&mut self, context: &RunContext<'_>) -> Result<(), StudyError> {
-        self.test_first_placements(MIN_RUNS_PER_ZONE, context)
+        self.run_and_analyze_placements(MIN_RUNS_PER_ZONE, context)
     }
 
-    fn test_first_placements(&mut self, count: u32, context: &RunContext<'_>) -> Result<(), StudyError> {
+    fn run_and_analyze_placements(&mut self, count: u32, context: &RunContext<'_>) -> Result<(), StudyError> {
         let Some(&first_batch) = self.interim_analyses.first() else { return Ok(()) };
         if self.samplers.len() > 1 && count < first_batch.runs {
             self.run_all_zones(count, context)?;
@@ -120,10 +132,10 @@ impl<'a> ZoneSamplers<'a> {
     pub fn run_next_batch(&mut self, context: &RunContext<'_>) -> Result<(), StudyError> {
         let batch = self.samplers[self.worst_zone_index].analyses_done;
         let is_until_decided = matches!(self.policy.stopping_rule, StoppingRule::UntilDecided { .. });
-        if batch == 0 && is_until_decided && self.has_missed_objective() && self.will_run_all_zones(batch) {
-            self.test_first_placements(PLACEMENTS_AFTER_A_MISS, context)?;
+        if batch == 0 && is_until_decided && self.has_missed_objective() && self.should_run_zones_together(batch) {
+            self.run_and_analyze_placements(PLACEMENTS_AFTER_A_MISS, context)?;
         }
-        if self.will_run_all_zones(batch) {
+        if self.should_run_zones_together(batch) {
             self.run_all_zones(self.interim_analyses[batch].runs, context)?;
         }
         self.run_next_analysis(self.worst_zone_index, context)?;
@@ -141,7 +153,7 @@ impl<'a> ZoneSamplers<'a> {
 
     /// Returns whether every zone is expected to need the batch with this index. The zones then run together, which
     /// is cheaper. Otherwise the worst zone runs first, because a miss there makes the other runs unnecessary.
-    fn will_run_all_zones(&self, batch: usize) -> bool {
+    fn should_run_zones_together(&self, batch: usize) -> bool {
         if matches!(self.policy.stopping_rule, StoppingRule::Exactly(_))
             || self.interim_analyses[batch].runs <= MIN_RUNS_PER_ZONE
         {

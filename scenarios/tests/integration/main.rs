@@ -44,6 +44,7 @@ mod scheduler;
 mod service_graph;
 mod service_graph_vs_requests;
 mod set_flag;
+mod shared_start;
 mod stress;
 mod temp_csv_file;
 mod terraform;

@@ -23,6 +23,8 @@ pub(crate) struct ReplicationAggregator<R> {
     series: Vec<SeriesAggregator>,
     /// One row per replication. Its `case` is an index into `cases`.
     rows: Vec<RunRow>,
+    /// Whether each case has its own estimates and an example record.
+    pub(crate) keeps_case_details: bool,
 }
 
 #[derive(Clone)]
@@ -31,7 +33,7 @@ struct CaseAggregator<R> {
     replication_count: u32,
     metric_stats: Vec<RunningStats>,
     /// The record of the first replication in which this case occurred.
-    first_record: R,
+    first_record: Option<R>,
 }
 
 #[derive(Clone)]
@@ -54,6 +56,7 @@ impl<R: Outcome> ReplicationAggregator<R> {
             cases: Vec::new(),
             series: Vec::new(),
             rows: Vec::new(),
+            keeps_case_details: true,
         }
     }
 
@@ -94,7 +97,8 @@ impl<R: Outcome> ReplicationAggregator<R> {
             |samples: &[RunningStats]| self.metric_definitions.iter().zip(samples).map(to_estimate).collect();
         let cases = order.iter().map(|&case| {
             let CaseAggregator { case, replication_count: replications, metric_stats: metrics, .. } = &self.cases[case];
-            CaseFindings { case: case.clone(), replications: *replications, measures: estimates(metrics) }
+            let measures = if self.keeps_case_details { estimates(metrics) } else { Vec::new() };
+            CaseFindings { case: case.clone(), replications: *replications, measures }
         });
         let mut findings = Findings {
             replications: self.rows.len() as u32,
@@ -114,7 +118,7 @@ impl<R: Outcome> ReplicationAggregator<R> {
     /// Returns the first record of each `Case`, in the order of [`Findings::cases`].
     pub(crate) fn into_example_records(self) -> Vec<R> {
         let order = self.case_indices_by_probability();
-        let mut records: Vec<Option<R>> = self.cases.into_iter().map(|case| Some(case.first_record)).collect();
+        let mut records: Vec<Option<R>> = self.cases.into_iter().map(|case| case.first_record).collect();
         order.into_iter().filter_map(|case| records[case].take()).collect()
     }
 
@@ -150,7 +154,7 @@ impl<R: Outcome> ReplicationAggregator<R> {
                 case,
                 replication_count: 0,
                 metric_stats: vec![RunningStats::default(); metric_count],
-                first_record: record,
+                first_record: self.keeps_case_details.then_some(record),
             });
             self.cases.len() - 1
         })

@@ -122,6 +122,13 @@ impl<'a, S: ReplicableModel> ReplicationRunner<'a, S> {
         ReplicationRunner { input: RunInput { cache, ..self.input }, ..self }
     }
 
+    /// Sets whether each [`Case`](crate::Case) gets its own estimates and an example record, as it does by default.
+    /// These take most of the memory.
+    pub fn with_case_details(mut self, keeps_case_details: bool) -> Self {
+        self.aggregator.keeps_case_details = keeps_case_details;
+        self
+    }
+
     /// Adds replications until there are `replications.count`, as [`replicate`] does.
     ///
     /// # Errors

@@ -320,21 +320,28 @@ impl Assessment {
         Assessment::of_task(&Task { seed, ..Task::new(model, runner.options) }, runner)
     }
 
-    /// Runs `original`, which is the cluster without the changes, on the seed of this assessment.
+    /// Runs `original`, which is the cluster without the changes, with the seed and the objectives of this
+    /// assessment's own runs.
     pub(super) fn repeat_without_changes(
         &self,
         original: &Arc<Model>,
         runs: u32,
         runner: &Runner<'_>,
     ) -> Result<Assessment, StudyError> {
-        let task = Task { seed: self.seed, ..Task::new(original, runner.options) };
-        Assessment::of_task(&task.with_exact_runs(runs), runner)
+        let mut model = Model::clone(original);
+        for index in self.carried_over_objectives.iter().rev() {
+            model.objectives.remove(*index);
+        }
+        let task = Task { seed: self.seed, ..Task::new(&Arc::new(model), runner.options) };
+        Assessment::of_task(&task.with_exact_runs(runs).without_records(), runner)
     }
 
     pub(super) fn of_task(task: &Task, runner: &Runner<'_>) -> Result<Assessment, StudyError> {
         let trial = runner.run_task(task)?;
         let zones = std::iter::once(&trial.findings).chain(trial.other_zones.iter().map(|zone| &zone.findings));
-        let findings_by_zone = zones.cloned().collect();
+        let mut findings_by_zone: Vec<Findings> = zones.cloned().collect();
+        // The estimates for each placement of the control plane are large, and comparisons do not use them.
+        findings_by_zone.iter_mut().flat_map(|zone| &mut zone.cases).for_each(|case| case.measures = Vec::new());
         Ok(Assessment {
             model: trial.model,
             seed: task.seed,

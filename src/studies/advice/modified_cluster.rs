@@ -6,7 +6,7 @@ use super::goals::Goal;
 use super::paired::worst_per_placement;
 use super::remedies::{PeakDemand, Proposal};
 use crate::studies::Runner;
-use crate::trial::Task;
+use crate::trial::{Task, Trial};
 use reports::blast_radius::{BlastRadius, DownService, ServiceResult};
 use reports::diagnosis::Diagnosis;
 use sim_eks::Model;
@@ -86,33 +86,30 @@ impl ClusterRunResults {
     /// Runs all tasks in parallel, and returns the results of each. A model whose faults can be placed in several
     /// zones gets its task's runs for each of those zones.
     pub fn run_all(tasks: &[Task], runner: &Runner<'_>) -> Result<Vec<ClusterRunResults>, StudyError> {
-        let zones: Vec<Vec<Task>> = tasks.iter().map(task_for_each_zone).collect();
-        let results =
-            runner.run_tasks(&zones.concat(), |_, trial| (trial.findings, trial.diagnoses, trial.blast_radius))?;
-        let mut results = results.into_iter();
-        let sample = |(task, zones): (&Task, &Vec<Task>)| {
-            let (findings, diagnoses, down, demand) = Default::default();
-            let mut sample = ClusterRunResults {
-                model: Arc::clone(&task.plan),
-                findings_by_zone: findings,
-                diagnoses,
-                services_down: down,
-                outages_per_run: 0.0,
-                over_limit: SortedSet::new(),
-                demand,
-            };
-            for (findings, diagnoses, blast_radius) in results.by_ref().take(zones.len()) {
-                sample.findings_by_zone.push(findings);
-                sample.diagnoses.extend(diagnoses);
-                sample.services_down.extend(names_of_down_services(&blast_radius));
-                let without_pods: u32 = significant_outages(&blast_radius).map(|it| it.runs_down).sum();
-                let with_pods: u32 = outages_with_serving_pods(&blast_radius).map(|it| it.affected_placements).sum();
-                sample.outages_per_run += f64::from(without_pods + with_pods) / f64::from(task.max_runs());
-                sample.over_limit.extend(services_over_limit(&blast_radius).map(|it| it.name.clone()));
-            }
-            sample
+        let trials = runner.run_tasks_in_each_zone(tasks)?;
+        Ok(tasks.iter().zip(trials).map(|(task, zones)| ClusterRunResults::new(task, zones)).collect())
+    }
+
+    fn new(task: &Task, zones: Vec<Trial>) -> ClusterRunResults {
+        let mut results = ClusterRunResults {
+            model: Arc::clone(&task.plan),
+            findings_by_zone: Vec::new(),
+            diagnoses: Vec::new(),
+            services_down: SortedSet::new(),
+            outages_per_run: 0.0,
+            over_limit: SortedSet::new(),
+            demand: OnceCell::new(),
         };
-        Ok(tasks.iter().zip(&zones).map(sample).collect())
+        for Trial { findings, diagnoses, blast_radius, .. } in zones {
+            results.findings_by_zone.push(findings);
+            results.diagnoses.extend(diagnoses);
+            results.services_down.extend(names_of_down_services(&blast_radius));
+            let without_pods: u32 = significant_outages(&blast_radius).map(|it| it.runs_down).sum();
+            let with_pods: u32 = outages_with_serving_pods(&blast_radius).map(|it| it.affected_placements).sum();
+            results.outages_per_run += f64::from(without_pods + with_pods) / f64::from(task.max_runs());
+            results.over_limit.extend(services_over_limit(&blast_radius).map(|it| it.name.clone()));
+        }
+        results
     }
 
     pub fn demand(&self) -> &PeakDemand {
@@ -148,10 +145,4 @@ impl ClusterRunResults {
     pub fn monthly_cost_usd(&self) -> f64 {
         self.findings_by_zone.iter().filter_map(reports::month).sum::<f64>() / self.findings_by_zone.len() as f64
     }
-}
-
-fn task_for_each_zone(task: &Task) -> Vec<Task> {
-    let in_zone = |(_, model): (String, Model)| Task { plan: Arc::new(model.in_this_zone()), ..task.clone() };
-    let zones: Vec<Task> = task.plan.in_every_zone().into_iter().map(in_zone).collect();
-    if zones.is_empty() { vec![task.clone()] } else { zones }
 }

@@ -121,7 +121,7 @@ impl SearchState<'_> {
         let family = self.families.entry(candidate.family_id).or_default();
         if !family.largest.as_ref().is_some_and(is_known) {
             let task = Task::new(&candidate.model, self.runner.options).with_exact_runs(runs);
-            family.largest = Some((largest, self.runner.run_task(&task)?.without_records()));
+            family.largest = Some((largest, self.runner.run_task(&task.without_records())?));
         }
         Ok(())
     }
@@ -187,7 +187,7 @@ impl SearchState<'_> {
             if runs_left == 0 && !step.is_power_of_two() && step < sizes.len() {
                 continue;
             }
-            let larger = self.run_until_it_fails_often(size, batch)?.without_records();
+            let larger = self.runner.run_task(&self.task_until_it_fails_often(size, batch).without_records())?;
             runs_left = runs_left.saturating_sub(larger.findings.replications);
             let fails_often = self.counted_failures(at, &larger).map(|failing| failing.are_frequent());
             rarely_failing.extend((fails_often == Some(false)).then_some((trials.len(), size)));
@@ -202,7 +202,8 @@ impl SearchState<'_> {
         // Among many sizes that fail often, one may have been lucky.
         if let [(index, size)] = rarely_failing[..] {
             let task = self.search.task(self.candidate_states[size].candidate, self.runner.options);
-            trials[index] = self.run_until_it_fails_often(size, batch.saturating_mul(2).min(task.max_runs()))?;
+            let longer = self.task_until_it_fails_often(size, batch.saturating_mul(2).min(task.max_runs()));
+            trials[index] = self.runner.run_task(&longer.without_records())?;
         }
         Ok(trials)
     }
@@ -216,14 +217,14 @@ impl SearchState<'_> {
                 && self.rejection_reason_beyond_objectives(next, &trial).is_none()
         };
         let until_decided = self.search.task(self.candidate_states[next].candidate, self.runner.options);
-        Ok(works(self.run_until_it_fails_often(next, until_decided.first_batch_size())?)
-            && works(self.runner.run_task(&until_decided)?))
+        let first_batch = self.task_until_it_fails_often(next, until_decided.first_batch_size());
+        Ok(works(self.runner.run_task(&first_batch)?) && works(self.runner.run_task(&until_decided)?))
     }
 
-    /// Runs a size `runs` times, or less often if more than a tenth of that number fail.
-    fn run_until_it_fails_often(&self, at: usize, runs: u32) -> Result<Trial, StudyError> {
+    /// Returns a task that runs a size `runs` times, or less often if more than a tenth of that number fail.
+    fn task_until_it_fails_often(&self, at: usize, runs: u32) -> Task {
         let task = Task::new(&self.candidate_states[at].candidate.model, self.runner.options).with_exact_runs(runs);
-        self.runner.run_task(&FailingRuns::limit(task, &self.metrics_exempt_from_failures(at)))
+        FailingRuns::limit(task, &self.metrics_exempt_from_failures(at))
     }
 
     fn first_batch_size(&self, at: usize) -> u32 {

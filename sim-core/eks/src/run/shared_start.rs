@@ -15,7 +15,7 @@ impl ModelRun {
     pub fn shared_start_of_zones(model: &Model) -> Option<SharedStart<ModelRun>> {
         // A stop condition edits the run's model, and a copy of a large cluster takes too much memory.
         let can_copy = model.stop_conditions.is_empty() && model.cluster.nodes() < MAX_NODES_TO_SPLIT;
-        // The copies of run splitting already simulate the fault.
+        // Stop before run splitting makes its copies, because they simulate the fault.
         let until =
             model.objects.first_step(model)?.min(model.end()).as_nanos().checked_sub(SPLIT_LEAD_TIME.as_nanos() + 1)?;
         (can_copy && !initial_state_depends_on_zone(model))

@@ -70,7 +70,7 @@ impl MetricsServer<'_> {
             }
             total += sample.map_or(0.0, |sample| sample.main_container + sample.sidecars);
             sidecar_total += sample.map_or(0.0, |sample| sample.sidecars);
-            groups.add_running_pod(sampled_at.map(|_| 0));
+            groups.add_running_pod(sampled_at.map(|_| 0)); // the usage of all pods is set below
         });
         // Round the total instead of each sample, so that rounding errors do not accumulate.
         groups.total_usage = round_to_millicores(total);

@@ -9,7 +9,7 @@ pub(in crate::engine::kubelet) struct LoadReceivers {
     nodes_by_workload: Vec<Vec<NodeId>>,
     changed_workloads: Vec<WorkloadId>,
     /// The nodes on which a pod has stopped receiving load.
-    relieved_nodes: Vec<NodeId>,
+    nodes_of_removed_pods: Vec<NodeId>,
 }
 
 impl LoadReceivers {
@@ -29,7 +29,7 @@ impl LoadReceivers {
     pub fn remove(&mut self, workload: WorkloadId, node: NodeId) {
         let nodes = &mut self.nodes_by_workload[workload.index()];
         let position = nodes.iter().position(|it| *it == node).expect("a pod that received load was added");
-        self.relieved_nodes.push(nodes.swap_remove(position));
+        self.nodes_of_removed_pods.push(nodes.swap_remove(position));
         self.mark_changed(workload);
     }
 
@@ -40,7 +40,7 @@ impl LoadReceivers {
 
     /// Returns the nodes on which a pod's load may have changed since the last call. A node can occur more than once.
     pub fn take_changed_nodes(&mut self) -> Vec<NodeId> {
-        let mut nodes = std::mem::take(&mut self.relieved_nodes);
+        let mut nodes = std::mem::take(&mut self.nodes_of_removed_pods);
         self.changed_workloads.sort_unstable();
         self.changed_workloads.dedup();
         nodes.extend(self.changed_workloads.drain(..).flat_map(|workload| &self.nodes_by_workload[workload.index()]));

@@ -119,7 +119,8 @@ impl World {
         if all_dormant {
             return;
         }
-        // A node that stops is activated again by the loss of its pods. An empty node has to be watched instead.
+        // A node that stops is activated again by the loss of its pods. An empty node has no pods to lose, so it
+        // stays active until it is terminated.
         cpu.nodes.retain_active(|id, node| match node.consumers.is_empty() {
             true => self.cluster.nodes[id.index()].instance() != Instance::Terminated,
             false => !node.is_dormant,
