@@ -164,7 +164,7 @@ fn run_study(
         stopping_rule: study.runs,
         correction: MultipleTestCorrection::SINGLE_PLAN,
         stops_at_first_miss: false,
-        keeps_records: true,
+        keeps_case_details: true,
     };
     let mut zone_trials: Vec<ZoneSamplers<'_>> =
         sources.iter().map(|zones| ZoneSamplers::new(zones, analyses.clone(), rules)).collect();

@@ -72,7 +72,7 @@ pub(crate) struct Trial {
     /// If an objective has a worse verdict in another zone, the values for that objective come from the other zone.
     pub findings: Findings,
     /// The detailed records of some runs. The control plane components can start in different zones, and there is one
-    /// record for each such placement.
+    /// record for each such placement. Empty unless the task has `keeps_case_details`.
     pub records: Vec<DetailedRecord>,
     /// The diagnosis of each objective's metric, over all runs.
     pub diagnoses: Vec<Diagnosis>,
@@ -183,9 +183,9 @@ pub(crate) struct Task {
     pub known_decisions: Vec<Decision>,
     /// The metrics and time series that each run collects. By default, runs collect only what the objectives need.
     pub metric_collection: Collection,
-    /// Whether the trial has a record and estimates for each placement of the control plane. These take most of its
-    /// memory.
-    pub keeps_records: bool,
+    /// Whether the trial has a record and estimates for each case, which is a placement of the control plane. These
+    /// take most of its memory.
+    pub keeps_case_details: bool,
 }
 
 /// The run counts at which a task checks for a clearly missed objective and for too many failing runs, if those checks
@@ -211,7 +211,7 @@ impl Task {
             failure_limit: None,
             known_decisions: Vec::new(),
             metric_collection: collection,
-            keeps_records: true,
+            keeps_case_details: true,
         }
     }
 
@@ -220,8 +220,8 @@ impl Task {
         Task { metric_collection: Collection::Metrics, ..self }
     }
 
-    pub fn without_records(self) -> Task {
-        Task { keeps_records: false, ..self }
+    pub fn without_case_details(self) -> Task {
+        Task { keeps_case_details: false, ..self }
     }
 
     pub fn with_exact_runs(self, runs: u32) -> Task {
@@ -293,7 +293,7 @@ impl Task {
             stopping_rule: self.stopping_rule,
             correction: MultipleTestCorrection { missed_error_divisor, ..self.correction },
             stops_at_first_miss: matches!(self.stopping_rule, StoppingRule::UntilDecided { .. }),
-            keeps_records: self.keeps_records,
+            keeps_case_details: self.keeps_case_details,
         };
         let analyses = self.stopping_rule.interim_analyses(&self.plan).iter().collect();
         let mut zones = ZoneSamplers::new(sources, analyses, policy);

@@ -202,7 +202,8 @@ impl<'a> AssumptionCheck<'a> {
         // Copy the settings in which the original runs may differ from a freshly loaded model. A study may have added
         // objectives, and variants may have changed the default warm-up.
         model.objectives.clone_from(&baseline.model.objectives);
-        // A rerun is compared with one original run, so it needs no run splitting, which these objectives enable.
+        // A rerun is compared with one original run, so it needs no run splitting. Only an objective on an external
+        // client enables that, and the metric is collected without the objective too.
         model.objectives.retain(|objective| !is_external_client_metric(&objective.measure));
         model.warm_up = baseline.model.warm_up;
         model.modes = baseline.model.modes;

@@ -57,9 +57,10 @@ pub(super) struct ZoneSampler<'a> {
 }
 
 impl<'a> ZoneSampler<'a> {
-    pub fn new(source: &'a RunSource<'a>, objectives: Vec<Objective>, keeps_records: bool) -> Self {
-        let mut runs =
-            ReplicationRunner::new(&source.model, source.seed).beside(Some(source)).with_case_details(keeps_records);
+    pub fn new(source: &'a RunSource<'a>, objectives: Vec<Objective>, keeps_case_details: bool) -> Self {
+        let mut runs = ReplicationRunner::new(&source.model, source.seed)
+            .beside(Some(source))
+            .with_case_details(keeps_case_details);
         ZoneSampler {
             source,
             objectives,

@@ -34,8 +34,8 @@ pub(crate) struct SamplingPolicy {
     pub correction: MultipleTestCorrection,
     /// Whether all runs stop as soon as one objective is missed.
     pub stops_at_first_miss: bool,
-    /// See [`super::Task::keeps_records`].
-    pub keeps_records: bool,
+    /// See [`super::Task::keeps_case_details`].
+    pub keeps_case_details: bool,
 }
 
 /// The runs of one model, grouped by the zone that the faults target. Each [`ZoneSampler`] holds the runs for one zone.
@@ -64,7 +64,7 @@ impl<'a> ZoneSamplers<'a> {
         ZoneSamplers {
             samplers: sources
                 .iter()
-                .map(|source| ZoneSampler::new(source, objectives.clone(), policy.keeps_records))
+                .map(|source| ZoneSampler::new(source, objectives.clone(), policy.keeps_case_details))
                 .collect(),
             objectives,
             placements,

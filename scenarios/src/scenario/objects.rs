@@ -58,7 +58,7 @@ pub(super) struct WorkloadTable<'f> {
     /// The full names (usually `NAMESPACE/NAME`) of the simulated workloads that this entry creates. A CronJob has one
     /// name for each Job that is due during the run. A suspended Job has none, and any other entry has one.
     pub full_names: Vec<String>,
-    /// The index of this Deployment or StatefulSet in `model.deployments`.
+    /// The index of the workload in `model.deployments` that has the entry's namespace and name.
     pub deployment_index: Option<usize>,
     /// The entry's source position, such as `web.yaml:12`.
     pub source_position: String,

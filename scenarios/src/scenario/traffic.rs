@@ -89,7 +89,8 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
     let (names, balancers) = load_balancers::read(file, &directory, errors);
     let mut calls = calls::read(file, &directory, errors);
     let proxies = Proxies::read(file, &directory, plan, errors);
-    let mut paths = PathResolver::new(file, &proxies, &directory, (&names, &balancers), errors);
+    let deployment_tables = tables_by_deployment(file, &plan.deployments);
+    let mut paths = PathResolver::new(file, &deployment_tables, &proxies, &directory, (&names, &balancers), errors);
     for fields in tables(file, "traffic") {
         let demand = demand::read(fields, folder, plan.duration, &mut plan.notes, errors);
         let client = values::read_client_policy(fields, errors);
@@ -122,7 +123,6 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
     };
     plan.traffic.sources.iter_mut().for_each(|source| source.server = server_index(source.server));
     plan.traffic.load_balancers.iter_mut().for_each(|balancer| balancer.server = server_index(balancer.server));
-    let deployment_tables = tables_by_deployment(file, &plan.deployments);
     for &target in &reached {
         let mut server = match directory.shared_services.get(&target) {
             Some(service) => servers::shared_service_server(target, service, &directory, plan),

@@ -351,3 +351,16 @@ faults = [
     assert!(web.periods.iter().all(|period| period.reason == DownReason::NoHealthyTarget), "{web:?}");
     assert!((90.0..120.0).contains(&web.down.as_secs_f64()) && web.status == LimitStatus::Over, "{web:?}");
 }
+
+#[test]
+fn rollout_without_traffic_is_assumed_to_wait_for_its_new_targets() {
+    for strategy in ["RollingUpdate", "BlueGreen"] {
+        let scenario = format!(
+            r#"{CLUSTER}service_limits = true
+deployments = [{{ name = "web", replicas = 3, strategy = "{strategy}" }}]
+load_balancers = [{{ name = "web", type = "nlb" }}]
+changes = [{{ kind = "deployment.update", deployment = "web", at = "1m" }}]"#
+        );
+        assert_eq!(metric(&run_detailed(&load(&[], &scenario), 0), "service.web.downtime"), 0.0, "{strategy}");
+    }
+}

@@ -333,7 +333,7 @@ impl Assessment {
             model.objectives.remove(*index);
         }
         let task = Task { seed: self.seed, ..Task::new(&Arc::new(model), runner.options) };
-        Assessment::of_task(&task.with_exact_runs(runs).without_records(), runner)
+        Assessment::of_task(&task.with_exact_runs(runs).without_case_details(), runner)
     }
 
     pub(super) fn of_task(task: &Task, runner: &Runner<'_>) -> Result<Assessment, StudyError> {

@@ -200,7 +200,7 @@ fn find_fix(
     }
     let runs = FOLLOW_UP_RUNS.div_ceil(model.zones_judged() as u32);
     let task = Task { seed: confirmation_seed(options.seed, 1), ..Task::new(&search.current_version.model, options) };
-    let changed = Assessment::of_task(&task.with_exact_runs(runs).without_records(), &runner)?;
+    let changed = Assessment::of_task(&task.with_exact_runs(runs).without_case_details(), &runner)?;
     let unchanged = changed.repeat_without_changes(model, runs, &runner)?;
     let comparison = Comparison { unchanged: &unchanged, changed: &changed };
     let (changes, sets) = (recommendations(&search), search.current_version.sets());

@@ -371,7 +371,8 @@ impl<'a> Search<'a> {
     }
 
     fn task_for(&self, version: &ModifiedCluster) -> Task {
-        let task = Task::new(&version.model, self.runner.options).with_exact_runs(self.runs_per_zone).without_records();
+        let task =
+            Task::new(&version.model, self.runner.options).with_exact_runs(self.runs_per_zone).without_case_details();
         let collection = self.original_collection.filter(|_| version.changes.is_empty());
         Task { seed: self.seed, metric_collection: collection.unwrap_or(task.metric_collection), ..task }
     }

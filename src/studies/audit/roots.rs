@@ -30,7 +30,7 @@ pub(super) fn outages_by_root(
         let own = root.periods.iter().filter(|period| !matches!(period.reason, DownReason::Needs { .. }));
         let is_long = total_duration(own.clone(), end) > lowest_limit + root.excused;
         let Some(index) = is_long.then(|| graph.find(&root.service)).flatten() else { continue };
-        let waits_for_target = services_behind_load_balancer(graph, index);
+        let waits_for_target = fails_without_healthy_target(graph, index);
         for service in graph.dependents(index).into_iter().chain([index]) {
             let Some(whole) = over_limit.get(graph.services()[service].name.as_str()) else { continue };
             let periods =
@@ -53,7 +53,7 @@ fn total_duration<'p>(periods: impl Iterator<Item = &'p DownPeriod>, end: SimTim
 }
 
 /// Returns, for each service, whether it fails while the load balancer of `root` has no healthy target.
-fn services_behind_load_balancer(graph: &ServiceGraph, root: usize) -> Vec<bool> {
+fn fails_without_healthy_target(graph: &ServiceGraph, root: usize) -> Vec<bool> {
     let mut states = vec![MemberState::Works; graph.member_count()];
     graph.services()[root].members.iter().for_each(|member| states[*member] = MemberState::Registering);
     graph.failures(&states).iter().map(Option::is_some).collect()

@@ -121,7 +121,7 @@ impl SearchState<'_> {
         let family = self.families.entry(candidate.family_id).or_default();
         if !family.largest.as_ref().is_some_and(is_known) {
             let task = Task::new(&candidate.model, self.runner.options).with_exact_runs(runs);
-            family.largest = Some((largest, self.runner.run_task(&task.without_records())?));
+            family.largest = Some((largest, self.runner.run_task(&task.without_case_details())?));
         }
         Ok(())
     }
@@ -187,7 +187,7 @@ impl SearchState<'_> {
             if runs_left == 0 && !step.is_power_of_two() && step < sizes.len() {
                 continue;
             }
-            let larger = self.runner.run_task(&self.task_until_it_fails_often(size, batch).without_records())?;
+            let larger = self.runner.run_task(&self.task_until_it_fails_often(size, batch).without_case_details())?;
             runs_left = runs_left.saturating_sub(larger.findings.replications);
             let fails_often = self.counted_failures(at, &larger).map(|failing| failing.are_frequent());
             rarely_failing.extend((fails_often == Some(false)).then_some((trials.len(), size)));
@@ -203,7 +203,7 @@ impl SearchState<'_> {
         if let [(index, size)] = rarely_failing[..] {
             let task = self.search.task(self.candidate_states[size].candidate, self.runner.options);
             let longer = self.task_until_it_fails_often(size, batch.saturating_mul(2).min(task.max_runs()));
-            trials[index] = self.runner.run_task(&longer.without_records())?;
+            trials[index] = self.runner.run_task(&longer.without_case_details())?;
         }
         Ok(trials)
     }

@@ -2,7 +2,6 @@
 //! finally the workload.
 
 use super::{Proxies, has_common_workload};
-use crate::scenario::deployment_index::tables_by_deployment;
 use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::traffic::target_directory::{NameIndex, TargetDirectory};
 use crate::scenario::traffic::values::{optional_str, reject};
@@ -17,7 +16,7 @@ const MAX_LISTED_BACKENDS: usize = 3;
 
 /// Finds the request path of each traffic source, and records which proxy routes those paths use.
 pub(in crate::scenario::traffic) struct PathResolver<'a, 'f> {
-    file: &'f Fields,
+    deployment_tables: &'a [Option<&'f Fields>],
     pub(super) proxies: &'a Proxies<'f>,
     pub(super) directory: &'a TargetDirectory,
     balancer_names: &'a NameIndex,
@@ -57,6 +56,7 @@ impl<'a, 'f> PathResolver<'a, 'f> {
     /// index of the [`TargetDirectory`].
     pub fn new(
         file: &'f Fields,
+        deployment_tables: &'a [Option<&'f Fields>],
         proxies: &'a Proxies<'f>,
         directory: &'a TargetDirectory,
         (balancer_names, balancers): (&'a NameIndex, &'a [LoadBalancer]),
@@ -67,7 +67,7 @@ impl<'a, 'f> PathResolver<'a, 'f> {
             entries.filter_map(|it| Some((directory.resolve_service(it, "name", errors)?, it))).collect();
         let (route_sources, reported_warnings) = Default::default();
         PathResolver {
-            file,
+            deployment_tables,
             proxies,
             directory,
             balancer_names,
@@ -261,7 +261,7 @@ impl<'a, 'f> PathResolver<'a, 'f> {
                 "{first_hop_name} is behind {entry}, which is not simulated, so the result is for {simulated_entry}"
             );
             (EntryPointWarning::NotModelled, place, text)
-        } else if path.balancer.is_none() && self.is_from_user_files(path.first_hop, model) {
+        } else if path.balancer.is_none() && self.is_from_user_files(path.first_hop) {
             let text = format!(
                 "no input file shows how requests reach {first_hop_name}, so the result is for {simulated_entry}. Add its Ingress or Service, or set traffic.{source}.via"
             );
@@ -280,9 +280,8 @@ impl<'a, 'f> PathResolver<'a, 'f> {
     }
 
     /// Whether a target's workloads come from the user's files, and not from the scenario itself.
-    fn is_from_user_files(&self, target: usize, model: &Model) -> bool {
-        let tables = tables_by_deployment(self.file, &model.deployments);
-        let table = tables.get(self.directory.workloads_of(target)[0]).copied().flatten();
+    fn is_from_user_files(&self, target: usize) -> bool {
+        let table = self.deployment_tables.get(self.directory.workloads_of(target)[0]).copied().flatten();
         table.is_some_and(|fields| fields.line.file != 0)
     }
 }

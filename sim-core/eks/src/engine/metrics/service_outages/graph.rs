@@ -59,7 +59,12 @@ impl ServiceGraphMetrics {
         let mut targets: BTreeMap<usize, Targets> = BTreeMap::new();
         for pod in workloads.pods.iter().filter(|pod| pod.standing().serving) {
             if graph.target_delays(pod.deployment.index()).is_some() {
-                targets.entry(pod.deployment.index()).or_default().add(SimTime::ZERO, pod.entity(), SimTime::ZERO);
+                targets.entry(pod.deployment.index()).or_default().add(
+                    SimTime::ZERO,
+                    pod.entity(),
+                    None,
+                    SimTime::ZERO,
+                );
             }
         }
         ServiceGraphMetrics { graph: Arc::new(graph), conditions, recovery, targets, key: Some(key), ..Self::default() }
@@ -69,7 +74,7 @@ impl ServiceGraphMetrics {
     pub fn on_serving_changed(&mut self, now: SimTime, pod: PodId, workloads: Workloads<'_>, loss: Option<PodLoss>) {
         let workload = workloads.pods[pod.index()].deployment;
         match loss {
-            Some(loss) => self.remove_target(now, &workloads.pods[pod.index()], target_loss(loss, workloads)),
+            Some(loss) => self.remove_target(now, &workloads.pods[pod.index()], target_loss(pod, loss, workloads)),
             None => self.add_target(now, &workloads.pods[pod.index()]),
         }
         self.conditions.on_serving_changed(now, pod, workload, loss);
@@ -88,7 +93,7 @@ impl ServiceGraphMetrics {
             Condition::Idle | Condition::Starting(_) => SimDuration::ZERO,
             _ => delays.iter().map(|delay| delay.sample(&mut draw)).min().unwrap_or_default(),
         };
-        self.targets.entry(workload).or_default().add(now, pod.entity(), now + delay);
+        self.targets.entry(workload).or_default().add(now, pod.entity(), pod.ready_since, now + delay);
     }
 
     fn remove_target(&mut self, now: SimTime, pod: &Pod, loss: TargetLoss) {
@@ -239,9 +244,11 @@ impl ServiceGraphResults {
     }
 }
 
-fn target_loss(loss: PodLoss, workloads: Workloads<'_>) -> TargetLoss {
+fn target_loss(pod: PodId, loss: PodLoss, workloads: Workloads<'_>) -> TargetLoss {
     match loss.reason {
         ReplicaLoss::Replaced => TargetLoss::Planned,
+        // A blue-green rollout switches the Service away from pods that stay Ready.
+        ReplicaLoss::NotReady if workloads.pods[pod.index()].is_ready() => TargetLoss::Planned,
         ReplicaLoss::Deleted if workloads.nodes[loss.node.index()].is_emptied_by_will() => TargetLoss::Planned,
         ReplicaLoss::ZoneCutOff | ReplicaLoss::SubnetDisrupted => TargetLoss::Unreachable,
         _ => TargetLoss::Failed,

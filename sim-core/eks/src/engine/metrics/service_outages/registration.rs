@@ -1,7 +1,7 @@
 //! The periods in which a workload has serving pods, but its load balancer does not use any of them yet.
 //!
 //! Callers in the cluster reach a pod as soon as it is an endpoint. External requests fail until it is a healthy target.
-//! A rollout or drain is assumed to wait for a new target, as it does with a readiness gate.
+//! A rollout or drain is assumed to wait for a new target, as it does with a readiness gate and a disruption budget.
 
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
@@ -22,21 +22,25 @@ pub(super) enum TargetLoss {
 pub(super) struct Targets {
     /// The time from which each serving pod is a healthy target.
     serving: BTreeMap<u64, SimTime>,
-    /// The same for pods that are unreachable but still registered. A load balancer without a healthy target fails
-    /// open, so it uses such a pod as soon as the pod responds.
-    unreachable: BTreeMap<u64, SimTime>,
+    unreachable: BTreeMap<u64, UnreachableTarget>,
     unhealthy_periods: Vec<Range<SimTime>>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct UnreachableTarget {
+    since: SimTime,
+    healthy_at: SimTime,
 }
 
 impl Targets {
     /// Adds a pod that has started serving. Unless it is still registered, it becomes healthy at `healthy_at`.
-    pub fn add(&mut self, now: SimTime, pod: u64, healthy_at: SimTime) {
-        let earlier_registration = self.unreachable.remove(&pod);
-        if earlier_registration.is_none() {
-            // The controller deregisters the pods of unreachable nodes once the Service has a Ready endpoint.
-            self.unreachable.clear();
-        }
-        self.serving.insert(pod, earlier_registration.unwrap_or(healthy_at));
+    ///
+    /// An unreachable pod stays registered while it is Ready, or while the Service has no other endpoint. A load
+    /// balancer without a healthy target fails open, so it uses such a pod as soon as the pod responds.
+    pub fn add(&mut self, now: SimTime, pod: u64, ready_since: Option<SimTime>, healthy_at: SimTime) {
+        let known = self.unreachable.remove(&pod);
+        let registered = known.filter(|target| ready_since <= Some(target.since) || self.serving.is_empty());
+        self.serving.insert(pod, registered.map_or(healthy_at, |target| target.healthy_at));
         self.update_periods(now);
     }
 
@@ -48,7 +52,7 @@ impl Targets {
                     *successor = now;
                 }
             }
-            TargetLoss::Unreachable => _ = self.unreachable.insert(pod, healthy_at),
+            TargetLoss::Unreachable => _ = self.unreachable.insert(pod, UnreachableTarget { since: now, healthy_at }),
             TargetLoss::Planned | TargetLoss::Failed => {}
         }
         self.update_periods(now);
@@ -80,8 +84,8 @@ mod tests {
     /// Pod 1 registers from 10 s to 80 s, and the only healthy pod is lost at 20 s.
     fn after_loss_of_healthy_pod(loss: TargetLoss) -> Targets {
         let mut targets = Targets::default();
-        targets.add(at(0), 0, at(0));
-        targets.add(at(10), 1, at(80));
+        targets.add(at(0), 0, None, at(0));
+        targets.add(at(10), 1, None, at(80));
         targets.remove(at(20), 0, loss);
         targets
     }
@@ -95,7 +99,7 @@ mod tests {
     #[test]
     fn period_grows_if_the_pod_that_would_end_it_fails() {
         let mut targets = after_loss_of_healthy_pod(TargetLoss::Failed);
-        targets.add(at(30), 2, at(100));
+        targets.add(at(30), 2, None, at(100));
         targets.remove(at(40), 1, TargetLoss::Failed);
         assert_eq!(targets.unhealthy_periods(), [at(20)..at(100)]);
     }
@@ -104,15 +108,16 @@ mod tests {
     fn pod_that_was_cut_off_continues_its_registration() {
         let mut targets = after_loss_of_healthy_pod(TargetLoss::Failed);
         targets.remove(at(30), 1, TargetLoss::Unreachable);
-        targets.add(at(35), 1, at(105));
+        targets.add(at(35), 1, None, at(105));
         assert_eq!(targets.unhealthy_periods(), [at(20)..at(30), at(35)..at(80)]);
     }
 
     #[test]
-    fn pod_that_was_cut_off_registers_again_once_it_has_a_replacement() {
-        let mut targets = after_loss_of_healthy_pod(TargetLoss::Unreachable);
-        targets.add(at(30), 2, at(100));
-        targets.add(at(40), 0, at(110));
-        assert_eq!(targets.unhealthy_periods(), [at(20)..at(80)]);
+    fn pod_that_was_cut_off_registers_again_only_if_it_was_not_ready() {
+        for (ready_since, end) in [(None, at(40)), (Some(at(39)), at(80))] {
+            let mut targets = after_loss_of_healthy_pod(TargetLoss::Unreachable);
+            targets.add(at(40), 0, ready_since, at(110));
+            assert_eq!(targets.unhealthy_periods(), [at(20)..end]);
+        }
     }
 }
