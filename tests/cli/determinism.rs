@@ -115,8 +115,8 @@ fn exact_flag_is_recorded_and_accepted_by_every_simulating_command() {
 
 #[test]
 fn preview_shows_a_clear_miss_early_and_does_not_change_the_report() {
-    let scenario = ekssim::Simulation::new("az-failure").set("workload.pods_per_node=25").set("duration=30m");
-    let model = scenario.set("cluster.node_groups.0.max=6").set("faults.0.duration=15m").load().expect("a model");
+    let scenario = ekssim::Simulation::new("az-failure").set("objectives.workload.recovery=<= 1m");
+    let model = scenario.load().expect("a model");
     let options = ekssim::RunOptions::default();
     let previews = std::cell::RefCell::new(Vec::new());
     let on_verdict = |early: &mut ekssim::Report| {

@@ -12,6 +12,7 @@ mod monitored_services;
 mod node_labels;
 mod observed_nodes;
 mod proxies;
+pub(crate) mod target_delay;
 mod topology;
 mod workload_queries;
 

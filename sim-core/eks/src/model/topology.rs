@@ -1,7 +1,7 @@
 //! Converts a model's traffic to a `sim-traffic` topology.
 
 use super::Model;
-use crate::plan::traffic::derived_registration_time;
+use super::target_delay::derived_registration_time;
 use sim_traffic::{LayoutError, ServiceId, Topology};
 
 impl Model {

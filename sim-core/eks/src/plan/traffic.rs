@@ -5,9 +5,8 @@
 
 mod fault;
 mod layout;
-mod target_delay;
 
-pub(crate) use target_delay::{TargetDelay, derived_registration_time};
+pub(crate) use layout::{build_load_balancer, build_target_group};
 
 use super::Plan;
 pub use fault::TrafficFault;

@@ -15,8 +15,8 @@ pub use failures::{MemberState, ServiceFailure};
 
 use super::Spec;
 use crate::model::Model;
+use crate::model::target_delay::TargetDelay;
 use crate::objects::{DowntimeLimit, ServiceLimit, ServiceLimits};
-use crate::plan::traffic::TargetDelay;
 use sim_kernel::SimDuration;
 use std::collections::{BTreeMap, VecDeque};
 

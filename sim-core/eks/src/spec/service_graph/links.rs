@@ -2,8 +2,9 @@
 
 use super::{RequiredCall, ServiceGraph};
 use crate::model::Model;
+use crate::model::target_delay::TargetDelay;
 use crate::objects::ServiceCall;
-use crate::plan::traffic::{LoadBalancer, TargetDelay};
+use crate::plan::traffic::LoadBalancer;
 use std::collections::BTreeMap;
 
 /// The member indices of workloads and dependencies, by name.

@@ -1,9 +1,8 @@
 //! The time that a load balancer takes to send requests to a new pod.
 
-use super::layout::{build_load_balancer, build_target_group};
-use super::{LoadBalancer, TargetType};
 use crate::objects::target_group_defaults::{first_health_check_delay, recovery_delay};
 use crate::parameters::{AlbParameters, ClassicLbParameters, Parameters};
+use crate::plan::traffic::{LoadBalancer, TargetType, build_load_balancer, build_target_group};
 use sim_kernel::{Distribution, Draw, SimDuration};
 use sim_traffic::{Balancer, BalancerId, BalancerKind};
 
@@ -37,7 +36,7 @@ impl TargetDelay {
 
 /// Returns the delay from a target's registration to its first health check, which runs within one check `interval`.
 /// Returns `None` if the user has set the registration time, and for an NLB, whose time is measured and much longer.
-pub(crate) fn derived_registration_time(balancer: &Balancer, interval: SimDuration) -> Option<Distribution> {
+pub(super) fn derived_registration_time(balancer: &Balancer, interval: SimDuration) -> Option<Distribution> {
     let default = match balancer.kind {
         BalancerKind::Application => AlbParameters::default().registration_time,
         BalancerKind::ClassicTcp | BalancerKind::ClassicHttp => ClassicLbParameters::default().registration_time,
