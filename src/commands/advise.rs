@@ -34,7 +34,11 @@ pub fn advise(arguments: &Advise) -> Result<Completion, Failure> {
     let load_variation = |sets: &[String]| loader.load_variation(sets).ok();
     let (advisor, mut advice) = (Advisor::new(model, &load_variation), None);
     let search = |options: &RunOptions<'_>| {
-        result_with_sensitivity(advice.insert(advisor.advise(options)?), &loader, &arguments.scenario, options)
+        let found = advisor.advise(options)?;
+        let result = result_with_sensitivity(&found, &loader, &arguments.scenario, options);
+        // Only the patches need the advice, which holds the records of its runs.
+        advice = patcher.is_some().then_some(found);
+        result
     };
     let outcome = execute_custom_study(
         &arguments.common,

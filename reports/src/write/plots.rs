@@ -8,6 +8,10 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
 
+/// The largest number of plots that are drawn without other threads. A thread would save a fraction of a second, but
+/// needs a canvas of its own and cannot reuse the memory of the finished runs.
+const SINGLE_THREAD_PLOTS_MAX: usize = 4;
+
 /// A chart that is yet to be drawn.
 pub(super) struct Plot<'a> {
     /// The base name of the chart's files, without an extension.
@@ -80,7 +84,7 @@ pub(super) fn study_plots(study: &StudyResult) -> Vec<Plot<'_>> {
     pictures.chain(crate::drill_timeline::chart(study).map(|chart| Plot::from_drawable("milestones", chart))).collect()
 }
 
-/// Draws the plots on other threads while this thread runs `work`. When `work` returns, this thread helps with the
+/// Draws the plots on other threads, unless they are few, while this thread runs `work`. This thread then draws the
 /// remaining plots. No plot is started after `stop` is set.
 pub(super) fn draw_concurrently<T>(plots: &[Plot<'_>], stop: Option<&AtomicBool>, work: impl FnOnce() -> T) -> T {
     let next = AtomicUsize::new(0);
@@ -91,8 +95,9 @@ pub(super) fn draw_concurrently<T>(plots: &[Plot<'_>], stop: Option<&AtomicBool>
         }
     };
     let cores = thread::available_parallelism().map_or(1, usize::from);
+    let other_threads = if plots.len() > SINGLE_THREAD_PLOTS_MAX { plots.len().min(cores - 1) } else { 0 };
     thread::scope(|scope| {
-        for _ in 0..plots.len().min(cores - 1) {
+        for _ in 0..other_threads {
             scope.spawn(draw);
         }
         let done = work();
