@@ -114,9 +114,9 @@ fn exact_flag_is_recorded_and_accepted_by_every_simulating_command() {
 }
 
 #[test]
-fn preview_shows_a_clear_miss_early_and_does_not_change_the_report() {
-    let scenario = ekssim::Simulation::new("az-failure").set("objectives.workload.recovery=<= 1m");
-    let model = scenario.load().expect("a model");
+fn preview_shows_an_exceeded_limit_early_and_does_not_change_the_report() {
+    let single_replicas = ekssim::Simulation::new("az-failure").set("workload.deployments=60");
+    let model = single_replicas.set("service_limits.other=1m").load().expect("a model");
     let options = ekssim::RunOptions::default();
     let previews = std::cell::RefCell::new(Vec::new());
     let on_verdict = |early: &mut ekssim::Report| {
