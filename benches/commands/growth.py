@@ -11,7 +11,6 @@ from pathlib import Path
 import inputs
 from compare import measure
 
-REGISTRY = "111122223333.dkr.ecr.eu-west-1.amazonaws.com"
 DUMP = "az-failure -f pods-{}.json --replications 1"
 # Only the large cluster misses the scenario's own target. Both miss this one, so both need the same kind of search.
 STRICT_TARGET = "--objective workload.recovery<=1m"
@@ -42,7 +41,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as scratch:
         directory = Path(scratch)
         for factor in (1, 10):
-            inputs.cluster_dump(directory / f"pods-{factor * PODS}.json", factor * PODS, REGISTRY)
+            inputs.cluster_dump(directory / f"pods-{factor * PODS}.json", factor * PODS)
             inputs.service_traces(directory / f"services-{factor * SERVICES}.jsonl", factor * SERVICES)
         for template, size in COMMANDS:
             commands = (template.format(size), template.format(10 * size))

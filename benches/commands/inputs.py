@@ -7,6 +7,7 @@ from typing import Any
 
 Json = dict[str, Any]
 
+REGISTRY = "111122223333.dkr.ecr.eu-west-1.amazonaws.com"
 CLUSTER = """apiVersion: eksctl.io/v1alpha5
 kind: ClusterConfig
 metadata: {{name: prod, region: eu-west-1, version: "1.35"}}
@@ -80,7 +81,7 @@ def pod_spec(name: str, replicas: int, selector: Json, rng: random.Random) -> Js
         "cpu": rng.choice(["50m", "100m", "250m", "500m", "1"]),
         "memory": rng.choice(["128Mi", "512Mi", "1Gi", "2Gi"]),
     }
-    image = f"111122223333.dkr.ecr.eu-west-1.amazonaws.com/{name}:1"
+    image = f"{REGISTRY}/{name}:1"
     pod: Json = {"containers": [{"name": "app", "image": image, "resources": {"requests": requests}}]}
     if rng.random() < 0.5:
         spread = {"maxSkew": 1, "topologyKey": "topology.kubernetes.io/zone", "whenUnsatisfiable": "ScheduleAnyway"}
@@ -104,7 +105,7 @@ def pod_trace(file: Path, pods: int) -> None:
     file.write_text("\n".join(lines) + "\n")
 
 
-def cluster_dump(file: Path, pods: int, registry: str) -> None:
+def cluster_dump(file: Path, pods: int) -> None:
     """Writes what `kubectl get nodes,deployments,pods` prints for 5 pods per Deployment and 20 per node."""
     rng = random.Random(1)
     nodes = [node(index) for index in range(pods // 20)]
@@ -112,7 +113,7 @@ def cluster_dump(file: Path, pods: int, registry: str) -> None:
     rng.shuffle(free_slots)
     items = list(nodes)
     for index in range(pods // 5):
-        items += running_deployment(f"app-{index}", registry, [free_slots.pop() for _ in range(5)])
+        items += running_deployment(f"app-{index}", [free_slots.pop() for _ in range(5)])
     file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
 
 
@@ -126,11 +127,11 @@ def node(index: int) -> Json:
     return {"apiVersion": "v1", "kind": "Node", "metadata": {"name": f"node-{index}", "labels": labels}}
 
 
-def running_deployment(name: str, registry: str, node_names: list[str]) -> list[Json]:
+def running_deployment(name: str, node_names: list[str]) -> list[Json]:
     """Returns a Deployment, and one of its pods on each of the nodes."""
     labels = {"app": name}
     resources = {"requests": {"cpu": "300m", "memory": "512Mi"}}
-    pod = {"containers": [{"name": "app", "image": f"{registry}/{name}:1", "resources": resources}]}
+    pod = {"containers": [{"name": "app", "image": f"{REGISTRY}/{name}:1", "resources": resources}]}
     template = {"metadata": {"labels": labels}, "spec": pod}
     spec = {"replicas": len(node_names), "selector": {"matchLabels": labels}, "template": template}
     items: list[Json] = [{"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name}, "spec": spec}]
