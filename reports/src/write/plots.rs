@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
 
 /// The largest number of plots that are drawn without other threads. A thread would save a fraction of a second, but
-/// needs a canvas of its own and cannot reuse the memory of the finished runs.
+/// needs a canvas of its own and cannot reuse the memory of the finished runs. The value is an assumption.
 const SINGLE_THREAD_PLOTS_MAX: usize = 4;
 
 /// A chart that is yet to be drawn.

@@ -56,17 +56,7 @@ impl ServiceGraphMetrics {
         let graph = ServiceGraph::of(model);
         let conditions = Conditions::new(model, &graph, workloads, key);
         let recovery = ReplicaRecovery::new(workloads);
-        let mut targets: BTreeMap<usize, Targets> = BTreeMap::new();
-        for pod in workloads.pods.iter().filter(|pod| pod.standing().serving) {
-            if graph.target_delays(pod.deployment.index()).is_some() {
-                targets.entry(pod.deployment.index()).or_default().add(
-                    SimTime::ZERO,
-                    pod.entity(),
-                    None,
-                    SimTime::ZERO,
-                );
-            }
-        }
+        let targets = initial_targets(&graph, workloads);
         ServiceGraphMetrics { graph: Arc::new(graph), conditions, recovery, targets, key: Some(key), ..Self::default() }
     }
 
@@ -242,6 +232,18 @@ impl ServiceGraphResults {
             self.unfinished_metrics.extend(included.any(|downtime| downtime.is_down_at_end).then(|| name.to_owned()));
         }
     }
+}
+
+/// Returns the targets at time zero, which are all healthy.
+fn initial_targets(graph: &ServiceGraph, workloads: Workloads<'_>) -> BTreeMap<usize, Targets> {
+    let mut targets: BTreeMap<usize, Targets> = BTreeMap::new();
+    for pod in workloads.pods.iter().filter(|pod| pod.standing().serving) {
+        let workload = pod.deployment.index();
+        if graph.target_delays(workload).is_some() {
+            targets.entry(workload).or_default().add(SimTime::ZERO, pod.entity(), None, SimTime::ZERO);
+        }
+    }
+    targets
 }
 
 fn target_loss(pod: PodId, loss: PodLoss, workloads: Workloads<'_>) -> TargetLoss {
