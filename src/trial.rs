@@ -23,6 +23,7 @@ use reports::blast_radius::BlastRadius;
 use reports::diagnosis::Diagnosis;
 use sim_eks::record::DetailedRecord;
 use sim_eks::{Collection, Model, Plan};
+use sim_study::internal::worst_verdict;
 use sim_study::{Decision, Findings, Objective, StudyError, VerdictStatus};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -118,8 +119,8 @@ impl Trial {
         if let Some(by_placement) = by_placement {
             placements::merge_into(&mut worst.findings, by_placement, &worst.model.objectives);
         }
-        let (zone, outcome) =
-            (worst.zone_name().map(str::to_owned), sampler::overall_verdict(&worst.findings.decisions));
+        let zone = worst.zone_name().map(str::to_owned);
+        let outcome = worst_verdict(worst.findings.decisions.iter().map(|decision| decision.outcome));
         let ZoneResults { model, findings, records, diagnoses, .. } = worst;
         Trial {
             verdict: outcome,

@@ -13,6 +13,7 @@ pub use effect::{Effect, Pair, Reading};
 use crate::numbers::{MISSING_VALUE, show};
 use crate::{Judgement, VerdictStatus, summary};
 use serde::{Deserialize, Serialize};
+use sim_study::internal::{may_hide_miss, worst_verdict};
 use sim_study::{Objective, Unit};
 
 /// The result of a sensitivity analysis, which tests whether a verdict depends on assumed parameter values.
@@ -181,8 +182,7 @@ impl Sensitivity {
 impl TestedEnd {
     /// Returns the combined verdict on all objectives for the reruns at this value; `None` if there were no reruns.
     pub fn verdict(&self) -> Option<VerdictStatus> {
-        let ranked = [VerdictStatus::Missed, VerdictStatus::Unknown, VerdictStatus::Open, VerdictStatus::Met];
-        ranked.into_iter().find(|outcome| self.effects.iter().any(|effect| effect.outcome == *outcome))
+        worst_verdict(self.effects.iter().map(|effect| effect.outcome))
     }
 }
 
@@ -207,7 +207,7 @@ impl Reference {
 
     fn is_met_by_effect(&self, effect: &Effect) -> bool {
         effect.value.is_some_and(|value| self.is_met_by_value(value))
-            && !(effect.is_unfinished && self.objective.is_upper())
+            && !may_hide_miss(&self.objective, effect.is_unfinished)
     }
 
     /// Returns whether the confidence interval of `effect` includes the objective's original value.

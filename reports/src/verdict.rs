@@ -11,6 +11,7 @@ use crate::numbers::{
 use limits::{is_limit, judged_metric};
 use sim_kernel::internal::CompactSort;
 pub use sim_study::VerdictStatus;
+use sim_study::internal::{RunStatus, worst_verdict};
 use sim_study::{Decision, Estimate, Findings, InterimAnalysis, Objective, RunRow, Unit};
 
 /// The results of all objectives of a plan.
@@ -48,8 +49,7 @@ impl Verdict {
     /// Returns the worst outcome of any objective, or `None` without objectives. From worst to best, the order is
     /// missed, unknown, inconclusive (`Open`) and met.
     pub fn outcome(&self) -> Option<VerdictStatus> {
-        let ranked = [VerdictStatus::Missed, VerdictStatus::Unknown, VerdictStatus::Open, VerdictStatus::Met];
-        ranked.into_iter().find(|outcome| self.count(*outcome) > 0)
+        worst_verdict(self.objectives.iter().map(|judgement| judgement.outcome))
     }
 
     /// Returns the objectives that determine the overall verdict, which are those with the worst outcome. The objective
@@ -109,13 +109,9 @@ fn evaluate_objective(findings: &Findings, objective: &Objective) -> Judgement {
     let column = findings.total.iter().position(|estimate| estimate.name == metric);
     let missed_in = |estimates: &[Estimate]| {
         let found = estimates.iter().find(|estimate| estimate.name == metric);
-        found.and_then(|found| is_met(objective, found)) == Some(false)
+        found.and_then(|found| RunStatus::of_mean(objective, found)).is_some_and(RunStatus::is_miss)
     };
-    let misses = |run: &RunRow| {
-        let (column, value) = (column?, run.values.get(column?).copied()??);
-        let is_unfinished = objective.is_upper() && run.unfinished.contains(&(column as u32));
-        Some(is_unfinished || !objective.keeps(value))
-    };
+    let misses = |run: &RunRow| RunStatus::of_run(objective, run, column?).map(RunStatus::is_miss);
     let runs: Vec<bool> = findings.runs.iter().filter_map(misses).collect();
     let estimate = column.map(|column| Estimate { name: objective.measure.clone(), ..findings.total[column].clone() });
     let is_by_placement = limits::has_limits(findings) && limits::is_judged_by_placement(objective);
@@ -141,12 +137,6 @@ fn missed_placements(decision: &Decision, estimate: &Estimate) -> Option<(u32, u
         return Some((((1.0 - decision.value?) * f64::from(decision.runs)).round() as u32, decision.runs));
     }
     (!decision.objective.keeps(estimate.range?[0])).then_some((estimate.n, estimate.n))
-}
-
-/// Returns whether the mean of `estimate` meets the objective's threshold, or `None` if there is no mean. A duration
-/// never meets an upper bound if the measured event, such as an outage, was still ongoing at the end of a run.
-fn is_met(objective: &Objective, estimate: &Estimate) -> Option<bool> {
-    Some(objective.keeps(estimate.mean?) && !(objective.is_upper() && estimate.unfinished > 0))
 }
 
 impl Judgement {

@@ -6,6 +6,7 @@ use reports::internal::reported_metric;
 use reports::{Judgement, Verdict, judge_all};
 use sim_eks::Model;
 use sim_kernel::internal::CompactSort;
+use sim_study::internal::RunStatus;
 use sim_study::{Better, Estimate, Findings, Objective, Unit, VerdictStatus};
 use std::sync::Arc;
 
@@ -91,7 +92,7 @@ impl<'t> ReplaySelection<'t> {
             // A duration that is still ongoing at the end of the run misses the objective. A count of services that is
             // not final by then is only inconclusive.
             let never_ends = |run: &ReplicationValue| run.is_unfinished && estimate.unit == Unit::Seconds;
-            values.retain(|run| objective.is_some_and(|it| !it.keeps(run.value) || it.is_upper() && never_ends(run)));
+            values.retain(|run| objective.is_some_and(|it| RunStatus::of(it, run.value, never_ends(run)).is_miss()));
         }
         let badness = |run: &ReplicationValue| if is_lower_better { run.value } else { -run.value };
         values.compact_sort_by(|a, b| a.is_unfinished.cmp(&b.is_unfinished).then(badness(a).total_cmp(&badness(b))));

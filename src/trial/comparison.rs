@@ -1,5 +1,6 @@
 //! Compares two sets of runs of the same model. The two sets differ only in the zone that the faults target.
 
+use sim_study::internal::RunStatus;
 use sim_study::{Estimate, Findings, Objective, Unit};
 
 /// The relative difference below which two zones count as equal on a metric. The difference is relative to the largest
@@ -90,8 +91,7 @@ fn is_no_worse(objective: &Objective, zone: &Estimate, reference: &Estimate) -> 
 /// duration, such as the recovery time, may still be ongoing when a run ends. In that case, any upper limit on the
 /// duration counts as violated.
 fn mean_meets_objective(objective: &Objective, findings: &Findings) -> Option<bool> {
-    let estimate = find_estimate(&objective.measure, findings)?;
-    Some(objective.keeps(estimate.mean?) && !(objective.is_upper() && estimate.unfinished > 0))
+    RunStatus::of_mean(objective, find_estimate(&objective.measure, findings)?).map(|status| !status.is_miss())
 }
 
 fn relative_worsening_for_objective(objective: &Objective, zone: &Findings, other: &Findings) -> f64 {

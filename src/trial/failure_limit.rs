@@ -2,6 +2,7 @@
 
 use reports::internal::judged_metric;
 use sim_kernel::internal::SortedSet;
+use sim_study::internal::RunStatus;
 use sim_study::{Findings, Objective};
 
 /// The number of runs that may miss the target of any of `objectives`.
@@ -28,9 +29,7 @@ pub(crate) fn replications_that_miss(objective: &Objective, findings: &Findings)
     let Some(column) = findings.total.iter().position(|estimate| estimate.name == metric) else {
         return Vec::new();
     };
-    let missing = findings.runs.iter().filter(|run| {
-        let is_unfinished = objective.is_upper() && run.unfinished.contains(&(column as u32));
-        is_unfinished || run.values[column].is_some_and(|value| !objective.keeps(value))
-    });
+    let missing =
+        findings.runs.iter().filter(|run| RunStatus::of_run(objective, run, column).is_some_and(RunStatus::is_miss));
     missing.map(|run| run.replication).collect()
 }

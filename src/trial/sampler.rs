@@ -219,9 +219,3 @@ fn is_far_from_saturation(objective: &Objective, findings: &Findings) -> bool {
         && highest(&objective.measure) == Some(0.0)
         && highest("cpu.node.peak").is_some_and(|peak| peak <= SAFE_PEAK_CPU_UTILIZATION)
 }
-
-/// Combines the verdicts on all objectives into one. Returns `None` if there are no objectives.
-pub(super) fn overall_verdict(decisions: &[Decision]) -> Option<VerdictStatus> {
-    let ranked = [VerdictStatus::Missed, VerdictStatus::Unknown, VerdictStatus::Open, VerdictStatus::Met];
-    ranked.into_iter().find(|outcome| decisions.iter().any(|decision| decision.outcome == *outcome))
-}

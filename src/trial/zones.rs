@@ -351,6 +351,7 @@ fn findings_of<'s>(samplers: &'s [ZoneSampler<'_>]) -> Vec<&'s Findings> {
 ///
 /// Returns a map from each copied metric to the index of its source zone in `others`.
 pub(super) fn copy_worse_verdicts(worst: &mut ZoneResults, others: &[ZoneResults]) -> BTreeMap<String, usize> {
+    // Unlike in `worst_verdict`, `Unknown` ranks lowest: a zone in which the metric has no value says nothing about it.
     let order = [VerdictStatus::Unknown, VerdictStatus::Met, VerdictStatus::Open, VerdictStatus::Missed];
     let rank = |decision: &Decision| order.iter().position(|outcome| *outcome == decision.outcome);
     let mut copied = BTreeMap::new();

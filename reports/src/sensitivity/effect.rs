@@ -8,6 +8,7 @@
 use super::Reference;
 use crate::{Judgement, VerdictStatus};
 use serde::{Deserialize, Serialize};
+use sim_study::internal::{RunStatus, may_hide_miss};
 use sim_study::{Mean, Point, Unit};
 
 /// The minimum number of reruns that can confirm a verdict, and the minimum number that can overturn a verdict.
@@ -94,7 +95,7 @@ impl Reference {
         };
         let unfinished = reruns.iter().filter(|run| run.is_unfinished).count();
         let by_interval = match interval.map(|ends| ends.map(|end| self.is_met_by_value(end))) {
-            _ if unfinished == reruns.len() && self.objective.is_upper() => VerdictStatus::Missed,
+            _ if may_hide_miss(&self.objective, unfinished == reruns.len()) => VerdictStatus::Missed,
             Some([true, true]) if unfinished == 0 => VerdictStatus::Met,
             Some([false, false]) => VerdictStatus::Missed,
             _ => VerdictStatus::Open,
@@ -131,7 +132,7 @@ impl Reference {
         if self.objective.share_of_runs.is_none() {
             return run;
         }
-        let is_met = self.objective.keeps(run.value) && !(run.is_unfinished && self.objective.is_upper());
+        let is_met = !RunStatus::of(&self.objective, run.value, run.is_unfinished).is_miss();
         Reading::new(f64::from(u8::from(is_met)), false)
     }
 

@@ -8,9 +8,7 @@ use sim_eks::Model;
 use sim_eks::plan::Change;
 use sim_eks::record::{DEADLOCKED_ROLLOUTS, FAILED_NODE_GROUP_UPDATES, LOCKED_OUT_CLIENTS, SERVICES_OVER_LIMIT};
 use sim_eks::spec::{Spec, StepSpec};
-
-/// The target of every objective that this module adds.
-const TARGET: &str = "<= 0 in 90% of runs";
+use sim_study::internal::FAILING_FRACTION_MAX;
 
 /// Gives a scenario in `library()` the default service limits. Then adds the objectives to any scenario with limits.
 pub(super) fn resolve(file: &Fields, source: &ScenarioSource, overrides: &[KeyOverride], model: &mut Model) {
@@ -26,7 +24,8 @@ pub(super) fn resolve(file: &Fields, source: &ScenarioSource, overrides: &[KeyOv
     }
     for metric in metrics_needing_objectives(file, model) {
         if model.objectives.iter().all(|objective| objective.measure != metric) {
-            let objective = objectives::parse_objective(metric, TARGET).expect("the target is valid");
+            let target = format!("<= 0 in {:.0}% of runs", 100.0 * (1.0 - FAILING_FRACTION_MAX));
+            let objective = objectives::parse_objective(metric, &target).expect("the target is valid");
             model.plan.objectives.push(objective);
         }
     }

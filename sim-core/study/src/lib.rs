@@ -25,6 +25,7 @@ mod model;
 mod objective;
 mod paired;
 mod replicate;
+mod rules;
 mod running_stats;
 mod stratified_mean;
 mod student_t;
@@ -48,6 +49,9 @@ pub use verdict::{AnalysisSchedule, Decision, InterimAnalysis, VerdictStatus};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::limit::misses_limit;
+    pub use crate::rules::{
+        FAILING_FRACTION_MAX, RunStatus, VERDICTS_WORST_FIRST, is_frequent, may_hide_miss, worst_verdict,
+    };
 }
 
 // Aliases that keep code written against earlier releases compiling.

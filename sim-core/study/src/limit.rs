@@ -2,8 +2,9 @@
 //! limit, and the rules in this module confirm that case after only a few runs.
 
 use crate::binomial::proportion_confidence_interval;
-use crate::findings::{Findings, RunRow};
+use crate::findings::Findings;
 use crate::objective::Objective;
+use crate::rules::RunStatus;
 use crate::verdict::{Decision, InterimAnalysis, MIN_RUNS_FOR_INTERVAL, SIGNIFICANCE_LEVEL, VerdictStatus};
 
 /// A limit is met once this many runs have completed and none has exceeded it. With 95 % confidence, the probability
@@ -79,11 +80,10 @@ impl RunCounts {
         let Some(column) = findings.total.iter().position(|estimate| estimate.name == objective.measure) else {
             return counts;
         };
-        for RunRow { values, unfinished, .. } in &findings.runs {
-            let Some(value) = values.get(column).copied().flatten() else { continue };
+        for status in findings.runs.iter().filter_map(|run| RunStatus::of_run(objective, run, column)) {
             counts.all += 1;
-            counts.failed += u32::from(!objective.keeps(value));
-            counts.passed += u32::from(objective.keeps(value) && !unfinished.contains(&(column as u32)));
+            counts.failed += u32::from(status == RunStatus::Fails);
+            counts.passed += u32::from(status == RunStatus::Passes);
         }
         counts
     }
@@ -92,7 +92,7 @@ impl RunCounts {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Better, Bound, Estimate, Unit};
+    use crate::{Better, Bound, Estimate, RunRow, Unit};
     use VerdictStatus::{Met, Missed, Open};
 
     /// Returns the verdict after `runs` runs. Of these, `failed` exceed the limit, and `undecided` have a value that

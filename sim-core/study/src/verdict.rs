@@ -10,6 +10,7 @@
 use crate::binomial::proportion_confidence_interval;
 use crate::findings::Findings;
 use crate::objective::{Objective, value_range};
+use crate::rules::RunStatus;
 use serde::{Deserialize, Serialize};
 
 /// The maximum probability of a wrong verdict.
@@ -222,10 +223,8 @@ impl VerdictEvidence {
         column: usize,
         analysis: InterimAnalysis,
     ) -> Option<VerdictEvidence> {
-        let values = findings.runs.iter().filter_map(|run| Some((run.values.get(column).copied()??, run)));
-        let passed = values.map(|(value, run)| {
-            objective.keeps(value) && !(objective.is_upper() && run.unfinished.contains(&(column as u32)))
-        });
+        let statuses = findings.runs.iter().filter_map(|run| RunStatus::of_run(objective, run, column));
+        let passed = statuses.map(|status| !status.is_miss());
         let (passed_count, runs) =
             passed.fold((0, 0), |(passed_count, runs), passed| (passed_count + u32::from(passed), runs + 1));
         let value = f64::from(passed_count) / f64::from(runs);

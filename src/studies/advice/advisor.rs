@@ -15,6 +15,7 @@ use reports::{VerdictStatus, judge_all};
 use sim_eks::Model;
 use sim_eks::record::DetailedRecord;
 use sim_kernel::internal::CompactSort;
+use sim_study::internal::worst_verdict;
 use sim_study::{Estimate, Findings, StudyError};
 use std::sync::Arc;
 
@@ -250,11 +251,7 @@ fn evaluate_changes(
         after.findings.decisions.push(judgement.decision.clone());
         after.diagnoses.extend(Diagnosis::find(&before.diagnoses, &judgement.objective.measure).cloned());
     }
-    let outcomes: Vec<VerdictStatus> =
-        judge_all(&model.objectives, &after.findings).iter().map(|it| it.outcome).collect();
-    after.verdict = [VerdictStatus::Missed, VerdictStatus::Unknown, VerdictStatus::Open, VerdictStatus::Met]
-        .into_iter()
-        .find(|it| outcomes.contains(it));
+    after.verdict = worst_verdict(judge_all(&model.objectives, &after.findings).iter().map(|it| it.outcome));
     // A run can restore a lost majority by replacing its pods, but real members may need a manual recovery.
     if after.verdict == Some(VerdictStatus::Met) && !quorums_in_too_few_zones(model).is_empty() {
         after.verdict = Some(VerdictStatus::Open);

@@ -19,6 +19,7 @@ use reports::{Figure, Fix, TrialSummary, VerdictStatus, judge_all};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::record::{SERVICES_DOWN, SERVICES_OVER_LIMIT};
 use sim_eks::{Model, Run};
+use sim_study::internal::RunStatus;
 use sim_study::{Estimate, Objective, ReplicableModel, StudyError};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -113,14 +114,18 @@ fn worst_replication_to_rerun(results: &RunResults, objective: &Objective) -> Op
     let RunResults { findings, records, follow_up, .. } = results;
     let metric = reports::internal::judged_metric(&objective.measure, findings);
     let column = findings.total.iter().position(|estimate| estimate.name == metric)?;
-    let values = findings.runs.iter().filter_map(|run| Some((run.replication, (*run.values.get(column)?)?)));
-    let misses: Vec<(u32, f64)> = values.filter(|(_, value)| !objective.keeps(*value)).collect();
+    let with_status = |status| -> Vec<(u32, f64)> {
+        let runs = findings.runs.iter().filter(|run| RunStatus::of_run(objective, run, column) == Some(status));
+        runs.filter_map(|run| Some((run.replication, run.values[column]?))).collect()
+    };
+    // An unfinished run shows less than one that fails, but an objective can be missed by such runs alone.
+    let misses = [RunStatus::Fails, RunStatus::Unfinished].into_iter().map(with_status).find(|it| !it.is_empty())?;
     let is_recorded = records
         .iter()
         .chain(&follow_up.missed_runs)
         .any(|record| misses.iter().any(|(run, _)| *run == record.replication));
-    let distance = |value: f64| (value - objective.threshold).abs();
-    let worst = misses.iter().max_by(|(_, a), (_, b)| distance(*a).total_cmp(&distance(*b)));
+    let badness = |value: f64| if objective.is_upper() { value } else { -value };
+    let worst = misses.iter().max_by(|(_, a), (_, b)| badness(*a).total_cmp(&badness(*b)));
     worst.filter(|_| !is_recorded).map(|(run, _)| *run)
 }
 

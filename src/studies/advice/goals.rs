@@ -8,6 +8,7 @@ use crate::trial::is_external_client_metric;
 use reports::{VerdictStatus, judge_all};
 use sim_eks::Plan;
 use sim_kernel::internal::CompactSort;
+use sim_study::internal::may_hide_miss;
 use sim_study::{Findings, Objective, Unit};
 
 /// The smallest decrease of [`Goal::gap_to_objective`] that counts as an improvement. It corresponds to a metric that
@@ -101,7 +102,7 @@ impl Goal {
             let Some(value) = run.values.get(column).copied().flatten() else { continue };
             // If a duration such as a recovery time is cut off by the end of the run, its value is only a lower bound.
             // Count such a duration as at least twice the length of the run.
-            let is_unfinished = objective.is_upper() && run.unfinished.contains(&(column as u32));
+            let is_unfinished = may_hide_miss(objective, run.unfinished.contains(&(column as u32)));
             losses.push(if is_unfinished {
                 2.0 * plan.duration.as_secs_f64().max(objective.threshold)
             } else {

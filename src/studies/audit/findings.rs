@@ -12,10 +12,8 @@ use crate::studies::cluster_incidents::{Scope, node_failure_of};
 use reports::diagnosis::Cause;
 use reports::internal::Harm;
 use sim_kernel::internal::{SortedMap, SortedSet};
-use sim_study::internal::misses_limit;
+use sim_study::internal::{FAILING_FRACTION_MAX, is_frequent, misses_limit};
 
-/// The highest probability at which harm counts as rare. A limit must hold in 9 out of 10 pod placements.
-const RARE_PROBABILITY_MAX: f64 = 0.1;
 /// The number of tests among which `ekssim run` divides its significance level: two objectives in four interim
 /// analyses.
 const SIGNIFICANCE_TEST_COUNT: f64 = 8.0;
@@ -69,11 +67,11 @@ impl Sample {
     }
 
     pub fn is_likely(&self) -> bool {
-        is_likely(self.chance())
+        is_frequent(self.chance())
     }
 
     fn misses_limit(&self) -> bool {
-        misses_limit(self.harmful.len() as u32, self.size, 1.0 - RARE_PROBABILITY_MAX, SIGNIFICANCE_TEST_COUNT)
+        misses_limit(self.harmful.len() as u32, self.size, 1.0 - FAILING_FRACTION_MAX, SIGNIFICANCE_TEST_COUNT)
     }
 
     fn add(&mut self, other: &Sample) {
@@ -86,12 +84,8 @@ impl Finding {
     /// Returns whether the harm's estimated probability is higher than a service limit allows, even if the evidence is
     /// weak.
     pub fn is_likely(&self) -> bool {
-        is_likely(self.chance)
+        is_frequent(self.chance)
     }
-}
-
-fn is_likely(chance: f64) -> bool {
-    chance > RARE_PROBABILITY_MAX + f64::EPSILON
 }
 
 /// Returns the minimal findings: those that do not also occur with only a subset of their incidents.

@@ -3,6 +3,7 @@
 use super::runs::{Loss, ZoneRuns};
 use super::workload_losses::Impairment;
 use sim_eks::measures;
+use sim_study::internal::RunStatus;
 use sim_study::{Better, Objective, Unit};
 
 // A loss is a metric's value, converted so that higher is worse. The regression threshold is a fraction of the loss
@@ -162,7 +163,7 @@ impl Metric {
             match (&self.value_source, &self.objective) {
                 (ValueSource::IsUnfinished, _) => Some(Loss::of_flag(is_unfinished)),
                 (ValueSource::ViolatesBound, Some(objective)) => {
-                    Some(Loss::of_flag(!objective.keeps(value?) || is_unfinished && objective.is_upper()))
+                    Some(Loss::of_flag(RunStatus::of(objective, value?, is_unfinished).is_miss()))
                 }
                 (ValueSource::MetricValueOrPerfect, _) => Some(loss.unwrap_or_default()),
                 _ => loss,

@@ -9,6 +9,7 @@ use super::workload_losses::{Impairment, WorkloadLosses, drain_blocking_workload
 use sim_eks::Model;
 use sim_eks::record::service_measures_of;
 use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_study::internal::FAILING_FRACTION_MAX;
 use sim_study::{Objective, Unit};
 
 // These constants are the `Metric::min_reference_loss` values for metrics without an objective. They keep a tiny
@@ -25,7 +26,7 @@ const FLOOR_PODS: f64 = 1.0;
 const FLOOR_UNFINISHED_RUN_FRACTION: f64 = 0.5;
 /// The [`Metric::min_reference_loss`] for the fraction of runs in which a service exceeds its limit. The default
 /// threshold then allows 1 in 10 pod placements, as the limits do.
-pub(super) const FLOOR_OVER_LIMIT_FRACTION: f64 = 0.2;
+pub(super) const FLOOR_OVER_LIMIT_FRACTION: f64 = 2.0 * FAILING_FRACTION_MAX;
 
 /// Returns the metrics to compare for an incident. The metrics of the scenario's objectives come first.
 /// `is_edited` tells whether a metric is about a service that the change edits.

@@ -10,10 +10,8 @@ use reports::Column;
 use reports::diagnosis::Diagnosis;
 use sim_eks::Model;
 use sim_kernel::internal::SortedSet;
+use sim_study::internal::{FAILING_FRACTION_MAX, is_frequent};
 use sim_study::{Objective, share};
-
-/// The fraction of runs in which a size may miss a target.
-pub(super) const FAILING_FRACTION_MAX: f64 = 0.1;
 
 /// The runs in which a size misses a target. A run fails if it misses a target with the fault in any zone.
 pub(super) struct FailingRuns<'t> {
@@ -81,7 +79,7 @@ impl<'t> FailingRuns<'t> {
 
     /// Returns whether more than 1 in 10 of `runs` runs would fail, even if all that remain pass.
     pub fn are_frequent_among(&self, runs: u32) -> bool {
-        f64::from(self.failing) / f64::from(runs) > FAILING_FRACTION_MAX
+        is_frequent(f64::from(self.failing) / f64::from(runs))
     }
 
     /// Returns whether the 95 % confidence interval shows that at most 1 run in 10 fails.

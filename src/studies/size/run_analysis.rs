@@ -2,7 +2,6 @@
 //! could meet the missed objectives.
 
 use super::capacity_check::CapacityCheck;
-use super::failing_runs::FAILING_FRACTION_MAX;
 use super::rejection_reason::{RejectionReason, format_name_list};
 use super::running_nodes::RunningNodes;
 use super::search::SizeCandidate;
@@ -18,6 +17,7 @@ use sim_eks::quantity::counted;
 use sim_eks::record::{LimitStatus, UnschedulablePods, unit_of};
 use sim_eks::spec::Spec;
 use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_study::internal::{is_frequent, may_hide_miss};
 use sim_study::{Findings, Objective, Unit, VerdictStatus};
 
 /// The minimum fraction of a metric's degradation that a diagnosed cause must account for to be the reason for
@@ -109,7 +109,8 @@ pub(super) fn results_by_zone(trial: &Trial) -> impl Iterator<Item = (&Findings,
 fn count_unfinished_runs(objective: &Objective, findings: &Findings) -> u32 {
     let metric = judged_metric(&objective.measure, findings);
     let estimate = findings.total.iter().find(|estimate| estimate.name == metric);
-    estimate.filter(|_| objective.is_upper() && objective.share_of_runs.is_none()).map_or(0, |it| it.unfinished)
+    let unfinished = estimate.filter(|_| objective.share_of_runs.is_none()).map_or(0, |it| it.unfinished);
+    if may_hide_miss(objective, unfinished > 0) { unfinished } else { 0 }
 }
 
 /// Returns the missed objectives, for each zone in which the faults were placed. An inconclusive objective counts as
@@ -433,7 +434,7 @@ pub(super) fn services_over_limit(trial: &Trial) -> impl Iterator<Item = &Servic
 /// One objective covers all limits, so a service that no size can help would otherwise hide the others.
 pub(super) fn rejection_reason_for_limits(trial: &Trial, largest: &Trial) -> Option<RejectionReason> {
     let service = services_over_limit(trial).find(|service| {
-        f64::from(service.affected_placements) > FAILING_FRACTION_MAX * f64::from(service.placements)
+        is_frequent(f64::from(service.affected_placements) / f64::from(service.placements))
             && services_over_limit(largest).all(|other| other.name != service.name)
     })?;
     let downtime = reports::show_value(Unit::Seconds, service.downtime_s);

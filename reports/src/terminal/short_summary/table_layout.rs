@@ -6,6 +6,7 @@ use crate::terminal::verdict_tone;
 use crate::text::{harmless, truncate, width, wrap};
 use crate::view::{TableKind, ViewRow, ViewTable, sentence_format};
 use sim_kernel::internal::CompactSort;
+use sim_study::internal::VERDICTS_WORST_FIRST;
 
 /// The number of spaces between two cells, and before the first cell of a row.
 const GAP: usize = 2;
@@ -178,12 +179,11 @@ fn truncate_at_clause_boundary(text: &str, columns: usize) -> String {
 
 /// Describes the omitted rows and columns: `and 4 more (1 missed, 3 met); 2 columns not shown`.
 fn describe_omitted(rows: &[&ViewRow], columns: usize) -> Option<String> {
-    use crate::VerdictStatus::{Met, Missed, Open, Unknown};
     let with_verdict = |verdict| {
         let count = rows.iter().filter(|row| row.verdict == Some(verdict)).count();
         (count > 0).then(|| format!("{count} {}", verdict.word()))
     };
-    let verdicts: Vec<String> = [Missed, Unknown, Open, Met].into_iter().filter_map(with_verdict).collect();
+    let verdicts: Vec<String> = VERDICTS_WORST_FIRST.into_iter().filter_map(with_verdict).collect();
     let verdicts = if verdicts.is_empty() { String::new() } else { format!(" ({})", verdicts.join(", ")) };
     let rows = (!rows.is_empty()).then(|| format!("and {} more{verdicts}", rows.len()));
     let columns =
