@@ -4,6 +4,7 @@
 use crate::RunOptions;
 use crate::replays::Recorder;
 use crate::store::StoredRuns;
+use crate::trial::{RunOutcomes, ZoneOutcomes};
 use reports::blast_radius::Impacts;
 use reports::diagnosis::{Diagnoses, Diagnosis};
 use sim_eks::record::DetailedRecord;
@@ -23,6 +24,7 @@ pub(crate) struct RunSource<'a> {
     stored_runs: Option<StoredRuns<'a>>,
     diagnoses: Mutex<Diagnoses>,
     impacts: Mutex<Impacts>,
+    outcomes: Mutex<ZoneOutcomes>,
 }
 
 impl<'a> RunSource<'a> {
@@ -37,6 +39,7 @@ impl<'a> RunSource<'a> {
             recorder: None,
             diagnoses: Mutex::default(),
             impacts: Mutex::default(),
+            outcomes: Mutex::default(),
         };
         models_per_fault_zone(model, collection).into_iter().map(source).collect()
     }
@@ -44,6 +47,11 @@ impl<'a> RunSource<'a> {
     /// Returns the impact of the faults on services and dependencies, over the replications so far.
     pub fn impacts(&self) -> Impacts {
         self.impacts.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Returns the outcome of each service in the replications so far.
+    pub fn outcomes(&self) -> ZoneOutcomes {
+        self.outcomes.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Returns a diagnosis for the metric of each objective, averaged over the replications so far.
@@ -56,6 +64,8 @@ impl<'a> RunSource<'a> {
             recorder.remember_digest(record);
         }
         let diagnoses = Diagnosis::of_run(&self.model, record);
+        let outcomes = Arc::new(RunOutcomes::of(record, self.model.end()));
+        self.outcomes.lock().unwrap_or_else(PoisonError::into_inner).insert(replication, outcomes);
         self.impacts.lock().unwrap_or_else(PoisonError::into_inner).add(record, self.model.end());
         self.diagnoses.lock().unwrap_or_else(PoisonError::into_inner).add(replication, diagnoses);
     }

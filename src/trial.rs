@@ -5,15 +5,19 @@
 //!
 //! The module `zones` decides which zones need more runs, `comparison` decides which of two zones does worse, and
 //! `sampler` performs the runs for one zone. `placements` judges service limits, which take the worst zone of each
-//! replication instead.
+//! replication instead. `outcomes` is the table from which every study reads what happened to each service.
 
 mod comparison;
 mod failure_limit;
+mod outcomes;
 mod placements;
 mod sampler;
 mod zones;
 
 pub(crate) use failure_limit::{FailureLimit, replications_that_miss};
+pub(crate) use outcomes::{
+    Outage, Outcomes, ReportedOutages, RunOutcomes, ServiceOutcome, ZoneOutcomes, outages_by_root,
+};
 pub(crate) use sampler::RunContext;
 pub(crate) use zones::{SamplingPolicy, ZoneSamplers};
 
@@ -84,7 +88,9 @@ pub(crate) struct Trial {
     /// The results with the faults in each of the other zones. All runs stop once an objective is missed, so a zone may
     /// have only a few runs. A zone without runs is omitted.
     pub other_zones: Vec<ZoneResults>,
-    /// The services that go down, combined over the runs for all zones.
+    /// What happened to each service in each run, in all zones.
+    pub outcomes: Outcomes,
+    /// The summary of the outages that a report stores and shows. Studies decide by `outcomes`.
     pub blast_radius: BlastRadius,
     /// A map from a metric name to an index into `other_zones`. It lists the metrics whose values in `findings` were
     /// copied from that zone instead of from the worst zone.
@@ -112,6 +118,7 @@ impl Trial {
     fn from_zone_results(
         mut zones: Vec<ZoneResults>,
         by_placement: Option<Findings>,
+        outcomes: Outcomes,
         blast_radius: BlastRadius,
     ) -> Trial {
         let mut worst = zones.remove(0);
@@ -130,6 +137,7 @@ impl Trial {
             model,
             worst_zone: zone,
             other_zones: zones,
+            outcomes,
             blast_radius,
             source_zone_by_metric: adopted,
         }

@@ -162,6 +162,11 @@ impl BlastRadius {
     }
 }
 
+/// Returns whether an outage is long enough to be averaged with a service's longest outage.
+pub(crate) fn is_comparable_outage(downtime_s: f64, longest_s: f64) -> bool {
+    downtime_s * COMPARABLE_DOWNTIME_RATIO_MAX >= longest_s
+}
+
 /// Summarizes the outages of the service or dependency `name`. Also returns the runs of the zone whose failure had the
 /// longest effect. Returns `None` if `name` was never affected.
 fn summarize_outages<'z, 'a>(
@@ -176,10 +181,8 @@ fn summarize_outages<'z, 'a>(
     let comparable_totals = |affected: &AffectedRuns| match longest {
         None => affected.degraded_totals,
         Some(longest) => {
-            let comparable = affected
-                .outage_runs
-                .iter()
-                .filter(|run| run.mean_downtime_s() * COMPARABLE_DOWNTIME_RATIO_MAX >= longest);
+            let comparable =
+                affected.outage_runs.iter().filter(|run| is_comparable_outage(run.mean_downtime_s(), longest));
             comparable.copied().fold(OutageTotals::default(), OutageTotals::plus)
         }
     };
@@ -190,9 +193,8 @@ fn summarize_outages<'z, 'a>(
         |total: &OutageTotals| if longest.is_some() { total.mean_downtime_s() } else { total.mean_degraded_s() };
     let (worst, worst_zone_totals) = *totals.iter().rev().max_by(|a, b| length(&a.1).total_cmp(&length(&b.1)))?;
     let all = totals.iter().map(|(_, total)| *total).fold(OutageTotals::default(), OutageTotals::plus);
-    let is_shorter = |run: &&OutageTotals| {
-        longest.is_some_and(|longest| run.mean_downtime_s() * COMPARABLE_DOWNTIME_RATIO_MAX < longest)
-    };
+    let is_shorter =
+        |run: &&OutageTotals| longest.is_some_and(|longest| !is_comparable_outage(run.mean_downtime_s(), longest));
     let mut zones: Vec<String> = totals.iter().filter_map(|(zone, _)| zone.zone.map(str::to_owned)).collect();
     zones.compact_sort();
     let row = DownService {

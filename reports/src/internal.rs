@@ -8,7 +8,9 @@ pub use crate::study_result::label::Label;
 pub use crate::terminal::short_summary::brief_without_footer;
 pub use crate::verdict::limits::{decide, is_judged_by_placement, judged_metric, reported_metric};
 
+use crate::blast_radius::{self, LimitResults, ServiceResult, ZoneRuns};
 use crate::{Difference, Judgement};
+use sim_eks::Model;
 use sim_study::Estimate;
 
 /// Formats the value on which an objective's verdict is based. Unlike [`Judgement::figure`], it omits the confidence
@@ -20,4 +22,19 @@ pub fn format_verdict_value(judgement: &Judgement) -> String {
 /// Converts the estimate of a paired difference to a table cell's difference.
 pub fn difference_of(estimate: &Estimate) -> Option<Difference> {
     Difference::of(estimate)
+}
+
+/// Describes the downtime of each service that was down in any run, also if the scenario has no service limits.
+pub fn service_results(model: &Model, zones: &[ZoneRuns<'_>]) -> Vec<ServiceResult> {
+    LimitResults::of(model, zones).services
+}
+
+/// Returns the fraction of pod placements in which a service's outage occurs.
+pub fn chance_of_outage(service: &ServiceResult) -> f64 {
+    service.chance()
+}
+
+/// Returns whether an outage is long enough to be averaged with a service's longest outage.
+pub fn is_comparable_outage(downtime_s: f64, longest_s: f64) -> bool {
+    blast_radius::is_comparable_outage(downtime_s, longest_s)
 }

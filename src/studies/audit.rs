@@ -9,8 +9,8 @@
 //! replication. A service is *at risk* in a placement if the case removes its last pod, quorum or primary.
 //! *Harm* is an outage over the service's downtime limit, a blocked operation, or failed requests during an operation.
 //!
-//! `schedule`, `node_batches` and `follow_up` choose the runs, `survey` simulates them, `harm` and `roots` read one
-//! run, and `findings` reduces the runs to findings. `weaknesses` groups and ranks those, `fixes` searches for changes,
+//! `schedule`, `node_batches` and `follow_up` choose the runs, `survey` simulates them, `harm` reads one run,
+//! and `findings` reduces the runs to findings. `weaknesses` groups and ranks those, `fixes` searches for changes,
 //! and `location`, `wording` and `result` write the output.
 
 mod findings;
@@ -20,7 +20,6 @@ mod harm;
 mod location;
 mod node_batches;
 mod result;
-mod roots;
 mod schedule;
 mod survey;
 mod weaknesses;

@@ -13,10 +13,11 @@
 use super::comparison::{can_copy_verdict, is_significantly_worse};
 use super::placements::PlacementVerdicts;
 use super::sampler::{RunContext, ZoneSampler};
-use super::{MultipleTestCorrection, Trial, ZoneResults};
+use super::{MultipleTestCorrection, Outcomes, Trial, ZoneResults};
 use crate::StoppingRule;
 use crate::run_source::RunSource;
 use reports::blast_radius::{BlastRadius, ZoneRuns};
+use reports::internal::service_results;
 use sim_study::{Decision, Findings, InterimAnalysis, Objective, StudyError, VerdictStatus};
 use std::collections::BTreeMap;
 
@@ -333,12 +334,18 @@ impl<'a> ZoneSamplers<'a> {
         let first = self.samplers.remove(worst);
         self.samplers.retain(|sampler| sampler.findings.replications > 0);
         let impacts: Vec<_> = std::iter::once(&first).chain(&self.samplers).map(|it| it.source.impacts()).collect();
+        let by_zone = std::iter::once(&first).chain(&self.samplers).map(|it| it.source.outcomes()).collect();
         let zones: Vec<ZoneResults> =
             std::iter::once(first).chain(self.samplers).map(ZoneSampler::into_results).collect();
         let runs =
             zones.iter().zip(&impacts).map(|(zone, impacts)| ZoneRuns::new(zone.zone_name(), impacts, &zone.diagnoses));
-        let blast_radius = BlastRadius::of(&zones[0].model, &runs.collect::<Vec<_>>());
-        Trial::from_zone_results(zones, by_placement, blast_radius)
+        let runs: Vec<ZoneRuns<'_>> = runs.collect();
+        let blast_radius = BlastRadius::of(&zones[0].model, &runs);
+        let results = match &blast_radius.limits {
+            Some(limits) => limits.services.clone(),
+            None => service_results(&zones[0].model, &runs),
+        };
+        Trial::from_zone_results(zones, by_placement, Outcomes::new(by_zone, results), blast_radius)
     }
 }
 

@@ -68,7 +68,7 @@ struct Outage<'a> {
 }
 
 impl LimitResults {
-    pub(super) fn of<'a>(model: &Model, zones: &'a [ZoneRuns<'a>]) -> LimitResults {
+    pub(crate) fn of<'a>(model: &Model, zones: &'a [ZoneRuns<'a>]) -> LimitResults {
         let mut outages: BTreeMap<&str, Vec<Outage<'a>>> = BTreeMap::new();
         for zone in zones {
             for (replication, downtimes) in &zone.impacts.downtimes_by_replication {
@@ -125,9 +125,8 @@ fn summarize(model: &Model, zones: &[ZoneRuns<'_>], mut outages: Vec<Outage<'_>>
     let worst = *outages.iter().rev().max_by_key(|it| (severity(it.downtime.status), it.downtime.down))?;
     let ServiceDowntime { status, down: longest, .. } = *worst.downtime;
     // If the limit is not exceeded, ignore much shorter outages, which probably have a different cause.
-    let is_comparable = |outage: &Outage<'_>| {
-        outage.downtime.down.as_secs_f64() * super::COMPARABLE_DOWNTIME_RATIO_MAX >= longest.as_secs_f64()
-    };
+    let is_comparable =
+        |outage: &Outage<'_>| super::is_comparable_outage(outage.downtime.down.as_secs_f64(), longest.as_secs_f64());
     outages.retain(|it| it.downtime.status == status && (status == LimitStatus::Over || is_comparable(it)));
     // Some zones can have more runs than others. Count only the replications that were run for every zone, unless the
     // outage occurs in none of those replications.

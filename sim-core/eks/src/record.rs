@@ -6,6 +6,7 @@ mod cpu;
 mod creation;
 mod dependency;
 mod details;
+pub(crate) mod down_reason_kind;
 mod event_kind;
 mod last_pod;
 mod network_paths;

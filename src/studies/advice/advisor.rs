@@ -2,12 +2,12 @@
 //! the chosen changes on runs with a different seed.
 
 use super::goals::Goal;
-use super::modified_cluster::{ModifiedCluster, names_of_down_services};
+use super::modified_cluster::ModifiedCluster;
 use super::paired::{Comparison, Effect, MIN_PAIRS_FOR_INTERVAL};
 use super::remedies::{Proposal, quorums_in_too_few_zones};
 use super::search::{Alternative, FullRunResults, MarginalEffect, ModelLoader, Search};
 use crate::studies::{Runner, StudyDefinition, StudyResult};
-use crate::trial::Task;
+use crate::trial::{Outcomes, Task};
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use reports::blast_radius::BlastRadius;
 use reports::diagnosis::{Cause, Diagnosis};
@@ -77,6 +77,8 @@ pub struct Assessment {
     pub blast_radius: BlastRadius,
     /// The detailed records of some runs, one for each simulated assignment of the control plane's instances to zones.
     pub records: Vec<DetailedRecord>,
+    /// What happened to each service in each run.
+    pub(super) outcomes: Outcomes,
     /// The diagnoses for a fault in each of the other zones, which had better results.
     pub(super) other_zone_diagnoses: Vec<Diagnosis>,
     /// The metrics for a fault in each tested zone.
@@ -162,10 +164,8 @@ impl<'a> Advisor<'a> {
             differences = self.model.objectives.iter().map(|objective| comparison.difference_in(objective)).collect();
             // Credit the changes only for outages that occur with both seeds. An outage that occurs with only one seed
             // may have disappeared by chance.
-            let was_down = |name: &String| {
-                search.services_down_before.contains(name)
-                    || names_of_down_services(&before.blast_radius).any(|down| down == *name)
-            };
+            let down_before = before.outcomes.services_down();
+            let was_down = |name: &String| search.services_down_before.contains(name) || down_before.contains(name);
             kept_up = comparison.kept_up();
             kept_up.retain(|name| was_down(name) && !search.services_down_after.contains(name));
             kept_up.compact_sort();
@@ -347,6 +347,7 @@ impl Assessment {
             findings: trial.findings,
             diagnoses: trial.diagnoses,
             blast_radius: trial.blast_radius,
+            outcomes: trial.outcomes,
             records: trial.records,
             other_zone_diagnoses: trial.other_zones.into_iter().flat_map(|zone| zone.diagnoses).collect(),
             carried_over_objectives: Vec::new(),
@@ -357,7 +358,7 @@ impl Assessment {
         FullRunResults {
             findings: &self.findings,
             diagnoses: self.diagnoses.iter().chain(&self.other_zone_diagnoses).collect(),
-            services_down: names_of_down_services(&self.blast_radius).collect(),
+            services_down: self.outcomes.services_down(),
         }
     }
 }

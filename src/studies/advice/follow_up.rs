@@ -6,14 +6,13 @@
 
 use super::advisor::{confirmation_seed, recommendations};
 use super::goals::Goal;
-use super::modified_cluster::names_of_down_services;
 use super::output::format_cost;
 use super::paired::{Comparison, Effect};
 use super::remedies::quorums_in_too_few_zones;
 use super::search::{FullRunResults, Search};
 use super::{Assessment, Recommendation, Remedy};
 use crate::studies::Runner;
-use crate::trial::{MultipleTestCorrection, Task, Trial, run_to_verdict};
+use crate::trial::{MultipleTestCorrection, ReportedOutages, Task, Trial, run_to_verdict};
 use crate::{Report, RunOptions, RunResults, StoppingRule};
 use reports::{Figure, Fix, TrialSummary, VerdictStatus, judge_all};
 use sim_eks::internal::{ListStyle, short_list};
@@ -67,7 +66,7 @@ pub fn follow_up_report(
         .collect();
     let model = Arc::new(report.model().without_variants());
     let other_zone_models = model.elsewhere();
-    let needs_fix = !missed.is_empty() || names_of_down_services(&report.blast_radius).next().is_some();
+    let needs_fix = !missed.is_empty() || !ReportedOutages::of(&report.blast_radius).down.is_empty();
     if !needs_fix && other_zone_models.is_empty() {
         return Ok(());
     }
@@ -190,7 +189,7 @@ fn find_fix(
     let runner = Runner::new(options)?;
     let mut search = Search::new(model, resolve, &runner, affordable_runs);
     search.original_collection = Some(model.collection);
-    let down = names_of_down_services(&report.blast_radius).collect();
+    let ReportedOutages { down, over_limit } = ReportedOutages::of(&report.blast_radius);
     let evidence = FullRunResults {
         findings: &report.findings,
         diagnoses: report.diagnoses.iter().collect(),
@@ -231,7 +230,7 @@ fn find_fix(
     if !(is_confirmed || prevents_outage) {
         terms += ". These few runs cannot tell its benefit from chance";
     }
-    let untested = comparison.untested_limits(&report.blast_radius);
+    let untested = comparison.untested_limits(over_limit);
     if !untested.is_empty() {
         change.figures.retain(|it| it.estimate.name != SERVICES_OVER_LIMIT || it.outcome == VerdictStatus::Missed);
         let names = short_list(untested, LISTED_SERVICES_MAX, ListStyle::And);
@@ -259,7 +258,7 @@ fn is_worth_showing(figure: &Figure, goals: &[Goal], comparison: &Comparison<'_>
 /// findings covers only the fault in one zone.
 fn services_down_figure(assessment: &Assessment) -> Option<Figure> {
     let metric = assessment.findings.total.iter().find(|estimate| estimate.name == SERVICES_DOWN)?;
-    let count = names_of_down_services(&assessment.blast_radius).count() as f64;
+    let count = assessment.outcomes.services_down().len() as f64;
     let estimate = Estimate { mean: Some(count), half_width: Some(0.0), range: Some([count; 2]), ..metric.clone() };
     Some(Figure { outcome: VerdictStatus::Unknown, estimate })
 }

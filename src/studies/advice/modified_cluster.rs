@@ -7,10 +7,9 @@ use super::paired::worst_per_placement;
 use super::remedies::{PeakDemand, Proposal};
 use crate::studies::Runner;
 use crate::trial::{Task, Trial};
-use reports::blast_radius::{BlastRadius, DownService, ServiceResult};
 use reports::diagnosis::Diagnosis;
 use sim_eks::Model;
-use sim_eks::record::{DEADLOCKED_ROLLOUTS, LimitStatus};
+use sim_eks::record::DEADLOCKED_ROLLOUTS;
 use sim_kernel::internal::SortedSet;
 use sim_study::{Findings, StudyError};
 use std::cell::OnceCell;
@@ -54,34 +53,6 @@ pub(super) fn set_arguments_of(changes: &[Proposal]) -> Vec<String> {
     changes.iter().flat_map(Proposal::sets).collect()
 }
 
-/// Returns the services that went down after they had been available. Outages of a few seconds are treated as noise and
-/// skipped.
-pub(super) fn significant_outages(blast_radius: &BlastRadius) -> impl Iterator<Item = &DownService> {
-    blast_radius.down.iter().filter(|service| !service.never_served && !service.is_brief())
-}
-
-/// Returns the outages that only the service graph shows, such as a lost quorum or a service behind a failed proxy. A
-/// dependency counts only if it exceeds its limit.
-pub(super) fn outages_with_serving_pods(blast_radius: &BlastRadius) -> impl Iterator<Item = &ServiceResult> {
-    let results = blast_radius.limits.iter().flat_map(|limits| &limits.services);
-    results.filter(|service| {
-        let is_lasting = !service.is_dependency && !service.never_ran && service.downtime_s >= BlastRadius::BRIEF_S;
-        (is_lasting || service.status == LimitStatus::Over)
-            && significant_outages(blast_radius).all(|down| down.name != service.name)
-    })
-}
-
-/// Returns the services that exceed their limit in some run.
-pub(super) fn services_over_limit(blast_radius: &BlastRadius) -> impl Iterator<Item = &ServiceResult> {
-    blast_radius.limits.iter().flat_map(|limits| &limits.services).filter(|it| it.status == LimitStatus::Over)
-}
-
-/// Returns the names of the services in [`significant_outages`] and [`outages_with_serving_pods`].
-pub(super) fn names_of_down_services(blast_radius: &BlastRadius) -> impl Iterator<Item = String> {
-    let without_pods = significant_outages(blast_radius).map(|service| service.name.clone());
-    without_pods.chain(outages_with_serving_pods(blast_radius).map(|service| service.name.clone()))
-}
-
 impl ClusterRunResults {
     /// Runs all tasks in parallel, and returns the results of each. A model whose faults can be placed in several
     /// zones gets its task's runs for each of those zones.
@@ -100,14 +71,14 @@ impl ClusterRunResults {
             over_limit: SortedSet::new(),
             demand: OnceCell::new(),
         };
-        for Trial { findings, diagnoses, blast_radius, .. } in zones {
+        for Trial { findings, diagnoses, outcomes, .. } in zones {
             results.findings_by_zone.push(findings);
             results.diagnoses.extend(diagnoses);
-            results.services_down.extend(names_of_down_services(&blast_radius));
-            let without_pods: u32 = significant_outages(&blast_radius).map(|it| it.runs_down).sum();
-            let with_pods: u32 = outages_with_serving_pods(&blast_radius).map(|it| it.affected_placements).sum();
-            results.outages_per_run += f64::from(without_pods + with_pods) / f64::from(task.max_runs());
-            results.over_limit.extend(services_over_limit(&blast_radius).map(|it| it.name.clone()));
+            let outages = outcomes.significant_outages();
+            let runs_down: u32 = outages.iter().map(|outage| outage.runs_down).sum();
+            results.outages_per_run += f64::from(runs_down) / f64::from(task.max_runs());
+            results.services_down.extend(outages.into_iter().map(|outage| outage.name));
+            results.over_limit.extend(outcomes.over_limit().map(|it| it.name.clone()));
         }
         results
     }

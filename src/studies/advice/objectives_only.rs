@@ -2,7 +2,7 @@
 //! are needed to meet the objectives.
 
 use super::advisor::recommendation;
-use super::modified_cluster::{ModifiedCluster, services_over_limit, set_arguments_of};
+use super::modified_cluster::{ModifiedCluster, set_arguments_of};
 use super::remedies::Proposal;
 use super::search::{FullRunResults, MarginalEffect, ModelLoader, Search};
 use super::{Assessment, Recommendation};
@@ -56,7 +56,7 @@ impl AccumulatedChanges {
         let evidence = FullRunResults {
             findings: &before.findings,
             diagnoses: before.diagnoses.iter().chain(&before.other_zone_diagnoses).collect(),
-            services_down: services_over_limit(&before.blast_radius).map(|service| service.name.clone()).collect(),
+            services_down: before.outcomes.over_limit().map(|service| service.name.clone()).collect(),
         };
         let mut search = Search::new(&original, load, runner, RUN_BUDGET);
         (search.fixes_all_outages, search.is_exempt) = (false, is_exempt);

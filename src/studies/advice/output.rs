@@ -1,7 +1,6 @@
 //! Formats the advice: the overall effect, each change with its cost and drawback, and the remaining problems.
 
 use super::goals::Goal;
-use super::modified_cluster::{names_of_down_services, outages_with_serving_pods, significant_outages};
 use super::paired::Effect;
 use super::remedies::{
     MAX_LISTED_NAMES, format_names, is_known_singleton, is_stateful, looks_like_singleton, quorums_in_too_few_zones,
@@ -24,6 +23,7 @@ const MAX_LISTED_SETS: usize = 12;
 /// The text that explains why a second replica is not recommended for a workload that looks like a singleton.
 const SINGLETON_EXPLANATION: &str = "The workload's name or update strategy suggests that it is a singleton. If two copies can run safely, add a \
      replica";
+const UNKNOWN_CAUSE: &str = "cause unknown";
 
 pub(super) fn build_result(advice: &Advice) -> StudyResult {
     let before = report_for(&advice.before);
@@ -143,7 +143,7 @@ fn no_change_summary(advice: &Advice) -> String {
         1 => "the only change that was tested did not help enough".to_owned(),
         count => format!("none of the {count} changes that were tested helped enough"),
     };
-    let goes_down = names_of_down_services(&advice.before.blast_radius).next().is_some();
+    let goes_down = !advice.before.outcomes.services_down().is_empty();
     let Assessment { model, findings, records, .. } = &advice.before;
     let has_caveat = RunWarning::of(model, findings, records).iter().any(RunWarning::is_about_verdict);
     match advice.before.verdict {
@@ -218,7 +218,14 @@ fn describe_remaining_misses(result: &Assessment) -> Vec<Sentence> {
 fn describe_remaining_outages(advice: &Advice) -> Vec<Sentence> {
     let result = advice.result();
     let mut groups: SortedMap<(&str, Option<&str>), Vec<String>> = SortedMap::new();
-    for service in significant_outages(&result.blast_radius) {
+    for name in result.outcomes.services_down() {
+        // The summary of a service without pods has the causes that explain why no remedy applies.
+        let without_pods = result.blast_radius.down.iter().find(|it| it.name == name);
+        let Some(service) = without_pods.filter(|it| !it.never_served && !it.is_brief()) else {
+            let cause = result.outcomes.result_of(&name).map_or(UNKNOWN_CAUSE, |it| &it.cause);
+            groups.entry((cause, None)).or_default().push(name);
+            continue;
+        };
         let has = |cause: &Cause| {
             let mut parts =
                 result.diagnoses.iter().chain(&result.other_zone_diagnoses).flat_map(|diagnosis| &diagnosis.parts);
@@ -237,19 +244,13 @@ fn describe_remaining_outages(advice: &Advice) -> Vec<Sentence> {
             .then_some("Its software is not safe to run twice")
             .or(unfixable.and_then(explain_unfixable))
             .or(is_singleton.then_some(SINGLETON_EXPLANATION));
-        groups
-            .entry((service.cause.as_deref().unwrap_or("cause unknown"), unfixable))
-            .or_default()
-            .push(service.name.clone());
+        groups.entry((service.cause.as_deref().unwrap_or(UNKNOWN_CAUSE), unfixable)).or_default().push(name);
     }
-    for service in outages_with_serving_pods(&result.blast_radius) {
-        groups.entry((service.cause.as_str(), None)).or_default().push(service.name.clone());
-    }
+    let down_before = advice.before.outcomes.services_down();
     let sentence = |((cause, unfixable), names): ((&str, Option<&str>), Vec<String>)| {
         let verb = if names.len() == 1 { "goes" } else { "go" };
         let obstacle = unfixable.map_or_else(String::new, |obstacle| format!(". {obstacle}"));
-        let was_down = |name: &String| names_of_down_services(&advice.before.blast_radius).any(|down| down == *name);
-        let still = if names.iter().all(was_down) { " still" } else { "" };
+        let still = if names.iter().all(|name| down_before.contains(name)) { " still" } else { "" };
         Label::RemainingProblem.sentence(format!("{}{still} {verb} down ({cause}){obstacle}", format_names(&names)))
     };
     groups.into_iter().map(sentence).collect()

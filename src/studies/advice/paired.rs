@@ -3,8 +3,6 @@
 
 use super::Assessment;
 use super::goals::{Goal, MIN_GAP_REDUCTION};
-use super::modified_cluster::{names_of_down_services, services_over_limit};
-use reports::blast_radius::BlastRadius;
 use reports::internal::{is_judged_by_placement, judged_metric};
 use reports::{VerdictStatus, judge_all};
 use sim_eks::Model;
@@ -64,25 +62,24 @@ impl Comparison<'_> {
 
     /// Returns the services that go down only without the changes.
     pub fn kept_up(&self) -> Vec<String> {
-        let still_down: Vec<String> = names_of_down_services(&self.changed.blast_radius).collect();
-        names_of_down_services(&self.unchanged.blast_radius).filter(|name| !still_down.contains(name)).collect()
+        let still_down = self.changed.outcomes.services_down();
+        self.unchanged.outcomes.services_down().into_iter().filter(|name| !still_down.contains(name)).collect()
     }
 
     /// Returns the services that exceed their limit only without the changes.
     pub fn brought_within_limit(&self) -> Vec<String> {
-        let is_over = |name: &String| services_over_limit(&self.changed.blast_radius).any(|it| it.name == *name);
-        let over_before = services_over_limit(&self.unchanged.blast_radius).map(|service| service.name.clone());
+        let is_over = |name: &String| self.changed.outcomes.over_limit().any(|it| it.name == *name);
+        let over_before = self.unchanged.outcomes.over_limit().map(|service| service.name.clone());
         over_before.filter(|name| !is_over(name)).collect()
     }
 
-    /// Returns the services whose limits this comparison does not test. They exceed their limit in the `earlier` runs,
-    /// but neither with nor without the changes in these runs. Services that the changes keep up are excluded.
-    pub fn untested_limits(&self, earlier: &BlastRadius) -> Vec<String> {
-        let sides = [self.unchanged, self.changed].map(|side| &side.blast_radius);
-        let is_tested = |name: &String| sides.into_iter().flat_map(services_over_limit).any(|it| it.name == *name);
+    /// Returns the services whose limits this comparison does not test. They are `over_limit` in earlier runs, but
+    /// neither with nor without the changes in these runs. Services that the changes keep up are excluded.
+    pub fn untested_limits(&self, over_limit: Vec<String>) -> Vec<String> {
+        let sides = [self.unchanged, self.changed];
+        let is_tested = |name: &String| sides.iter().flat_map(|it| it.outcomes.over_limit()).any(|it| it.name == *name);
         let kept_up = self.kept_up();
-        let over_limit = services_over_limit(earlier).map(|service| service.name.clone());
-        over_limit.filter(|name| !kept_up.contains(name) && !is_tested(name)).collect()
+        over_limit.into_iter().filter(|name| !kept_up.contains(name) && !is_tested(name)).collect()
     }
 
     /// Returns whether these paired runs confirm every difference between `before` and the changed cluster. If so, more
@@ -101,8 +98,8 @@ impl Comparison<'_> {
             services_of(before).iter().all(|service| in_these_runs.contains(service))
         };
         goals.iter().all(is_settled)
-            && recur(|it| names_of_down_services(&it.blast_radius).collect())
-            && recur(|it| services_over_limit(&it.blast_radius).map(|service| service.name.clone()).collect())
+            && recur(|it| it.outcomes.services_down())
+            && recur(|it| it.outcomes.over_limit().map(|service| service.name.clone()).collect())
     }
 
     fn improves_in_every_pair(&self, goal: &Goal) -> bool {

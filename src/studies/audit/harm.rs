@@ -1,13 +1,11 @@
 //! Extracts the impact on each service from the record of one run.
 
-use super::roots::{exceeds_limit, outages_by_root, recorded_root};
 use crate::studies::cluster_incidents::FAILED_REQUESTS;
+use crate::trial::{RunOutcomes, ServiceOutcome, outages_by_root};
 use reports::diagnosis::{Cause, Diagnosis, OutageDiagnosis, Part, Subject, diagnose_outages};
 use reports::internal::Harm;
 use sim_eks::Model;
-use sim_eks::record::{
-    DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, DetailedRecord, DownReason, FAILED_NODE_GROUP_UPDATES, ServiceDowntime,
-};
+use sim_eks::record::{DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, DetailedRecord, DownReason, FAILED_NODE_GROUP_UPDATES};
 use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
 
 /// The metrics that show a problem in a routine operation. Each is checked only if the model has an objective on it.
@@ -71,7 +69,8 @@ pub(super) struct Outcome {
 
 impl Outcome {
     pub fn of(model: &Model, graph: &ServiceGraph, record: &DetailedRecord) -> Outcome {
-        let downtimes = outages_by_root(&record.details.service_downtimes, graph, model.end());
+        let outcomes = RunOutcomes::of(record, model.end());
+        let downtimes = outages_by_root(record, &outcomes, graph, model.end());
         let outages = diagnose_outages(model, record, &downtimes);
         let mut impacts: Vec<Impact> = outages.iter().map(|outage| outage_impact(model, graph, outage)).collect();
         for (metric, harm) in OPERATION_METRICS {
@@ -79,16 +78,12 @@ impl Outcome {
                 impacts.extend(operation_impacts(model, graph, record, metric, harm));
             }
         }
-        let outages_within_limit =
-            record.details.service_downtimes.iter().filter(|it| it.limit.is_some() && !exceeds_limit(it));
+        let mut within_limit = outcomes.iter().filter(|(_, it)| it.limit.is_some() && !it.is_bound_to_exceed_limit());
         Outcome {
             impacts,
-            outages_within_limit: outages_within_limit
-                .clone()
-                .map(|downtime| OutageWithinLimit::of(model, downtime))
-                .collect(),
+            outages_within_limit: within_limit.clone().map(|(name, it)| OutageWithinLimit::of(name, it)).collect(),
             unfinished_rollouts: record.details.unfinished_rollouts.iter().map(|(workload, _)| *workload).collect(),
-            undecided_service: outages_within_limit.clone().find(|it| it.is_down_at_end).map(|it| it.service.clone()),
+            undecided_service: within_limit.find(|(_, it)| it.down.is_unfinished).map(|(name, _)| name.clone()),
             has_failed_requests: is_positive(record, FAILED_REQUESTS),
             has_unfinished_upgrade: record.unfinished.iter().any(|metric| metric == "node_groups.update")
                 && !is_positive(record, FAILED_NODE_GROUP_UPDATES),
@@ -105,13 +100,13 @@ impl Outcome {
 }
 
 impl OutageWithinLimit {
-    fn of(model: &Model, downtime: &ServiceDowntime) -> OutageWithinLimit {
-        let counted_s = downtime.down.as_secs_f64() - downtime.excused.as_secs_f64();
+    fn of(service: &str, outcome: &ServiceOutcome) -> OutageWithinLimit {
+        let counted_s = outcome.counted.as_secs_f64();
         OutageWithinLimit {
-            service: downtime.service.clone(),
-            root: recorded_root(downtime, model.end()).to_owned(),
-            downtime_s: downtime.down.as_secs_f64(),
-            is_near_limit: downtime.limit.is_some_and(|limit| counted_s >= NEAR_LIMIT_FRACTION * limit.as_secs_f64()),
+            service: service.to_owned(),
+            root: outcome.root.as_deref().unwrap_or(service).to_owned(),
+            downtime_s: outcome.down.total.as_secs_f64(),
+            is_near_limit: outcome.limit.is_some_and(|limit| counted_s >= NEAR_LIMIT_FRACTION * limit.as_secs_f64()),
         }
     }
 }

@@ -6,12 +6,14 @@
 //! occurred in the runs.
 
 use super::Baseline;
+use crate::trial::RunOutcomes;
 use reports::diagnosis::{Cause, Diagnosis, Stage};
 use reports::{Judgement, VerdictStatus};
 use scenarios::assumptions::{AppliedAssumption, Mechanism};
+use sim_eks::internal::DownReasonKind;
 use sim_eks::plan::Change;
 use sim_eks::record::EventKind::{self, *};
-use sim_eks::record::{DownReason, is_about_dependencies, is_about_requests};
+use sim_eks::record::{is_about_dependencies, is_about_requests};
 use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::internal::CompactSort;
 
@@ -166,8 +168,10 @@ fn updates_without_upgrade(baseline: &Baseline<'_>) -> bool {
 }
 
 fn has_waited_for_a_target(baseline: &Baseline<'_>) -> bool {
-    let downtimes = baseline.records.iter().flat_map(|record| &record.details.service_downtimes);
-    downtimes.flat_map(|downtime| &downtime.periods).any(|period| period.reason == DownReason::NoHealthyTarget)
+    baseline.records.iter().any(|record| {
+        let outcomes = RunOutcomes::of(record, baseline.model.end());
+        outcomes.iter().any(|(_, outcome)| outcome.reasons.contains(&DownReasonKind::NoHealthyTarget))
+    })
 }
 
 fn has_any_event(baseline: &Baseline<'_>, kinds: &[EventKind]) -> bool {

@@ -378,7 +378,7 @@ impl<'c> ChosenSize<'c> {
     }
 
     fn describe_miss(&self, miss: &MissedObjective<'_>) -> String {
-        let over_limit: Vec<_> = run_analysis::services_over_limit(self.trial).collect();
+        let over_limit: Vec<_> = self.trial.outcomes.over_limit().collect();
         if let Some(worst) = over_limit.first().filter(|_| miss.objective.measure == SERVICES_OVER_LIMIT) {
             let names: Vec<&str> = over_limit.iter().map(|service| &*service.name).collect();
             return format!("the downtime limit is exceeded by {}: {}", format_name_list(&names), worst.explanation);
@@ -479,8 +479,8 @@ impl<'c> ChosenSize<'c> {
         if !with_pods.is_empty() {
             texts.push(format!("some replicas survive, but the fault stops {}", format_name_list(&with_pods)));
         }
-        let single: Vec<&str> =
-            run_analysis::services_down(self.trial, false).iter().map(|service| &*service.name).collect();
+        let single = run_analysis::services_down(self.trial, false);
+        let single: Vec<&str> = single.iter().map(|service| &*service.name).collect();
         if !single.is_empty() {
             let verb = if single.len() == 1 { "has one replica and goes" } else { "have one replica each and go" };
             texts.push(format!("{} {verb} down at any size", format_name_list(&single)));
@@ -491,7 +491,7 @@ impl<'c> ChosenSize<'c> {
     fn json(&self) -> Value {
         let (candidate, running) = (self.state.candidate, self.running_nodes.as_ref());
         let names = |replicated| {
-            run_analysis::services_down(self.trial, replicated).iter().map(|it| &it.name).collect::<Vec<_>>()
+            run_analysis::services_down(self.trial, replicated).into_iter().map(|it| it.name).collect::<Vec<_>>()
         };
         let resized: Vec<usize> = candidate.resize.groups.iter().map(|size| size.group_index).collect();
         json!({

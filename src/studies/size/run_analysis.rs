@@ -6,10 +6,10 @@ use super::rejection_reason::{RejectionReason, format_name_list};
 use super::running_nodes::RunningNodes;
 use super::search::SizeCandidate;
 use super::size_sequence::{has_zone_failure, peak_replicas};
-use crate::trial::Trial;
-use reports::blast_radius::{BlastRadius, DownService, ServiceResult};
+use crate::trial::{Outage, Trial};
+use reports::blast_radius::{BlastRadius, ServiceResult};
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
-use reports::internal::judged_metric;
+use reports::internal::{chance_of_outage, judged_metric};
 use reports::{Cell, Column};
 use sim_eks::Model;
 use sim_eks::objects::{Availability, MeasuredLoad};
@@ -350,11 +350,11 @@ pub(super) fn rejection_reason_for_single_zone(trial: &Trial) -> Option<Rejectio
 
 /// Returns the services that go down completely for more than a brief time. If `replicated` is true, only services with
 /// several replicas are returned. Otherwise only single-replica services are returned.
-pub(super) fn services_down(trial: &Trial, replicated: bool) -> Vec<&DownService> {
+pub(super) fn services_down(trial: &Trial, replicated: bool) -> Vec<Outage> {
     let shortest = shortest_outage_s(trial);
-    let down = trial.blast_radius.down.iter().filter(|service| !service.never_served);
-    let persistent = down.filter(|service| service.downtime_s >= shortest || service.is_unfinished);
-    persistent.filter(|service| (service.replicas > 1) == replicated).collect()
+    let mut outages = trial.outcomes.outages(|outcome| outcome.without_pods);
+    outages.retain(|outage| outage.lasts_at_least(shortest) && (outage.replicas > 1) == replicated);
+    outages
 }
 
 fn shortest_outage_s(trial: &Trial) -> f64 {
@@ -370,7 +370,7 @@ pub(super) fn services_without_quorum_or_primary(trial: &Trial) -> Vec<&ServiceR
         planned.map(|workload| workload.replicas).sum::<u32>() > 1
             && service.workloads.iter().any(|it| spec.workload(*it).software().availability != Availability::AnyReplica)
     });
-    let results = trial.blast_radius.limits.iter().flat_map(|limits| &limits.services);
+    let results = trial.outcomes.results().iter();
     let lasting = results.filter(|it| it.downtime_s > shortest_outage_s(trial) || it.status == LimitStatus::Over);
     lasting
         .filter(|service| service.root.is_none() && !service.never_ran)
@@ -380,7 +380,7 @@ pub(super) fn services_without_quorum_or_primary(trial: &Trial) -> Vec<&ServiceR
 }
 
 /// Returns the mean number of `services` that go down per run.
-fn outages_per_run(trial: &Trial, services: &[&DownService]) -> f64 {
+fn outages_per_run(trial: &Trial, services: &[Outage]) -> f64 {
     let runs: u32 = results_by_zone(trial).map(|(findings, _)| findings.replications).sum();
     services.iter().map(|service| f64::from(service.runs_down)).sum::<f64>() / f64::from(runs)
 }
@@ -399,7 +399,7 @@ pub(super) fn rejection_reason_for_outages(trial: &Trial, largest: &Trial) -> Op
     let allowed = if unavoidable.is_empty() { 0.0 } else { outages_per_run(largest, &unavoidable) * factor + margin };
     let mut new = down_here.clone();
     new.retain(|service| unavoidable.iter().all(|other| other.name != service.name));
-    let has_new_outage = new.iter().any(|service| outages_per_run(trial, &[service]) > margin);
+    let has_new_outage = new.iter().any(|service| outages_per_run(trial, std::slice::from_ref(service)) > margin);
     let (rate, rate_of_largest) = (outages_per_run(trial, &down_here), outages_per_run(largest, &unavoidable));
     let text = match new.is_empty() {
         true => format!(
@@ -417,25 +417,16 @@ pub(super) fn rejection_reason_for_outages(trial: &Trial, largest: &Trial) -> Op
 
 /// Returns whether more replicated services go down, or more services exceed their limit, than in `other`.
 pub(super) fn has_more_outages(trial: &Trial, other: &Trial) -> bool {
-    let chance =
-        |service: &ServiceResult| f64::from(service.affected_placements) / f64::from(service.placements.max(1));
-    let over_limit = |trial: &Trial| services_over_limit(trial).map(chance).sum::<f64>();
+    let over_limit = |trial: &Trial| trial.outcomes.over_limit().map(chance_of_outage).sum::<f64>();
     let replicated = |trial: &Trial| outages_per_run(trial, &services_down(trial, true));
     over_limit(trial) > over_limit(other) || replicated(trial) > replicated(other)
-}
-
-/// Returns the services that exceed their downtime limit in some run, the most harmful outage first.
-pub(super) fn services_over_limit(trial: &Trial) -> impl Iterator<Item = &ServiceResult> {
-    let services = trial.blast_radius.limits.iter().flat_map(|limits| &limits.services);
-    services.filter(|service| service.status == LimitStatus::Over)
 }
 
 /// Returns a reason to reject the candidate if a service often exceeds its limit, and never does at the largest size.
 /// One objective covers all limits, so a service that no size can help would otherwise hide the others.
 pub(super) fn rejection_reason_for_limits(trial: &Trial, largest: &Trial) -> Option<RejectionReason> {
-    let service = services_over_limit(trial).find(|service| {
-        is_frequent(f64::from(service.affected_placements) / f64::from(service.placements))
-            && services_over_limit(largest).all(|other| other.name != service.name)
+    let service = trial.outcomes.over_limit().find(|service| {
+        is_frequent(chance_of_outage(service)) && largest.outcomes.over_limit().all(|other| other.name != service.name)
     })?;
     let downtime = reports::show_value(Unit::Seconds, service.downtime_s);
     let text = format!("{} is down for {downtime}, which is over its limit ({})", service.name, service.cause);
@@ -444,7 +435,7 @@ pub(super) fn rejection_reason_for_limits(trial: &Trial, largest: &Trial) -> Opt
 
 /// Describes the services that go down, for a sentence that starts with "the fault takes". An example is `web down
 /// completely (for 5m, in 3 of 18 runs)`.
-pub(super) fn describe_outages(services: &[&DownService]) -> String {
+pub(super) fn describe_outages(services: &[Outage]) -> String {
     let mut down = services.to_vec();
     down.compact_sort_by_key(|service| std::cmp::Reverse(service.runs_down));
     let names: Vec<&str> = down.iter().map(|service| &*service.name).collect();

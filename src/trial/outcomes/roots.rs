@@ -3,26 +3,23 @@
 //! A record has one reason for each moment of an outage. If two dependencies of a service fail together, the record
 //! names only one. An audit must report both, or accepting the first would hide the second.
 
-use sim_eks::objects::ServiceLimits;
-use sim_eks::record::{DownPeriod, DownReason, LimitStatus, NeedKind, ServiceDowntime};
+use super::{RunOutcomes, ServiceOutcome};
+use sim_eks::record::{DetailedRecord, DownPeriod, DownReason, NeedKind, ServiceDowntime};
 use sim_eks::spec::{MemberState, ServiceGraph};
 use sim_kernel::internal::SortedMap;
 use sim_kernel::{SimDuration, SimTime};
 
-/// Returns whether a service is over its limit. A long outage that outlasts the run counts too, whatever the limit.
-pub(super) fn exceeds_limit(downtime: &ServiceDowntime) -> bool {
-    downtime.status == LimitStatus::Over
-        || downtime.limit.is_some() && downtime.is_down_at_end && downtime.down >= ServiceLimits::DEFAULT_OTHER
-}
-
 /// Returns the downtimes that exceed their limit, followed by one entry for each additional root cause that would have
-/// exceeded the limit alone. `end` is the end of the run.
-pub(super) fn outages_by_root(
-    downtimes: &[ServiceDowntime],
+/// exceeded the limit alone. `outcomes` are those of `record`, and `end` is the end of the run.
+pub(crate) fn outages_by_root(
+    record: &DetailedRecord,
+    outcomes: &RunOutcomes,
     graph: &ServiceGraph,
     end: SimTime,
 ) -> Vec<ServiceDowntime> {
-    let recorded = downtimes.iter().filter(|it| exceeds_limit(it));
+    let downtimes = &record.details.service_downtimes;
+    let recorded =
+        downtimes.iter().filter(|it| outcomes.get(&it.service).is_some_and(ServiceOutcome::is_bound_to_exceed_limit));
     let over_limit: SortedMap<&str, &ServiceDowntime> = recorded.clone().map(|it| (it.service.as_str(), it)).collect();
     let mut outages: Vec<ServiceDowntime> = recorded.cloned().collect();
     let Some(lowest_limit) = outages.iter().filter_map(|outage| outage.limit).min() else { return outages };

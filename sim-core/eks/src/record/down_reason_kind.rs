@@ -1,0 +1,41 @@
+//! The kinds of [`DownReason`], for ekssim's other crates. They cannot match a `DownReason` exhaustively, so a new reason
+//! would pass them unnoticed.
+
+use super::DownReason;
+
+/// A [`DownReason`] without its data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DownReasonKind {
+    /// [`DownReason::NoServingPod`].
+    NoServingPod,
+    /// [`DownReason::QuorumLost`].
+    QuorumLost,
+    /// [`DownReason::PrimaryFailover`].
+    PrimaryFailover,
+    /// [`DownReason::PrimaryLost`].
+    PrimaryLost,
+    /// [`DownReason::DependencyUnavailable`].
+    DependencyUnavailable,
+    /// [`DownReason::Needs`].
+    Needs,
+    /// [`DownReason::LookupsFail`].
+    LookupsFail,
+    /// [`DownReason::NoHealthyTarget`].
+    NoHealthyTarget,
+}
+
+impl DownReasonKind {
+    /// Returns the kind of a reason.
+    pub fn of(reason: &DownReason) -> DownReasonKind {
+        match reason {
+            DownReason::NoServingPod => DownReasonKind::NoServingPod,
+            DownReason::QuorumLost { .. } => DownReasonKind::QuorumLost,
+            DownReason::PrimaryFailover => DownReasonKind::PrimaryFailover,
+            DownReason::PrimaryLost => DownReasonKind::PrimaryLost,
+            DownReason::DependencyUnavailable => DownReasonKind::DependencyUnavailable,
+            DownReason::Needs { .. } => DownReasonKind::Needs,
+            DownReason::LookupsFail => DownReasonKind::LookupsFail,
+            DownReason::NoHealthyTarget => DownReasonKind::NoHealthyTarget,
+        }
+    }
+}

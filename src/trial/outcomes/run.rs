@@ -1,0 +1,114 @@
+//! The outcome of each service in one run.
+
+use super::roots::recorded_root;
+use sim_eks::internal::DownReasonKind;
+use sim_eks::objects::ServiceLimits;
+use sim_eks::record::{DetailedRecord, LimitStatus, ServiceDowntime, ServiceImpact};
+use sim_kernel::internal::SortedMap;
+use sim_kernel::{SimDuration, SimTime};
+
+/// The total time for which a service was impaired in one way, in one run.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct TimeLost {
+    pub total: SimDuration,
+    /// Whether the service was still impaired at the end of the run. If so, `total` is a lower bound.
+    pub is_unfinished: bool,
+    /// Whether the service had never worked before. If so, no fault is to blame.
+    pub never_ran: bool,
+}
+
+/// What happened to one service or dependency in one run.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ServiceOutcome {
+    /// The time in which the service did not work for its users, for any reason.
+    pub down: TimeLost,
+    /// The time in which the service had no serving pod.
+    pub without_pods: TimeLost,
+    /// The time in which a replica was missing.
+    pub degraded: TimeLost,
+    /// The desired replicas; 0 if the service lost none.
+    pub replicas: u32,
+    /// The number of pods of the workload with this name that were unschedulable before any fault.
+    pub unschedulable_pods: u32,
+    pub is_dependency: bool,
+    /// The part of `down` that counts against the limit.
+    pub counted: SimDuration,
+    /// The limit; `None` if the service has none, or was never down.
+    pub limit: Option<SimDuration>,
+    pub status: LimitStatus,
+    /// The reasons for `down`. That of the longest period comes first.
+    pub reasons: Vec<DownReasonKind>,
+    /// The service whose failure caused the longest period of `down`; `None` if it is this service.
+    pub root: Option<String>,
+}
+
+/// The outcomes of the services that were impaired in one run, by name.
+#[derive(Debug, Default)]
+pub(crate) struct RunOutcomes(SortedMap<String, ServiceOutcome>);
+
+impl RunOutcomes {
+    /// Reads the record of a run that ended at `end`.
+    pub fn of(record: &DetailedRecord, end: SimTime) -> RunOutcomes {
+        let mut outcomes: SortedMap<String, ServiceOutcome> = SortedMap::new();
+        for downtime in &record.details.service_downtimes {
+            outcomes.insert(downtime.service.clone(), ServiceOutcome::of_downtime(downtime, end));
+        }
+        for impact in record.details.services.iter().filter(|impact| impact.is_service) {
+            outcomes.entry(impact.service.clone()).or_default().set_missing_replicas(impact);
+        }
+        for pods in record.details.baseline.iter().flat_map(|baseline| &baseline.unschedulable) {
+            outcomes.entry(pods.workload.clone()).or_default().unschedulable_pods = pods.pods;
+        }
+        RunOutcomes(outcomes)
+    }
+
+    pub fn get(&self, service: &str) -> Option<&ServiceOutcome> {
+        self.0.get(service)
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = (&String, &ServiceOutcome)> + Clone {
+        self.0.iter()
+    }
+}
+
+impl ServiceOutcome {
+    fn of_downtime(downtime: &ServiceDowntime, end: SimTime) -> ServiceOutcome {
+        let mut reasons = Vec::new();
+        for period in downtime.longest_period(end).into_iter().chain(&downtime.periods) {
+            let reason = DownReasonKind::of(&period.reason);
+            reasons.extend((!reasons.contains(&reason)).then_some(reason));
+        }
+        ServiceOutcome {
+            down: TimeLost {
+                total: downtime.down,
+                is_unfinished: downtime.is_down_at_end,
+                never_ran: downtime.never_ran,
+            },
+            is_dependency: downtime.is_dependency,
+            counted: downtime.counted(),
+            limit: downtime.limit,
+            status: downtime.status,
+            reasons,
+            root: Some(recorded_root(downtime, end)).filter(|root| *root != downtime.service).map(str::to_owned),
+            ..ServiceOutcome::default()
+        }
+    }
+
+    fn set_missing_replicas(&mut self, impact: &ServiceImpact) {
+        let never_ran = impact.never_served();
+        self.without_pods = TimeLost { total: impact.down, is_unfinished: impact.is_down_at_end, never_ran };
+        self.degraded = TimeLost { total: impact.degraded, is_unfinished: impact.is_degraded_at_end, never_ran };
+        self.replicas = impact.replicas;
+    }
+
+    pub fn is_over_limit(&self) -> bool {
+        self.status == LimitStatus::Over
+    }
+
+    /// Returns whether the service is over its limit, or will probably be. A long outage that outlasts the run is
+    /// assumed to exceed any limit.
+    pub fn is_bound_to_exceed_limit(&self) -> bool {
+        self.is_over_limit()
+            || self.limit.is_some() && self.down.is_unfinished && self.down.total >= ServiceLimits::DEFAULT_OTHER
+    }
+}
