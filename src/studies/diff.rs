@@ -16,7 +16,7 @@
 //! | --- | --- |
 //! | `incidents`, `pinned_scenario` | the incidents, and their models before and after the change |
 //! | `derived_incidents` | the incidents of an audit that the change can affect |
-//! | `metric_selection`, `metric`, `workload_losses` | the metrics that are compared for an incident |
+//! | `metric_selection`, `metric`, `impairment` | the metrics that are compared for an incident |
 //! | `incident_comparison`, `runs` | the runs of an incident |
 //! | `screening`, `exposure` | the incidents that may end after a few replications |
 //! | `classification`, `statistics`, `limits`, `cost` | the tests for a regression and for a change in cost |
@@ -34,6 +34,7 @@ mod delta_debugging;
 mod derived_incidents;
 mod exposure;
 mod headline;
+mod impairment;
 mod incident_comparison;
 mod incidents;
 mod limits;
@@ -48,7 +49,6 @@ mod screening;
 mod statistics;
 mod table_lines;
 mod trade_offs;
-mod workload_losses;
 
 pub(super) use acceptance::REGRESSION_PREFIX;
 pub use limits::{CostLimit, Limits};

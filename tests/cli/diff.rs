@@ -107,6 +107,18 @@ fn common_regressions_are_found_and_named() {
     }
 }
 
+/// The database keeps serving pods in every run, and stays within its limit of 10 minutes.
+#[test]
+fn longer_failover_is_a_regression() {
+    let database = "[[deployments]]\nname = \"db\"\nkind = \"StatefulSet\"\nreplicas = 3\nzone_skew = 1\n\
+        availability = \"failover\"\nfailover_time = \"1m\"\n";
+    let dir = dir_with_old_and_new_config(&format!("{CLUSTER}{database}"), &[("\"1m\"", "\"5m\"")]);
+    for scenario in ["suite-2/zone-lost", "outage.toml"] {
+        let result = run_diff(&dir, &format!("old.toml new.toml --scenario {scenario} --replications 2"));
+        assert_has_regression(&result, &["time not working, db", "failover_time"]);
+    }
+}
+
 /// If a cluster has more than 50 workloads, runs record no per-workload metrics. `ekssim diff` must find the regression
 /// anyway.
 #[test]

@@ -4,6 +4,7 @@
 use super::Diff;
 use super::classification::MetricFinding;
 use super::cost;
+use super::impairment::Impairment;
 use super::incidents::{Incident, IncidentKind, transition_model};
 use super::metric::{Aggregation, Metric, ValueSource};
 use super::metric_selection::{metrics_to_compare, metrics_without_comparison};
@@ -12,7 +13,6 @@ use super::screening::agrees;
 use super::statistics::{FALSE_POSITIVE_RATE, FalsePositiveRates};
 use super::table_lines::{ComparedMetric, TableLine, mean_cell};
 use super::trade_offs::GainsAndLosses;
-use super::workload_losses::Impairment;
 use crate::studies::Runner;
 use crate::{RunOptions, StoppingRule};
 use reports::{Cell, RunWarning};

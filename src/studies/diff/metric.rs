@@ -1,7 +1,7 @@
 //! A compared metric: how it is read from the runs, and how much it may worsen.
 
+use super::impairment::Impairment;
 use super::runs::{Loss, ZoneRuns};
-use super::workload_losses::Impairment;
 use sim_eks::measures;
 use sim_study::internal::RunStatus;
 use sim_study::{Better, Objective, Unit};
@@ -152,8 +152,8 @@ impl Metric {
     pub fn losses(&self, zone: &ZoneRuns) -> Vec<Option<Loss>> {
         let findings = &zone.findings;
         if let ValueSource::PerWorkload(kind, name) = &self.value_source {
-            let names = || std::iter::once(name).chain(&self.former_service_name);
-            return zone.workload_losses.iter().map(|run| Some(run.get(names(), *kind))).collect();
+            let names: Vec<&String> = std::iter::once(name).chain(&self.former_service_name).collect();
+            return kind.losses(&names, zone);
         }
         let column = findings.total.iter().position(|estimate| estimate.name == self.name);
         let losses = findings.runs.iter().map(|run| {

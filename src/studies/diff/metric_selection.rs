@@ -1,13 +1,13 @@
 //! Selects the metrics to compare for an incident. These are the metrics of the scenario's objectives, plus additional
 //! metrics that detect regressions which the objectives would miss.
 
+use super::impairment::{Impairment, drain_blocking_workloads};
 use super::incidents::IncidentKind;
 use super::metric::{Aggregation, FLOOR_DOWNTIME_S, FLOOR_FAILED_REQUEST_FRACTION, Metric, ValueSource};
 use super::renames::former_names;
 use super::runs::{RunsByZone, ZoneRuns, is_suite_scenario};
-use super::workload_losses::{Impairment, WorkloadLosses, drain_blocking_workloads};
 use sim_eks::Model;
-use sim_eks::record::service_measures_of;
+use sim_eks::record::{service_downtime_metric, service_measures_of};
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::internal::FAILING_FRACTION_MAX;
 use sim_study::{Objective, Unit};
@@ -35,11 +35,11 @@ pub(super) fn metrics_to_compare(
     sides: &[RunsByZone; 2],
     is_edited: &dyn Fn(&Metric) -> bool,
 ) -> Vec<Metric> {
-    let models = sides.each_ref().map(|side| &*side.0[0].model);
+    let models = models_of(sides);
     let mut metrics = objective_metrics(models[0], &sides[1]);
     let additional = match kind {
         IncidentKind::NormalOperation => {
-            [success_rate_metrics(models), api_access_metrics(models), workload_health_metrics(models[1])].concat()
+            [success_rate_metrics(models), api_access_metrics(models), workload_health_metrics(sides)].concat()
         }
         IncidentKind::Fault if is_suite_traffic_peak(models[1]) => success_rate_metrics(models),
         IncidentKind::Fault => {
@@ -50,7 +50,7 @@ pub(super) fn metrics_to_compare(
             let per_service = if sides[1].0.len() > 1 { degraded_time_metrics(models) } else { Vec::new() };
             [
                 success_rate_metrics(models),
-                downtime_metrics(models),
+                downtime_metrics(sides),
                 recovery,
                 per_service,
                 blocked_drain_metrics(models),
@@ -58,15 +58,19 @@ pub(super) fn metrics_to_compare(
             .concat()
         }
         IncidentKind::Derived => {
-            downtime_metrics(models).into_iter().filter(is_edited).chain(blocked_drain_metrics(models)).collect()
+            downtime_metrics(sides).into_iter().filter(is_edited).chain(blocked_drain_metrics(models)).collect()
         }
         IncidentKind::ScaleOut => vec![Metric::new("pods.pending.end", FLOOR_PODS)],
-        IncidentKind::Transition(_) => outage_metrics(models),
+        IncidentKind::Transition(_) => outage_metrics(sides),
     };
     let objective_metric_names: SortedSet<String> = metrics.iter().map(|metric| metric.name.clone()).collect();
     metrics.extend(additional.into_iter().filter(|metric| !objective_metric_names.contains(&metric.name)));
     metrics.extend(over_limit_metrics(sides));
     with_former_names(metrics, models)
+}
+
+fn models_of(sides: &[RunsByZone; 2]) -> [&Model; 2] {
+    sides.each_ref().map(|side| &*side.0[0].model)
 }
 
 /// Makes the metrics of each renamed service also read its values from before the change.
@@ -79,18 +83,19 @@ fn with_former_names(mut metrics: Vec<Metric>, models: [&Model; 2]) -> Vec<Metri
 }
 
 /// Returns the metrics of downtime and failed requests. Only these can count as the gain of a trade-off.
-pub(super) fn outage_metrics(models: [&Model; 2]) -> Vec<Metric> {
-    with_former_names([success_rate_metrics(models), downtime_metrics(models)].concat(), models)
+pub(super) fn outage_metrics(sides: &[RunsByZone; 2]) -> Vec<Metric> {
+    let models = models_of(sides);
+    with_former_names([success_rate_metrics(models), downtime_metrics(sides)].concat(), models)
 }
 
 /// Returns a metric for each service or dependency that exceeds its limit in any run of either side.
 fn over_limit_metrics(sides: &[RunsByZone; 2]) -> Vec<Metric> {
-    let runs = sides.iter().flat_map(|side| &side.0).flat_map(|zone| &zone.workload_losses);
-    let over: SortedSet<&String> = runs.flat_map(WorkloadLosses::services_over_limit).collect();
+    let outcomes = sides.iter().flat_map(RunsByZone::outcomes);
+    let over: SortedSet<&String> = outcomes.filter(|(_, it)| it.is_over_limit()).map(|(name, _)| name).collect();
     if over.is_empty() {
         return Vec::new();
     }
-    let models = sides.each_ref().map(|side| &*side.0[0].model);
+    let models = models_of(sides);
     let names = names_in_both_models(models, |model| {
         let dependencies = model.objects.dependencies.iter().map(|it| it.name.clone());
         model.monitored_services().into_iter().map(|it| it.name).chain(dependencies).collect()
@@ -161,37 +166,56 @@ fn success_rate_metrics(models: [&Model; 2]) -> Vec<Metric> {
 
 /// Returns the downtime metrics of each service and dependency. Request metrics are not enough, because a scenario
 /// sends requests to only some of the services.
-fn downtime_metrics(models: [&Model; 2]) -> Vec<Metric> {
+fn downtime_metrics(sides: &[RunsByZone; 2]) -> Vec<Metric> {
+    let models = models_of(sides);
     let names =
         names_in_both_models(models, |model| model.objects.dependencies.iter().map(|it| it.name.clone()).collect());
     let dependencies = names.iter().map(|name| Metric::new(format!("dependency.{name}.downtime"), FLOOR_DOWNTIME_S));
-    services_in_both_models(models).map(service_downtime_metric).chain(dependencies).collect()
+    service_downtime_metrics(services_in_both_models(models), sides).into_iter().chain(dependencies).collect()
 }
 
-fn service_downtime_metric((service, [name, _]): ServiceMetricNames) -> Metric {
-    Metric {
-        value_source: ValueSource::PerWorkload(Impairment::Downtime, service),
-        ..Metric::new(name, FLOOR_DOWNTIME_S)
+/// Returns the time without pods of each service, and its downtime if the two differ in any run. Comparing the same
+/// values twice would only make the tests less sensitive.
+fn service_downtime_metrics(services: impl Iterator<Item = ServiceMetricName>, sides: &[RunsByZone; 2]) -> Vec<Metric> {
+    let outcomes = sides.iter().flat_map(RunsByZone::outcomes);
+    let differing: SortedSet<&String> =
+        outcomes.filter(|(_, it)| it.down.total != it.without_pods.total).map(|(name, _)| name).collect();
+    let former_names = former_names(models_of(sides));
+    let mut metrics = Vec::new();
+    for (service, metric_name) in services {
+        let metric = |impairment, name: String| Metric {
+            value_source: ValueSource::PerWorkload(impairment, service.clone()),
+            ..Metric::new(name, FLOOR_DOWNTIME_S)
+        };
+        let [without_pods, _] = service_measures_of(&metric_name);
+        metrics.push(metric(Impairment::TimeWithoutPods, without_pods));
+        if std::iter::once(&service).chain(former_names.get(&service)).any(|name| differing.contains(&name)) {
+            metrics.push(metric(Impairment::Downtime, service_downtime_metric(&metric_name)));
+        }
     }
+    metrics
 }
 
 fn degraded_time_metrics(models: [&Model; 2]) -> Vec<Metric> {
-    let metric = |(service, [_, name]): ServiceMetricNames| Metric {
-        value_source: ValueSource::PerWorkload(Impairment::DegradedTime, service),
-        ..Metric::new(name, FLOOR_RECOVERY_S)
+    let metric = |(service, metric_name): ServiceMetricName| {
+        let [_, name] = service_measures_of(&metric_name);
+        Metric {
+            value_source: ValueSource::PerWorkload(Impairment::DegradedTime, service),
+            ..Metric::new(name, FLOOR_RECOVERY_S)
+        }
     };
     services_in_both_models(models).map(metric).collect()
 }
 
-/// A service as `namespace/name`, and the names of its downtime metric and its degraded time metric.
-type ServiceMetricNames = (String, [String; 2]);
+/// A service as `namespace/name`, and its name in the names of metrics.
+type ServiceMetricName = (String, String);
 
-fn metric_names_by_service(model: &Model) -> SortedMap<String, [String; 2]> {
+fn metric_names_by_service(model: &Model) -> SortedMap<String, String> {
     let services = model.monitored_services().into_iter().filter(|service| service.is_service);
-    services.map(|service| (service.name, service_measures_of(&service.metric_name))).collect()
+    services.map(|service| (service.name, service.metric_name)).collect()
 }
 
-fn services_in_both_models([before, after]: [&Model; 2]) -> impl Iterator<Item = ServiceMetricNames> {
+fn services_in_both_models([before, after]: [&Model; 2]) -> impl Iterator<Item = ServiceMetricName> {
     let (earlier, renamed) = (metric_names_by_service(before), former_names([before, after]));
     let later = metric_names_by_service(after).into_iter();
     later.filter(move |(name, _)| earlier.contains_key(name) || renamed.contains_key(name))
@@ -207,7 +231,8 @@ fn api_access_metrics(models: [&Model; 2]) -> Vec<Metric> {
 }
 
 /// Returns the metrics for the replicas of each workload, including new workloads, and for request latency.
-fn workload_health_metrics(after: &Model) -> Vec<Metric> {
+fn workload_health_metrics(sides: &[RunsByZone; 2]) -> Vec<Metric> {
+    let [_, after] = models_of(sides);
     // Skip pods with a negative priority. They are overprovisioning placeholders, which may stay Pending by design.
     let workloads = (0..after.deployments.len()).filter(|index| after.priority(*index) >= 0);
     let unschedulable = workloads.map(|index| Metric {
@@ -217,7 +242,7 @@ fn workload_health_metrics(after: &Model) -> Vec<Metric> {
     let replicas = Metric::new("workload.availability", FLOOR_AVAILABILITY);
     let latency =
         Metric { value_source: ValueSource::MetricValue, ..Metric::new("traffic.latency.p95", FLOOR_LATENCY_S) };
-    let service_downtimes = metric_names_by_service(after).into_iter().map(service_downtime_metric);
+    let service_downtimes = service_downtime_metrics(metric_names_by_service(after).into_iter(), sides);
     unschedulable.chain(service_downtimes).chain([replicas]).chain(after.has_traffic().then_some(latency)).collect()
 }
 

@@ -1,20 +1,20 @@
 //! The runs of one model. The same replications are run once for each zone in which the faults are placed.
 
+use super::impairment::{Impairment, drain_blocking_workloads};
 use super::metric::{Aggregation, Metric, ValueSource};
 use super::statistics::PairedLosses;
-use super::workload_losses::{Impairment, WorkloadLosses, drain_blocking_workloads};
 use crate::RunOptions;
 use crate::run_source::models_per_fault_zone;
 use crate::studies::Runner;
-use crate::trial::{Task, Trial};
+use crate::trial::{Outcomes, ServiceOutcome, Task, Trial};
 use reports::diagnosis::{Diagnosis, RankedCause};
 use scenarios::Suite;
 use sim_eks::plan::ZoneId;
 use sim_eks::record::{DOWNTIME, DetailedRecord};
 use sim_eks::spec::{Spec, StepSpec};
-use sim_eks::{Collection, Model, ModelRun};
+use sim_eks::{Collection, Model};
 use sim_kernel::internal::SortedSet;
-use sim_study::{Findings, RunCache, StudyError, recorded};
+use sim_study::{Findings, StudyError};
 use std::sync::Arc;
 
 /// The runs of a model with its faults placed in one particular zone.
@@ -25,8 +25,9 @@ pub(super) struct ZoneRuns {
     /// the zones.
     pub records: Vec<DetailedRecord>,
     diagnoses: Vec<Diagnosis>,
-    /// The downtime and other impairments of each workload, with one entry for each replication.
-    pub workload_losses: Vec<WorkloadLosses>,
+    pub outcomes: Outcomes,
+    /// The result of [`drain_blocking_workloads`] for the model.
+    pub drain_blockers: SortedSet<String>,
 }
 
 /// The runs of the model either before or after the change, with one entry for each zone in which the faults are
@@ -62,20 +63,24 @@ impl Loss {
 
 impl ZoneRuns {
     fn run(task: &Task, runner: &Runner<'_>) -> Result<ZoneRuns, StudyError> {
-        let Trial { model, findings, records, diagnoses, .. } = runner.run_task(task)?;
-        let stored = runner.options.finished.map(|store| store.runs_of(&model, task.seed));
-        let blocked = drain_blocking_workloads(&model);
-        let workloads = runner.parallel_map(&(0..findings.replications).collect::<Vec<u32>>(), |replication| {
-            let stored = stored.as_ref().map(|stored| stored as &dyn RunCache<DetailedRecord>);
-            let record = recorded::<ModelRun>((&model, task.seed), *replication, stored, runner.options.stop)?;
-            Ok(WorkloadLosses::of(&record, &blocked))
-        })?;
-        Ok(ZoneRuns { model, findings, records, diagnoses, workload_losses: workloads })
+        let Trial { model, findings, records, diagnoses, outcomes, .. } = runner.run_task(task)?;
+        Ok(ZoneRuns { drain_blockers: drain_blocking_workloads(&model), model, findings, records, diagnoses, outcomes })
     }
 
-    /// Describes the diagnosed cause that best explains why a metric got worse. This is the cause whose impact has
-    /// grown most since the `earlier` runs.
+    /// Describes the cause that best explains why a metric got worse since the `earlier` runs.
     pub fn describe_cause(&self, metric: &Metric, earlier: Option<&ZoneRuns>) -> Option<String> {
+        let explain = |service: &str| Some(self.outcomes.result_of(service)?.explanation.clone());
+        match &metric.value_source {
+            ValueSource::PerWorkload(Impairment::Downtime, service) => explain(service),
+            ValueSource::PerWorkload(Impairment::OverLimit, service) => {
+                self.describe_growing_cause(metric, earlier).or_else(|| explain(service))
+            }
+            _ => self.describe_growing_cause(metric, earlier),
+        }
+    }
+
+    /// Describes the diagnosed cause whose impact on a metric has grown most since the `earlier` runs.
+    fn describe_growing_cause(&self, metric: &Metric, earlier: Option<&ZoneRuns>) -> Option<String> {
         let (current, earlier) = (self.diagnosis(metric)?, earlier.and_then(|earlier| earlier.diagnosis(metric)));
         let known = earlier.as_ref().map(Diagnosis::causes).unwrap_or_default();
         let impact = |cause: &RankedCause<'_>| cause.parts.iter().map(|part| part.impact).sum::<f64>();
@@ -95,7 +100,7 @@ impl ZoneRuns {
             from_all_runs.or_else(|| Diagnosis::of_records(&self.model, &self.records, name))
         };
         match &metric.value_source {
-            ValueSource::PerWorkload(Impairment::Downtime | Impairment::OverLimit, name) => {
+            ValueSource::PerWorkload(Impairment::TimeWithoutPods | Impairment::OverLimit, name) => {
                 Some(find_diagnosis(DOWNTIME)?.of_workload(name))
             }
             ValueSource::PerWorkload(Impairment::DegradedTime | Impairment::Unschedulable, name) => {
@@ -118,6 +123,11 @@ impl RunsByZone {
     /// Returns the total number of runs in all zones.
     pub fn run_count(&self) -> u32 {
         self.0.iter().map(|zone| zone.findings.replications).sum()
+    }
+
+    /// Returns the outcome of each impaired service in each run, with the service's name.
+    pub fn outcomes(&self) -> impl Iterator<Item = (&String, &ServiceOutcome)> {
+        self.0.iter().flat_map(|zone| zone.outcomes.runs()).flat_map(|run| run.iter())
     }
 
     /// Returns a metric's losses in the first `replications` replications.

@@ -2,10 +2,10 @@
 
 use super::classification::{MetricFinding, ObjectiveStatus};
 use super::delta_debugging::ResponsibleChanges;
+use super::impairment::Impairment;
 use super::metric::{Metric, ValueSource};
 use super::runs::{ReplicationLosses, RunsByZone};
 use super::statistics::{FalsePositiveRates, MIN_RUNS_FOR_INTERVAL, PairedLosses};
-use super::workload_losses::Impairment;
 use reports::{Cell, Difference, judge_all, show_value};
 use sim_study::VerdictStatus;
 

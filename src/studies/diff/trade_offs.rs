@@ -6,6 +6,7 @@
 
 use super::Diff;
 use super::classification::MetricFinding;
+use super::impairment::Impairment;
 use super::incident_comparison::IncidentResult;
 use super::incidents::{Incident, IncidentKind};
 use super::metric::{Metric, ValueSource};
@@ -13,7 +14,6 @@ use super::metric_selection::outage_metrics;
 use super::runs::RunsByZone;
 use super::statistics::{FALSE_POSITIVE_RATE, PairedLosses};
 use super::table_lines::ComparedMetric;
-use super::workload_losses::Impairment;
 use crate::studies::Runner;
 use crate::studies::cluster_incidents::FAILED_REQUESTS;
 use reports::show_value;
@@ -55,7 +55,7 @@ impl GainsAndLosses {
                 gains(&metric, [&sides[0], &sides[1]]).mean_increase() * seconds_per_unit(&metric, models[1])?;
             Some((metric, seconds))
         };
-        let gains_s: Vec<(Metric, f64)> = outage_metrics(models).into_iter().filter_map(gain).collect();
+        let gains_s: Vec<(Metric, f64)> = outage_metrics(sides).into_iter().filter_map(gain).collect();
         GainsAndLosses { loss_s: small_loss_s(models[1], compared, &gains_s), has_service_newly_over_limit, gains_s }
     }
 }
@@ -68,7 +68,7 @@ fn gains(metric: &Metric, [before, after]: [&RunsByZone; 2]) -> PairedLosses {
 /// Returns the factor that converts a metric to seconds of downtime, or `None` if the metric cannot be converted.
 fn seconds_per_unit(metric: &Metric, model: &Model) -> Option<f64> {
     match metric.value_source {
-        ValueSource::PerWorkload(Impairment::Downtime, _) => Some(1.0),
+        ValueSource::PerWorkload(Impairment::Downtime | Impairment::TimeWithoutPods, _) => Some(1.0),
         ValueSource::PerWorkload(..) | ValueSource::ViolatesBound | ValueSource::IsUnfinished => None,
         _ if metric.name.ends_with(".downtime") => Some(1.0),
         _ if metric.name.starts_with("traffic.") && metric.name.ends_with(".availability") => {
@@ -83,8 +83,8 @@ fn small_loss_s(model: &Model, compared: &[ComparedMetric], gains_s: &[(Metric, 
     if model.objects.service_limits.is_none() || compared.iter().all(|it| it.line.finding != MetricFinding::Worse) {
         return None;
     }
-    // The request metrics overlap, so only the largest counts.
-    let (mut downtime_s, mut requests_s) = (0.0, 0.0_f64);
+    // The request metrics overlap, so only the largest counts. So do the two downtimes of a service.
+    let (mut downtimes_s, mut requests_s) = (SortedMap::<&str, f64>::new(), 0.0_f64);
     for ComparedMetric { metric, pairs, line } in compared {
         let doubt = match line.finding {
             MetricFinding::Worse => 0.0,
@@ -96,11 +96,14 @@ fn small_loss_s(model: &Model, compared: &[ComparedMetric], gains_s: &[(Metric, 
             _ => (pairs.mean_increase() + doubt) * seconds_per_unit(metric, model)?,
         };
         match metric.unit {
-            Unit::Seconds => downtime_s += seconds,
+            Unit::Seconds => {
+                let longest = downtimes_s.entry(metric.subject()).or_insert(seconds);
+                *longest = longest.max(seconds);
+            }
             _ => requests_s = requests_s.max(seconds),
         }
     }
-    Some(downtime_s + requests_s).filter(|seconds| *seconds > 0.0 && *seconds < LOSS_MAX_S)
+    Some(downtimes_s.values().sum::<f64>() + requests_s).filter(|seconds| *seconds > 0.0 && *seconds < LOSS_MAX_S)
 }
 
 /// Returns whether there are regressions, and each of them could be a trade-off.
