@@ -2,10 +2,13 @@
 //!
 //! An incident is a list of `--set` arguments for [`SCENARIO`], so `ekssim run` can repeat it. Each has a fixed
 //! severity: a zone, NAT gateway, registry or the API fails for 30 minutes, a database fails over, and a component
-//! loses its pods once. `placements` tells which services an incident can take down in a given placement of the pods.
+//! loses its pods once. `placements` and `exposure` tell which services an incident can take down in a given placement
+//! of the pods.
 
+mod exposure;
 mod placements;
 
+pub(crate) use exposure::{Exposure, FailureDomain};
 pub(crate) use placements::{Placement, draw_placements};
 
 use scenarios::is_application;
@@ -25,7 +28,10 @@ pub(crate) const ZONE_OUTAGE: &str = "faults+=zone.power_loss,zone=every,duratio
 /// A failure or a routine operation.
 #[derive(Clone, Debug)]
 pub(crate) struct Incident {
-    /// The name, such as `zone-outage`.
+    pub event: Event,
+    /// The workload, node group or dependency that the event acts on, if the incident names one.
+    pub target: Option<String>,
+    /// The name for users, such as `zone-outage` or `restart:kube-system/coredns`.
     pub name: String,
     /// A noun phrase, such as `a zone outage`.
     pub title: String,
@@ -35,6 +41,30 @@ pub(crate) struct Incident {
     pub sets: Vec<String>,
     /// The workloads, as `namespace/name`, that the incident keeps down by definition. Their outage is not reported.
     pub disabled_workloads: Vec<String>,
+}
+
+/// What happens in an incident.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Event {
+    SteadyState,
+    Rollout,
+    NodeUpgrade,
+    FargatePatch,
+    ControlPlaneUpgrade,
+    Consolidation,
+    NodeFailure,
+    SpotWave,
+    ZoneOutage,
+    SubnetCut,
+    NatOutage,
+    RegistryOutage,
+    ApiOutage,
+    Failover,
+    Restart,
+    NoNewNodes,
+    ControllerOutage,
+    PeakLoad,
+    GroupLoss,
 }
 
 /// The category of an incident. The variants are in descending order of assumed frequency.
@@ -70,14 +100,55 @@ pub(crate) enum Scope {
     Rollout,
 }
 
+impl Event {
+    /// Returns the name, the title and the category of the event's incidents. A target follows the name and the title.
+    fn description(self) -> (&'static str, &'static str, Kind) {
+        match self {
+            Event::SteadyState => ("steady-state", "normal operation", Kind::AtRest),
+            Event::Rollout => ("rollout", "a rollout", Kind::Operation),
+            Event::NodeUpgrade => ("node-upgrade", "a node upgrade", Kind::Operation),
+            Event::FargatePatch => ("fargate-patch", "Fargate patching", Kind::Operation),
+            Event::ControlPlaneUpgrade => ("control-plane-upgrade", "a control plane upgrade", Kind::Operation),
+            Event::Consolidation => ("consolidation", "node consolidation", Kind::Operation),
+            Event::NodeFailure => ("node-failure", "a node failure", Kind::Failure),
+            Event::SpotWave => ("spot-wave", "a Spot wave", Kind::Failure),
+            Event::ZoneOutage => ("zone-outage", "a zone outage", Kind::Failure),
+            Event::SubnetCut => ("subnet-cut", "a subnet cut", Kind::Failure),
+            Event::NatOutage => ("nat-outage", "a NAT gateway outage", Kind::Failure),
+            Event::RegistryOutage => ("registry-outage", "a registry outage", Kind::Failure),
+            Event::ApiOutage => ("api-outage", "an API outage", Kind::Failure),
+            Event::Failover => ("failover", "a failover", Kind::Failure),
+            Event::Restart => ("restart", "a restart", Kind::Failure),
+            Event::NoNewNodes => ("no-new-nodes", "no new nodes", Kind::Stressor),
+            Event::ControllerOutage => ("controller-outage", "an outage", Kind::Stressor),
+            Event::PeakLoad => ("peak-load", "peak load", Kind::Stressor),
+            Event::GroupLoss => ("group-loss", "the loss of all nodes", Kind::CorrelatedFailure),
+        }
+    }
+}
+
 impl Incident {
-    fn new(name: impl Into<String>, title: impl Into<String>, kind: Kind, scope: Scope, sets: &[&str]) -> Incident {
-        let sets = sets.iter().map(|set| (*set).to_owned()).collect();
-        Incident { name: name.into(), title: title.into(), kind, scope, sets, disabled_workloads: Vec::new() }
+    fn new(event: Event, scope: Scope, sets: &[&str]) -> Incident {
+        let (name, title, kind) = event.description();
+        Incident {
+            event,
+            target: None,
+            name: name.to_owned(),
+            title: title.to_owned(),
+            kind,
+            scope,
+            sets: sets.iter().map(|set| (*set).to_owned()).collect(),
+            disabled_workloads: Vec::new(),
+        }
+    }
+
+    fn with_target(self, target: &str) -> Incident {
+        let (name, title) = (format!("{}:{target}", self.name), format!("{} of {target}", self.title));
+        Incident { target: Some(target.to_owned()), name, title, ..self }
     }
 
     pub fn is_peak_load(&self) -> bool {
-        self.name == PEAK_LOAD
+        self.event == Event::PeakLoad
     }
 
     /// Returns whether the two incidents can do more harm together than apart. `other` is a [`Kind::Stressor`].
@@ -87,11 +158,9 @@ impl Incident {
     }
 }
 
-const PEAK_LOAD: &str = "peak-load";
-
 /// Returns the incidents of a cluster. The first is [`Kind::AtRest`].
 pub(crate) fn incidents_of(model: &Model, graph: &ServiceGraph) -> Vec<Incident> {
-    let at_rest = Incident::new("steady-state", "normal operation", Kind::AtRest, Scope::Cluster, &[]);
+    let at_rest = Incident::new(Event::SteadyState, Scope::Cluster, &[]);
     let mut all = vec![at_rest];
     all.extend(operations(model));
     all.extend(infrastructure_failures(model));
@@ -134,12 +203,12 @@ pub(crate) fn groups_with_nodes(model: &Model) -> impl Iterator<Item = (usize, &
 }
 
 fn operations(model: &Model) -> Vec<Incident> {
-    let operation = |name: String, title: String, scope, sets: &[&str]| {
-        let mut incident = Incident::new(name, title, Kind::Operation, scope, sets);
+    let operation = |event, scope, sets: &[&str]| {
+        let mut incident = Incident::new(event, scope, sets);
         incident.sets.extend(model.has_traffic().then(|| format!("objectives+={FAILED_REQUESTS}<=0")));
         incident
     };
-    let mut all = vec![operation("rollout".into(), "a rollout".into(), Scope::Rollout, &[])];
+    let mut all = vec![operation(Event::Rollout, Scope::Rollout, &[])];
     for (index, group) in groups_with_nodes(model) {
         let name = &group.name;
         let change = match (&group.pool, group.managed) {
@@ -148,41 +217,34 @@ fn operations(model: &Model) -> Vec<Incident> {
             (None, false) => format!("changes+=node.drain,node_group={name}"),
         };
         let sets = [&change[..], &format!("objectives+={DRAIN_BLOCKERS}<=0")];
-        all.push(operation(
-            format!("node-upgrade:{name}"),
-            format!("a node upgrade of {name}"),
-            Scope::Drain(index),
-            &sets,
-        ));
+        all.push(operation(Event::NodeUpgrade, Scope::Drain(index), &sets).with_target(name));
     }
     if !model.cluster.fargate_profiles.is_empty() {
         let sets = ["changes+=fargate.patch"];
-        all.push(operation("fargate-patch".into(), "Fargate patching".into(), Scope::Cluster, &sets));
+        all.push(operation(Event::FargatePatch, Scope::Cluster, &sets));
     }
-    let (title, sets) = ("a control plane upgrade", ["changes+=control_plane.upgrade"]);
-    all.push(operation("control-plane-upgrade".into(), title.into(), Scope::Cluster, &sets));
+    all.push(operation(Event::ControlPlaneUpgrade, Scope::Cluster, &["changes+=control_plane.upgrade"]));
     if model.autoscaler.is_some() {
-        all.push(operation("consolidation".into(), "node consolidation".into(), Scope::Cluster, &["duration=1h"]));
+        all.push(operation(Event::Consolidation, Scope::Cluster, &["duration=1h"]));
     }
     all
 }
 
 fn infrastructure_failures(model: &Model) -> Vec<Incident> {
-    let failure = |name, title, scope, sets: &[&str]| Incident::new(name, title, Kind::Failure, scope, sets);
-    let mut all = vec![failure("node-failure", "a node failure", Scope::Node, &[])];
+    let mut all = vec![Incident::new(Event::NodeFailure, Scope::Node, &[])];
     if model.cluster.offerings().any(|(_, offering)| offering.spot) {
-        all.push(failure("spot-wave", "a Spot wave", Scope::Spot, &["faults+=spot.reclaim"]));
+        all.push(Incident::new(Event::SpotWave, Scope::Spot, &["faults+=spot.reclaim"]));
     }
-    all.push(failure("zone-outage", "a zone outage", Scope::Zone, &[ZONE_OUTAGE]));
+    all.push(Incident::new(Event::ZoneOutage, Scope::Zone, &[ZONE_OUTAGE]));
     // Exclude the databases. RDS does not fail over behind a network ACL, so every cluster with a database would fail.
     let cut = "faults+=subnet.disrupt,zone=every,dependencies=false,duration=30m";
-    all.push(failure("subnet-cut", "a subnet cut", Scope::Zone, &[cut]));
+    all.push(Incident::new(Event::SubnetCut, Scope::Zone, &[cut]));
     if !model.cluster.network.nat_gateways.is_empty() {
         let sets = ["faults+=nat.loss,zone=every,duration=30m"];
-        all.push(failure("nat-outage", "a NAT gateway outage", Scope::NatGateway, &sets));
+        all.push(Incident::new(Event::NatOutage, Scope::NatGateway, &sets));
     }
     let registries = ["faults+=registry.outage,duration=30m", "faults+=aws_api.outage,service=ecr.dkr,duration=30m"];
-    all.push(failure("registry-outage", "a registry outage", Scope::Cluster, &registries));
+    all.push(Incident::new(Event::RegistryOutage, Scope::Cluster, &registries));
     let api_servers = [
         "faults+=apiserver.member_loss,zone=first,duration=30m",
         "faults+=apiserver.member_loss,zone=second,duration=30m",
@@ -191,18 +253,17 @@ fn infrastructure_failures(model: &Model) -> Vec<Incident> {
     ];
     // A node autoscaler exits when it cannot renew its Lease, and has nothing to do without the API anyway.
     let disabled_workloads = autoscaler_workloads(model).map(|index| model.workload_full_name(index)).collect();
-    all.push(Incident { disabled_workloads, ..failure("api-outage", "an API outage", Scope::Cluster, &api_servers) });
+    all.push(Incident { disabled_workloads, ..Incident::new(Event::ApiOutage, Scope::Cluster, &api_servers) });
     all
 }
 
 /// Returns one failover incident for each database and cache, and one pod loss incident for each workload that other
 /// services depend on.
 fn component_failures(model: &Model, graph: &ServiceGraph) -> Vec<Incident> {
-    let failure = |name, title, set: String| Incident::new(name, title, Kind::Failure, Scope::Cluster, &[&set]);
     let dependencies = model.objects.dependencies.iter().filter(|it| it.kind != DependencyKind::Regional);
     let failovers = dependencies.map(|dependency| &dependency.name).map(|name| {
         let set = format!("faults+=dependency.failover,dependency={name}");
-        failure(format!("failover:{name}"), format!("a failover of {name}"), set)
+        Incident::new(Event::Failover, Scope::Cluster, &[&set]).with_target(name)
     });
     let is_component = |index: &usize| {
         !is_application(&model.deployments[*index])
@@ -212,26 +273,22 @@ fn component_failures(model: &Model, graph: &ServiceGraph) -> Vec<Incident> {
     };
     let restarts = running_workloads(model).filter(is_component).map(|index| {
         let name = model.workload_full_name(index);
-        failure(
-            format!("restart:{name}"),
-            format!("a restart of {name}"),
-            format!("faults+=pod.kill,deployment={name}"),
-        )
+        let set = format!("faults+=pod.kill,deployment={name}");
+        Incident::new(Event::Restart, Scope::Cluster, &[&set]).with_target(&name)
     });
     failovers.chain(restarts).collect()
 }
 
 fn stressors(model: &Model) -> Vec<Incident> {
-    let stressor =
-        |name: &str, title: &str, set: &str| Incident::new(name, title, Kind::Stressor, Scope::Cluster, &[set]);
-    let mut all = vec![stressor("no-new-nodes", "no new nodes", "faults+=capacity.shortage,duration=30m")];
+    let stressor = |event, set: &str| Incident::new(event, Scope::Cluster, &[set]);
+    let mut all = vec![stressor(Event::NoNewNodes, "faults+=capacity.shortage,duration=30m")];
     for name in autoscaler_workloads(model).map(|index| model.workload_full_name(index)) {
         let set = format!("faults+=pod.crash_loop,deployment={name},duration=30m");
-        let outage = stressor(&format!("controller-outage:{name}"), &format!("an outage of {name}"), &set);
+        let outage = stressor(Event::ControllerOutage, &set).with_target(&name);
         all.push(Incident { disabled_workloads: vec![name], ..outage });
     }
     if !model.objects.measured.workloads.is_empty() {
-        all.push(stressor(PEAK_LOAD, "peak load", scenarios::measured::AT_PEAK));
+        all.push(stressor(Event::PeakLoad, scenarios::measured::AT_PEAK));
     }
     all
 }
@@ -239,9 +296,8 @@ fn stressors(model: &Model) -> Vec<Incident> {
 /// Returns the loss of each node group. No cluster survives the loss of all its nodes, so a sole group is left out.
 fn node_group_losses(model: &Model) -> Vec<Incident> {
     let loss = |(index, group): (usize, &NodeGroup)| {
-        let (name, set) = (&group.name, format!("faults+=node.terminate,node_group={}", group.name));
-        let title = format!("the loss of all nodes of {name}");
-        Incident::new(format!("group-loss:{name}"), title, Kind::CorrelatedFailure, Scope::NodeGroup(index), &[&set])
+        let set = format!("faults+=node.terminate,node_group={}", group.name);
+        Incident::new(Event::GroupLoss, Scope::NodeGroup(index), &[&set]).with_target(&group.name)
     };
     let has_others = groups_with_nodes(model).count() > 1;
     groups_with_nodes(model).filter(|_| has_others).map(loss).collect()

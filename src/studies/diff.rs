@@ -18,7 +18,7 @@
 //! | `derived_incidents` | the incidents of an audit that the change can affect |
 //! | `metric_selection`, `metric`, `impairment` | the metrics that are compared for an incident |
 //! | `incident_comparison`, `runs` | the runs of an incident |
-//! | `screening`, `exposure` | the incidents that may end after a few replications |
+//! | `screening` | the incidents that may end after a few replications |
 //! | `classification`, `statistics`, `limits`, `cost` | the tests for a regression and for a change in cost |
 //! | `acceptance`, `trade_offs` | the regressions that pass |
 //! | `attribution`, `delta_debugging` | the search for the responsible changes |
@@ -32,7 +32,6 @@ mod classification;
 mod cost;
 mod delta_debugging;
 mod derived_incidents;
-mod exposure;
 mod headline;
 mod impairment;
 mod incident_comparison;

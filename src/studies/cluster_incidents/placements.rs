@@ -1,7 +1,7 @@
 //! Draws placements of a cluster's pods, and finds the services that the loss of some pods would take down.
 //!
 //! A placement is far cheaper to draw than an incident is to simulate. The audit therefore checks many placements, and
-//! simulates incidents in those where a service could go down.
+//! simulates incidents in those where a service could go down. A diff checks whether its first few are typical.
 
 use crate::studies::Runner;
 use sim_eks::internal::{ServingPod, node_with_most_pods, serving_pods};
@@ -68,6 +68,13 @@ impl Placement {
     pub fn puts_at_risk(&self, service: &GraphService, is_lost: &dyn Fn(&ServingPod) -> bool) -> bool {
         let mut running = service.members.iter().filter(|member| !self.pods_of(**member).is_empty()).peekable();
         running.peek().is_some() && running.all(|member| self.puts_workload_at_risk(*member, is_lost))
+    }
+
+    /// Returns the pods that keep a service up: the voters of its quorum if it has one, and otherwise its own pods.
+    pub(super) fn pods_needed_by(&self, service: &GraphService) -> Vec<&ServingPod> {
+        let quorum = service.members.iter().find_map(|member| self.needs.get(*member)?.quorum.as_ref());
+        let workloads = quorum.map_or(&service.members, |quorum| &quorum.workloads);
+        workloads.iter().flat_map(|workload| self.pods_of(*workload)).collect()
     }
 
     fn puts_workload_at_risk(&self, workload: usize, is_lost: &dyn Fn(&ServingPod) -> bool) -> bool {

@@ -8,7 +8,7 @@
 
 use super::incidents::{Incident, IncidentKind, IncidentLoader};
 use crate::studies::cluster_incidents::{
-    self, Kind, SCENARIO, Scope, incidents_of, node_failure_of, rollout_of, running_workloads,
+    self, Event, Kind, SCENARIO, Scope, incidents_of, node_failure_of, rollout_of, running_workloads,
 };
 use sim_eks::Model;
 use sim_eks::objects::ServiceLimits;
@@ -66,7 +66,8 @@ impl IncidentLoader<'_> {
             matches!(incident.kind, Kind::Operation | Kind::Failure)
                 && earlier.iter().any(|other| other.name == incident.name && other.sets == incident.sets)
         });
-        let is_component = |name: &String| earlier.iter().any(|it| it.name.strip_prefix("restart:") == Some(name));
+        let is_component =
+            |name: &String| earlier.iter().any(|it| it.event == Event::Restart && it.target.as_ref() == Some(name));
         let is_edited = |index: &usize| self.edited_workloads.contains(&after.workload_full_name(*index));
         let edited = (0..after.deployments.len()).filter(is_edited).flat_map(|index| graphs[1].services_of(index));
         let edited_services = edited.map(|service| graphs[1].services()[*service].name.clone()).collect();
@@ -96,7 +97,7 @@ impl IncidentLoader<'_> {
         let mut edited = all.clone();
         edited.retain(|index| self.edited_workloads.contains(&model.workload_full_name(*index)));
         let mut incidents = Vec::new();
-        for cluster_incidents::Incident { name, title, scope, sets, .. } in &at_rest.common_incidents {
+        for cluster_incidents::Incident { event, name, title, scope, sets, .. } in &at_rest.common_incidents {
             match scope {
                 Scope::Rollout => {
                     let workloads = if at_rest.edits_only_applications { &edited } else { &all };
@@ -114,7 +115,7 @@ impl IncidentLoader<'_> {
                 })),
                 // Keep consolidation and Spot interruptions: the suite lacks the former, and interrupts only some Spot
                 // nodes.
-                _ if at_rest.edits_only_applications && *scope != Scope::Spot && name != "consolidation" => {}
+                _ if at_rest.edits_only_applications && !matches!(event, Event::SpotWave | Event::Consolidation) => {}
                 _ => incidents.push(load(name, title.clone(), sets.clone())),
             }
         }

@@ -12,7 +12,6 @@
 use super::Diff;
 use super::classification::MetricFinding;
 use super::derived_incidents::{ClusterAtRest, NODE_FAILURES_MAX};
-use super::exposure::{Exposure, Exposures, FailureDomain, draw_exposures};
 use super::incident_comparison::DEFAULT_REPLICATIONS_MAX;
 use super::incidents::{Incident, IncidentKind};
 use super::metric_selection::FLOOR_OVER_LIMIT_FRACTION;
@@ -20,10 +19,11 @@ use super::statistics::{MIN_RUNS_FOR_INTERVAL, PairedLosses};
 use super::table_lines::ComparedMetric;
 use crate::StoppingRule;
 use crate::studies::Runner;
+use crate::studies::cluster_incidents::{Exposure, FailureDomain, draw_placements};
 use scenarios::Suite;
 use sim_eks::Model;
 use sim_eks::plan::{PlannedWorkload, ZoneId};
-use sim_eks::spec::{Spec, StepSpec};
+use sim_eks::spec::{GraphService, Spec, StepSpec};
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::StudyError;
 
@@ -76,21 +76,19 @@ impl Diff<'_> {
         let at_rest =
             self.at_rest.as_ref().filter(|it| is_useful && it.edits_only_applications && preserves_headroom(it));
         let Some(at_rest) = at_rest else { return Ok(Screening::default()) };
-        let draw = |side: usize| {
-            draw_exposures(&at_rest.models[side], &at_rest.graphs[side], DEFAULT_REPLICATIONS_MAX, runner)
-        };
-        let (before, after) = (draw(0)?, draw(1)?);
+        let draw = |side: usize| draw_placements(&at_rest.models[side], DEFAULT_REPLICATIONS_MAX, runner);
+        let (placements, services) = ([draw(0)?, draw(1)?], services_on_both_sides(at_rest));
         // Use half of the smallest increase in over-limit runs that counts as a regression, because the placements have
         // a sampling error too.
         let margin = self.limits.threshold * FLOOR_OVER_LIMIT_FRACTION / 2.0;
         let representative = |counts: &[u32], domains: &[FailureDomain]| -> Vec<u32> {
-            let is_representative = |count: &u32| {
-                let mut services = after.iter().filter_map(|(name, after)| Some([before.get(name)?, after]));
-                services.all(|sides| {
-                    domains.iter().all(|domain| is_representative_sample(*count as usize, sides, *domain, margin))
-                })
-            };
-            counts.iter().copied().filter(is_representative).collect()
+            let mut counts = counts.to_vec();
+            for (service, domain) in services.iter().flat_map(|it| domains.iter().map(move |domain| (it, *domain))) {
+                let exposures = [0, 1]
+                    .map(|side| Vec::from_iter(placements[side].iter().map(|it| it.exposure(service[side], domain))));
+                counts.retain(|count| is_representative_sample(*count as usize, &exposures, margin));
+            }
+            counts
         };
         // An incident without a zone hits nodes at random, so a few runs may never hit an edited pod.
         let fails_each_edited_workload =
@@ -102,6 +100,14 @@ impl Diff<'_> {
             representative(&[ZONAL_EARLY_STOP_REPLICATIONS, EARLY_STOP_REPLICATIONS], &[FailureDomain::TwoZones]),
         ]))
     }
+}
+
+/// Returns each service that exists before and after the change, as it is on each side.
+fn services_on_both_sides(at_rest: &ClusterAtRest) -> Vec<[&GraphService; 2]> {
+    let [before, after] = &at_rest.graphs;
+    let earlier: SortedMap<&str, &GraphService> = before.services().iter().map(|it| (&it.name[..], it)).collect();
+    let later = after.services().iter().filter(|service| !service.is_dependency);
+    later.filter_map(|service| Some([*earlier.get(&service.name[..])?, service])).collect()
 }
 
 /// Returns whether lost pods can be rescheduled as easily as before the change. That is true if no workload needs more
@@ -120,21 +126,16 @@ fn preserves_headroom(at_rest: &ClusterAtRest) -> bool {
     requests_no_more || after.autoscaler.is_some() && can_grow
 }
 
-/// Returns whether the first `count` placements are enough to compare the effect of this kind of failure on a service.
+/// Returns whether the first `count` placements are enough to compare the effect of one kind of failure on a service.
 /// These conditions must hold, within `margin`:
 ///
 /// - The service goes down no more often than before.
 /// - If it goes down in some placements, it does so in one of the first, because its outages may have become longer.
 /// - Its loss of pods grows no more in all placements than in the first.
-fn is_representative_sample(
-    count: usize,
-    [before, after]: [&Exposures; 2],
-    domain: FailureDomain,
-    margin: f64,
-) -> bool {
+fn is_representative_sample(count: usize, [before, after]: &[Vec<Exposure>; 2], margin: f64) -> bool {
     let paired = |count: usize, value: fn(&Exposure) -> f64| {
         let pairs = before.iter().zip(after).take(count);
-        PairedLosses(pairs.map(|(before, after)| [before, after].map(|it| value(&it[domain as usize]))).collect())
+        PairedLosses(pairs.map(|(before, after)| [before, after].map(value)).collect())
     };
     let [first_down, all_down] = [count, usize::MAX].map(|count| paired(count, |it| f64::from(it.is_down)));
     let [first_lost, all_lost] = [count, usize::MAX].map(|count| paired(count, |it| it.lost_fraction));
