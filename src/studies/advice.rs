@@ -7,13 +7,14 @@
 //! 3. [`search`] tests the changes on a few runs, and [`goals`] scores how close those runs come to the objectives.
 //! 4. [`advisor`] confirms the chosen changes on runs with a different seed, and [`paired`] compares those runs with
 //!    the unchanged cluster on that seed.
-//! 5. `output` formats the result.
+//! 5. [`acceptance`] decides whether the changes may be recommended, and `output` formats the result.
 //!
 //! Every change is a list of `--set` arguments. Users can therefore reproduce a change, and `scenarios::patch` can
 //! convert it to patches for their files.
 //!
 //! [`follow_up`] runs a shorter search, whose result is the `fix` line in the summary of `ekssim run`.
 
+mod acceptance;
 mod advisor;
 mod follow_up;
 mod goals;
@@ -26,6 +27,7 @@ mod remedies;
 mod search;
 mod variant_ranking;
 
+pub(super) use acceptance::TestedFix;
 pub use advisor::{Advice, Advisor, Assessment, Recommendation};
 pub use follow_up::follow_up_report;
 pub(super) use hypotheses::remedies_for_misses;

@@ -1,7 +1,7 @@
 //! Compares cluster architectures over a fixed suite of scenarios. For each scenario and architecture, the result table
 //! shows the verdict and the metric that decided it. There is no total score.
 
-use super::advice::remedies_for_misses;
+use super::advice::{TestedFix, remedies_for_misses};
 use super::runner::Runner;
 use super::{Remedy, Source, StudyDefinition};
 use crate::trial::{Task, Trial};
@@ -285,7 +285,9 @@ impl Case<'_> {
         finalists.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
         for (_, task, remedy) in finalists.into_iter().take(FULLY_TESTED_REMEDIES_MAX) {
             let trial = runner.run_task(&task.with_early_miss_checks().first_batch_only())?;
-            if trial.verdict == Some(VerdictStatus::Met) {
+            let helps = trial.verdict == Some(VerdictStatus::Met);
+            let fix = TestedFix { model: &trial.model, is_missed_without: true, verdict: trial.verdict, helps };
+            if fix.accept().is_some_and(|accepted| accepted.verdict == Some(VerdictStatus::Met)) {
                 let added_usd = reports::month(&trial.findings).unwrap_or(0.0) - monthly_cost_usd;
                 return Ok(format!("{} ({} a month)", remedy.name, reports::Difference::usd(added_usd).text));
             }

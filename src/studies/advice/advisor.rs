@@ -1,10 +1,11 @@
 //! The library entry point of `ekssim advise`. It evaluates the unchanged cluster, searches for changes, and confirms
 //! the chosen changes on runs with a different seed.
 
+use super::acceptance::TestedFix;
 use super::goals::Goal;
 use super::modified_cluster::ModifiedCluster;
 use super::paired::{Comparison, Effect, MIN_PAIRS_FOR_INTERVAL};
-use super::remedies::{Proposal, quorums_in_too_few_zones};
+use super::remedies::Proposal;
 use super::search::{Alternative, FullRunResults, MarginalEffect, ModelLoader, Search};
 use crate::studies::{Runner, StudyDefinition, StudyResult};
 use crate::trial::{Outcomes, Task};
@@ -149,11 +150,17 @@ impl<'a> Advisor<'a> {
                 .transpose()?;
             unchanged = run_unchanged(&after, &search)?;
         }
-        // Discard the changes if the cluster misses an objective only with them. The search uses few runs, so it can
-        // overlook such a regression.
-        let is_missed = |assessment: &Assessment| assessment.verdict == Some(VerdictStatus::Missed);
-        if after.take_if(|after| is_missed(after) && !is_missed(&before)).is_some() {
-            search.discard_changes();
+        if let Some(changed) = &mut after {
+            let is_missed_without = before.verdict == Some(VerdictStatus::Missed);
+            // The changes whose benefit was not confirmed are already dropped.
+            let fix = TestedFix { model: &changed.model, is_missed_without, verdict: changed.verdict, helps: true };
+            match fix.accept() {
+                Some(accepted) => changed.verdict = accepted.verdict,
+                None => {
+                    search.discard_changes();
+                    after = None;
+                }
+            }
         }
         let is_applied = |title: &str| search.current_version.changes.iter().any(|change| change.kind.title == title);
         let (mut effects, mut kept_up, mut brought_within_limit) = (Vec::new(), Vec::new(), Vec::new());
@@ -252,10 +259,6 @@ fn evaluate_changes(
         after.diagnoses.extend(Diagnosis::find(&before.diagnoses, &judgement.objective.measure).cloned());
     }
     after.verdict = worst_verdict(judge_all(&model.objectives, &after.findings).iter().map(|it| it.outcome));
-    // A run can restore a lost majority by replacing its pods, but real members may need a manual recovery.
-    if after.verdict == Some(VerdictStatus::Met) && !quorums_in_too_few_zones(model).is_empty() {
-        after.verdict = Some(VerdictStatus::Open);
-    }
     Ok(Assessment { carried_over_objectives: carried_over, ..after })
 }
 

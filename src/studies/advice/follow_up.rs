@@ -4,11 +4,11 @@
 //! The budget for these runs is counted in simulated events instead of wall-clock time. The result is therefore the
 //! same on every machine.
 
+use super::acceptance::TestedFix;
 use super::advisor::{confirmation_seed, recommendations};
 use super::goals::Goal;
 use super::output::format_cost;
 use super::paired::{Comparison, Effect};
-use super::remedies::quorums_in_too_few_zones;
 use super::search::{FullRunResults, Search};
 use super::{Assessment, Recommendation, Remedy};
 use crate::studies::Runner;
@@ -220,9 +220,14 @@ fn find_fix(
     let mut targeted =
         search.goals.iter().filter(|goal| goal.needs_improvement && goal.is_affected_by(&sets)).peekable();
     let meets_targets = targeted.peek().is_some() && targeted.all(|goal| comparison.gaps(goal)[1] == 0.0);
-    if !(is_confirmed || prevents_outage || meets_targets) {
-        return Ok(not_found);
-    }
+    let fix = TestedFix {
+        model: &changed.model,
+        // So few runs can miss an objective by chance, which they then do without the fix too.
+        is_missed_without: is_missed || unchanged.verdict == Some(VerdictStatus::Missed),
+        verdict: changed.verdict,
+        helps: is_confirmed || prevents_outage || meets_targets,
+    };
+    let Some(accepted) = fix.accept() else { return Ok(not_found) };
     if prevents_outage && changes.iter().any(|change| !change.serves_objectives) {
         change.figures.extend(services_down_figure(&changed));
     }
@@ -236,7 +241,7 @@ fn find_fix(
         let names = short_list(untested, LISTED_SERVICES_MAX, ListStyle::And);
         terms += &format!(". The rarer long outages of {names} were not retested, and may remain");
     }
-    if !quorums_in_too_few_zones(&changed.model).is_empty() {
+    if !accepted.exposed_quorums.is_empty() {
         terms += ". A quorum still needs nodes in a third zone";
     }
     change.why = Some(terms);

@@ -3,16 +3,17 @@
 //! The search is the same as in `ekssim advise`. It handles one incident at a time, and keeps the changes found so far.
 
 use super::findings::Finding;
+use super::harm::Impact;
 use super::schedule::PlannedRun;
 use super::survey::{Cluster, Simulator, Survey};
 use super::weaknesses::{self, Weakness};
 use crate::studies::Recommendation;
-use crate::studies::advice::AccumulatedChanges;
-use crate::studies::cluster_incidents::{Kind, SCENARIO, Scope};
+use crate::studies::advice::{AccumulatedChanges, TestedFix};
+use crate::studies::cluster_incidents::{Kind, SCENARIO, Scope, ZONE_OUTAGE};
 use reports::diagnosis::Cause;
 use sim_eks::spec::Spec;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
-use sim_study::StudyError;
+use sim_study::{StudyError, VerdictStatus};
 use std::cmp::Reverse;
 
 /// The maximum number of rounds. Each round searches for changes, and then audits the cluster with them.
@@ -31,6 +32,8 @@ pub(super) struct Fixes {
     pub after: Option<Survey>,
     /// The weaknesses of `after`.
     pub remaining: Vec<Weakness>,
+    /// The workloads whose quorum is in too few zones even with the changes.
+    pub exposed_quorums: Vec<String>,
     /// Whether the user has turned the search off.
     pub is_skipped: bool,
 }
@@ -69,12 +72,16 @@ pub(super) fn search(
         let after = Survey::run(&cluster, simulator)?;
         let remaining = weaknesses::group(&after, fails_on_pairs);
         let removes_any = fixes.remaining.iter().any(|it| it.decides && is_removed(it, survey, &after));
-        if !removes_any
-            || expected_finding_count(&after, &remaining) >= expected_finding_count(survey, &fixes.remaining)
-        {
-            break;
-        }
-        fixes.changes = changes.recommendations();
+        let Ok(in_zone_outage) = cluster.with_incident(&simulator.source, &[ZONE_OUTAGE.to_owned()]) else { break };
+        let fix = TestedFix {
+            model: &in_zone_outage,
+            is_missed_without: fixes.remaining.iter().any(|weakness| weakness.decides),
+            verdict: remaining.iter().any(|weakness| weakness.decides).then_some(VerdictStatus::Missed),
+            helps: removes_any
+                && expected_finding_count(&after, &remaining) < expected_finding_count(survey, &fixes.remaining),
+        };
+        let Some(accepted) = fix.accept() else { break };
+        (fixes.changes, fixes.exposed_quorums) = (changes.recommendations(), accepted.exposed_quorums);
         (fixes.after, fixes.remaining) = (Some(after), remaining);
     }
     Ok(fixes)
@@ -159,6 +166,15 @@ impl Fixes {
     /// Returns whether the changes remove a weakness of the survey `before`.
     pub fn removes(&self, weakness: &Weakness, before: &Survey) -> bool {
         self.after.as_ref().is_some_and(|after| is_removed(weakness, before, after))
+            && !self.leaves_quorum_exposed(weakness, before)
+    }
+
+    /// Returns whether the weakness is a service's own in a zone failure, and its quorum stays in too few zones.
+    pub fn leaves_quorum_exposed(&self, weakness: &Weakness, before: &Survey) -> bool {
+        let Impact { root, cause, .. } = &weakness.main().impact;
+        cause.object.as_ref() == Some(root)
+            && weakness.primary_findings(before).any(|finding| before.case_of(finding).first.scope == Scope::Zone)
+            && display_names(root, &before.cluster).iter().any(|name| self.exposed_quorums.contains(name))
     }
 
     /// Returns the changes that address a weakness. A change to workloads counts if the weakness makes one of them

@@ -100,6 +100,9 @@ fn why_not_fixed(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String 
     if let Some(reason) = manual_fix(model, &weakness.main().impact.cause) {
         return reason;
     }
+    if fixes.leaves_quorum_exposed(weakness, survey) {
+        return format!("the quorum of {root} needs nodes in a third zone");
+    }
     let remaining = fixes.remaining.iter().find(|it| it.name == weakness.name).zip(fixes.after.as_ref());
     let left = remaining.map(|(remaining, after)| remaining.services(after));
     if let Some(left) = left.filter(|left| left.len() < weakness.services(survey).len()) {
