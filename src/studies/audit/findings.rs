@@ -14,10 +14,6 @@ use reports::internal::Harm;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::internal::{FAILING_FRACTION_MAX, is_frequent, misses_limit};
 
-/// The number of tests among which `ekssim run` divides its significance level: two objectives in four interim
-/// analyses.
-const SIGNIFICANCE_TEST_COUNT: f64 = 8.0;
-
 /// The identity of a finding: the case index, the affected service, the kind of harm and the root-cause service.
 type FindingKey<'a> = (usize, &'a str, Harm, &'a str);
 
@@ -70,8 +66,8 @@ impl Sample {
         is_frequent(self.chance())
     }
 
-    fn misses_limit(&self) -> bool {
-        misses_limit(self.harmful.len() as u32, self.size, 1.0 - FAILING_FRACTION_MAX, SIGNIFICANCE_TEST_COUNT)
+    fn misses_limit(&self, tests: u32) -> bool {
+        misses_limit(self.harmful.len() as u32, self.size, 1.0 - FAILING_FRACTION_MAX, tests.into())
     }
 
     fn add(&mut self, other: &Sample) {
@@ -142,8 +138,9 @@ fn confirm(survey: &Survey, findings: &mut [Finding]) {
             command.simulated.add(&finding.own.simulated);
             command.predicted.add(&finding.own.predicted);
         }
-        command.is_missed = command.predicted.misses_limit()
-            || command.simulated.size >= survey.first_placements && command.simulated.misses_limit();
+        let tests = survey.test_counts[&findings[0].run.case];
+        command.is_missed = command.predicted.misses_limit(tests)
+            || command.simulated.size >= survey.first_placements && command.simulated.misses_limit(tests);
         let are_all_rare = findings.iter().all(|finding| !finding.is_likely());
         for finding in findings {
             finding.is_confirmed = command.is_missed && (are_all_rare || finding.is_likely());

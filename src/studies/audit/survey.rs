@@ -9,7 +9,7 @@ use crate::studies::cluster_incidents::{
     Kind, SCENARIO, Scope, ZONE_OUTAGE, draw_placements, incidents_of, rollout_of, running_workloads,
 };
 use crate::studies::{Runner, Source};
-use crate::trial::Task;
+use crate::trial::{Task, default_test_count};
 use scenarios::InputErrors;
 use sim_eks::plan::ZoneId;
 use sim_eks::record::DetailedRecord;
@@ -60,12 +60,21 @@ pub(super) struct Survey {
     pub rare: Vec<Finding>,
     /// The cases that cannot run on this cluster, by index, each with the reason.
     pub impossible: SortedMap<usize, String>,
+    /// For each simulated case, the number of tests among which its `ekssim run` command divides the significance level.
+    pub test_counts: SortedMap<usize, u32>,
     /// The exposure of each case, as in [`Schedule::exposure`].
     pub exposure: SortedMap<usize, SortedMap<usize, SortedSet<u32>>>,
     /// The number of placements that `exposure` covers.
     pub drawn_placements: u32,
     /// The number of initial pod placements. A finding that occurs in all of them is confirmed without further runs.
     pub first_placements: u32,
+}
+
+/// The results of runs that have the same `--set` arguments.
+struct Batch {
+    outcomes: Vec<Outcome>,
+    /// See [`Survey::test_counts`].
+    test_count: u32,
 }
 
 impl Cluster {
@@ -111,7 +120,7 @@ impl<'a> Progress<'a> {
 
 impl Simulator<'_> {
     /// Simulates runs that have the same `sets`. Returns the problem instead if the cluster rejects those settings.
-    fn simulate(&self, cluster: &Cluster, runs: &[&PlannedRun]) -> Result<Result<Vec<Outcome>, String>, StudyError> {
+    fn simulate(&self, cluster: &Cluster, runs: &[&PlannedRun]) -> Result<Result<Batch, String>, StudyError> {
         let options = self.runner.options;
         let model = match cluster.with_incident(&self.source, &runs[0].sets) {
             Ok(model) => Arc::new(model),
@@ -128,7 +137,7 @@ impl Simulator<'_> {
             outcomes.push(Outcome::of(&model, &cluster.graph, &record));
             self.progress.finish_run();
         }
-        Ok(Ok(outcomes))
+        Ok(Ok(Batch { outcomes, test_count: default_test_count(&model) }))
     }
 }
 
@@ -141,6 +150,7 @@ impl Survey {
             findings: Vec::new(),
             rare: Vec::new(),
             impossible: SortedMap::new(),
+            test_counts: SortedMap::new(),
             exposure: SortedMap::new(),
             drawn_placements: simulator.placements,
             first_placements: FIRST_PLACEMENTS.min(simulator.placements),
@@ -216,7 +226,10 @@ impl Survey {
         let results = simulator.runner.parallel_map(&batches, |runs| simulator.simulate(&self.cluster, runs))?;
         for (runs, result) in batches.into_iter().zip(results) {
             match result {
-                Ok(outcomes) => self.runs.extend(runs.into_iter().cloned().zip(outcomes)),
+                Ok(Batch { outcomes, test_count }) => {
+                    self.test_counts.insert(runs[0].case, test_count);
+                    self.runs.extend(runs.into_iter().cloned().zip(outcomes));
+                }
                 Err(problem) => _ = self.impossible.insert(runs[0].case, problem),
             }
         }
