@@ -153,8 +153,8 @@ pub struct Availability {
     #[arg(value_name = "PERCENT", default_value = "99.95%", value_parser = parse_availability_target)]
     pub keep: f64,
 
-    /// The metric that defines downtime, such as workload.web.availability [default: traffic.availability with
-    /// --traffic, otherwise workload.connections.failed]
+    /// The metric that defines downtime, such as traffic.availability or workload.web.availability [default:
+    /// service.availability, which judges each service and reports the worst]
     #[arg(long = "metric", visible_alias = "measure", value_name = "NAME")]
     pub measure: Option<String>,
 

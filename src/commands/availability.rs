@@ -20,13 +20,21 @@ pub fn availability(arguments: &Availability) -> Result<Completion, Failure> {
     let scenario_args = arguments.common.with_scenario(NO_INCIDENT_SCENARIO);
     let loader = ModelLoader::new(&scenario_args)?;
     let known_metrics = KnownMetrics::discover(&loader.load(&[])?)?;
-    let metric = match &arguments.measure {
-        Some(name) => known_metrics.find(name)?,
-        None => {
-            known_metrics.find("traffic.availability").or_else(|_| known_metrics.find(FAILED_CONNECTIONS_METRIC))?
-        }
-    };
-    let name = &metric.name;
+    let metric = arguments.measure.as_deref().unwrap_or(studies::Availability::SERVICE_AVAILABILITY);
+    if metric != studies::Availability::SERVICE_AVAILABILITY {
+        check_run_metric(metric, &known_metrics)?;
+    }
+    let rollouts = arguments.rollouts.map(|rate| ("rollout".to_owned(), Rate::known(rate)));
+    let custom_rates: Vec<_> = arguments.rates.iter().cloned().chain(rollouts).collect();
+    let (incidents, objects) =
+        incidents_with_objects(&loader.source(), known_metrics.find("nodes.end")?.value.unwrap_or(0.0), &custom_rates)?;
+    let study = studies::Availability { keep: arguments.keep, measure: metric.to_owned(), incidents };
+    execute_study(&arguments.common, &loader.load_fit_check(), &study.with_objects(objects))
+}
+
+/// Checks that the cluster's runs have a metric with this name, and that downtime can be computed from it.
+fn check_run_metric(name: &str, known_metrics: &KnownMetrics) -> Result<(), Failure> {
+    let metric = known_metrics.find(name)?;
     if name != FAILED_CONNECTIONS_METRIC && !name.split('.').any(|part| part == "availability") {
         let allowed = "an availability metric, such as workload.NAME.availability or api.availability";
         return Err(Failure::Usage(format!(
@@ -36,10 +44,5 @@ pub fn availability(arguments: &Availability) -> Result<Completion, Failure> {
     if metric.value.is_none() {
         return Err(Failure::Usage(format!("--metric {name}: this metric has no value for this cluster")));
     }
-    let rollouts = arguments.rollouts.map(|rate| ("rollout".to_owned(), Rate::known(rate)));
-    let custom_rates: Vec<_> = arguments.rates.iter().cloned().chain(rollouts).collect();
-    let (incidents, objects) =
-        incidents_with_objects(&loader.source(), known_metrics.find("nodes.end")?.value.unwrap_or(0.0), &custom_rates)?;
-    let study = studies::Availability { keep: arguments.keep, measure: name.clone(), incidents };
-    execute_study(&arguments.common, &loader.load_fit_check(), &study.with_objects(objects))
+    Ok(())
 }

@@ -12,8 +12,8 @@ impl StudyResult {
         let verdict = self.verdict.or(first.outcome.filter(|_| self.rows.iter().any(|row| row.outcome.is_some())));
         let is_comparison = self.study == "compare";
         // If the compared runs have no objectives in common, only the second table shows how the runs differ. Show both
-        // tables in that case.
-        let tables = if is_comparison && verdict.is_none() { 2 } else { 1 };
+        // tables in that case. The second table of an availability study lists the services.
+        let tables = if is_comparison && verdict.is_none() || self.study == "availability" { 2 } else { 1 };
         let mut notes = notes::from_sentences(others, &self.pinned_warnings(), |_, _| None);
         notes.extend(self.notes.iter().filter(|_| is_comparison).filter_map(|note| self.input_differences_note(note)));
         View {

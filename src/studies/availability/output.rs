@@ -1,11 +1,13 @@
 //! The output of `ekssim availability`: the probability of meeting the target, the downtime of a typical and of a bad
-//! year, and the incidents ranked by downtime.
+//! year, and the incidents and services ranked by downtime.
 
-use super::{Availability, Incident};
+use super::services::ServiceYear;
+use super::{Availability, Incident, REQUEST_AVAILABILITY};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
 use reports::internal::Label;
-use reports::{Cell, Column, Row, Sentence, StudyResult, show_value, significant};
+use reports::{Cell, Column, Detail, Row, Sentence, StudyResult, show_value, significant};
 use serde_json::json;
+use sim_eks::quantity::counted;
 use sim_kernel::internal::CompactSort;
 use sim_study::Unit;
 use sim_study::years::{
@@ -15,11 +17,22 @@ use sim_study::years::{
 
 /// The number of points on the chart's curve.
 const CURVE_POINTS: u32 = 80;
-/// The metric from which downtime is computed if the scenario simulates no requests.
+/// The number of services that the terminal and Markdown output list.
+const LISTED_SERVICES_MAX: usize = 4;
+/// The factor by which failed requests must exceed the worst service's downtime to get a caveat. Requests always fail
+/// for a little longer than their service is down. The value is an assumption.
+const NOTABLE_REQUEST_LOSS_FACTOR: f64 = 1.25;
+/// The metric for the fraction of failed connections to services.
 const FAILED_CONNECTIONS_METRIC: &str = "workload.connections.failed";
 
-pub(super) fn build_result(availability: &Availability, causes: &[Cause], empty: StudyResult) -> StudyResult {
-    let allowed = (1.0 - availability.keep) * MINUTES_OF_A_YEAR;
+/// Builds the result. It is about the first of `services` if there are any, and otherwise about `by_metric`.
+pub(super) fn build_result(
+    availability: &Availability,
+    by_metric: &[Cause],
+    services: &[ServiceYear],
+    empty: StudyResult,
+) -> StudyResult {
+    let (allowed, causes) = (availability.allowed_minutes(), services.first().map_or(by_metric, |worst| &worst.causes));
     let (probability, mean) = (chance_within(causes, allowed), minutes_within(causes));
     let [typical, bad] = [0.5, 0.95].map(|fraction| lost_in(causes, fraction));
     let target = format!("{} %", significant(availability.keep * 100.0, 9));
@@ -31,9 +44,10 @@ pub(super) fn build_result(availability: &Availability, causes: &[Cause], empty:
         Sentence::answer(
             None,
             format!(
-                "The chance of meeting {target} availability over a year, or at most {} of downtime, is {}",
+                "The chance of meeting {target} availability over a year, or at most {} of downtime, is {}{}",
                 format_minutes(allowed),
-                format_with_interval(probability, format_probability)
+                format_with_interval(probability, format_probability),
+                describe_subject(services)
             ),
         ),
         Sentence::answer(
@@ -62,11 +76,7 @@ pub(super) fn build_result(availability: &Availability, causes: &[Cause], empty:
             _ => format!("{} causes {percent:.0} % of the downtime", availability.incidents[worst].name),
         })
     }));
-    if availability.measure == FAILED_CONNECTIONS_METRIC {
-        let text = "no requests were simulated, so downtime counts failed connections between pods, not what users see. Add \
-             --traffic NAME=RATE to simulate requests";
-        sentences.push(Label::Caveat.sentence(text));
-    }
+    sentences.extend(caveat(availability, by_metric, mean.value).map(|text| Label::Caveat.sentence(text)));
     let named = [
         ("chance", json!(probability)),
         ("minutes_a_year", json!(mean)),
@@ -74,6 +84,7 @@ pub(super) fn build_result(availability: &Availability, causes: &[Cause], empty:
         ("ordinary_year_minutes", json!(typical)),
         ("bad_year_minutes", json!(bad)),
     ];
+    let worst_service = services.first().map(|worst| ("service", json!(worst.name)));
     let columns = [
         ("rate", "events a year"),
         ("each", "downtime each"),
@@ -83,13 +94,73 @@ pub(super) fn build_result(availability: &Availability, causes: &[Cause], empty:
     StudyResult {
         title: "Availability over a year".to_owned(),
         sentences,
-        named: named.map(|(name, value)| (name.to_owned(), value)).into(),
+        named: named.into_iter().chain(worst_service).map(|(name, value)| (name.to_owned(), value)).collect(),
         heading: "cause".to_owned(),
         columns: columns.map(|(name, heading)| Column::new(name, heading)).into(),
         rows: order.iter().map(|&at| incident_row(&availability.incidents[at], causes, at, allowed)).collect(),
+        details: Vec::from_iter(services_table(&availability.incidents, services)),
         notes: notes(availability, &order),
         pictures: vec![downtime_exceedance_chart(causes, (allowed, &target), bad)],
         ..empty
+    }
+}
+
+/// Returns the end of the headline, which names the service that it is about.
+fn describe_subject(services: &[ServiceYear]) -> String {
+    match services {
+        [] => String::new(),
+        [only] => format!(" for {}", only.name),
+        [worst, ..] if worst.minutes.value == 0.0 => " for every service".to_owned(),
+        [worst, ..] => format!(" for {}, the worst of {}", worst.name, counted(services.len(), "service")),
+    }
+}
+
+/// Says what the study's metric leaves out. `minutes` is the mean yearly downtime that the study reports.
+fn caveat(availability: &Availability, by_metric: &[Cause], minutes: f64) -> Option<String> {
+    let metric = availability.measure.as_str();
+    if metric == FAILED_CONNECTIONS_METRIC {
+        let text = "no requests were simulated, so downtime counts failed connections between pods, not what users see. Add \
+             --traffic NAME=RATE to simulate requests";
+        return Some(text.to_owned());
+    }
+    if ["api.", "client."].iter().any(|prefix| metric.starts_with(prefix)) {
+        let text = "no incident originates in the control plane, so this figure leaves out the failures of EKS itself";
+        return Some(text.to_owned());
+    }
+    let request_minutes = minutes_within(by_metric).value;
+    (request_minutes > NOTABLE_REQUEST_LOSS_FACTOR * minutes).then(|| {
+        format!(
+            "requests also fail while no service is down, and add up to {} a year. To count them, add --metric \
+             {REQUEST_AVAILABILITY}",
+            format_minutes(request_minutes)
+        )
+    })
+}
+
+fn services_table(incidents: &[Incident], services: &[ServiceYear]) -> Option<Detail> {
+    let row = |(rank, service): (usize, &ServiceYear)| {
+        let harmful = incidents.iter().zip(&service.causes).filter(|(_, cause)| cause.minutes() > 0.0);
+        let main_cause = harmful.max_by(|(_, a), (_, b)| a.minutes().total_cmp(&b.minutes()));
+        let cells = vec![
+            Cell::figure(Unit::Share, service.chance, format_probability(service.chance)),
+            downtime_cell(service.minutes),
+            Cell::words(main_cause.map_or("", |(incident, _)| &incident.name)),
+        ];
+        let is_minor = rank >= LISTED_SERVICES_MAX || main_cause.is_none();
+        Row { name: service.name.clone(), cells, is_minor, ..Row::default() }
+    };
+    let columns = [("chance", "chance"), ("a_year", "downtime a year"), ("cause", "main cause")];
+    (!services.is_empty()).then(|| Detail {
+        heading: "service".to_owned(),
+        columns: columns.map(|(name, heading)| Column::new(name, heading)).into(),
+        rows: services.iter().enumerate().map(row).collect(),
+    })
+}
+
+fn downtime_cell(minutes: IntervalEstimate) -> Cell {
+    Cell {
+        interval: Some(minutes.interval.map(|minutes| minutes * 60.0)),
+        ..Cell::figure(Unit::Seconds, minutes.value * 60.0, format_minutes(minutes.value))
     }
 }
 
@@ -99,25 +170,26 @@ fn incident_row(incident: &Incident, causes: &[Cause], at: usize, allowed: f64) 
     let rate = IntervalEstimate { value: cause.rate.a_year(), interval: cause.rate.ends() };
     let times = format_with_interval(rate, |rate| significant(rate, 2));
     let lost = minutes_within(&causes[at..=at]);
-    let seconds = |estimate: IntervalEstimate, text| Cell {
-        interval: Some(estimate.interval.map(|minutes| minutes * 60.0)),
-        ..Cell::figure(Unit::Seconds, estimate.value * 60.0, text)
-    };
     let cells = vec![
         Cell { interval: Some(rate.interval), ..Cell::figure(Unit::Count, rate.value, times) },
-        seconds(cause.cost, format_minutes(cause.cost.value)),
-        seconds(lost, format_minutes(lost.value)),
+        downtime_cell(cause.cost),
+        downtime_cell(lost),
         Cell::figure(Unit::Share, without, format_probability(without)),
     ];
     Row { name: incident.name.clone(), cells, ..Row::default() }
 }
 
 fn notes(availability: &Availability, order: &[usize]) -> Vec<String> {
-    let method = format!(
-        "Downtime is computed from {} in simulations of this cluster: an hour at 50 % counts as 30 minutes. Ranges \
-         in parentheses are 95 % confidence intervals.",
-        availability.measure
-    );
+    let definition = match availability.is_by_service() {
+        true => "Downtime is the time in which a service does not work in simulations of this cluster. The causes are \
+             those of the worst service"
+            .to_owned(),
+        false => format!(
+            "Downtime is computed from {} in simulations of this cluster: an hour at 50 % counts as 30 minutes",
+            availability.measure
+        ),
+    };
+    let method = format!("{definition}. Ranges in parentheses are 95 % confidence intervals.");
     let sources =
         order.iter().map(|at| format!("{}: {}.", availability.incidents[*at].name, availability.incidents[*at].source));
     let exclusions = "Each event is assumed to affect a whole zone. Not included: bad releases and other human errors (which \

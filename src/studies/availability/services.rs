@@ -1,0 +1,37 @@
+//! The yearly downtime of each service.
+
+use super::Availability;
+use super::downtime::{Unavailability, causes};
+use sim_eks::Model;
+use sim_eks::spec::{GraphService, ServiceGraph};
+use sim_kernel::internal::CompactSort;
+use sim_study::years::{Cause, IntervalEstimate, chance_to_keep, minutes_within};
+
+/// The precision with which the chances of two services are compared. Below it, their mean downtime ranks them.
+const CHANCE_PRECISION: f64 = 0.001;
+
+/// The year of one service or dependency.
+pub(super) struct ServiceYear {
+    pub name: String,
+    /// One cause for each incident.
+    pub causes: Vec<Cause>,
+    /// The probability of meeting the availability target.
+    pub chance: f64,
+    /// The mean downtime in minutes.
+    pub minutes: IntervalEstimate,
+}
+
+/// Returns the year of each service and dependency of `model`. The one that is least likely to meet the target comes
+/// first.
+pub(super) fn worst_first(study: &Availability, model: &Model, variants: &[Unavailability]) -> Vec<ServiceYear> {
+    let year = |service: &GraphService| {
+        let causes = causes(&study.incidents, variants.iter().map(|variant| variant.of_service(&service.name)));
+        let (chance, minutes) = (chance_to_keep(&causes, study.allowed_minutes()), minutes_within(&causes));
+        ServiceYear { name: service.name.clone(), causes, chance, minutes }
+    };
+    let mut years: Vec<ServiceYear> =
+        ServiceGraph::of(model).services().iter().filter(|service| service.is_judged).map(year).collect();
+    let chance = |year: &ServiceYear| (year.chance / CHANCE_PRECISION).round();
+    years.compact_sort_by(|a, b| chance(a).total_cmp(&chance(b)).then(b.minutes.value.total_cmp(&a.minutes.value)));
+    years
+}
