@@ -641,7 +641,22 @@ fn lost_quorum_counts_as_a_replicated_service_that_is_down() {
         "--nodes 3 --set objectives=null --objective nodes.not_ready<=3 --set service_limits.other=30m",
     );
     sized.assert_summary_contains("but the fault can take default/store down");
-    sized.assert_summary_contains("some replicas survive, but the fault stops default/store");
+    sized.assert_summary_contains("pods are running, but the fault stops default/store");
+}
+
+/// Of two nodes, one has two of the three voters. The scenario has no service limits.
+#[test]
+fn size_that_loses_a_quorum_is_rejected() {
+    let dir = TestDir::new();
+    dir.write(
+        "stop.toml",
+        "duration = '15m'\nwarm_up = '30s'\nobjectives = { 'nodes.not_ready' = '<= 3' }\n\
+         deployments = [{ name = 'store', replicas = 3, availability = 'quorum', cpu = '100m' }]\n\
+         faults = [{ kind = 'node.stop', deployment = 'store', at = '1m' }]\n\
+         cluster = { region = 'eu-west-1', node_groups = [{ name = 'general', desired = 3 }] }\n",
+    );
+    let (exit_code, out, _) = dir.run("size stop.toml --nodes 2..6 --replications 2 --format json");
+    SizeResult { exit_code, json: parse_json(&out) }.assert_value("/best/nodes", 3);
 }
 
 #[test]

@@ -96,7 +96,7 @@ impl FargateResult<'_> {
     }
 
     fn outage_rejection(&self) -> Option<RejectionReason> {
-        let down = run_analysis::services_down(&self.trial, true);
+        let down = run_analysis::avoidable_outages(&self.trial);
         let mut text = format!("the fault takes {}", run_analysis::describe_outages(&down));
         if has_zone_failure(&self.candidate.model) {
             text = format!("{text}. {UNEVEN_ZONES}");

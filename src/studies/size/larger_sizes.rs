@@ -82,7 +82,7 @@ impl SearchState<'_> {
         {
             return Ok(());
         }
-        let has_outages = self.search.rejects_avoidable_outages && !run_analysis::services_down(trial, true).is_empty();
+        let has_outages = self.search.rejects_avoidable_outages && !run_analysis::avoidable_outages(trial).is_empty();
         if has_outages || !suspects.is_empty() {
             if has_outages || !self.try_smaller_stand_in_for_largest(at, trial)? {
                 self.run_largest(self.largest_of_family(at), has_outages && run_analysis::are_outages_rare(trial))?;
@@ -116,7 +116,7 @@ impl SearchState<'_> {
         let runs = task.first_batch_size().saturating_mul(batches).min(task.max_runs());
         let is_known = |(size, known): &(usize, Trial)| {
             *size >= largest
-                && (known.findings.replications >= runs || !run_analysis::services_down(known, true).is_empty())
+                && (known.findings.replications >= runs || !run_analysis::avoidable_outages(known).is_empty())
         };
         let family = self.families.entry(candidate.family_id).or_default();
         if !family.largest.as_ref().is_some_and(is_known) {

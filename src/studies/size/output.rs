@@ -133,8 +133,7 @@ pub(super) fn candidate_row(
         settings: candidate.settings.clone(),
         ..trial.table_row(&candidate.model, &[])
     };
-    let down =
-        run_analysis::services_down(trial, true).len() + run_analysis::services_without_quorum_or_primary(trial).len();
+    let down = run_analysis::services_down(trial, true).len() + run_analysis::services_down_with_pods(trial).len();
     row.cells
         .extend(search.rejects_avoidable_outages.then(|| Cell::figure(Unit::Count, down as f64, down.to_string())));
     match rejection_reason {
@@ -339,7 +338,7 @@ impl<'c> ChosenSize<'c> {
             _ => format!("The cheapest size that meets every objective is {size}"),
         };
         let without_pods = run_analysis::services_down(self.trial, true);
-        match (&without_pods[..], &run_analysis::services_without_quorum_or_primary(self.trial)[..]) {
+        match (&without_pods[..], &run_analysis::services_down_with_pods(self.trial)[..]) {
             ([], []) => claim,
             ([service], []) => format!("{claim}, but the fault can take {} down completely", service.name),
             ([], [service]) => format!("{claim}, but the fault can take {} down", service.name),
@@ -471,13 +470,13 @@ impl<'c> ChosenSize<'c> {
             };
             texts.push(format!("the fault takes {}. {advice}", run_analysis::describe_outages(&replicated)));
         }
-        let with_pods = run_analysis::services_without_quorum_or_primary(self.trial).into_iter().map(|service| {
+        let with_pods = run_analysis::services_down_with_pods(self.trial).into_iter().map(|service| {
             let downtime = reports::show_value(Unit::Seconds, service.downtime_s);
             format!("{} for {downtime} ({})", service.name, service.cause)
         });
         let with_pods: Vec<String> = with_pods.collect();
         if !with_pods.is_empty() {
-            texts.push(format!("some replicas survive, but the fault stops {}", format_name_list(&with_pods)));
+            texts.push(format!("pods are running, but the fault stops {}", format_name_list(&with_pods)));
         }
         let single = run_analysis::services_down(self.trial, false);
         let single: Vec<&str> = single.iter().map(|service| &*service.name).collect();

@@ -6,16 +6,16 @@ use super::rejection_reason::{RejectionReason, format_name_list};
 use super::running_nodes::RunningNodes;
 use super::search::SizeCandidate;
 use super::size_sequence::{has_zone_failure, peak_replicas};
-use crate::trial::{Outage, Trial};
+use crate::trial::{Outage, ServiceOutcome, TimeLost, Trial};
 use reports::blast_radius::{BlastRadius, ServiceResult};
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
 use reports::internal::{chance_of_outage, judged_metric};
 use reports::{Cell, Column};
 use sim_eks::Model;
-use sim_eks::objects::{Availability, MeasuredLoad};
+use sim_eks::internal::DownReasonKind;
+use sim_eks::objects::MeasuredLoad;
 use sim_eks::quantity::counted;
-use sim_eks::record::{LimitStatus, UnschedulablePods, unit_of};
-use sim_eks::spec::Spec;
+use sim_eks::record::{UnschedulablePods, unit_of};
 use sim_kernel::internal::{CompactSort, SortedMap};
 use sim_study::internal::{is_frequent, may_hide_miss};
 use sim_study::{Findings, Objective, Unit, VerdictStatus};
@@ -361,20 +361,44 @@ fn shortest_outage_s(trial: &Trial) -> f64 {
     if has_zone_failure(&trial.model) { KUBELET_RECONNECT_S } else { BlastRadius::BRIEF_S }
 }
 
-/// Returns the replicated services that keep a serving pod, but lack their quorum or primary for more than a brief time.
-pub(super) fn services_without_quorum_or_primary(trial: &Trial) -> Vec<&ServiceResult> {
-    let (spec, without_pods) = (Spec::of(&trial.model), services_down(trial, true));
-    let mut clustered = trial.model.monitored_services();
-    clustered.retain(|service| {
+/// Returns the outages of replicated services that another number of nodes might prevent.
+pub(super) fn avoidable_outages(trial: &Trial) -> Vec<Outage> {
+    let downtime = |outcome: &ServiceOutcome| match outcome.reasons.first() {
+        Some(reason) if may_depend_on_nodes(*reason) => outcome.down,
+        _ => outcome.without_pods,
+    };
+    let mut outages = trial.outcomes.outages(downtime);
+    outages.retain(|outage| outage.lasts_at_least(shortest_outage_s(trial)) && outage.replicas != 1);
+    outages
+}
+
+/// Returns whether other nodes might prevent an outage with this reason. No size protects a primary, which is a single
+/// pod. The outage of a needed service counts for that service.
+fn may_depend_on_nodes(reason: DownReasonKind) -> bool {
+    use DownReasonKind::*;
+    match reason {
+        NoServingPod | QuorumLost | NoHealthyTarget => true,
+        PrimaryFailover | PrimaryLost | DependencyUnavailable | Needs | LookupsFail => false,
+    }
+}
+
+/// Returns the replicated services that have a serving pod, but do not work for more than a brief time. A service that
+/// fails with another one is left out, because that one is listed. So is the usual failover of a managed database.
+pub(super) fn services_down_with_pods(trial: &Trial) -> Vec<&ServiceResult> {
+    let (outcomes, without_pods) = (&trial.outcomes, services_down(trial, true));
+    let mut replicated = trial.model.monitored_services();
+    replicated.retain(|service| {
         let planned = service.workloads.iter().filter_map(|index| trial.model.deployments.get(*index));
         planned.map(|workload| workload.replicas).sum::<u32>() > 1
-            && service.workloads.iter().any(|it| spec.workload(*it).software().availability != Availability::AnyReplica)
     });
-    let results = trial.outcomes.results().iter();
-    let lasting = results.filter(|it| it.downtime_s > shortest_outage_s(trial) || it.status == LimitStatus::Over);
-    lasting
-        .filter(|service| service.root.is_none() && !service.never_ran)
-        .filter(|service| clustered.iter().any(|it| it.name == service.name))
+    let mut lasting = outcomes.outages(|outcome| TimeLost { total: outcome.counted, ..outcome.down });
+    lasting.retain(|outage| outage.is_over_limit || outage.lasts_at_least(shortest_outage_s(trial)));
+    let is_dependency = |name: &String| outcomes.result_of(name).is_some_and(|result| result.is_dependency);
+    let results = outcomes.results().iter();
+    results
+        .filter(|service| service.root.as_ref().is_none_or(is_dependency) && !service.never_ran)
+        .filter(|service| lasting.iter().any(|it| it.name == service.name))
+        .filter(|service| replicated.iter().any(|it| it.name == service.name))
         .filter(|service| without_pods.iter().all(|it| it.name != service.name))
         .collect()
 }
@@ -388,13 +412,13 @@ fn outages_per_run(trial: &Trial, services: &[Outage]) -> f64 {
 /// Returns whether outages of replicated services are rare at this cluster size. If so, a few outage-free runs at
 /// another size do not prove that the other size avoids them.
 pub(super) fn are_outages_rare(trial: &Trial) -> bool {
-    outages_per_run(trial, &services_down(trial, true)) <= OUTAGE_RATE_TOLERANCE[1]
+    outages_per_run(trial, &avoidable_outages(trial)) <= OUTAGE_RATE_TOLERANCE[1]
 }
 
 /// Returns a reason to reject the candidate if replicated services go down more often than at the largest cluster size.
 /// Such a difference shows that more nodes would help.
 pub(super) fn rejection_reason_for_outages(trial: &Trial, largest: &Trial) -> Option<RejectionReason> {
-    let (down_here, unavoidable) = (services_down(trial, true), services_down(largest, true));
+    let (down_here, unavoidable) = (avoidable_outages(trial), avoidable_outages(largest));
     let [factor, margin] = OUTAGE_RATE_TOLERANCE;
     let allowed = if unavoidable.is_empty() { 0.0 } else { outages_per_run(largest, &unavoidable) * factor + margin };
     let mut new = down_here.clone();
@@ -418,7 +442,7 @@ pub(super) fn rejection_reason_for_outages(trial: &Trial, largest: &Trial) -> Op
 /// Returns whether more replicated services go down, or more services exceed their limit, than in `other`.
 pub(super) fn has_more_outages(trial: &Trial, other: &Trial) -> bool {
     let over_limit = |trial: &Trial| trial.outcomes.over_limit().map(chance_of_outage).sum::<f64>();
-    let replicated = |trial: &Trial| outages_per_run(trial, &services_down(trial, true));
+    let replicated = |trial: &Trial| outages_per_run(trial, &avoidable_outages(trial));
     over_limit(trial) > over_limit(other) || replicated(trial) > replicated(other)
 }
 
