@@ -130,6 +130,52 @@ fn yearly_downtime_is_the_sum_of_its_incidents() {
     assert!((number(&full["minutes_a_year"]["value"]) - 525_960.0 / 2.0).abs() < 1.0, "{full}");
 }
 
+/// One zone has both pods of `checkout`, beside 30 times as many pods of `web` in all zones.
+const SMALL_SERVICE_IN_ONE_ZONE: &str = r#"
+[cluster]
+region = "eu-west-1"
+node_groups = [{ name = "general", desired = 6 }]
+[[deployments]]
+name = "checkout"
+replicas = 2
+node_selector = { "topology.kubernetes.io/zone" = "eu-west-1a" }
+[[deployments]]
+name = "web"
+replicas = 60
+cpu = "50m"
+"#;
+
+/// Returns the result of a year whose only incident is one loss of two zones, which lasts 135 minutes.
+fn year_with_one_outage(options: &str) -> Value {
+    let dir = TestDir::new();
+    dir.write("shop.toml", SMALL_SERVICE_IN_ONE_ZONE);
+    let rates = ekssim::studies::INCIDENTS.map(|name| format!("--rate {name}={}", u8::from(name == "two-zones-lost")));
+    run_study(&dir, &format!("availability -f shop.toml --replications 1 {} {options}", rates.join(" ")))
+}
+
+#[test]
+fn yearly_downtime_is_that_of_the_worst_service() {
+    let year = year_with_one_outage("");
+    assert_eq!(year["service"], "default/checkout");
+    // Two of the three pairs of zones include that of checkout, which then needs a few minutes to start.
+    let minutes = year["minutes_a_year"]["value"].as_f64().expect("a number");
+    assert!((90.0..100.0).contains(&minutes), "{minutes}");
+    let rows = year["details"][0]["rows"].as_array().expect("a row for each service");
+    assert_eq!(rows.len(), 3);
+    assert_eq!(rows[0]["name"], "default/checkout");
+    assert_eq!(rows[0]["cells"][0]["value"], year["chance"]["value"]);
+}
+
+#[test]
+fn yearly_downtime_says_what_its_metric_leaves_out() {
+    let answer = year_with_one_outage("--metric api.availability.admin")["answer"].to_string();
+    assert!(answer.contains("no incident originates in the control plane"), "{answer}");
+    // A tenth of the requests fail, which takes no service down.
+    let errors = "--traffic web=1/s --fault deployment.impair,deployment=web,errors=10%";
+    let answer = year_with_one_outage(errors)["answer"].to_string();
+    assert!(answer.contains("--metric traffic.availability"), "{answer}");
+}
+
 #[test]
 fn service_without_endpoints_counts_as_failed_in_proportion_to_its_replicas() {
     // The 12 `web` pods are too large for any node, and only the 2 CoreDNS pods run. The metric weights each workload
