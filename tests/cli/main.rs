@@ -21,6 +21,7 @@ mod data_safety;
 mod determinism;
 mod diagnosis;
 mod diff;
+mod down_reasons;
 mod external_databases;
 mod import;
 mod input_files;
