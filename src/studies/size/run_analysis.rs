@@ -6,7 +6,7 @@ use super::rejection_reason::{RejectionReason, format_name_list};
 use super::running_nodes::RunningNodes;
 use super::search::SizeCandidate;
 use super::size_sequence::{has_zone_failure, peak_replicas};
-use crate::trial::{Outage, ServiceOutcome, TimeLost, Trial};
+use crate::trial::{Outage, ServiceOutcome, Trial};
 use reports::blast_radius::{BlastRadius, ServiceResult};
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
 use reports::internal::{chance_of_outage, judged_metric};
@@ -383,7 +383,7 @@ fn may_depend_on_nodes(reason: DownReasonKind) -> bool {
 }
 
 /// Returns the replicated services that have a serving pod, but do not work for more than a brief time. A service that
-/// fails with another one is left out, because that one is listed. So is the usual failover of a managed database.
+/// fails with another one is left out, because that one is listed. So is one that only waits for a database to fail over.
 pub(super) fn services_down_with_pods(trial: &Trial) -> Vec<&ServiceResult> {
     let (outcomes, without_pods) = (&trial.outcomes, services_down(trial, true));
     let mut replicated = trial.model.monitored_services();
@@ -391,12 +391,15 @@ pub(super) fn services_down_with_pods(trial: &Trial) -> Vec<&ServiceResult> {
         let planned = service.workloads.iter().filter_map(|index| trial.model.deployments.get(*index));
         planned.map(|workload| workload.replicas).sum::<u32>() > 1
     });
-    let mut lasting = outcomes.outages(|outcome| TimeLost { total: outcome.counted, ..outcome.down });
+    let mut lasting = outcomes.outages(|outcome| outcome.down);
     lasting.retain(|outage| outage.is_over_limit || outage.lasts_at_least(shortest_outage_s(trial)));
-    let is_dependency = |name: &String| outcomes.result_of(name).is_some_and(|result| result.is_dependency);
+    let is_unavailable_dependency = |name: &String| {
+        let mut in_runs = outcomes.runs().filter_map(|run| run.get(name));
+        in_runs.any(|outcome| outcome.reasons.contains(&DownReasonKind::DependencyUnavailable))
+    };
     let results = outcomes.results().iter();
     results
-        .filter(|service| service.root.as_ref().is_none_or(is_dependency) && !service.never_ran)
+        .filter(|service| service.root.as_ref().is_none_or(is_unavailable_dependency) && !service.never_ran)
         .filter(|service| lasting.iter().any(|it| it.name == service.name))
         .filter(|service| replicated.iter().any(|it| it.name == service.name))
         .filter(|service| without_pods.iter().all(|it| it.name != service.name))
