@@ -174,8 +174,8 @@ pub(crate) fn run_to_verdict(
     Task { correction: multiplicity, ..Task::new(plan, options) }.run(options, options.thread_count_for(plan))
 }
 
-/// Returns the number of tests among which `ekssim run` divides the significance level of a missed limit by default: one
-/// for each objective in each interim analysis.
+/// Returns the number of tests among which `ekssim run` divides the significance level of a missed limit by default:
+/// one for each objective in each interim analysis.
 pub(crate) fn default_test_count(plan: &Arc<Model>) -> u32 {
     let task = Task::new(plan, &RunOptions::default());
     task.tests_for_a_miss().saturating_mul(task.stopping_rule.interim_analyses(plan).iter().count() as u32)

@@ -59,8 +59,8 @@ impl Outcomes {
         self.results.iter().filter(|result| is_over_limit(result))
     }
 
-    /// Returns the outages that are worth preventing, the longest first. An outage is if it exceeds a limit, or if it
-    /// stops a running service for more than a brief time.
+    /// Returns the outages that are worth preventing, the longest first: those that exceed a limit, and those that stop
+    /// a running service for more than a brief time.
     pub fn significant_outages(&self) -> Vec<Outage> {
         let mut outages = self.outages(|outcome| outcome.down);
         outages.retain(|outage| {

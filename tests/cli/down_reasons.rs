@@ -52,8 +52,8 @@ const NODES: &str = "[network]\nnat = \"HighlyAvailable\"\n[cluster]\nregion = \
     [[cluster.node_groups]]\nname = \"general\"\ninstance_type = \"m5.large\"\ndesired = 3\nmax = 6\n";
 const SCENARIO: &str = "duration = \"15m\"\nwarm_up = \"30s\"\nservice_limits = true\n";
 
-/// A directory with the scenario `incident.toml` and four clusters. `healthy.toml` and `over.toml` have the tight limit,
-/// and `healthy-loose.toml` and `within.toml` have the loose one.
+/// A directory with the scenario `incident.toml` and four clusters. `healthy.toml` and `over.toml` have the tight
+/// limit, and `healthy-loose.toml` and `within.toml` have the loose one.
 struct Clusters {
     dir: TestDir,
     reason: DownReasonKind,
@@ -89,7 +89,8 @@ impl Clusters {
         parse_and_validate_result(&self.dir.read("out/result.json"))
     }
 
-    /// Returns the results of a command for the healthy cluster, the weak one within its limit, and the weak one over it.
+    /// Returns the results of a command for the healthy cluster, the weak one within its limit, and the weak one over
+    /// it.
     fn results(&self, command: &str) -> [Value; 3] {
         ["healthy", "within", "over"].map(|cluster| self.result(&format!("{command} -f {cluster}.toml"), 2))
     }

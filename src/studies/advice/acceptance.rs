@@ -64,8 +64,9 @@ mod tests {
     #[test]
     fn fix_that_leaves_a_quorum_in_two_zones_is_inconclusive() {
         let simulation = Simulation::new("az-failure")
-            .set("deployments.web.availability=quorum")
-            .set("cluster.node_groups.0.zones=a,b");
+            .set("workload=null")
+            .set("deployments=[{ name = 'store', replicas = 3, availability = 'quorum' }]")
+            .set("cluster.node_groups.0.zones=['a', 'b']");
         assert_eq!(accepted_verdict(&simulation.load().expect("valid settings"), true, Met), Some(Open));
     }
 }

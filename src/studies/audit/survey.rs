@@ -60,7 +60,8 @@ pub(super) struct Survey {
     pub rare: Vec<Finding>,
     /// The cases that cannot run on this cluster, by index, each with the reason.
     pub impossible: SortedMap<usize, String>,
-    /// For each simulated case, the number of tests among which its `ekssim run` command divides the significance level.
+    /// For each simulated case, the number of tests among which its `ekssim run` command divides the significance
+    /// level.
     pub test_counts: SortedMap<usize, u32>,
     /// The exposure of each case, as in [`Schedule::exposure`].
     pub exposure: SortedMap<usize, SortedMap<usize, SortedSet<u32>>>,

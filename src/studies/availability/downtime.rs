@@ -43,8 +43,8 @@ fn unavailable_fractions(findings: &Findings, metric: &str) -> Vec<f64> {
     findings.runs.iter().filter_map(|run| Some(lost(run.values[column]?).clamp(0.0, 1.0))).collect()
 }
 
-/// Returns one cause for each of `incidents`. `variants` has the unavailable fractions of each variant of each incident,
-/// in order. The first incident is the baseline, whose mean is subtracted from the others.
+/// Returns one cause for each of `incidents`. `variants` has the unavailable fractions of each variant of each
+/// incident, in order. The first incident is the baseline, whose mean is subtracted from the others.
 pub(super) fn causes(incidents: &[Incident], variants: impl Iterator<Item = Vec<f64>>) -> Vec<Cause> {
     let mut variants = variants.peekable();
     let baseline_loss = variants.peek().map_or(0.0, |runs| runs.iter().sum::<f64>() / runs.len().max(1) as f64);

@@ -383,7 +383,8 @@ fn may_depend_on_nodes(reason: DownReasonKind) -> bool {
 }
 
 /// Returns the replicated services that have a serving pod, but do not work for more than a brief time. A service that
-/// fails with another one is left out, because that one is listed. So is one that only waits for a database to fail over.
+/// fails with another one is left out, because that one is listed. So is one that only waits for a database to fail
+/// over.
 pub(super) fn services_down_with_pods(trial: &Trial) -> Vec<&ServiceResult> {
     let (outcomes, without_pods) = (&trial.outcomes, services_down(trial, true));
     let mut replicated = trial.model.monitored_services();

@@ -1,7 +1,7 @@
 //! A healthy and a weak cluster for each reason why a service can be down.
 
-/// Two clusters that differ in one weakness, and an incident in which only the weak one has a lasting outage. That outage
-/// takes the service `default/app` down for more than 2 minutes and less than 2 hours.
+/// Two clusters that differ in one weakness, and an incident in which only the weak one has a lasting outage. That
+/// outage takes the service `default/app` down for more than 2 minutes and less than 2 hours.
 pub struct Case {
     /// The keys of the workload `app` in the healthy cluster, followed by any other tables.
     pub healthy: &'static [&'static str],

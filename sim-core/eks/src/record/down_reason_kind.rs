@@ -1,5 +1,5 @@
-//! The kinds of [`DownReason`], for ekssim's other crates. They cannot match a `DownReason` exhaustively, so a new reason
-//! would pass them unnoticed.
+//! The kinds of [`DownReason`], for ekssim's other crates. They cannot match a `DownReason` exhaustively, so a new
+//! reason would pass them unnoticed.
 
 use super::DownReason;
 
