@@ -168,6 +168,10 @@ pub enum Cause {
     ScaledToZero,
     /// The time that a load balancer takes to register a new pod and find it healthy.
     TargetRegistration,
+    /// A pod has no controller, so nothing replaces it.
+    BarePod,
+    /// A DaemonSet has lost all the nodes that it runs on.
+    DaemonSetNodes,
     /// The injected fault itself, as opposed to a setting that made the fault's effect worse.
     Fault,
     /// Any other cause. A cause name that this ekssim version does not know also deserializes to this variant.
@@ -185,6 +189,8 @@ impl Cause {
     pub fn label(self) -> String {
         let label = match self {
             Cause::SingleReplica => "single replica",
+            Cause::BarePod => "pod without a controller",
+            Cause::DaemonSetNodes => "DaemonSet on too few nodes",
             Cause::ReplicasInOneZone => "all replicas in one zone",
             Cause::ReplicasOnOneNode => "all replicas on the affected nodes",
             Cause::NoDisruptionBudget => "no PodDisruptionBudget",

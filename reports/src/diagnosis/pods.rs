@@ -20,6 +20,7 @@ mod preconditions;
 mod scheduling;
 mod shared_claims;
 mod time_attribution;
+mod unmanaged;
 mod updates;
 
 use super::{Cause, Part, Stage, Subject, events};

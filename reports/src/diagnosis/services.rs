@@ -193,11 +193,13 @@ fn explain_downtime_from_diagnosis(
     }
     let Some(first) = causes.first() else { return format!("{subject} {failure}") };
     // The texts of these causes already name the service, so they need no introduction.
-    let is_self_contained = matches!(first.cause, Cause::SingleReplica | Cause::ReplicasInOneZone)
-        && matches!(reason_of(model, downtime), DownReason::NoServingPod | DownReason::NoHealthyTarget)
-        && !root.never_ran;
+    let is_self_contained =
+        matches!(first.cause, Cause::SingleReplica | Cause::ReplicasInOneZone | Cause::BarePod | Cause::DaemonSetNodes)
+            && matches!(reason_of(model, downtime), DownReason::NoServingPod | DownReason::NoHealthyTarget)
+            && !root.never_ran;
     let introduction = if is_self_contained { String::new() } else { format!("{subject} {failure}: ") };
-    let second = causes.get(1).map_or_else(String::new, |second| format!(". {}", format_sentence(second.text())));
+    let second = causes.iter().skip(1).find(|other| other.text() != first.text());
+    let second = second.map_or_else(String::new, |second| format!(". {}", format_sentence(second.text())));
     format!("{introduction}{}{}", describe_cause_with_location(first), second.trim_end_matches('.'))
 }
 

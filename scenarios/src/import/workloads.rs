@@ -12,7 +12,6 @@ mod buffered_diagnostics;
 mod containers;
 mod disruption_budgets;
 mod field_cursor;
-mod ingress_daemon_sets;
 mod jobs;
 mod lifecycle;
 mod limit_ranges;
@@ -31,6 +30,8 @@ mod release_hooks;
 mod resources;
 mod scenario_tables;
 mod selectors;
+mod service_selectors;
+mod serving_daemon_sets;
 mod sidecar_injection;
 mod software;
 mod storage;
@@ -205,10 +206,9 @@ impl WorkloadImporter {
         );
         // Messages cite the line of the workload object, not that of its pod template.
         pod.scenario_table = pod.scenario_table.with_line(object.line());
-        if key.kind == WorkloadKind::DaemonSet && software::is_ingress_proxy(&pod) {
-            let mut copy = Pod::read(template, &key.namespace, BufferedDiagnostics::new(key.display_name()));
-            copy.scenario_table = copy.scenario_table.with_line(object.line());
-            ingress_daemon_sets::add_serving_deployment(&mut self.registry, &key, copy);
+        // Argo Rollouts adds these labels to the pods of the revision that is in use, and Services may select them.
+        for path in ["spec.strategy.canary.stableMetadata.labels", "spec.strategy.blueGreen.activeMetadata.labels"] {
+            pod.labels.extend(object.string_map(path));
         }
         update_strategy::read_update_strategy(kind, object, &mut pod);
         pod.volumes.read_claim_templates(object);
@@ -239,7 +239,9 @@ impl WorkloadImporter {
         }
         self.bare_pods.finish(&mut self.registry);
         self.job_run_times.finish(&mut self.registry);
+        let serving = serving_daemon_sets::add_serving_workloads(&mut self.registry, &self.traffic);
         self.registry.assign_unique_names();
+        serving_daemon_sets::link_to_daemon_sets(&mut self.registry, &serving);
         let claims = self.templates.finish(&mut self.registry, diagnostics);
         software::write_keys(&mut self.registry, &self.address_resolver, diagnostics);
         for (key, workload) in &mut self.registry.workloads {

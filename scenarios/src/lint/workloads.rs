@@ -65,6 +65,7 @@ fn blocked_drain_message(pods: u32) -> String {
 /// Three kinds of workload are exempt:
 /// - Jobs, because a failed Job pod is retried.
 /// - Workloads that scale with a HorizontalPodAutoscaler or with the nodes.
+/// - Bare pods, which have no replica count.
 /// - Node autoscalers, because leader election keeps only one replica active anyway.
 pub(super) fn single_replica_warnings(model: &Model) -> Vec<Note> {
     let node_autoscalers = model.autoscaler.iter().chain(&model.objects.node_autoscaling.second);
@@ -72,7 +73,7 @@ pub(super) fn single_replica_warnings(model: &Model) -> Vec<Note> {
     let is_single = |index: &usize| {
         let deployment = &model.deployments[*index];
         let workload = Spec::of(model).workload(*index);
-        let is_fixed = deployment.control.job.is_none() && !workload.has_hpa() && !workload.serves_daemon_set();
+        let is_fixed = deployment.control.job.is_none() && !workload.has_hpa() && workload.has_managed_replicas();
         deployment.replicas == 1 && is_fixed && !exempt.contains(index) && runs_on_ec2_nodes(model, deployment)
     };
     let (with_volume, stateless): (Vec<usize>, Vec<usize>) = (0..model.deployments.len())

@@ -41,6 +41,7 @@ mod price_file;
 mod reference_docs;
 mod scenario_schema;
 mod scheduler;
+mod service_backends;
 mod service_graph;
 mod service_graph_vs_requests;
 mod set_flag;

@@ -225,10 +225,13 @@ pub struct Workload {
     /// Whether the manifest has no `spec.replicas`, so that the replica count is an assumption.
     #[serde(skip_serializing_if = "is_default")]
     pub replicas_assumed: bool,
-    /// Whether the workload is a placeholder that serves requests for the DaemonSet of the same name. Such a workload
-    /// does not exist in the user's cluster.
+    /// Whether the workload is a placeholder that serves requests for a DaemonSet. Such a workload does not exist in
+    /// the user's cluster.
     #[serde(skip_serializing_if = "is_default")]
     pub serves_daemon_set: bool,
+    /// The name of that DaemonSet. The workload's pods are then the DaemonSet's pods, and no ReplicaSet creates any.
+    #[serde(skip_serializing_if = "is_default")]
+    pub daemon_set: Option<String>,
 }
 
 /// A pod template. Each rollout creates a new revision of the template, and selectors can distinguish the revisions

@@ -21,6 +21,7 @@ mod conflicts;
 mod disruption_budget;
 mod node_autoscaling;
 mod own_cluster;
+mod pod_owner;
 mod scheduling;
 mod service_graph;
 mod software;

@@ -41,7 +41,7 @@ const BUILT_IN_RESOURCES: [&str; 25] = [
 
 /// The custom resource types that the importer reads. A cluster has them only if their CustomResourceDefinitions are
 /// installed.
-const CUSTOM_RESOURCES: [&str; 23] = [
+const CUSTOM_RESOURCES: [&str; 31] = [
     "nodepools.karpenter.sh",
     "ec2nodeclasses.karpenter.k8s.aws",
     "nodeclasses.eks.amazonaws.com",
@@ -60,11 +60,19 @@ const CUSTOM_RESOURCES: [&str; 23] = [
     "grpcroutes.gateway.networking.k8s.io",
     "tcproutes.gateway.networking.k8s.io",
     "tlsroutes.gateway.networking.k8s.io",
+    "udproutes.gateway.networking.k8s.io",
     "loadbalancerconfigurations.gateway.k8s.aws",
     "targetgroupconfigurations.gateway.k8s.aws",
     "gateways.networking.istio.io",
     "virtualservices.networking.istio.io",
     "destinationrules.networking.istio.io",
+    "httpproxies.projectcontour.io",
+    "ingressroutes.traefik.io",
+    "ingressroutetcps.traefik.io",
+    "traefikservices.traefik.io",
+    "ingressroutes.traefik.containo.us",
+    "ingressroutetcps.traefik.containo.us",
+    "traefikservices.traefik.containo.us",
 ];
 
 fn resource_types() -> impl Iterator<Item = &'static str> {

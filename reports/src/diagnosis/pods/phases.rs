@@ -3,7 +3,7 @@
 
 use super::indexed_run::{IndexedRun, TimeWindow};
 use super::time_attribution::PhaseSpan;
-use super::{blockers, instance_replacement, memory, preconditions, scheduling, shared_claims};
+use super::{blockers, instance_replacement, memory, preconditions, scheduling, shared_claims, unmanaged};
 use crate::diagnosis::{Cause, Part, Stage, Subject, cpu, faults};
 use sim_eks::plan::WorkloadKind;
 use sim_eks::quantity::show_duration;
@@ -31,7 +31,8 @@ pub(super) fn diagnose_phase(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Vec<
     let outage = could_be_api_outage(span).then(outage).flatten();
     let mut parts = match (outage, span.step.phase) {
         (Some(outage), _) => vec![outage],
-        (None, WaitPhase::Unschedulable) => scheduling::unschedulable_causes(run, span),
+        (None, WaitPhase::Unschedulable) => unmanaged::full_node_cause(run, span.workload())
+            .map_or_else(|| scheduling::unschedulable_causes(run, span), |part| vec![part]),
         (None, _) => vec![cause_by_phase_kind(run, span)],
     };
     let origin = run.causal_chain_ids(span.step.event.or(span.wait.origin));
@@ -81,6 +82,10 @@ fn could_be_api_outage(span: &PhaseSpan<'_>) -> bool {
 fn cause_by_phase_kind(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Part {
     let phase = span.step.phase;
     let is_on_failed_node = phase.is_on_failed_node() || phase == WaitPhase::Terminating;
+    let is_gone = phase.is_on_failed_node() || phase == WaitPhase::Creation && span.duration_s() > NORMAL_API_PHASE_S;
+    if let Some(lost) = unmanaged::lost_pod_cause(run, span.workload(), stage_of(phase)).filter(|_| is_gone) {
+        return lost;
+    }
     // If the pod's volume is in the failed zone, blame the volume. A faster eviction would not help, because the
     // replacement pod could not run anyway.
     if let Some(volume) = scheduling::stranded_volume_cause(run, span).filter(|_| is_on_failed_node) {

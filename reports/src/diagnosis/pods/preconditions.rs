@@ -2,7 +2,7 @@
 //! drain, and the reason why several pods were affected at once. The diagnosis calls these causes preconditions.
 
 use super::indexed_run::IndexedRun;
-use super::{blockers, memory};
+use super::{blockers, memory, unmanaged};
 use crate::diagnosis::{Cause, Part, Stage, Subject};
 use sim_eks::objects::{UpdateStrategy, ZONE_LABEL};
 use sim_eks::plan::ZoneId;
@@ -239,7 +239,14 @@ fn find_preconditions(run: &IndexedRun<'_>, loss: &MissingReplicas<'_>, at: SimT
     let is_cut_off = matches!(first.phase, WaitPhase::TaintQueue | WaitPhase::Toleration) && lost_api().is_some();
     let scale_in = scale_in_termination_cause(run, loss).filter(|_| !is_deleted);
     let is_in_failed_zone = loss.latest_wait.lost_on.is_some_and(|(_, zone)| run.has_zone_failed(zone, (at, at)));
+    let unreplaced = unmanaged::lost_pod_cause(run, loss.workload_waits.workload, Stage::Precondition);
     let mut parts = match trigger.map(|(trigger, _)| trigger) {
+        Some(PodRemovalReason::Rollout) if unreplaced.is_some() => {
+            vec![rollout_strategy_cause(run, loss.workload_waits.workload)]
+        }
+        // A DaemonSet replaces the pods that a fault removes from working nodes.
+        Some(PodRemovalReason::InjectedFault) if unreplaced.is_some() && !first.phase.is_on_failed_node() => Vec::new(),
+        _ if unreplaced.is_some() && !is_cut_off => Vec::from_iter(unreplaced),
         Some(PodRemovalReason::Rollout) if is_deleted || loss.latest_wait.lost_on.is_none() => {
             let part = rollout_strategy_cause(run, loss.workload_waits.workload);
             let is_ordinary = part.is_ordinary && loss.missing < loss.desired;

@@ -211,8 +211,24 @@ impl Reader<'_> {
                     self.need_object("Service", namespace, name);
                 }
             }
-            // The routes of Traefik and of Contour.
-            "IngressRoute" | "HTTPProxy" => self.need_services(object, "spec.routes.services", true),
+            // The routes of Traefik, Contour and others.
+            "IngressRoute" | "IngressRouteTCP" | "IngressRouteUDP" | "HTTPProxy" => {
+                self.need_services(object, "spec.routes.services", true);
+                self.need_services(object, "spec.tcpproxy.services", true);
+            }
+            "TraefikService" => {
+                for path in ["weighted.services", "highestRandomWeight.services", "mirroring", "failover.service"] {
+                    self.need_services(object, &format!("spec.{path}"), true);
+                }
+            }
+            "TCPIngress" | "UDPIngress" => self.need_named_services("spec.rules.backend.serviceName"),
+            "ApisixRoute" => {
+                self.need_named_services("spec.http.backends.serviceName");
+                self.need_named_services("spec.stream.backend.serviceName");
+            }
+            "VirtualServer" | "VirtualServerRoute" | "TransportServer" => {
+                self.need_named_services("spec.upstreams.service")
+            }
             "Gateway" => {
                 self.need_all(object, &[("GatewayClass", "spec", "gatewayClassName")]);
                 // Istio's Gateway has no class, and selects its proxies instead.
@@ -283,6 +299,13 @@ impl Reader<'_> {
                 let namespace = text_at(backend, "namespace").unwrap_or(self.namespace);
                 self.need_service(namespace, name, text_at(backend, "port"), is_entry_point);
             }
+        }
+    }
+
+    /// Reads the backends of an entry point that are only the names of Services in its own namespace.
+    fn need_named_services(&mut self, path: &str) {
+        for name in nodes_at(self.object, path).into_iter().filter_map(Node::text) {
+            self.need_service(self.namespace, name, None, true);
         }
     }
 

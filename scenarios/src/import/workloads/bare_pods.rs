@@ -44,7 +44,7 @@ impl BarePods {
         }
     }
 
-    /// Converts each group of identical pods to a Deployment, because every simulated pod has a controller.
+    /// Converts each group of identical pods to a Deployment with `bare_pods`, whose lost pods are not replaced.
     pub fn finish(&mut self, registry: &mut WorkloadRegistry) {
         for ((namespace, stem), all) in std::mem::take(&mut self.0) {
             let is_only_group = all.len() == 1;
@@ -54,8 +54,8 @@ impl BarePods {
                 } else {
                     group.first_pod_name
                 };
-                let text =
-                    "this pod has no controller, but is simulated as a Deployment, so it is replaced when it is lost";
+                let text = "this pod has no controller, so it is not replaced when it is lost. It counts as a service only \
+                     if a Service selects it";
                 let line = group.pod.scenario_table.line();
                 group.pod.diagnostics.note_assumption(line, text);
                 group.pod.scenario_table.set_flag("bare_pods", line, true);

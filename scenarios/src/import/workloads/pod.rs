@@ -16,7 +16,7 @@ use super::traffic::TrafficControllerInfo;
 use super::traffic_settings::{TrafficSettings, read_traffic_settings};
 use crate::diagnostics::Impact;
 use crate::scenario::table_builder::Table;
-use crate::scenario::tree::Line;
+use crate::scenario::tree::{Line, Node};
 use sim_eks::quantity::parse_duration;
 use sim_kernel::internal::SortedMap;
 
@@ -144,6 +144,11 @@ impl Pod {
             failover_delay_s: 0,
             diagnostics: remarks,
         }
+    }
+
+    /// Whether the pod's priority is below zero. Call this after its PriorityClass has been resolved.
+    pub fn has_negative_priority(&self) -> bool {
+        matches!(self.scenario_table.get("priority").map(|it| &it.node), Some(Node::Text(text)) if text.starts_with('-'))
     }
 
     /// Whether two pods or pod templates have the same settings. Source lines are ignored.

@@ -31,7 +31,8 @@ pub(super) fn summarize(registry: &WorkloadRegistry) -> SortedMap<WorkloadKey, P
     let mut pod_sets = SortedMap::new();
     for (key, workload) in &registry.workloads {
         let pods = PodSet {
-            kind: key.kind.name(),
+            kind: if workload.pod.scenario_table.has("one_per_node") { WorkloadKind::DaemonSet } else { key.kind }
+                .name(),
             namespace: key.namespace.clone(),
             name: key.name.clone(),
             name_in_deployments: None,

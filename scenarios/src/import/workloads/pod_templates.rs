@@ -15,6 +15,7 @@ use super::pod::{JOB_LABELS, Pod};
 use super::registry::{WorkloadKey, WorkloadKind, WorkloadRegistry};
 use super::resources::{ResourceList, fill_defaults, read_resource_list};
 use super::selectors::Labels;
+use super::service_selectors::ServiceSelector;
 use super::storage::{StorageObjects, VolumeBinder};
 use super::{matches_kind_and_group, release_hooks, sidecar_injection};
 use crate::diagnostics::Diagnostics;
@@ -54,7 +55,7 @@ pub(super) struct PodTemplateContext {
     /// The zone of each node, by node name.
     node_zones: SortedMap<String, Option<String>>,
     /// The selector and the target ports of each Service, by namespace.
-    services: SortedMap<String, Vec<(Labels, Vec<TargetPort>)>>,
+    services: SortedMap<String, Vec<(ServiceSelector, Vec<TargetPort>)>>,
     notes: AggregatedNotes,
 }
 
@@ -97,7 +98,7 @@ impl PodTemplateContext {
                 self.services
                     .entry(namespace.to_owned())
                     .or_default()
-                    .push((object.string_map("spec.selector"), ports));
+                    .push((ServiceSelector::new(namespace, &object.string_map("spec.selector")), ports));
             }
         }
         remarks.flush_to(diagnostics);
@@ -167,10 +168,7 @@ impl PodTemplateContext {
     fn write_pod_template(&mut self, key: &WorkloadKey, pod: &mut Pod) {
         let line = pod.scenario_table.line();
         let services = self.services.get(&key.namespace).filter(|_| pod.containers.long_running().count() > 1);
-        let selects = |selector: &Labels| {
-            !selector.is_empty() && selector.iter().all(|(label, value)| pod.labels.get(label) == Some(value))
-        };
-        let selecting = services.into_iter().flatten().filter(|(selector, _)| selects(selector));
+        let selecting = services.into_iter().flatten().filter(|(selector, _)| selector.selects(key, &pod.labels));
         let targets: Vec<&TargetPort> = selecting.flat_map(|(_, ports)| ports).collect();
         pod.containers.choose_main(&key.name, &targets);
         pod.requests = pod.containers.total_requests();

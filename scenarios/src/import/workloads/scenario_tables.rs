@@ -3,6 +3,7 @@
 use super::super::cluster::ExternalHost;
 use super::registry::{Workload, WorkloadKey, WorkloadKind, WorkloadRegistry, WorkloadSource};
 use super::selectors::Labels;
+use super::service_selectors::ServiceSelector;
 use super::traffic::{TrafficImporter, TrafficTables};
 use crate::diagnostics::Diagnostics;
 use crate::scenario::table_builder::Table;
@@ -43,12 +44,18 @@ pub(super) fn write_workloads(
     let names: Vec<String> = workloads.iter().map(|(key, _)| registry.name_in_scenario(key).to_owned()).collect();
     let workload_index = BackendIndex::new(&workloads, &names);
     let hosts = external_hosts(&workloads, &workload_index);
-    let TrafficTables { scenario_lists: lists, sidecars, proxy_workloads: proxies } =
+    let TrafficTables { scenario_lists: lists, sidecars, proxy_workloads: proxies, single_pod_workloads } =
         traffic.build_tables(&workloads, &workload_index, diagnostics);
     let mut lists = SortedMap::from_iter(lists);
     // A proxy, such as ingress-nginx, exits as soon as its connections have drained. Remove `ends_after`, which would
     // keep the proxy running until its grace period ends.
     proxies.into_iter().for_each(|index| workloads[index].1.pod.scenario_table.remove("ends_after"));
+    for index in single_pod_workloads {
+        let table = &mut workloads[index].1.pod.scenario_table;
+        if !table.has("availability") {
+            table.set_text("availability", table.line(), "fixed-primary");
+        }
+    }
     for (index, sidecar) in sidecars {
         let table = &mut workloads[index].1.pod.scenario_table;
         table.set_text("sidecar", table.line(), sidecar);
@@ -118,8 +125,11 @@ fn report_unsupported_field(kind: WorkloadKind, unsupported: &Entry, workload: &
 /// A Deployment or StatefulSet that a Service may select.
 pub(super) struct BackendWorkload {
     pub index: usize,
-    namespace: String,
+    key: WorkloadKey,
     labels: Labels,
+    /// Whether the workload counts as a service only if the scenario lists a Service for it. That holds for bare pods
+    /// and for pods with a negative priority.
+    pub needs_listed_service: bool,
     /// The workload's name in the scenario. It has the form `namespace/name` if the name alone is not unique.
     pub name: String,
 }
@@ -144,8 +154,9 @@ impl BackendIndex {
         listed().for_each(|(_, (_, name))| *name_counts.entry(name).or_insert(0) += 1);
         let selectable = listed().map(|(index, ((key, workload), name))| BackendWorkload {
             index,
-            namespace: key.namespace.clone(),
+            key: key.clone(),
             labels: workload.pod.labels.clone(),
+            needs_listed_service: workload.pod.scenario_table.has("bare_pods") || workload.pod.has_negative_priority(),
             name: if name_counts[name.as_str()] > 1 { format!("{}/{name}", key.namespace) } else { name.clone() },
         });
         let selectable: Vec<BackendWorkload> = selectable.collect();
@@ -168,13 +179,13 @@ impl BackendIndex {
     }
 
     /// Returns the workloads whose pods a Service selects. An empty selector selects none.
-    pub fn matching_selector(&self, namespace: &str, selector: &Labels) -> Vec<&BackendWorkload> {
+    pub fn matching_selector(&self, selector: &ServiceSelector) -> Vec<&BackendWorkload> {
         let with = |(key, value): (&String, &String)| self.by_label.get(&(key.clone(), value.clone()));
-        let smallest = selector.iter().filter_map(with).min_by_key(|positions| positions.len());
-        let is_selected = |candidate: &&BackendWorkload| {
-            candidate.namespace == namespace
-                && selector.iter().all(|(key, value)| candidate.labels.get(key) == Some(value))
-        };
-        smallest.into_iter().flatten().map(|position| &self.workloads[*position]).filter(is_selected).collect()
+        let is_selected = |candidate: &&BackendWorkload| selector.selects(&candidate.key, &candidate.labels);
+        match selector.template_labels.iter().filter_map(with).min_by_key(|positions| positions.len()) {
+            Some(fewest) => fewest.iter().map(|position| &self.workloads[*position]).filter(is_selected).collect(),
+            None if selector.ordinal.is_some() => self.workloads.iter().filter(is_selected).collect(),
+            None => Vec::new(),
+        }
     }
 }

@@ -173,6 +173,7 @@ impl Candidate<'_> {
         let is_data_port = |port: &u64| DATA_STORE_PORTS.iter().any(|known| u64::from(*known) == *port);
         match self.row {
             _ if pod.scenario_table.has("one_per_node") => ("unsafe", "a DaemonSet runs one pod on each node"),
+            _ if pod.scenario_table.has("bare_pods") => ("unsafe", "its pods have no controller"),
             Some(row) if row.more_replicas == "unsafe" => (row.more_replicas, row.reason),
             _ if pod.scenario_table.has("volume_claims") => ("unsafe", "its EBS volume attaches to only one node"),
             Some(row) => (row.more_replicas, row.reason),

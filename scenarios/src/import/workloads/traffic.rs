@@ -11,9 +11,10 @@ mod webhooks;
 
 use super::buffered_diagnostics::{BufferedDiagnostics, display_name};
 use super::field_cursor::FieldCursor;
-use super::registry::{Workload, WorkloadKey, WorkloadKind};
+use super::registry::{Workload, WorkloadKey};
 use super::scenario_tables::{BackendIndex, BackendWorkload};
-use super::selectors::{Labels, is_database_role_label};
+use super::selectors::Labels;
+use super::service_selectors::ServiceSelector;
 use crate::diagnostics::{Diagnostics, Impact};
 use crate::scenario::table_builder::Table;
 use crate::scenario::tree::{Item, Line};
@@ -30,6 +31,9 @@ type ServiceBackends<'a> = SortedMap<&'a NamespacedName, Vec<&'a BackendWorkload
 
 /// The maximum number of entries in a scenario list, such as `services` or `calls`.
 const TABLES_PER_LIST_MAX: usize = 10_000;
+
+/// Words in the name of a Service or of its port which show that it exposes metrics. The list is a heuristic.
+const METRICS_WORDS: [&str; 5] = ["metrics", "exporter", "prom", "telemetry", "monitoring"];
 
 /// The Services and related objects imported so far.
 #[derive(Debug, Default)]
@@ -49,7 +53,13 @@ pub(super) struct TrafficImporter {
 #[derive(Debug)]
 struct Service {
     line: Line,
-    selector: Labels,
+    selector: ServiceSelector,
+    /// Whether the Service has a selector, but only of labels that controllers add.
+    has_only_generated_labels: bool,
+    /// Whether the Service only exposes metrics.
+    is_for_metrics: bool,
+    /// Whether `internalTrafficPolicy` is `Local`, so that a client only reaches the pod on its own node.
+    is_node_local: bool,
     /// Maps each Service port to its `targetPort`, which is a number or the name of a container port.
     target_ports: SortedMap<u64, String>,
     traffic_distribution: Option<String>,
@@ -75,6 +85,8 @@ pub(super) struct TrafficTables {
     pub sidecars: SortedMap<usize, String>,
     /// The indices of the workloads that are ingress or gateway proxies, such as ingress-nginx.
     pub proxy_workloads: SortedSet<usize>,
+    /// The indices of the StatefulSets whose clients all use the same pod.
+    pub single_pod_workloads: Vec<usize>,
 }
 
 impl TrafficImporter {
@@ -123,6 +135,57 @@ impl TrafficImporter {
         }
     }
 
+    /// Returns the selectors of the Services through which clients reach any one pod. A Service that is headless,
+    /// node-local or only for metrics leads to each pod separately, unless an entry point leads to that Service.
+    pub fn services_with_clients(&self) -> Vec<&ServiceSelector> {
+        let public = self.public_services();
+        let has_clients = |(name, service): &(&NamespacedName, &Service)| {
+            public.contains(*name)
+                || service.headless_line.is_none() && !service.is_node_local && !service.is_for_metrics
+        };
+        self.services.iter().filter(has_clients).map(|(_, service)| &service.selector).collect()
+    }
+
+    fn public_services(&self) -> SortedSet<NamespacedName> {
+        let node_ports = self.entry_points.node_port_services(self).map(|(name, _)| name.clone());
+        self.entry_points.routed_services().into_iter().chain(node_ports).collect()
+    }
+
+    /// Returns the StatefulSets with several replicas whose clients all use the same pod. The clients are the entry
+    /// points, or else the Services with a cluster IP. Notes any other Service for one pod as an assumption.
+    fn single_pod_workloads(
+        &self,
+        service_backends: &ServiceBackends<'_>,
+        workloads: &[(WorkloadKey, Workload)],
+        diagnostics: &mut Diagnostics,
+    ) -> Vec<usize> {
+        let public = self.public_services();
+        let mut by_workload: SortedMap<usize, Vec<(bool, &Service)>> = SortedMap::new();
+        for (name, backends) in service_backends {
+            let (is_public, service) = (public.contains(*name), &self.services[*name]);
+            let replicated = backends.iter().filter(|backend| workloads[backend.index].1.replicas > Some(1));
+            for backend in replicated.filter(|_| is_public || service.headless_line.is_none()) {
+                by_workload.entry(backend.index).or_default().push((is_public, service));
+            }
+        }
+        let mut single = Vec::new();
+        for (index, mut services) in by_workload {
+            let has_entry_point = services.iter().any(|(is_public, _)| *is_public);
+            services.retain(|(is_public, _)| *is_public == has_entry_point);
+            let Some((_, first)) = services.iter().find(|(_, it)| it.selector.ordinal.is_some()) else { continue };
+            let is_single = services.iter().all(|(_, other)| other.selector.ordinal == first.selector.ordinal);
+            let text = match is_single {
+                true => "its Service selects one pod, so it is down while that pod is, unless its software is known",
+                false => "a Service selects one of its pods, but is assumed to work while the StatefulSet does",
+            };
+            let mut remarks = BufferedDiagnostics::new(workloads[index].0.display_name());
+            remarks.note_assumption(first.line, text);
+            remarks.flush_to(diagnostics);
+            single.extend(is_single.then_some(index));
+        }
+        single
+    }
+
     /// Builds the scenario tables for Services, load balancers, proxies, routes, mesh policies and calls.
     pub fn build_tables(
         &self,
@@ -135,11 +198,11 @@ impl TrafficImporter {
             .iter()
             .filter_map(|(name, service)| Some((name, service.selected_workloads(name, all, diagnostics)?)));
         let service_backends: ServiceBackends<'_> = service_backends.collect();
-        self.report_unmodelled_daemon_set_backends(&service_backends, workloads, diagnostics);
         let services = self.service_tables(&service_backends);
         let cluster =
             entry_points::Cluster { traffic: self, service_backends: &service_backends, workloads, backend_index: all };
         let mut tables = self.entry_points.build_tables(&cluster, diagnostics);
+        tables.single_pod_workloads = self.single_pod_workloads(&service_backends, workloads, diagnostics);
         let calls = calls::inferred_call_tables(
             self,
             &service_backends,
@@ -165,7 +228,8 @@ impl TrafficImporter {
     /// Returns the entries of the scenario's `services` list.
     ///
     /// A scenario gives each workload a default Service with the workload's name, so an imported Service that equals
-    /// this default is left out. It is kept if the workload also shares a Service with other workloads.
+    /// this default is left out. It is kept if the workload also shares a Service with other workloads, or would not
+    /// count as a service without it.
     fn service_tables(&self, service_backends: &ServiceBackends<'_>) -> Vec<Table> {
         let several = service_backends.iter().filter(|(_, backends)| backends.len() > 1);
         let shared: SortedSet<(&String, &String)> =
@@ -191,29 +255,6 @@ impl TrafficImporter {
             }
         }
     }
-
-    /// Reports each Service that selects DaemonSet pods as not modeled. In a simulation, DaemonSet pods receive no
-    /// requests.
-    fn report_unmodelled_daemon_set_backends(
-        &self,
-        service_backends: &ServiceBackends<'_>,
-        workloads: &[(WorkloadKey, Workload)],
-        diagnostics: &mut Diagnostics,
-    ) {
-        let daemon_sets = workloads.iter().filter(|(key, _)| key.kind == WorkloadKind::DaemonSet);
-        for (key, workload) in daemon_sets.filter(|(_, workload)| !super::software::is_ingress_proxy(&workload.pod)) {
-            for name in service_backends.keys().filter(|name| name.0 == key.namespace) {
-                let service = &self.services[*name];
-                if service.selector.iter().all(|(label, value)| workload.pod.labels.get(label) == Some(value)) {
-                    diagnostics.add_unmodelled_with_impact(
-                        Impact::Traffic,
-                        "Service with DaemonSet pods as endpoints",
-                        service.line,
-                    );
-                }
-            }
-        }
-    }
 }
 
 fn is_valid_name(name: &str) -> bool {
@@ -229,6 +270,10 @@ fn qualified_name((namespace, name): &NamespacedName) -> String {
 fn reserve_unique_name(name: &str, scope: &str, taken: &mut SortedSet<NamespacedName>) -> String {
     let mut names = std::iter::once(name.to_owned()).chain((2..).map(|number| format!("{name}-{number}")));
     names.find(|name| taken.insert((scope.to_owned(), name.clone()))).expect("the numbered candidates are unbounded")
+}
+
+fn names_metrics(name: &str) -> bool {
+    name.split('-').any(|word| METRICS_WORDS.contains(&word))
 }
 
 fn read_port_and_target_port(port: FieldCursor<'_>) -> Option<(u64, String)> {
@@ -258,14 +303,17 @@ impl Service {
         let is_known = |word: &&str| ["PreferClose", "PreferSameZone", "PreferSameNode"].contains(word);
         let protocol =
             object.items("spec.ports").next().and_then(|port| port.text("appProtocol").or(port.text("name")));
-        // All simulated pods of a workload have the same labels, so a Service for the primary selects the workload.
         let declared = object.string_map("spec.selector");
-        let mut selector = declared.clone();
-        selector.retain(|key, _| !is_database_role_label(key, declared.keys()));
+        let selector = ServiceSelector::new(namespace, &declared);
+        let ports: Vec<&str> = object.items("spec.ports").map(|port| port.text("name").unwrap_or_default()).collect();
         let service = Service {
             line: object.line(),
             headless_line,
+            has_only_generated_labels: selector.is_empty() && !declared.is_empty(),
             selector,
+            is_for_metrics: name.rsplit('-').next().is_some_and(names_metrics)
+                || !ports.is_empty() && ports.into_iter().all(names_metrics),
+            is_node_local: object.text("spec.internalTrafficPolicy") == Some("Local"),
             target_ports: object.items("spec.ports").filter_map(read_port_and_target_port).collect(),
             traffic_distribution: object.text("spec.trafficDistribution").filter(is_known).map(str::to_owned),
             is_grpc: protocol.is_some_and(|protocol| protocol.starts_with("grpc") || protocol.ends_with("h2c")),
@@ -281,7 +329,12 @@ impl Service {
         all: &'h BackendIndex,
         diagnostics: &mut Diagnostics,
     ) -> Option<Vec<&'h BackendWorkload>> {
-        let selected = all.matching_selector(&name.0, &self.selector);
+        if self.has_only_generated_labels {
+            let mut remarks = BufferedDiagnostics::new(display_name("Service", &name.0, &name.1));
+            remarks.warn(self.line, "its selector has only labels that controllers add, so its workload is unknown");
+            remarks.flush_to(diagnostics);
+        }
+        let selected = all.matching_selector(&self.selector);
         if selected.is_empty() {
             diagnostics.add_unmodelled("Service without a Deployment or StatefulSet in the input", self.line);
             return None;
@@ -302,10 +355,11 @@ impl Service {
     ) -> Option<Table> {
         let (line, mut table) = (self.line, Table::new(self.line));
         table.set_text("name", line, name).set_text("namespace", line, namespace);
+        let is_plain = self.traffic_distribution.is_none() && !is_shared;
         match backends {
-            [only] if only.name == *name && self.traffic_distribution.is_none() && !is_shared => return None,
+            [only] if only.name == *name && is_plain && !only.needs_listed_service => return None,
             [only] => table.set_text("deployment", line, &only.name),
-            _ => table.set_text_map("selector", line, self.selector.clone()),
+            _ => table.set_text_map("selector", line, self.selector.template_labels.clone()),
         };
         if let Some(distribution) = &self.traffic_distribution {
             table.set_text("traffic_distribution", line, distribution);

@@ -10,7 +10,7 @@ use crate::scenario::table_builder::Table;
 
 /// The traffic-related parts of a pod spec: the backends that the pod calls, the ServiceAccount, and the load balancer
 /// readiness gate.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct TrafficSettings {
     pub configuration: PodConfiguration,
     /// The backend addresses found in `configuration`. The list is filled in after all input files are read.

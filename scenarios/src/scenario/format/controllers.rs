@@ -77,7 +77,7 @@ pub(super) const DEPLOYMENT_KEYS: &[Key] = &[
         "bare_pods",
         Flag,
         Default("false"),
-        "Whether the entry represents pods without a controller. They are still replaced, but a PodDisruptionBudget counts no desired replicas for them.",
+        "Whether the entry represents pods without a controller. A lost pod is not replaced, and a PodDisruptionBudget counts no desired replicas for them.",
     ),
 ];
 

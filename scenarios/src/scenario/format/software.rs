@@ -55,6 +55,7 @@ pub(super) const DEPLOYMENT_KEYS: &[Key] = &[
         "one_per_node",
         Flag,
         Default("false"),
-        "Whether replicas is replaced with the number of initial nodes that can run the pods. Such a Deployment serves the requests of an ingress DaemonSet.",
+        "Whether replicas is replaced with the number of initial nodes that can run the pods. Such a Deployment serves the requests of a DaemonSet, whose pods it then has instead of its own.",
     ),
+    key("daemon_set", Text, Derived("the entry's name"), "With one_per_node: the DaemonSet whose requests are served."),
 ];

@@ -2,6 +2,7 @@
 //! `one_per_node`, which say where the replica count comes from.
 
 use super::WorkloadTable;
+use crate::problem::quoted;
 use crate::scenario::fields::{Errors, Fields};
 use sim_eks::Model;
 use sim_eks::internal::{ListStyle, short_list};
@@ -14,11 +15,13 @@ pub(super) fn resolve(workloads: &[WorkloadTable<'_>], model: &mut Model, errors
     for table in &deployments {
         let (software, replicas_assumed) = (read(table.fields), is_set(table.fields, "replicas_assumed"));
         let serves_daemon_set = is_set(table.fields, "one_per_node");
+        let daemon_set = serves_daemon_set.then(|| find_daemon_set(table, workloads, errors)).flatten();
         if software != Software::default() || replicas_assumed || serves_daemon_set {
             table.update_workloads(model, |workload| {
                 workload.software = software.clone();
                 workload.replicas_assumed = replicas_assumed;
                 workload.serves_daemon_set = serves_daemon_set;
+                workload.daemon_set.clone_from(&daemon_set);
             });
         }
     }
@@ -31,6 +34,23 @@ pub(super) fn resolve(workloads: &[WorkloadTable<'_>], model: &mut Model, errors
 
 fn is_set(fields: &Fields, key: &str) -> bool {
     fields.flag(key) == Some(&true)
+}
+
+/// Returns the name of the DaemonSet whose requests an entry serves, if the entry's namespace has that DaemonSet.
+fn find_daemon_set(
+    serving: &WorkloadTable<'_>,
+    workloads: &[WorkloadTable<'_>],
+    errors: &mut Errors,
+) -> Option<String> {
+    const KEY: &str = "daemon_set";
+    let name = serving.fields.text(KEY).or(serving.fields.text("name"))?;
+    let mut sets = workloads.iter().filter(|it| it.list_key == "daemon_sets" && it.namespace == serving.namespace);
+    let exists = sets.any(|set| set.fields.text("name") == Some(name));
+    if !exists && serving.fields.has(KEY) {
+        let problem = format!("expected a DaemonSet of the namespace {}, found {}", serving.namespace, quoted(name));
+        errors.add(serving.fields.line_of(KEY), serving.fields.key_path(KEY), problem);
+    }
+    exists.then(|| name.clone())
 }
 
 fn read(fields: &Fields) -> Software {

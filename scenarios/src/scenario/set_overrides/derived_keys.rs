@@ -48,7 +48,7 @@ pub(super) fn remove_outdated_keys(workload: &mut Item, path: &[&str]) {
         ["containers", _, key] if RESOURCE_KEYS.contains(key) => std::slice::from_ref(key),
         ["containers"] => &RESOURCE_KEYS,
         ["init_requests" | "overhead", key] if RESOURCE_KEYS.contains(key) => std::slice::from_ref(key),
-        ["replicas"] => &["replicas_assumed", "one_per_node"],
+        ["replicas"] => &["replicas_assumed", "one_per_node", "daemon_set"],
         ["more_replicas"] => &["more_replicas_reason"],
         _ => &[],
     };

@@ -39,6 +39,7 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
         }));
     }
     service_limits::resolve(file, &directory, model, errors);
+    add_workloads_with_clients(&directory, model);
     check_service_objectives(file, model, errors);
     check_downtime_objectives(file, model, errors);
 }
@@ -149,6 +150,33 @@ fn add_services(directory: &TargetDirectory, model: &mut Model) {
             model.objects.service_map.selected.insert(name, names);
         }
     }
+}
+
+/// Fills in `ServiceMap::with_clients`. A limit or an objective that names bare pods also shows that they matter.
+fn add_workloads_with_clients(directory: &TargetDirectory, model: &mut Model) {
+    let map = &model.objects.service_map;
+    let public: SortedSet<&String> = map.entry_points.iter().flat_map(|entry| &entry.workloads).collect();
+    let called: SortedSet<&String> = map.calls.iter().flat_map(|call| &call.workloads).collect();
+    let selected: SortedSet<usize> =
+        directory.all_services().flat_map(|(_, target)| directory.workloads_of(target)).collect();
+    let mut with_clients = Vec::new();
+    for (index, planned) in model.deployments.iter().enumerate() {
+        let (workload, name) = (Spec::of(model).workload(index), model.workload_full_name(index));
+        let is_reached = public.contains(&&name) || called.contains(&&name) || selected.contains(&index);
+        let is_named = || {
+            let metrics =
+                [&planned.name, &name].map(|name| [service_downtime_metric(name), format!("workload.{name}.")]);
+            model.objects.service_limits.as_ref().is_some_and(|limits| limits.services.contains_key(&name))
+                || model.objectives.iter().any(|it| metrics.as_flattened().iter().any(|m| it.measure.starts_with(m)))
+        };
+        let has_clients = match () {
+            () if workload.serves_daemon_set() => public.contains(&&name),
+            () if workload.has_bare_pods() => is_reached || is_named(),
+            () => model.priority(index) < 0 && is_reached,
+        };
+        with_clients.extend(has_clients.then_some(name));
+    }
+    model.objects.service_map.with_clients.extend(with_clients);
 }
 
 fn full_workload_names(workloads: &[usize], model: &Model) -> Vec<String> {

@@ -101,6 +101,8 @@ pub struct ClusterState {
     /// The EBS volumes that pods claim.
     pub(crate) volumes: Volumes,
     pub(crate) daemon_sets: Vec<DaemonSet>,
+    /// The workload under which the pods of each DaemonSet run.
+    daemon_set_ids: Vec<WorkloadId>,
     /// The HorizontalPodAutoscaler of each workload. The entry is unused for a workload without one.
     pub(crate) pod_autoscalers: Vec<Autoscaler>,
     /// The CPU load on each workload.
@@ -260,8 +262,12 @@ impl ClusterState {
         let zones = model.cluster.zones.len();
         // A cluster that is created during the run starts without nodes or workloads.
         let starts_empty = model.creation.is_some();
-        let size = |planned: &crate::plan::PlannedWorkload| if starts_empty { 0 } else { planned.replicas };
-        let planned = || (0..).zip(&model.deployments).map(|(id, planned)| (id, planned, size(planned)));
+        let daemon_set_ids: Vec<WorkloadId> =
+            Spec::of(model).daemon_pod_workloads().into_iter().map(|index| WorkloadId(index as u32)).collect();
+        let has_replicas = |id: u32| !starts_empty && !daemon_set_ids.contains(&WorkloadId(id));
+        let size =
+            |id: u32, planned: &crate::plan::PlannedWorkload| if has_replicas(id) { planned.replicas } else { 0 };
+        let planned = || (0..).zip(&model.deployments).map(|(id, planned)| (id, planned, size(id, planned)));
         let mut state = ClusterState {
             nodes: Vec::new(),
             images: Images::of(model),
@@ -293,7 +299,7 @@ impl ClusterState {
             node_group_updates: Vec::new(),
             pod_gc: PodGc::new(parameters.controllers.pod_gc_quarantine),
             zonal_shift: ZonalShift::default(),
-            placement: Placement::from_model(model),
+            placement: Placement::from_model(model).with_daemon_set_ids(&daemon_set_ids),
             scheduling_queue: SchedulerQueue::new(scheduler_queue_timing(model), SimTime::ZERO),
             scheduling_cycle_result: SearchResult::default(),
             preemption_candidate: None,
@@ -322,10 +328,11 @@ impl ClusterState {
             failed_zones: ZoneSet::default(),
             host_network_by_workload: Spec::of(model)
                 .workloads()
-                .map(|workload| workload.uses_host_network())
+                .map(|workload| workload.pod_owner().uses_host_network())
                 .collect(),
             initial_node_addresses_left: initial_node_limits_by_subnet(model, subnets),
             removed_pod_count: 0,
+            daemon_set_ids,
         };
         state.create_initial_nodes_and_pods(model, key, karpenter, vpc, subnets, can_join);
         state.service_outages = ServiceOutageMetrics::new(model, &state.deployments);
@@ -383,15 +390,21 @@ impl ClusterState {
         self.host_network_by_workload.get(pod.deployment.index()) == Some(&true)
     }
 
-    /// Returns the workload id of the DaemonSet at `index` in `daemon_sets`. DaemonSet ids come after the ids of all
-    /// other workloads.
+    /// Returns the workload id of the pods of the DaemonSet at `index` in `daemon_sets`. DaemonSet ids come after the
+    /// ids of all other workloads, except that a DaemonSet behind a Service uses the id of its serving workload.
     pub(crate) fn daemon_set_id(&self, index: usize) -> WorkloadId {
-        WorkloadId((self.deployments.len() + index) as u32)
+        self.daemon_set_ids[index]
+    }
+
+    /// Returns the index in `daemon_sets` of a workload, if it is a DaemonSet or the serving workload of one.
+    pub(crate) fn find_daemon_set(&self, id: WorkloadId) -> Option<usize> {
+        let of_serving_workload = || self.daemon_set_ids.iter().position(|other| *other == id);
+        id.index().checked_sub(self.deployments.len()).or_else(of_serving_workload)
     }
 
     /// Returns the index in `daemon_sets` of a workload that is a DaemonSet.
     pub(crate) fn daemon_set_index(&self, id: WorkloadId) -> usize {
-        id.index() - self.deployments.len()
+        self.find_daemon_set(id).expect("the workload is a DaemonSet")
     }
 
     /// Returns the index in `stateful_sets` of a workload, if it is a StatefulSet.

@@ -3,6 +3,7 @@
 use super::Model;
 use crate::objects::MonitoredService;
 use crate::plan::workload_names::long_running_workloads;
+use crate::spec::Spec;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Model {
@@ -12,11 +13,9 @@ impl Model {
     pub fn monitored_services(&self) -> Vec<MonitoredService> {
         let selected = &self.objects.service_map.selected;
         let members: BTreeSet<&String> = selected.values().flatten().collect();
-        let gets_traffic = |index| self.traffic.servers.iter().any(|server| server.deployment == index);
         let of_workload = |(index, metric_name): (usize, String)| {
             let name = self.workload_full_name(index);
-            let is_placeholder = self.priority(index) < 0 && !gets_traffic(index);
-            let is_service = !members.contains(&name) && !is_placeholder;
+            let is_service = !members.contains(&name) && !Spec::of(self).workload(index).is_expendable();
             MonitoredService { name, metric_name, workloads: vec![index], is_service }
         };
         let mut all: Vec<MonitoredService> = long_running_workloads(self).map(of_workload).collect();

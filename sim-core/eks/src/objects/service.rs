@@ -44,6 +44,11 @@ pub struct ServiceMap {
     /// The required calls. If such a call fails, the caller's request fails too.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub calls: BTreeSet<ServiceCall>,
+    /// The full names of the workloads that have clients, among those that often have none. These are bare pods and
+    /// workloads with a negative priority if a Service, entry point or call leads to them, and DaemonSets if an entry
+    /// point does.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub with_clients: BTreeSet<String>,
 }
 
 /// A load balancer, Ingress or route through which external requests reach workloads.
@@ -120,7 +125,7 @@ pub struct MonitoredService {
     /// Whether this entry counts in the metrics that aggregate over all services. It is false in three cases:
     ///
     /// - The entry is a workload that a Service's entry already includes.
-    /// - The entry is a workload with a negative priority, such as overprovisioning pods.
+    /// - The entry has no clients, and consists of bare pods or has a negative priority, as overprovisioning pods do.
     /// - The entry is a Service that selects the same workloads as an earlier Service.
     pub is_service: bool,
 }

@@ -8,6 +8,7 @@ use crate::replay::{
     Node, NodeCount, NodeGroup, NodeGroupKind, NodeState, NodeStatus, Replay, Replicas, Service, Track, Workload,
     WorkloadKind,
 };
+use crate::spec::Spec;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Adds the model's node groups, workloads and services to the replay.
@@ -43,6 +44,7 @@ pub(super) fn workloads_with_objectives(model: &Model) -> BTreeSet<usize> {
 fn workload_kind(model: &Model, index: usize) -> WorkloadKind {
     let Some(planned) = model.deployments.get(index) else { return WorkloadKind::DaemonSet };
     match planned.control.kind {
+        _ if Spec::of(model).workload(index).serves_daemon_set() => WorkloadKind::DaemonSet,
         _ if model.is_bare(index) => WorkloadKind::Pods,
         _ if planned.control.job.is_some() => WorkloadKind::Job,
         crate::plan::WorkloadKind::Deployment => WorkloadKind::Deployment,
@@ -54,6 +56,8 @@ pub(super) fn sample_replicas(world: &World, ms: u64, replay: &mut Replay) {
     for (state, workload) in world.cluster.deployments.iter().zip(&mut replay.workloads) {
         if matches!(workload.kind, WorkloadKind::Deployment | WorkloadKind::StatefulSet) {
             workload.replicas.set(ms, Replicas { desired: state.wanted(), serving: state.serving });
+        } else if workload.kind == WorkloadKind::DaemonSet {
+            workload.replicas.set(ms, Replicas { desired: state.wanted().max(state.listed), serving: state.serving });
         }
     }
 }

@@ -46,11 +46,6 @@ impl<'m> WorkloadSpec<'m> {
         (members > 0).then_some(QuorumSpec { workloads, members, needed })
     }
 
-    /// Returns whether the workload exists only to serve requests on behalf of the DaemonSet of the same name.
-    pub fn serves_daemon_set(&self) -> bool {
-        self.object().serves_daemon_set
-    }
-
     /// Returns whether the replica count is an assumption: the manifest has no `spec.replicas`, and no autoscaler in
     /// the input targets the workload.
     pub fn has_assumed_replicas(&self) -> bool {

@@ -127,6 +127,9 @@ impl<'m> WorkloadSpec<'m> {
     /// Returns the pods' tolerations, including those that Kubernetes adds when a pod is created. Each toleration is
     /// paired with its `tolerationSeconds`. The list is in the order in which tolerations are matched against a taint.
     pub(crate) fn tolerations_after_admission(&self) -> Vec<(Toleration, Option<SimDuration>)> {
+        if let Some(set) = self.served_daemon_set() {
+            return set.tolerations_after_admission();
+        }
         let no_execute =
             |key: &str| Toleration { key: Some(key.to_owned()), value: None, effect: Some(TaintEffect::NoExecute) };
         let mut all = Vec::new();
@@ -154,6 +157,9 @@ impl<'m> WorkloadSpec<'m> {
     /// always `Some`. So is `max_unavailable`, except for a StatefulSet while the feature gate
     /// `MaxUnavailableStatefulSet` is disabled.
     pub fn rollout_settings(&self) -> Rollout {
+        if let Some(set) = self.served_daemon_set() {
+            return set.rollout_settings();
+        }
         let defaults = &self.spec.plan.parameters.controllers;
         let default_unavailable =
             if self.is_stateful_set() { Amount::Pods(1) } else { Amount::Share(defaults.max_unavailable) };

@@ -21,7 +21,7 @@ pub(super) type ConfigMapData = SortedMap<String, (String, Line)>;
 /// The ConfigMaps of one namespace, by name.
 pub(super) type ConfigMaps = SortedMap<String, ConfigMapData>;
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(in super::super) struct PodConfiguration {
     containers: Vec<ContainerConfiguration>,
     /// The name of each mounted ConfigMap, with the keys that the volume lists in `items`. If the list is empty, all
@@ -37,7 +37,7 @@ pub(in super::super) struct ConfigurationText {
     pub files: Vec<String>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct ContainerConfiguration {
     name: String,
     /// Whether a volume is mounted at a directory named `data`, or below `/var/lib`.
@@ -49,7 +49,7 @@ struct ContainerConfiguration {
     command_line: (String, Line),
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum VariableSource {
     Literal(String),
     /// A `configMapKeyRef`: the name of a ConfigMap and one of its keys.

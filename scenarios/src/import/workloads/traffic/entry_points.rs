@@ -7,6 +7,7 @@
 
 mod aws;
 mod controller_detection;
+mod custom_routes;
 mod gateway_api;
 mod ingress;
 mod istio;
@@ -25,6 +26,7 @@ pub(in crate::import::workloads) use controller_detection::TrafficControllerInfo
 use controller_detection::TrafficControllerKind;
 pub use istio::trim_istio_config;
 use request_paths::RequestPaths;
+use sim_kernel::internal::SortedSet;
 use std::path::Path;
 
 const GATEWAY_API_GROUPS: &[&str] = &["gateway.networking.k8s.io"];
@@ -33,7 +35,7 @@ const ISTIO_API_GROUPS: &[&str] = &["networking.istio.io"];
 const LOAD_BALANCER_API_GROUPS: &[&str] = &["elbv2.k8s.aws", "eks.amazonaws.com"];
 
 /// The kinds that describe entry points, with their API groups.
-const KINDS: [(&str, &[&str]); 14] = [
+const KINDS: [(&str, &[&str]); 15] = [
     ("Ingress", &["networking.k8s.io", "extensions"]),
     ("IngressClass", &["networking.k8s.io"]),
     ("IngressClassParams", LOAD_BALANCER_API_GROUPS),
@@ -44,6 +46,7 @@ const KINDS: [(&str, &[&str]); 14] = [
     ("GRPCRoute", GATEWAY_API_GROUPS),
     ("TCPRoute", GATEWAY_API_GROUPS),
     ("TLSRoute", GATEWAY_API_GROUPS),
+    ("UDPRoute", GATEWAY_API_GROUPS),
     ("LoadBalancerConfiguration", &["gateway.k8s.aws"]),
     ("TargetGroupConfiguration", &["gateway.k8s.aws"]),
     ("VirtualService", ISTIO_API_GROUPS),
@@ -57,6 +60,7 @@ pub(in crate::import::workloads) struct EntryPoints {
     ingresses: ingress::Objects,
     gateway_api: gateway_api::Objects,
     istio: istio::IstioObjects,
+    custom_routes: custom_routes::Objects,
 }
 
 impl EntryPoints {
@@ -64,7 +68,7 @@ impl EntryPoints {
     /// any other object.
     pub(super) fn import(&mut self, kind: &str, name: &NamespacedName, object: FieldCursor<'_>) -> bool {
         if !matches_kind_and_group(&KINDS, kind, object) {
-            return false;
+            return self.custom_routes.import(kind, name, object);
         }
         let name = name.clone();
         match kind {
@@ -116,6 +120,42 @@ impl EntryPoints {
         istio::generate_gateway_workloads(&self.gateway_api, registry, diagnostics)
     }
 
+    /// Returns the Services that a load balancer, Ingress or route leads to.
+    pub(super) fn routed_services(&self) -> SortedSet<NamespacedName> {
+        let mut services: SortedSet<NamespacedName> = self.aws.load_balanced_services().cloned().collect();
+        services.extend(self.ingresses.backend_services());
+        services.extend(self.gateway_api.backend_services().cloned());
+        services.extend(self.istio.gateway_backend_services().cloned());
+        services.extend(self.custom_routes.backend_services());
+        services
+    }
+
+    /// Returns the Services that clients outside the cluster reach at the nodes' addresses, each with its line. Those
+    /// that only expose metrics are left out.
+    pub(super) fn node_port_services<'a>(
+        &'a self,
+        traffic: &'a TrafficImporter,
+    ) -> impl Iterator<Item = (&'a NamespacedName, super::Line)> {
+        let is_for_metrics = |name| traffic.services.get(name).is_some_and(|service| service.is_for_metrics);
+        self.aws.node_port_services(!self.routed_services().is_empty()).filter(move |(name, _)| !is_for_metrics(*name))
+    }
+
+    /// Treats each NodePort as the target of a load balancer that is managed outside the cluster, unless another entry
+    /// point leads to its workloads.
+    fn add_node_ports(&self, cluster: &Cluster<'_>, paths: &mut RequestPaths) {
+        let routed = self.routed_services();
+        let public: SortedSet<usize> =
+            routed.iter().flat_map(|service| cluster.workloads_behind(service)).map(|it| it.index).collect();
+        for (name, line) in self.node_port_services(cluster.traffic) {
+            if cluster.workloads_behind(name).iter().any(|workload| !public.contains(&workload.index)) {
+                let text = "it has a NodePort or external IP address, so it is assumed to be public. If it is not, list \
+                     it in service_limits.internal_services";
+                paths.notes.add_assumption(&super::display_name("Service", &name.0, &name.1), line, text);
+                paths.add_unknown_entry_point(cluster, name, "a NodePort", line);
+            }
+        }
+    }
+
     pub(super) fn build_tables(&self, cluster: &Cluster<'_>, diagnostics: &mut Diagnostics) -> TrafficTables {
         let mut paths = RequestPaths::default();
         let controllers = Controllers {
@@ -126,7 +166,9 @@ impl EntryPoints {
         controllers.aws.add_service_load_balancers(&mut paths);
         self.ingresses.add_request_paths(&controllers, cluster, &mut paths);
         self.gateway_api.add_request_paths(&controllers, cluster, &mut paths);
+        self.custom_routes.add_request_paths(cluster, &mut paths);
         controllers.aws.add_target_groups_from_bindings(&mut paths);
+        self.add_node_ports(cluster, &mut paths);
         controllers.istio.add_request_paths(&mut paths);
         paths.into_tables(diagnostics)
     }
@@ -154,8 +196,8 @@ struct ClusterWorkload<'a> {
     index: usize,
     key: &'a WorkloadKey,
     workload: &'a Workload,
-    /// The workload's entry in the index of Service backends. `None` for a DaemonSet, because DaemonSet pods receive no
-    /// requests in a simulation.
+    /// The workload's entry in the index of Service backends. `None` for a DaemonSet, whose requests go to its second
+    /// entry.
     service_backend: Option<&'a BackendWorkload>,
 }
 

@@ -5,7 +5,7 @@
 
 use super::super::autoscaling::read_integer_in_range;
 use super::super::namespaces::Namespaces;
-use super::super::registry::{WorkloadKey, WorkloadRegistry};
+use super::super::registry::{Workload, WorkloadKey, WorkloadRegistry};
 use super::super::selectors::{Labels, Selector};
 use super::{
     BufferedDiagnostics, Diagnostics, FieldCursor, Line, NamespacedName, Table, TrafficImporter, is_valid_name,
@@ -201,10 +201,12 @@ impl TrafficImporter {
     ) {
         let Some((name, port)) = &webhook.service else { return };
         let (line, service) = (webhook.line, self.services.get(name).filter(|service| !service.selector.is_empty()));
-        let selected = service
-            .map(|service| registry.matching_workloads(&name.0, &Selector::from_labels(service.selector.clone())));
+        let is_backend = |(key, workload): &(&WorkloadKey, &Workload)| {
+            key.kind.scenario_list_key() == "deployments"
+                && service.is_some_and(|service| service.selector.selects(key, &workload.pod.labels))
+        };
         let backends: Vec<WorkloadKey> =
-            selected.into_iter().flatten().filter(|key| key.kind.scenario_list_key() == "deployments").collect();
+            registry.workloads.iter().filter(is_backend).map(|(key, _)| key.clone()).collect();
         let largest = backends.iter().rev().max_by_key(|key| registry.workloads[*key].replicas.unwrap_or(1));
         let (Some(service), Some(key)) = (service, largest) else {
             let text = format!(

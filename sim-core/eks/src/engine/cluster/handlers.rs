@@ -92,7 +92,8 @@ impl World {
         let state = &self.cluster.pods[pod.index()];
         let timeouts = (self.model.parameters.connection.syn_retry, self.model.parameters.app_client.connect_timeout);
         let link = if is_behind_acl { link.with_added_loss(1.0) } else { link };
-        let failing_fraction = if state.is_daemon() { 0.0 } else { link.connection_failure_rate(timeouts) };
+        let is_agent = state.is_daemon() && !state.is_served();
+        let failing_fraction = if is_agent { 0.0 } else { link.connection_failure_rate(timeouts) };
         self.cluster.metrics.set_connection_loss(now, pod, (zone, after), failing_fraction);
         if before == after {
             return;
@@ -102,7 +103,7 @@ impl World {
             self.api.webhooks.lists(deployment.index(), pod, after.listed);
             self.network.coredns.lists(deployment, pod, after.listed);
         }
-        if state.is_daemon() {
+        if is_agent {
             return self.cluster.metrics.on_pending_changed(now, before, after);
         }
         let is_voluntary_disruption =

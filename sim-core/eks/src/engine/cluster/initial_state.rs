@@ -82,6 +82,7 @@ impl ClusterState {
         self.assign_initial_addresses(model, subnets);
         self.pull_initial_images(model, vpc, &needs_internet);
         self.sync_initial_workload_statuses();
+        self.require_serving_daemon_pods(model);
         self.metrics.initialize(&self.nodes, &self.pods, &mut self.deployments);
     }
 
@@ -168,7 +169,8 @@ impl ClusterState {
             let pod = PodId(self.pods.len() as u32);
             set.gains(node, pod);
             set.readiness_changes(true);
-            self.pods.push(Pod::of_daemon_set(id, set.numbers_a_pod(), node, None).runs_from_the_start(node));
+            let new = Pod::of_daemon_set(id, set.numbers_a_pod(), node, None).runs_from_the_start(node);
+            self.pods.push(if id.index() < self.deployments.len() { new.behind_service() } else { new });
             self.bind_initial_pod(pod, id, node);
         }
     }
@@ -330,7 +332,7 @@ impl ClusterState {
         for (index, observed) in observed.iter().enumerate() {
             let workload = WorkloadId(index as u32);
             let pods = replicas[index].saturating_sub(*observed);
-            if pods == 0 {
+            if pods == 0 || self.find_daemon_set(workload).is_some() {
                 continue;
             }
             let name = model.workload_full_name(index);
@@ -439,6 +441,16 @@ impl ClusterState {
     fn bind_initial_pod(&mut self, pod: PodId, workload: WorkloadId, node: NodeId) {
         self.placement.take(workload, node);
         self.nodes[node.index()].binds(pod);
+    }
+
+    /// Makes each DaemonSet behind a Service desire one replica. It has no replica count, and works while any of its
+    /// pods serves. One that runs on no node is idle, unless it has clients.
+    fn require_serving_daemon_pods(&mut self, model: &Model) {
+        for &id in &self.daemon_set_ids {
+            let Some(workload) = self.deployments.get_mut(id.index()) else { continue };
+            let has_clients = model.creation.is_none() && Spec::of(model).workload(id.index()).has_clients();
+            workload.want(u32::from(has_clients || self.pods.objects_of(id) > 0));
+        }
     }
 
     /// Brings the status of ReplicaSets, DaemonSets and Deployments up to date.

@@ -204,6 +204,8 @@ pub struct Pod {
     /// Whether the kubelet has reported that the containers have started.
     is_start_reported: bool,
     owner: Owner,
+    /// Whether the pod belongs to a DaemonSet that is behind a Service.
+    is_serving_daemon: bool,
     object: PodObjectState,
     containers: Containers,
     /// The Ready condition in the API.
@@ -224,6 +226,11 @@ impl Pod {
     /// Creates a DaemonSet's pod for a node. `number` is the pod's sequence number within the DaemonSet.
     pub fn of_daemon_set(set: WorkloadId, number: u32, node: NodeId, cause: Cause) -> Self {
         Pod { owner: Owner::DaemonSet(node), ..Pod::new(set, number, cause) }
+    }
+
+    /// Returns this DaemonSet pod as an endpoint of a Service, which kube-proxies use if the pod is already Ready.
+    pub(crate) fn behind_service(self) -> Self {
+        Pod { is_serving_daemon: true, is_in_proxy_rules: self.is_ready, ..self }
     }
 
     /// Creates the `number`th pod of a Job.
@@ -268,9 +275,10 @@ impl Pod {
         self.owner
     }
 
-    /// Returns whether the pod belongs to a ReplicaSet or StatefulSet. Only such pods are modeled as Service endpoints.
+    /// Returns whether the pod is modeled as a Service endpoint. It then belongs to a ReplicaSet, a StatefulSet or a
+    /// DaemonSet that is behind a Service.
     pub fn is_served(&self) -> bool {
-        self.owner == Owner::Set
+        self.owner == Owner::Set || self.is_serving_daemon
     }
 
     /// Returns whether the pod belongs to a DaemonSet.
@@ -306,6 +314,7 @@ impl Pod {
             is_unresponsive: false,
             is_start_reported: false,
             owner: Owner::Set,
+            is_serving_daemon: false,
             object: PodObjectState::Pending,
             containers: Containers::Absent,
             is_ready: false,

@@ -57,10 +57,12 @@ impl<'a> BudgetView<'a> {
     fn pod_counts_of_workload(&self, workload: WorkloadId) -> WorkloadPodCounts {
         let cluster = self.cluster;
         let pods = cluster.pods.objects_of(workload) as u32;
-        let Some(deployment) = cluster.deployments.get(workload.index()) else {
-            let healthy = cluster.daemon_sets[cluster.daemon_set_index(workload)].ready_pod_count();
+        if let Some(index) = cluster.find_daemon_set(workload) {
+            // A DaemonSet behind a Service has two ids, and its pods count under only one of them.
+            let healthy = cluster.daemon_sets[index].ready_pod_count().min(pods);
             return WorkloadPodCounts { pods, healthy, scale: ControllerScale::NoScaleSubresource };
-        };
+        }
+        let deployment = &cluster.deployments[workload.index()];
         if let Ok(job) = cluster.jobs.binary_search_by_key(&workload, |job| job.deployment) {
             let ready = cluster.jobs[job].active_pods().filter(|pod| cluster.pods[pod.index()].is_ready());
             return WorkloadPodCounts {

@@ -172,7 +172,7 @@ impl Model {
             let (pods, scale) = match self.deployments.get(id.index()) {
                 Some(workload) => match &workload.control.job {
                     Some(job) => (job.parallelism, ControllerScale::NoScaleSubresource),
-                    None if Spec::of(self).workload(id.index()).rollout_settings().is_unmanaged => {
+                    None if Spec::of(self).workload(id.index()).has_bare_pods() => {
                         (workload.replicas, ControllerScale::NoController)
                     }
                     None => (workload.replicas, ControllerScale::Replicas(workload.replicas)),
@@ -182,7 +182,9 @@ impl Model {
             WorkloadPodCounts { pods, healthy: pods, scale }
         };
         let ids = (0..self.deployments.len() as u32).map(WorkloadId);
-        let blocked = ids.filter(|id| {
+        // Drains skip the pods of a DaemonSet.
+        let drained = ids.filter(|id| Spec::of(self).workload(id.index()).served_daemon_set().is_none());
+        let blocked = drained.filter(|id| {
             counts_when_all_ready(*id).pods > 0 && budgets.eviction_refusal(*id, true, counts_when_all_ready).is_some()
         });
         let names = |id| budgets.for_workload(id).iter().map(|budget| budgets.name(*budget).to_owned()).collect();

@@ -7,6 +7,7 @@ use crate::engine::cluster::pod::PodChange;
 use crate::ids::{PodId, WorkloadId};
 use crate::model::Model;
 use crate::objects::{Container, QUOTA_SYNC_PERIOD, QuotaResource, QuotaScope};
+use crate::spec::Spec;
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -145,6 +146,7 @@ impl QuotaRefusal {
 }
 
 fn is_in_scope(model: &Model, workload: usize, scope: &QuotaScope) -> bool {
+    let workload = Spec::of(model).workload(workload).pod_owner().index();
     let is_best_effort = || {
         [QuotaResource::CpuRequests, QuotaResource::MemoryRequests]
             .into_iter()
@@ -161,6 +163,7 @@ fn is_in_scope(model: &Model, workload: usize, scope: &QuotaScope) -> bool {
 /// Returns the amount of a resource that one pod counts against a quota. For CPU and memory, returns `None` unless
 /// every container specifies the request or limit (`podEvaluator.Constraints`).
 fn quota_usage_per_pod(model: &Model, workload: usize, resource: QuotaResource) -> Option<u64> {
+    let workload = Spec::of(model).workload(workload).pod_owner().index();
     let total = pod_resource_total(model, workload, resource);
     let is_specified = match workload_containers(model, workload) {
         _ if matches!(resource, QuotaResource::Pods | QuotaResource::Gpus) => true,
@@ -235,6 +238,7 @@ impl Model {
         let mut used: Vec<u64> = quotas.limits.iter().map(daemon_usage).collect();
         let mut waiting: Vec<WorkloadId> =
             (0..admitted.len() as u32).map(WorkloadId).filter(|id| quotas.applies_to(*id)).collect();
+        waiting.retain(|id| Spec::of(self).workload(id.index()).served_daemon_set().is_none());
         waiting.sort_by_key(|id| self.workload_full_name(id.index()));
         waiting.iter().for_each(|id| admitted[id.index()].0 = 0);
         while !waiting.is_empty() {

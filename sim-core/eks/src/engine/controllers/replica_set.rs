@@ -44,6 +44,8 @@ pub struct ReplicaSet {
     /// The number of terminating pods.
     terminating_pods: u32,
     desired_replicas: u32,
+    /// The number of lost pods that are not replaced, because they had no controller.
+    unreplaced_pods: u32,
     current_counts: Status,
     /// The pod counts at the start of the current sync.
     counts_at_sync_start: Status,
@@ -76,6 +78,7 @@ impl ReplicaSet {
             pods: Vec::new(),
             terminating_pods: terminating,
             desired_replicas: desired,
+            unreplaced_pods: 0,
             current_counts: current,
             counts_at_sync_start: observed,
             status,
@@ -179,9 +182,19 @@ impl ReplicaSet {
         self.status = self.current_counts;
     }
 
+    /// Returns the number of pods that are still to be created.
+    pub(super) fn missing_pods(&self) -> u32 {
+        self.desired_replicas.saturating_sub(self.current_counts.replicas + self.unreplaced_pods)
+    }
+
+    /// Records that one lost pod is never replaced.
+    pub(super) fn forgo_replacement(&mut self) {
+        self.unreplaced_pods += 1;
+    }
+
     /// Starts a sync and returns the action to take. One sync creates or deletes at most `burst` pods.
     pub fn look(&mut self, burst: u32) -> Reconciliation {
-        self.begins(self.desired_replicas.saturating_sub(self.current_counts.replicas).min(burst));
+        self.begins(self.missing_pods().min(burst));
         match self.current_counts.replicas.saturating_sub(self.desired_replicas).min(burst) {
             0 if self.pods_to_create == 0 => Reconciliation::Content,
             0 => Reconciliation::Create,

@@ -8,6 +8,7 @@ use crate::engine::network::vpc::Vpc;
 use crate::ids::{PodId, WorkloadId};
 use crate::model::Model;
 use crate::plan::Registry;
+use crate::spec::Spec;
 
 /// Returns, for each workload, whether its initial pods can start only on nodes with a route to the internet.
 ///
@@ -22,6 +23,9 @@ pub fn workloads_needing_internet(model: &Model) -> Vec<bool> {
     let mut needs_internet: Vec<bool> = (0..model.deployments.len()).map(has_public_image).collect();
     for (index, set) in (model.deployments.len()..).zip(&model.cluster.daemon_sets) {
         needs_internet.push(has_public_image(index) && !set.brings_network && model.objects.nodes.is_empty());
+    }
+    for (own, workload) in (model.deployments.len()..).zip(Spec::of(model).daemon_pod_workloads()) {
+        needs_internet[workload] = needs_internet[own];
     }
     if needs_internet.contains(&true) && !model.objects.pods.is_empty() {
         let index = model.label_index();

@@ -315,8 +315,9 @@ impl ClusterMetrics {
     /// Returns the creation time of each Deployment's oldest unschedulable pod.
     pub(crate) fn oldest_unschedulable_pod_times(&self, pods: &Pods) -> Vec<Option<SimTime>> {
         let mut since: Vec<Option<SimTime>> = vec![None; self.replicas_by_workload.len()];
-        let is_unschedulable =
-            |pod: &&Pod| pod.object() == PodObjectState::Pending && pod.is_unschedulable && pod.is_served();
+        let is_unschedulable = |pod: &&Pod| {
+            pod.object() == PodObjectState::Pending && pod.is_unschedulable && pod.is_served() && !pod.is_daemon()
+        };
         for pod in pods.iter().filter(is_unschedulable) {
             if let Some(since) = since.get_mut(pod.deployment.index()) {
                 *since = Some(since.map_or(pod.created, |earliest| earliest.min(pod.created)));

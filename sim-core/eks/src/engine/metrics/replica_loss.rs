@@ -22,7 +22,7 @@ pub(crate) fn on_pod_serving_changed(cluster: &mut ClusterState, now: SimTime, p
 #[cold]
 pub(crate) fn on_port_closed(cluster: &mut ClusterState, now: SimTime, pod: PodId, generation: u32) {
     let state = &cluster.pods[pod.index()];
-    let is_counted = state.life() == generation && !state.is_daemon();
+    let is_counted = state.life() == generation && (state.is_served() || !state.is_daemon());
     if is_counted && let Some(loss) = classify_replica_loss(cluster, state, now) {
         let (collector, workloads) = cluster.service_graph_and_workloads();
         collector.on_port_closed(pod, workloads, loss);
@@ -33,6 +33,7 @@ fn classify_replica_loss(cluster: &ClusterState, pod: &Pod, at: SimTime) -> Opti
     let (workload, id) = (pod.deployment, pod.node?);
     let (node, deployment) = (&cluster.nodes[id.index()], &cluster.deployments[workload.index()]);
     let is_updating = match cluster.stateful_set_index(workload) {
+        _ if pod.is_daemon() => pod.revision < cluster.daemon_sets[cluster.daemon_set_index(workload)].revision(),
         Some(index) => cluster.stateful_sets[index].rollout_start_time().is_some(),
         None => pod.revision < deployment.revision(),
     };

@@ -121,6 +121,8 @@ pub struct Placement {
     /// The newest revision of each workload.
     newest_revisions: Vec<u32>,
     first_daemon_set: usize,
+    /// The workload under which the pods of each DaemonSet run.
+    daemon_set_ids: Vec<WorkloadId>,
     selector_counts: Vec<SelectorCounts>,
     /// The taints added to each node during the run.
     added_taints: BTreeMap<usize, Vec<Taint>>,
@@ -155,6 +157,7 @@ impl Placement {
             templates,
             later_revision_templates: BTreeMap::new(),
             first_daemon_set: model.deployments.len(),
+            daemon_set_ids: (model.deployments.len() as u32..model.workload_count() as u32).map(WorkloadId).collect(),
             selector_counts: groups,
             added_taints: BTreeMap::new(),
             nodes_with_stale_taints: Vec::new(),
@@ -165,6 +168,14 @@ impl Placement {
             bound_pods: 0,
             removed_pods: 0,
         }
+    }
+
+    /// Lets the pods of each DaemonSet run under the workload in `ids`, which gets the DaemonSet's pod template.
+    pub(crate) fn with_daemon_set_ids(mut self, ids: &[WorkloadId]) -> Self {
+        for (own, id) in (self.first_daemon_set..).zip(ids) {
+            self.templates[id.index()] = self.templates[own].clone();
+        }
+        Placement { daemon_set_ids: ids.to_vec(), ..self }
     }
 
     /// Adds a node that has not registered yet. Nodes must be added in order of id.

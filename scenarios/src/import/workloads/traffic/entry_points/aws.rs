@@ -65,6 +65,21 @@ impl Objects {
         self.services.insert(name.clone(), services::Service::read(name, object, diagnostics));
     }
 
+    /// Returns the Services that have a load balancer or a TargetGroupBinding.
+    pub fn load_balanced_services(&self) -> impl Iterator<Item = &NamespacedName> {
+        let own = self.services.iter().filter(|(_, service)| service.requests_load_balancer()).map(|(name, _)| name);
+        own.chain(self.bindings.values().map(|binding| &binding.service))
+    }
+
+    /// Returns the Services that clients outside the cluster probably reach at the nodes' addresses, each with its line.
+    /// Many Services have a NodePort only for an ALB's instance targets, or out of habit. So one that is not fixed counts
+    /// only if the cluster has no other entry point.
+    pub fn node_port_services(&self, has_other_entry_point: bool) -> impl Iterator<Item = (&NamespacedName, Line)> {
+        let is_exposed =
+            move |it: &services::Service| it.has_fixed_address || it.has_node_ports && !has_other_entry_point;
+        self.services.iter().filter(move |(_, service)| is_exposed(service)).map(|(name, service)| (name, service.line))
+    }
+
     /// Records whether a MutatingWebhookConfiguration belongs to the AWS Load Balancer Controller. If the configuration
     /// has the controller's webhook for Services, also records that webhook's selectors.
     pub fn import_webhooks(&mut self, object: FieldCursor<'_>) {

@@ -14,7 +14,7 @@ pub(super) enum TrafficControllerKind {
 
 /// The traffic controller that a pod runs, if any, with its version and settings. A traffic controller is the AWS Load
 /// Balancer Controller, ingress-nginx or istiod.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(in crate::import::workloads) struct TrafficControllerInfo {
     pub(super) kind: Option<TrafficControllerKind>,
     /// The major and minor version from the image tag.

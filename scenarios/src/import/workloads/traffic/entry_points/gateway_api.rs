@@ -82,10 +82,19 @@ impl Objects {
         self.controller_name(gateway) == ISTIO_CONTROLLER_NAME
     }
 
+    /// Returns the Services that the routes of Gateways lead to.
+    pub fn backend_services(&self) -> impl Iterator<Item = &NamespacedName> {
+        let routes = self.routes.values().filter(|route| !route.parent_gateways.is_empty() || route.has_listener_set());
+        routes.flat_map(|route| &route.rules).flat_map(|(backends, _)| backends).map(|backend| &backend.service)
+    }
+
     pub fn add_request_paths(&self, controllers: &Controllers<'_>, cluster: &Cluster<'_>, paths: &mut RequestPaths) {
         for route in self.routes.values() {
             if let Some(kind) = &route.non_gateway_parent_kind {
                 paths.notes.add_unmodelled(&format!("{} with a {kind} as its parent", route.kind), route.line);
+            }
+            if route.has_listener_set() && route.parent_gateways.is_empty() {
+                route.add_unknown_entry_points("the Gateway of a ListenerSet", cluster, paths);
             }
             for name in &route.parent_gateways {
                 match self.gateways.get(name) {
@@ -236,6 +245,11 @@ impl Route {
 
     pub fn display_name(&self) -> String {
         display_name(&self.kind, &self.name.0, &self.name.1)
+    }
+
+    /// Whether the route's parent is a ListenerSet, which adds listeners to a Gateway.
+    fn has_listener_set(&self) -> bool {
+        self.non_gateway_parent_kind.as_ref().is_some_and(|kind| kind.ends_with("ListenerSet"))
     }
 
     fn add_unknown_entry_points(&self, entry: &str, cluster: &Cluster<'_>, paths: &mut RequestPaths) {

@@ -71,6 +71,13 @@ impl Objects {
         self.classes.insert(name.1, class);
     }
 
+    /// Returns the Services that the Ingresses lead to.
+    pub fn backend_services(&self) -> impl Iterator<Item = NamespacedName> {
+        let paths = self.ingresses.values().flat_map(|ingress| ingress.paths.iter().map(move |path| (ingress, path)));
+        paths
+            .flat_map(|(ingress, path)| ingress.alb_action_services(path).unwrap_or_else(|| vec![path.service.clone()]))
+    }
+
     /// Resolves the class of an Ingress. Follows the API server's `DefaultIngressClass` admission plugin.
     fn class_of<'a>(&'a self, ingress: &'a Ingress) -> ResolvedIngressClass<'a> {
         let annotated = ingress.annotations.get(CLASS_ANNOTATION).map(|(value, _)| value.as_str());

@@ -74,7 +74,7 @@ impl<'a> Mesh<'a> {
         let selector = self.objects.gateway_selectors.get(name);
         let hosts: Vec<ClusterWorkload<'_>> =
             selector.into_iter().flat_map(|selector| self.workloads_matching(selector)).collect();
-        for rule in &service.rules {
+        for rule in self.objects.rules_with_delegates(service) {
             let backends = self.weighted_backends(rule, &mut paths.notes);
             if hosts.is_empty() {
                 let missing = if selector.is_some() { "whose pods are" } else { "which is" };

@@ -26,7 +26,7 @@ const KNOWN_PROXIES: [KnownProxy; 7] = [
     },
     KnownProxy { product_name: "Kong", name_keyword: "kong", image_suffixes: &["kong", "kong-gateway"] },
     // Contour's proxy pods run Envoy, and so do many other pods. A pod therefore counts as a Contour proxy only if it
-    // also has a container with the Contour image, which runs Contour's shutdown manager.
+    // also has a container with the Contour image, which runs Contour's shutdown manager, or is named like it.
     KnownProxy { product_name: "Contour", name_keyword: "contour", image_suffixes: &["envoy"] },
     KnownProxy {
         product_name: "Emissary",
@@ -57,17 +57,24 @@ pub(super) fn find_controller_proxy<'a>(
     let known = KNOWN_PROXIES.iter().find(|known| {
         controller.contains(known.name_keyword) && controller != super::nginx::DEFAULT_CONTROLLER_CLASS
     })?;
-    let runs_proxy = |host: &ClusterWorkload<'_>| {
-        let images = || host.workload.pod.containers.long_running().map(|container| strip_image_tag(&container.image));
-        let is_named = |image: &str, name: &str| image == name || image.ends_with(&format!("/{name}"));
-        images().any(|image| known.image_suffixes.iter().any(|name| is_named(image, name)))
-            && (known.name_keyword != "contour" || images().any(|image| is_named(image, "contour")))
+    let has_image = |host: &ClusterWorkload<'_>, name: &str| {
+        let mut images = host.workload.pod.containers.long_running().map(|container| strip_image_tag(&container.image));
+        images.any(|image| image == name || image.ends_with(&format!("/{name}")))
     };
-    Some(generic_proxy(
-        ClusterWorkload::with_most_replicas(cluster.long_running_workloads().filter(runs_proxy))?,
-        known.product_name,
-        notes,
-    ))
+    let hosts = || {
+        cluster.long_running_workloads().filter(|host| known.image_suffixes.iter().any(|name| has_image(host, name)))
+    };
+    let host = match known.name_keyword {
+        "contour" => ClusterWorkload::with_most_replicas(hosts().filter(|host| has_image(host, "contour")))
+            .or_else(|| ClusterWorkload::with_most_replicas(hosts().filter(is_named_like_contour_proxy))),
+        _ => ClusterWorkload::with_most_replicas(hosts()),
+    };
+    Some(generic_proxy(host?, known.product_name, notes))
+}
+
+/// Whether a workload has the name that Contour's manifests or its Helm chart give the proxy.
+fn is_named_like_contour_proxy(host: &ClusterWorkload<'_>) -> bool {
+    host.key.name == "envoy" || host.key.name.ends_with("contour-envoy")
 }
 
 /// Describes the workload `host` as a proxy with Envoy's default settings. `title` is the product name to show in
@@ -78,7 +85,7 @@ pub(super) fn generic_proxy<'a>(host: ClusterWorkload<'a>, title: &'a str, notes
             "{title} has no preset, so it is simulated with Envoy's defaults, and its own timeouts and retries are \
              not read"
         );
-        notes.add_traffic_caveat(&host.key.display_name(), host.line(), &text);
+        notes.add_traffic_caveat(&host.workload.pod.diagnostics.display_name, host.line(), &text);
     }
     Proxy { workload: host, product_name: title, scenario_keys: ScenarioKeys::default() }
 }

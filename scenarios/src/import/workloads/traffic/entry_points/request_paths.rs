@@ -195,6 +195,7 @@ impl RequestPaths {
             scenario_lists: lists,
             sidecars: self.sidecar_names,
             proxy_workloads: self.proxy_workload_indices,
+            single_pod_workloads: Vec::new(),
         }
     }
 

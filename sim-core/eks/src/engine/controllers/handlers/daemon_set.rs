@@ -102,13 +102,16 @@ impl World {
         index: usize,
         calendar: &mut Calendar,
     ) {
-        let name = &self.model.cluster.daemon_sets[index].name;
+        let (id, name) = (self.cluster.daemon_set_id(index), &self.model.cluster.daemon_sets[index].name);
         let message = || format!("DaemonSet {name} is updated to a new image");
-        let involved = InvolvedObjects::from(WorkloadId((self.model.deployments.len() + index) as u32))
-            .with_dedup_key(u64::from(step_index));
-        self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetUpdated, involved, message);
+        let involved = InvolvedObjects::from(id).with_dedup_key(u64::from(step_index));
+        let cause =
+            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetUpdated, involved, message);
+        if let Some(serving) = self.cluster.deployments.get_mut(id.index()) {
+            serving.story = cause;
+        }
         self.cluster.daemon_sets[index].wants_another_template(now);
-        self.notify_controller(now, DAEMON_SET_CONTROLLER, self.cluster.daemon_set_id(index).0, calendar);
+        self.notify_controller(now, DAEMON_SET_CONTROLLER, id.0, calendar);
     }
 
     /// Deletes the next outdated pods of a rolling update.
@@ -213,8 +216,12 @@ impl World {
         let cause = self.cluster.nodes[node.index()].story;
         let mut new = Pod::of_daemon_set(id, number, node, cause).created_at(now);
         new.revision = revision;
-        self.cluster.pods.push(new);
+        let desired = self.cluster.deployments.get(id.index()).map(|serving| serving.wanted());
+        self.cluster.pods.push(if desired.is_some() { new.behind_service() } else { new });
         self.cluster.metrics.on_daemon_pod_created(now);
+        if desired == Some(0) {
+            self.record_desired_replicas(now, id, 1, cause);
+        }
         self.notify_scheduler(now, pod, calendar);
         self.notify_controller(now, DAEMON_SET_CONTROLLER, id.0, calendar);
         self.delete_orphaned_daemon_pod(now, index, node, calendar);

@@ -30,6 +30,10 @@ impl World {
         replicas: u32,
         calendar: &mut Calendar,
     ) {
+        // A DaemonSet has no replica count.
+        if self.cluster.find_daemon_set(workload).is_some() {
+            return;
+        }
         let spec = &self.model.deployments[workload.index()];
         let (name, before) = (spec.name.clone(), self.cluster.deployments[workload.index()].wanted());
         let message = || format!("{name} is scaled from {before} to {}", counted(replicas as usize, "pod"));
@@ -60,14 +64,8 @@ impl World {
         self.set_desired_replicas(now, workload, replicas, event.or(cause), calendar);
     }
 
-    fn set_desired_replicas(
-        &mut self,
-        now: SimTime,
-        workload: WorkloadId,
-        replicas: u32,
-        cause: Cause,
-        calendar: &mut Calendar,
-    ) {
+    /// Sets the desired replicas of a workload and updates the metrics. No controller is notified.
+    pub(super) fn record_desired_replicas(&mut self, now: SimTime, workload: WorkloadId, replicas: u32, cause: Cause) {
         let state = &mut self.cluster.deployments[workload.index()];
         let before = state.wanted();
         state.want(replicas);
@@ -80,6 +78,17 @@ impl World {
         if self.cluster.metrics.on_scaled(now, workload, before, &self.cluster.deployments) {
             self.record_workloads_recovered(now, cause);
         }
+    }
+
+    fn set_desired_replicas(
+        &mut self,
+        now: SimTime,
+        workload: WorkloadId,
+        replicas: u32,
+        cause: Cause,
+        calendar: &mut Calendar,
+    ) {
+        self.record_desired_replicas(now, workload, replicas, cause);
         let set = self.cluster.deployments[workload.index()].set(0);
         let state = &mut self.cluster.replica_sets[set.index()];
         if state.is_stateful {
@@ -101,6 +110,9 @@ impl World {
         workload: WorkloadId,
         calendar: &mut Calendar,
     ) {
+        if let Some(index) = self.cluster.find_daemon_set(workload) {
+            return self.start_daemon_set_rollout(now, step_index, index, calendar);
+        }
         let name = &self.model.deployments[workload.index()].name;
         let rollout = self.controllers.rollout_settings_of(workload);
         let message = || match rollout.strategy {
@@ -171,7 +183,8 @@ impl World {
         self.cluster.pods.iter_mut().for_each(|pod| pod.is_being_deleted = false);
         for key in 0..self.cluster.deployments.len() as u32 {
             let set = self.cluster.deployments[key as usize].set(0);
-            if !self.cluster.replica_sets[set.index()].is_stateful {
+            let is_daemon_set = self.cluster.find_daemon_set(WorkloadId(key)).is_some();
+            if !self.cluster.replica_sets[set.index()].is_stateful && !is_daemon_set {
                 self.notify_controller(now, DEPLOYMENT_CONTROLLER, key, calendar);
             }
         }

@@ -10,6 +10,7 @@
 use crate::api_op::{ApiOp, Outcome};
 use crate::cause::Cause;
 use crate::engine::cluster::node::{Instance, Node};
+use crate::engine::cluster::pod::Owner;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::InvolvedObjects;
 use crate::engine::world::World;
@@ -101,7 +102,7 @@ impl World {
         let nodes = self.cluster.nodes.iter().filter(|node| is_maintained(node.group.index()));
         let pods = nodes.flat_map(|node| node.pods()).map(|pod| &self.cluster.pods[pod.index()]);
         let workloads: SortedSet<_> =
-            pods.filter(|pod| pod.is_served() && pod.is_active()).map(|pod| pod.deployment).collect();
+            pods.filter(|pod| pod.owner() == Owner::Set && pod.is_active()).map(|pod| pod.deployment).collect();
         let blocking = workloads.iter().filter(|workload| self.budget_view().is_never_evictable(**workload));
         let mut names = self.karpenter.drift_blockers(self.cluster_view(), &self.controllers, now);
         for name in blocking.map(|workload| self.model.workload_full_name(workload.index())) {

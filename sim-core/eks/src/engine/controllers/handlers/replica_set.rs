@@ -15,6 +15,7 @@ use crate::engine::event::Calendar;
 use crate::engine::world::World;
 use crate::ids::{Controller, PodId, ReplicaSetId};
 use crate::objects::UpdateStrategy;
+use crate::spec::Spec;
 use sim_kernel::SimTime;
 
 const REPLICA_SET_CONTROLLER: Controller = Controller::ReplicaSet;
@@ -208,7 +209,7 @@ impl World {
     }
 
     /// Removes a deleted or finished pod from its owner's replica count, and notifies the controller to replace the
-    /// pod.
+    /// pod. A bare pod is not replaced.
     fn on_replica_deleted_or_finished(&mut self, now: SimTime, pod: PodId, cause: Cause, calendar: &mut Calendar) {
         let (deployment, set) = (self.cluster.pods[pod.index()].deployment, self.cluster.replica_set_of(pod));
         let state = &mut self.cluster.replica_sets[set.index()];
@@ -218,7 +219,26 @@ impl World {
             state.loses_a_pod();
         }
         self.cluster.deployments[deployment.index()].story = cause;
+        if self.controllers.rollout_settings_of(deployment).is_unmanaged {
+            self.give_up_bare_pod(now, set, cause);
+        }
         self.notify_replica_set_or_stateful_set_controller(now, set, calendar);
+    }
+
+    /// Keeps a ReplicaSet from replacing a lost bare pod. The pod stays missing if it has clients. Otherwise it is no
+    /// longer desired, so that a lost debug pod does not prolong a recovery for ever.
+    fn give_up_bare_pod(&mut self, now: SimTime, set: ReplicaSetId, cause: Cause) {
+        let state = &mut self.cluster.replica_sets[set.index()];
+        let workload = state.deployment;
+        if state.missing_pods() == 0 {
+            return;
+        }
+        if Spec::of(&self.model).workload(workload.index()).has_clients() {
+            return state.forgo_replacement();
+        }
+        state.want(state.wanted() - 1);
+        let desired = self.cluster.deployments[workload.index()].wanted().saturating_sub(1);
+        self.record_desired_replicas(now, workload, desired, cause);
     }
 
     /// Handles the removal of a terminating pod's object. A StatefulSet or a `Recreate` rollout waits for this removal

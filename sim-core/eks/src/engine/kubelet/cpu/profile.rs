@@ -5,6 +5,7 @@ use crate::model::Model;
 use crate::objects::{Container, CpuUse, STARTUP_MILLI_CPU};
 use crate::plan::traffic::Probe;
 use crate::quantity::Resources;
+use crate::spec::Spec;
 use sim_kernel::SimDuration;
 
 /// A pod's quality of service class, which determines the parent of the pod's cgroup.
@@ -54,12 +55,9 @@ pub struct ServerProfile {
 
 impl CpuProfile {
     pub(in crate::engine::kubelet) fn for_workload(model: &Model, workload: usize, has_load: bool) -> CpuProfile {
-        let requests = match model.deployments.get(workload) {
-            Some(spec) => spec.requests,
-            None => model.cluster.daemon_sets[workload - model.deployments.len()].requests,
-        };
-        let (containers, default_usage) = (model.containers_of(workload), CpuUse::default());
-        let usage = model.objects.cpu.workloads.get(&model.workload_full_name(workload)).unwrap_or(&default_usage);
+        let owner = Spec::of(model).workload(workload).pod_owner();
+        let (requests, containers, default_usage) = (owner.resource_requests(), owner.containers(), CpuUse::default());
+        let usage = model.objects.cpu.workloads.get(&model.workload_full_name(owner.index())).unwrap_or(&default_usage);
         let main = containers.iter().find(|container| container.is_main);
         let server = model.traffic.servers.iter().rfind(|server| server.deployment == workload);
         let limit = server.and_then(|server| server.cpu_limit_milli).or(main.and_then(|main| main.milli_cpu_limit));

@@ -139,7 +139,7 @@ impl Karpenter {
             let pod = &view.cluster.pods[id.index()];
             let blocks = view.has_active_do_not_disrupt(id, now)
                 || view.pdbs(controllers).is_never_evictable(pod.deployment) && !view.tolerates_disrupted_taint(pod);
-            let name = (pod.is_served() && pod.is_active() && blocks)
+            let name = (pod.is_served() && !pod.is_daemon() && pod.is_active() && blocks)
                 .then(|| view.model.workload_full_name(pod.deployment.index()));
             blockers.extend(name.filter(|name| !blockers.contains(name)));
         }

@@ -294,7 +294,7 @@ impl Placement {
     pub(crate) fn passes_filters(&self, pod: PodKey, volume_zone: Option<ZoneId>, node: NodeId) -> bool {
         let filters = Filters::new(self, self.template(pod), volume_zone);
         let mut candidate = self.candidate_node(node.index());
-        if pod.workload.index() >= self.first_daemon_set {
+        if self.template(pod).is_daemon_set {
             // The DaemonSet controller has already chosen the node, and its pods tolerate node conditions.
             candidate.taints = SystemTaints::default();
         }

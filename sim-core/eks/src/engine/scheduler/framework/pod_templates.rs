@@ -58,6 +58,7 @@ pub(crate) struct SpreadConstraint {
 /// One revision of a workload's pod template.
 #[derive(Clone, Debug, Default)]
 pub(super) struct CompiledTemplate {
+    pub(super) is_daemon_set: bool,
     pub(super) requests: ResourceAmounts,
     /// The CPU and memory requests that the score plugins use. A container without requests counts as
     /// [`DEFAULT_REQUESTS`].
@@ -154,11 +155,8 @@ pub(super) fn compile(model: &Model) -> CompiledWorkloads {
         compiler.add_node_constraints(&workload);
         compiler.add_spread(&workload);
         compiler.add_affinity(&workload);
-        if has_node_pools && !workload.is_daemon_set() {
-            // A DaemonSet never triggers a node launch. Karpenter therefore ignores the preferred anti-affinity of a
-            // placeholder workload that serves a DaemonSet's requests.
-            let ignores_preferences =
-                model.objects.node_autoscaling.karpenter.ignores_preferences || workload.serves_daemon_set();
+        if has_node_pools && !workload.pod_owner().is_daemon_set() {
+            let ignores_preferences = model.objects.node_autoscaling.karpenter.ignores_preferences;
             compiler.add_karpenter_constraints(&workload, !ignores_preferences);
             compiler.add_karpenter_default_spread(
                 workload.index(),
@@ -251,6 +249,7 @@ impl<'a> TemplateCompiler<'a> {
             tolerations.extend(daemon_set_tolerations());
         }
         let compiled = &mut self.templates[workload.index()];
+        compiled.is_daemon_set = workload.is_daemon_set();
         compiled.permanent_toleration_count = tolerations.len();
         tolerations.extend(workload.timed_tolerations().iter().map(|timed| timed.toleration.clone()));
         compiled.tolerated_system_taints = SystemTaints::tolerated_by(&tolerations, compiled.is_best_effort());

@@ -71,7 +71,8 @@ impl Placement {
     pub(crate) fn simulate_node_ready(&mut self, node: NodeId, is_missing: impl Fn(WorkloadId) -> bool) {
         self.simulate_node_existence(node, true);
         self.simulate_taints(node, SystemTaints::default());
-        for set in (self.first_daemon_set as u32..self.newest_revisions.len() as u32).map(WorkloadId) {
+        for index in 0..self.daemon_set_ids.len() {
+            let set = self.daemon_set_ids[index];
             if self.class_allows(&self.templates[set.index()], self.nodes[node.index()].class) && is_missing(set) {
                 self.simulate_binding(self.newest_pod_key(set), node);
             }

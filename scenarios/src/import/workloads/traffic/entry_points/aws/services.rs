@@ -26,9 +26,12 @@ const FIRST_VERSION_WITH_SERVICE_WEBHOOK: (u32, u32) = (2, 5);
 /// The fields of a Service that affect its load balancer.
 #[derive(Debug)]
 pub(super) struct Service {
-    line: Line,
+    pub line: Line,
     is_load_balancer: bool,
     pub has_node_ports: bool,
+    /// Whether the manifest sets `externalIPs` or a `nodePort`, which only a client outside the cluster needs. In a
+    /// cluster dump, the API server has filled in every `nodePort`.
+    pub has_fixed_address: bool,
     /// Whether `externalTrafficPolicy` is `Local`.
     pub has_local_traffic_policy: bool,
     /// Whether every port of the Service is marked as TCP, TLS or UDP rather than HTTP. The port's `appProtocol` or
@@ -70,11 +73,15 @@ impl Service {
             let protocol = port.text("appProtocol").or(port.text("name")).unwrap_or_default();
             port.text("protocol") == Some("UDP") || ["tcp", "tls", "udp"].iter().any(|word| protocol.starts_with(word))
         };
+        let pins_node_port =
+            || !is_stored(object) && object.items("spec.ports").any(|port| port.get("nodePort").is_some());
         let is_load_balancer = kind == "LoadBalancer";
         Service {
             line,
             is_load_balancer,
             has_node_ports: is_load_balancer || kind == "NodePort",
+            has_fixed_address: object.items("spec.externalIPs").next().is_some()
+                || kind == "NodePort" && pins_node_port(),
             has_local_traffic_policy: object.text("spec.externalTrafficPolicy") == Some("Local"),
             is_plain_tcp: object.items("spec.ports").next().is_some() && object.items("spec.ports").all(is_plain_tcp),
             load_balancer_class: object
@@ -91,6 +98,24 @@ impl Service {
     fn setting(&self, name: &str) -> Option<&str> {
         self.settings.get(name).map(|(value, _)| value.as_str())
     }
+
+    pub fn requests_load_balancer(&self) -> bool {
+        self.is_load_balancer || self.is_annotated_for_controller()
+    }
+
+    /// Whether the annotations select the AWS Load Balancer Controller. Follows `checkAWSLoadBalancerTypeAnnotation` in
+    /// pkg/service/service_utils.go.
+    fn is_annotated_for_controller(&self) -> bool {
+        match self.setting("type") {
+            Some("external") => matches!(self.setting("nlb-target-type"), Some("ip" | "instance")),
+            kind => kind == Some("nlb-ip"),
+        }
+    }
+}
+
+/// Whether an object comes from a running cluster.
+fn is_stored(object: FieldCursor<'_>) -> bool {
+    object.text("metadata.creationTimestamp").or(object.text("metadata.uid")).is_some()
 }
 
 impl LiveServiceState {
@@ -98,8 +123,7 @@ impl LiveServiceState {
         let hostname = object.items("status.loadBalancer.ingress").find_map(|address| address.text("hostname"));
         let observed =
             LiveServiceState { finalizers: finalizers(object), load_balancer_hostname: hostname.map(str::to_owned) };
-        let is_stored = object.text("metadata.creationTimestamp").or(object.text("metadata.uid")).is_some();
-        (is_stored || observed.load_balancer_hostname.is_some()).then_some(observed)
+        (is_stored(object) || observed.load_balancer_hostname.is_some()).then_some(observed)
     }
 
     /// Whether the load balancer is an NLB, judging by its host name. An NLB has `NAME.elb.REGION.amazonaws.com`, and a
@@ -128,7 +152,7 @@ impl Controllers<'_> {
             // If a Service's annotations select the AWS Load Balancer Controller, the controller creates an NLB even if
             // the Service's type is not LoadBalancer. See the controller's `IsServiceSupported`.
             let is_annotated =
-                self.is_annotated_for_controller(service) && !self.has_feature_gate("ServiceTypeLoadBalancerOnly=true");
+                service.is_annotated_for_controller() && !self.has_feature_gate("ServiceTypeLoadBalancerOnly=true");
             if !service.is_load_balancer && !is_annotated {
                 continue;
             }
@@ -146,15 +170,6 @@ impl Controllers<'_> {
 
     fn has_feature_gate(&self, setting: &str) -> bool {
         self.command_line_flag("feature-gates").is_some_and(|gates| gates.split(',').any(|gate| gate == setting))
-    }
-
-    /// Whether a Service's annotations select the AWS Load Balancer Controller. Follows
-    /// `checkAWSLoadBalancerTypeAnnotation` in pkg/service/service_utils.go.
-    fn is_annotated_for_controller(&self, service: &Service) -> bool {
-        match service.setting("type") {
-            Some("external") => matches!(service.setting("nlb-target-type"), Some("ip" | "instance")),
-            kind => kind == Some("nlb-ip"),
-        }
     }
 
     /// Returns the controller that manages a Service's load balancer. If no AWS controller handles the Service's

@@ -13,7 +13,7 @@ use sim_kernel::internal::SortedSet;
 pub(super) struct TargetGroupBinding {
     line: Line,
     controller: BalancerController,
-    service: NamespacedName,
+    pub service: NamespacedName,
     has_ip_targets: Option<bool>,
     /// The load balancer type (`alb` or `nlb`), if the binding's protocol or labels reveal it.
     load_balancer_type: Option<&'static str>,

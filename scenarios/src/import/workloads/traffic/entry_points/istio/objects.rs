@@ -27,6 +27,8 @@ pub(super) struct VirtualService {
     /// The routing rules, ordered from the least specific to the most specific. The importer assumes that most requests
     /// match the first rule.
     pub rules: Vec<RouteRule>,
+    /// The VirtualServices to which this one delegates requests.
+    delegates: Vec<NamespacedName>,
 }
 
 /// One entry in the `http`, `tcp` or `tls` list of a VirtualService.
@@ -94,6 +96,19 @@ pub(in super::super) fn service_of_host(host: &str, namespace: &str) -> Option<N
 }
 
 impl IstioObjects {
+    /// Returns the rules of a VirtualService, followed by those of its delegates. Istio does not nest delegation.
+    pub(super) fn rules_with_delegates<'a>(&'a self, root: &'a VirtualService) -> impl Iterator<Item = &'a RouteRule> {
+        let delegates = root.delegates.iter().filter_map(|name| self.virtual_services.get(name));
+        root.rules.iter().chain(delegates.flat_map(|delegate| &delegate.rules))
+    }
+
+    /// Returns the Services that the VirtualServices of Gateways lead to.
+    pub fn gateway_backend_services(&self) -> impl Iterator<Item = &NamespacedName> {
+        let roots = self.virtual_services.values().filter(|service| !service.gateways.is_empty());
+        let destinations = roots.flat_map(|root| self.rules_with_delegates(root)).flat_map(|rule| &rule.destinations);
+        destinations.filter(|destination| destination.weight > 0).map(|destination| &destination.service)
+    }
+
     pub fn import(&mut self, kind: &str, name: NamespacedName, object: FieldCursor<'_>) {
         match kind {
             "Gateway" => _ = self.gateway_selectors.insert(name, object.string_map("spec.selector")),
@@ -132,8 +147,16 @@ impl VirtualService {
         rules.reverse();
         rules.compact_sort_by_key(|rule| rule.items("match").any(|condition| condition.get("headers").is_some()));
         rules.extend(object.items("spec.tcp").chain(object.items("spec.tls")));
+        let delegate = |rule: &FieldCursor<'_>| {
+            Some((
+                rule.text("delegate.namespace").unwrap_or(namespace).to_owned(),
+                rule.text("delegate.name")?.to_owned(),
+            ))
+        };
+        let delegates = rules.iter().filter_map(delegate).collect();
         let rules = rules.into_iter().map(|rule| RouteRule::read(rule, namespace));
         VirtualService {
+            delegates,
             gateways: gateways
                 .iter()
                 .filter(|it| **it != "mesh")
