@@ -37,6 +37,7 @@ mod replay_data;
 mod robustness;
 mod scenario_flags;
 mod sensitivity;
+mod service_backends;
 mod shards;
 mod short_summary;
 mod size;

@@ -233,8 +233,8 @@ fn api_access_metrics(models: [&Model; 2]) -> Vec<Metric> {
 /// Returns the metrics for the replicas of each workload, including new workloads, and for request latency.
 fn workload_health_metrics(sides: &[RunsByZone; 2]) -> Vec<Metric> {
     let [_, after] = models_of(sides);
-    // Skip pods with a negative priority. They are overprovisioning placeholders, which may stay Pending by design.
-    let workloads = (0..after.deployments.len()).filter(|index| after.priority(*index) >= 0);
+    // Skip overprovisioning placeholders, which may stay Pending by design.
+    let workloads = (0..after.deployments.len()).filter(|index| !Spec::of(after).workload(*index).is_expendable());
     let unschedulable = workloads.map(|index| Metric {
         value_source: ValueSource::PerWorkload(Impairment::Unschedulable, after.workload_full_name(index)),
         ..Metric::new("", FLOOR_PODS)

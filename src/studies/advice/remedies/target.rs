@@ -32,22 +32,33 @@ pub(super) struct Workload<'m> {
 }
 
 impl<'m> Target<'m> {
+    /// Returns the workloads that a remedy may change. DaemonSets and bare pods are left out, because replicas, spread
+    /// constraints and PodDisruptionBudgets do not apply to them.
     pub(super) fn all_workloads(&self) -> impl Iterator<Item = Workload<'m>> + use<'m> {
+        self.long_running_workloads().filter(|workload| workload.spec().has_managed_replicas())
+    }
+
+    fn long_running_workloads(&self) -> impl Iterator<Item = Workload<'m>> + use<'m> {
         let Target { model, demand, .. } = *self;
         let all = (0..model.deployments.len()).map(move |index| Workload { model, demand, index });
         all.filter(move |workload| !model.is_bare(workload.index) && workload.control.job.is_none())
     }
 
+    /// Returns the diagnosed workloads that a remedy may change.
+    pub(super) fn diagnosed_workloads(&self) -> Vec<Workload<'m>> {
+        self.affected_workloads().into_iter().filter(|workload| workload.spec().has_managed_replicas()).collect()
+    }
+
     /// Returns the diagnosed workloads. These are the workloads that the diagnosis names, plus the backends of the load
     /// balancers, calls and webhooks that it names. If there are no such workloads, all workloads are returned.
-    pub(super) fn diagnosed_workloads(&self) -> Vec<Workload<'m>> {
+    fn affected_workloads(&self) -> Vec<Workload<'m>> {
         let named: SortedSet<usize> =
             self.diagnosed_subjects.iter().flat_map(|subject| self.workloads_of_subject(subject)).collect();
         // Without a diagnosis the cause is only suspected, which does not justify changing a kube-system add-on.
         let is_suspect =
             |workload: &Workload<'_>| !self.diagnosed_subjects.is_empty() || workload.namespace != "kube-system";
         let is_selected = |it: &Workload<'_>| if named.is_empty() { is_suspect(it) } else { named.contains(&it.index) };
-        self.all_workloads().filter(is_selected).collect()
+        self.long_running_workloads().filter(is_selected).collect()
     }
 
     /// Returns the workloads that the cause could affect. If the missed objective covers all workloads, all are
@@ -92,7 +103,7 @@ impl<'m> Target<'m> {
         if groups.iter().any(|group| is_named(&group)) {
             return groups.iter().filter(is_named).collect();
         }
-        let workloads = self.diagnosed_workloads();
+        let workloads = self.affected_workloads();
         let fitting: SortedSet<usize> =
             workloads.iter().flat_map(|workload| &self.demand.eligible_node_groups[workload.index]).copied().collect();
         fitting.into_iter().map(|index| &groups[index]).collect()
@@ -103,7 +114,7 @@ impl<'m> Target<'m> {
     /// real settings to change.
     pub(super) fn load_balancers(&self) -> Vec<&'m LoadBalancer> {
         let settings = &self.model.objects.traffic.load_balancers;
-        let workloads: Vec<usize> = self.diagnosed_workloads().iter().map(|workload| workload.index).collect();
+        let workloads: Vec<usize> = self.affected_workloads().iter().map(|workload| workload.index).collect();
         let is_real = |balancer: &&LoadBalancer| !settings.get(&balancer.name).is_some_and(|entry| entry.is_stand_in);
         let is_diagnosed = |balancer: &&LoadBalancer| {
             workloads_behind_server(self.model, balancer.server).iter().any(|workload| workloads.contains(workload))
