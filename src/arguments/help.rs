@@ -54,7 +54,7 @@ pub const RUN_EXAMPLES: &str = concat!(
     heading!("Examples:"),
     "  ekssim run az-failure -f cluster.yaml -f manifests/
   ekssim run steady-state -f manifests/ --traffic web=200/s
-  ekssim run steady-state --fault zone.cut_off,duration=10m --objective 'workload.downtime<=30s'
+  ekssim run steady-state --fault zone.cut_off,duration=10m --objective 'service.downtime<=30s'
   ekssim run rollout -f manifests/ --sensitivity full
   ekssim run my-scenario.toml --seed 7 --out results/seven
   ekssim run az-failure --set node_lifecycle.grace_period=40s --set connection.read_idle=10s

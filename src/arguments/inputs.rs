@@ -129,7 +129,7 @@ pub struct ScenarioAdditions {
     #[arg(help_heading = help::SCENARIO)]
     pub changes: Vec<String>,
 
-    /// Add an objective, such as 'workload.downtime<=30s' (repeatable). See `ekssim reference metrics`
+    /// Add an objective, such as 'service.downtime<=30s' (repeatable). See `ekssim reference metrics`
     #[arg(long = "objective", value_name = "METRIC<=VALUE")]
     #[arg(help_heading = help::SCENARIO)]
     pub objectives: Vec<String>,

@@ -274,3 +274,15 @@ fn slow_exit_in_a_graceful_node_shutdown_counts_as_downtime_and_is_named() {
     assert_eq!(code, 99, "{screen}");
     assert!(screen.contains("single replica") && screen.contains("web pods close their port"), "{screen}");
 }
+
+#[test]
+fn objective_on_serving_pods_warns_if_the_service_misses_it() {
+    let database = json!({"apiVersion": "postgresql.cnpg.io/v1", "kind": "Cluster", "metadata": {"name": "db"},
+        "spec": {"instances": 3, "storage": {"size": "1Gi"}, "affinity": {"podAntiAffinityType": "required"}}});
+    for (objective, expected) in [("workload.downtime<=30s", true), ("workload.downtime<=5m", false)] {
+        let command = format!("az-failure --replications 6 --objective '{objective}'");
+        let (_, _, result) = run(&command, std::slice::from_ref(&database));
+        let mut warnings = result["warnings"].as_array().into_iter().flatten();
+        assert_eq!(warnings.any(|warning| warning["field"] == "pods_only"), expected, "{objective}: {result}");
+    }
+}

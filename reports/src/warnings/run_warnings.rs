@@ -6,7 +6,9 @@ use crate::variants::survivor_bias::success_rate_metric_of;
 use crate::{Judgement, Verdict, VerdictStatus, summary};
 use serde::{Deserialize, Serialize};
 use sim_eks::Plan;
-use sim_eks::record::{CpuRecord, DetailedRecord, EventKind};
+use sim_eks::record::{
+    CpuRecord, DOWNTIME, DetailedRecord, EventKind, REPLICATED_DOWNTIME, SERVICE_DOWNTIME, service_downtime_metric,
+};
 use sim_eks::spec::{Spec, StepSpec};
 use sim_study::{Findings, Unit};
 
@@ -21,6 +23,9 @@ const SURVIVOR_BIAS_KIND: &str = "survivors";
 /// The lowest success rate at which a p99 latency is meaningful. Below it, more than 1 % of the requests fail, and the
 /// latency does not include failed requests.
 const MIN_SUCCESS_RATE_FOR_P99: f64 = 0.99;
+
+/// The `RunWarning::kind` for a downtime objective that is met only because its metric counts nothing but pods.
+const PODS_ONLY_KIND: &str = "pods_only";
 
 /// The `RunWarning::kind` for a rollout or update that is not complete when the run ends.
 const UNFINISHED_CHANGE_KIND: &str = "unfinished_change";
@@ -37,7 +42,7 @@ const CONTROL_PLANE_UPDATE_METRIC: &str = "control_plane.update";
 #[non_exhaustive]
 pub struct RunWarning {
     /// The machine-readable kind: `cpu_overload`, `bandwidth`, `cpu_credits`, `cpu_shortage`, `met_on_average`,
-    /// `survivors`, `unfinished_change` or `measured.fit`.
+    /// `survivors`, `pods_only`, `unfinished_change` or `measured.fit`.
     pub kind: String,
     /// The warning, without a final period.
     pub text: String,
@@ -61,18 +66,21 @@ impl RunWarning {
             .map(|text| (SURVIVOR_BIAS_KIND, text));
         let changes = unfinished_change_warnings(plan, findings, records).filter(|_| judgements().next().is_some());
         let changes = changes.map(|text| (UNFINISHED_CHANGE_KIND, text));
-        let found = changes.chain(misses).chain(failures).chain(crate::cpu::cpu_and_bandwidth_warnings(
-            plan,
-            &cpu,
-            verdict.missed,
-        ));
+        let outages = judgements().find_map(|judgement| pods_only_warning(judgement, plan, findings, records));
+        let outages = outages.map(|text| (PODS_ONLY_KIND, text));
+        let found = outages
+            .into_iter()
+            .chain(changes)
+            .chain(misses)
+            .chain(failures)
+            .chain(crate::cpu::cpu_and_bandwidth_warnings(plan, &cpu, verdict.missed));
         found.map(|(kind, text)| RunWarning { kind: kind.to_owned(), text, configuration: None }).collect()
     }
 
     /// Returns whether the warning is a caveat on an objective's verdict, rather than a resource or measurement
     /// problem.
     pub fn is_about_verdict(&self) -> bool {
-        [MET_ON_AVERAGE_KIND, SURVIVOR_BIAS_KIND, UNFINISHED_CHANGE_KIND].contains(&self.kind.as_str())
+        [MET_ON_AVERAGE_KIND, SURVIVOR_BIAS_KIND, PODS_ONLY_KIND, UNFINISHED_CHANGE_KIND].contains(&self.kind.as_str())
     }
 
     /// Sets `configuration` to `name`, which is the name of a variant or of a configuration that a study simulated.
@@ -131,6 +139,44 @@ fn met_on_average_warning(judgement: &Judgement) -> Option<String> {
         let (metric, bound) = (summary::metric_heading(&objective.measure), &objective.text);
         format!(
             "{metric} {bound} is met only on average: {missed} of {runs} runs miss it, and the worst value is {worst}"
+        )
+    })
+}
+
+/// Returns a warning if an objective on a `workload.*` downtime is met, but the `service.*` downtime misses its target.
+/// The former sees neither a lost quorum or primary, nor a failed proxy or dependency.
+fn pods_only_warning(
+    judgement: &Judgement,
+    plan: &Plan,
+    findings: &Findings,
+    records: &[DetailedRecord],
+) -> Option<String> {
+    let Judgement { objective, outcome: VerdictStatus::Met, .. } = judgement else { return None };
+    let mean = |metric: &str| summary::find_estimate(&findings.total, metric)?.mean;
+    let (metric, downtime) = match objective.measure.as_str() {
+        DOWNTIME => (SERVICE_DOWNTIME.to_owned(), mean(SERVICE_DOWNTIME)?),
+        // `service.downtime` also covers single replicas, so only an outage with serving pods is a reason to warn.
+        REPLICATED_DOWNTIME if mean(SERVICE_DOWNTIME)? > mean(DOWNTIME)? => {
+            (SERVICE_DOWNTIME.to_owned(), mean(SERVICE_DOWNTIME)?)
+        }
+        other => {
+            let name = other.strip_prefix("workload.")?.strip_suffix(".downtime")?;
+            let metric = service_downtime_metric(name);
+            // A large cluster has no such metric, but the stored runs have the outages.
+            let outages = records.iter().flat_map(|record| &record.details.service_downtimes);
+            let stored = outages.filter(|it| it.metric_name == name).map(|it| it.down.as_secs_f64());
+            let downtime = mean(&metric).unwrap_or(stored.sum::<f64>() / records.len().max(1) as f64);
+            (metric, downtime)
+        }
+    };
+    let is_judged = plan.objectives.iter().any(|other| other.measure == metric);
+    (objective.is_upper() && !objective.keeps(downtime) && !is_judged).then(|| {
+        format!(
+            "{} {} is met only because it counts serving pods. With quorums, failovers and what a service needs, the \
+             downtime is {}: set the objective on {metric}",
+            objective.measure,
+            objective.text,
+            show(Unit::Seconds, downtime)
         )
     })
 }

@@ -1,5 +1,5 @@
 //! Overrides that add to a scenario: `faults+=zone.cut_off,zone=b`, `changes+=deployment.scale,name=web,replicas=20`
-//! and `objectives+=workload.downtime<=30s`. The flags `--fault`, `--change` and `--objective` are shorthands for them.
+//! and `objectives+=service.downtime<=30s`. The flags `--fault`, `--change` and `--objective` are shorthands for them.
 //!
 //! These overrides only build the tables that a scenario file would contain. The kinds and keys are validated later,
 //! with the rest of the scenario.
@@ -150,7 +150,7 @@ fn add_objective(scenario: &mut Item, text: &str, line: Line) -> Result<(), Stri
     let (metric, bound) = text.split_at(text.find(['<', '>']).unwrap_or(0));
     if metric.trim().is_empty() {
         return Err(format!(
-            "expected a metric, a comparison and a value, such as 'workload.downtime<=30s', found {}. Use quotes so that the shell does not interpret < and >",
+            "expected a metric, a comparison and a value, such as 'service.downtime<=30s', found {}. Use quotes so that the shell does not interpret < and >",
             quoted(text)
         ));
     }
