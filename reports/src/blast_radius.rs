@@ -75,6 +75,10 @@ pub struct DownService {
     pub runs_shorter: u32,
     /// The mean downtime in seconds, over the runs in which the service went down.
     pub downtime_s: f64,
+    /// The longest downtime in any one run, in seconds. `None` if the service never went down, and in the records of
+    /// releases that did not store it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub longest_downtime_s: Option<f64>,
     /// The mean time with at least one missing replica, in seconds, over the same runs as `downtime_s`. It includes the
     /// downtime.
     pub degraded_s: f64,
@@ -206,6 +210,7 @@ fn summarize_outages<'z, 'a>(
         runs_shorter: outages().filter(is_shorter).filter(|run| run.mean_downtime_s() >= BlastRadius::BRIEF_S).count()
             as u32,
         downtime_s: worst_zone_totals.mean_downtime_s(),
+        longest_downtime_s: longest,
         degraded_s: worst_zone_totals.mean_degraded_s(),
         is_unfinished: all.is_down_at_end,
         is_degraded_at_end: all.is_degraded_at_end,

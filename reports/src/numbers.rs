@@ -324,6 +324,15 @@ pub(crate) fn format_chance(probability: f64) -> String {
     }
 }
 
+/// Formats the longest time of any run as `up to 6m51s`. `maxima` has the longest time of each service or client. If
+/// one of them is unknown, the longest of their mean times, `mean_s`, is given and called a mean.
+pub(crate) fn format_longest_time(maxima: impl Iterator<Item = Option<f64>>, mean_s: f64) -> String {
+    match maxima.collect::<Option<Vec<f64>>>() {
+        Some(maxima) => format!("up to {}", show(Unit::Seconds, maxima.into_iter().fold(mean_s, f64::max))),
+        None => format!("at most {} on average", show(Unit::Seconds, mean_s)),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

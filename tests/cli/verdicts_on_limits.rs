@@ -286,3 +286,15 @@ fn objective_on_serving_pods_warns_if_the_service_misses_it() {
         assert_eq!(warnings.any(|warning| warning["field"] == "pods_only"), expected, "{objective}: {result}");
     }
 }
+
+#[test]
+fn up_to_gives_the_longest_outage_of_any_run() {
+    let singles = ["cart", "search"].map(|name| workload("Deployment", name, name, 1));
+    let (_, screen, result) = run("az-failure --replications 18", &singles);
+    let services = result["blast_radius"]["limits"]["services"].as_array().expect("a list");
+    let highest = |key: &str| services.iter().filter_map(|service| service[key].as_f64()).fold(0.0, f64::max);
+    let [mean, longest] = ["downtime_s", "longest_downtime_s"].map(highest);
+    assert!(longest > mean + 1.0, "{longest} {mean}");
+    let expected = format!("up to {}", reports::show_value(sim_study::Unit::Seconds, longest));
+    assert!(screen.contains(&expected), "{expected}: {screen}");
+}

@@ -37,6 +37,9 @@ pub struct ServiceResult {
     pub limit_s: Option<f64>,
     /// The downtime in seconds after the worst zone failure, averaged over the affected pod placements.
     pub downtime_s: f64,
+    /// The longest downtime in any one run, in seconds. `None` in the records of releases that did not store it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub longest_downtime_s: Option<f64>,
     /// Whether the service was still down at the end of a run. If so, `downtime_s` is a lower bound.
     pub is_unfinished: bool,
     /// Whether the service did not work even before the fault.
@@ -153,6 +156,7 @@ fn summarize(model: &Model, zones: &[ZoneRuns<'_>], mut outages: Vec<Outage<'_>>
         status,
         limit_s: worst.downtime.limit.map(|limit| limit.as_secs_f64()),
         downtime_s: by_placement.values().map(|(seconds, _)| seconds).sum::<f64>() / by_placement.len() as f64,
+        longest_downtime_s: Some(longest.as_secs_f64()),
         is_unfinished: outages.iter().any(|outage| outage.downtime.is_down_at_end),
         never_ran: outages.iter().all(|outage| outage.downtime.never_ran),
         affected_placements: by_placement.len() as u32,

@@ -150,7 +150,7 @@ impl DownService {
     }
 }
 
-/// Returns one table row that stands for all of `services`, with their longest downtime and longest degraded time.
+/// Returns one table row that stands for all of `services`, with a bound on the mean times in their own rows.
 /// Returns `None` if `services` is empty.
 fn longest_durations_row(name: &str, services: &[&DownService]) -> Option<Row> {
     let longest = |time: fn(&DownService) -> (f64, bool)| {

@@ -2,7 +2,7 @@
 //! services, and the state of the Kubernetes API and of application requests.
 
 use crate::blast_radius::{LimitResults, ServiceResult, format_outage_duration};
-use crate::numbers::{format_chance, show};
+use crate::numbers::{format_chance, format_longest_time, show};
 use crate::study_result::label::Label;
 use crate::summary::{count_with_noun, find_estimate};
 use crate::view::sentence_format::shorten_name;
@@ -98,12 +98,13 @@ fn name_or_count(services: &[&ServiceResult]) -> String {
 
 fn longest_downtime(services: &[&ServiceResult]) -> String {
     let seconds = services.iter().map(|service| service.downtime_s).fold(0.0, f64::max);
-    let bound = match () {
-        () if services.iter().any(|service| service.is_unfinished) => "more than ",
-        () if services.len() > 1 => "up to ",
-        () => "",
-    };
-    format!("{bound}{}", show(Unit::Seconds, seconds))
+    match services {
+        _ if services.iter().any(|service| service.is_unfinished) => {
+            format!("more than {}", show(Unit::Seconds, seconds))
+        }
+        [_] => show(Unit::Seconds, seconds),
+        _ => format_longest_time(services.iter().map(|service| service.longest_downtime_s), seconds),
+    }
 }
 
 /// Returns the sentence that names the services over their limits. `is_met` is true if the limits are exceeded too
@@ -244,7 +245,7 @@ fn peak_api_latency(report: &Report, class: &str) -> Option<String> {
     let highest = peak(start, ends.fold(start, f64::max))?.max(before);
     let [before, highest] = [before, highest].map(|latency| show(Unit::Seconds, latency));
     Some(match before == highest {
-        true => format!("p99 latency is at most {highest}"),
+        true => format!("p99 latency is at most {highest} on average"),
         false => format!("p99 latency rises from {before} to {highest}"),
     })
 }

@@ -7,7 +7,7 @@ use super::summary_focus::{
 };
 use crate::blast_radius::BlastRadius;
 use crate::headline::{self, clause};
-use crate::numbers::show;
+use crate::numbers::{format_longest_time, show};
 use crate::variants::survivor_bias;
 use crate::verdict::limits::RECOVERY;
 use crate::{Judgement, Report, VariantFindings, VerdictStatus, summary, warnings};
@@ -160,22 +160,22 @@ fn describe_services_down(radius: &BlastRadius) -> Option<String> {
         let verb = if never.len() == 1 { "is" } else { "are" };
         return (!never.is_empty()).then(|| format!("{} of {all} {verb} not running at all", never.len()));
     };
-    let time = show(Unit::Seconds, longest.downtime_s);
+    let mean = show(Unit::Seconds, longest.downtime_s);
     let subject = match down.len() == radius.services as usize {
         true => summary::format_all_of(radius.services.into(), "service"),
         false => format!("{} of {all}", down.len()),
     };
     let is_sometimes = down.iter().any(|service| service.runs_down < service.runs);
-    let bound = match (longest.is_unfinished, down.len()) {
-        (true, _) => "more than ",
-        (false, 1) => "",
-        (false, _) => "up to ",
+    let time = match (longest.is_unfinished, down.len()) {
+        (true, _) => format!("more than {mean}"),
+        (false, 1) => mean,
+        (false, _) => format_longest_time(down.iter().map(|service| service.longest_downtime_s), longest.downtime_s),
     };
     Some(match (down.len(), is_sometimes) {
-        (1, true) => format!("service {} can go down for {bound}{time}", sentence_format::shorten_name(&longest.name)),
-        (1, false) => format!("service {} goes down for {bound}{time}", sentence_format::shorten_name(&longest.name)),
-        (_, true) => format!("{subject} can go down completely for {bound}{time}"),
-        (_, false) => format!("{subject} go down completely for {bound}{time}"),
+        (1, true) => format!("service {} can go down for {time}", sentence_format::shorten_name(&longest.name)),
+        (1, false) => format!("service {} goes down for {time}", sentence_format::shorten_name(&longest.name)),
+        (_, true) => format!("{subject} can go down completely for {time}"),
+        (_, false) => format!("{subject} go down completely for {time}"),
     })
 }
 
@@ -202,13 +202,15 @@ fn describe_client_outages(findings: &Findings) -> Option<String> {
         0 if clause::has_best_possible_value(longest) => "no client loses API access".to_owned(),
         0 => format!("clients lose API access for at most {time} on average"),
         count => {
-            let bound = if count > 1 && longest.unfinished == 0 { "up to " } else { "" };
+            let maxima = all.iter().map(|(_, outage)| outage.range.map(|[_, longest]| longest));
+            let is_bounded = count > 1 && longest.unfinished == 0;
+            let time = if is_bounded { format_longest_time(maxima, longest.mean?) } else { time };
             let client_names = if count == all.len() && count > 1 {
                 "all clients".to_owned()
             } else {
                 short_list(names, LISTED_NAMES_MAX, ListStyle::And)
             };
-            format!("the API is unavailable to {client_names} for {bound}{time}")
+            format!("the API is unavailable to {client_names} for {time}")
         }
     })
 }
