@@ -251,7 +251,7 @@ fn rejection_reason_for_capacity_shortage(
             let count = pending.flat_map(|band| band.mean.iter().flatten().copied()).fold(1.0, f64::max);
             RejectionReason::new(
                 "spare-capacity",
-                format!("no free capacity for up to {} ({cause})", counted(count.ceil() as usize, "pod")),
+                format!("no free capacity for about {} ({cause})", counted(count.ceil() as usize, "pod")),
             )
         }
     }

@@ -138,7 +138,7 @@ impl<'a> Sizing<'a> {
         let missing_requests = MissingRequests::of(&base);
         let lacks_requests = missing_requests.as_ref().is_some_and(MissingRequests::makes_sizing_unreliable);
         let bounds_downtime = |objective: &Objective| {
-            ["workload.downtime", "workload.replicated_downtime"].contains(&&*objective.measure)
+            ["service.downtime", "workload.downtime", "workload.replicated_downtime"].contains(&&*objective.measure)
         };
         let assumed_replicas = applications_with_assumed_replicas(&base);
         let is_replica_count_known = assumed_replicas.is_empty();
