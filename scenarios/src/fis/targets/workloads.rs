@@ -109,7 +109,10 @@ impl<'a> Resolver<'a> {
                 .reject(text, &format!("expected a label selector such as app=web, found {}", quoted(&text.value)));
         };
         workloads.retain(|workload| selector.matches(&workload.item.control.labels));
-        for (name, daemon_set) in &self.context.model.objects.workloads {
+        // The pods of a DaemonSet behind a Service get the fault through its entry in `deployments`.
+        let all = &self.context.model.objects.workloads;
+        let is_served = |name: &String| all.values().any(|other| other.daemon_set.as_ref() == Some(name));
+        for (name, daemon_set) in all.iter().filter(|(name, _)| !is_served(name)) {
             if daemon_set.namespace.as_ref() == Some(&namespace.value) && selector.matches(&daemon_set.template.labels)
             {
                 self.warn(text, format!("the selector also matches the DaemonSet {name}, whose pods get no fault"));

@@ -57,7 +57,8 @@ impl CpuProfile {
     pub(in crate::engine::kubelet) fn for_workload(model: &Model, workload: usize, has_load: bool) -> CpuProfile {
         let owner = Spec::of(model).workload(workload).pod_owner();
         let (requests, containers, default_usage) = (owner.resource_requests(), owner.containers(), CpuUse::default());
-        let usage = model.objects.cpu.workloads.get(&model.workload_full_name(owner.index())).unwrap_or(&default_usage);
+        let usage_of = |workload: usize| model.objects.cpu.workloads.get(&model.workload_full_name(workload));
+        let usage = usage_of(workload).or_else(|| usage_of(owner.index())).unwrap_or(&default_usage);
         let main = containers.iter().find(|container| container.is_main);
         let server = model.traffic.servers.iter().rfind(|server| server.deployment == workload);
         let limit = server.and_then(|server| server.cpu_limit_milli).or(main.and_then(|main| main.milli_cpu_limit));
