@@ -12,7 +12,7 @@ use std::fs;
 use std::path::Path;
 
 /// Each command writes to the directory `out`. A release that lacks a command has no entries for it.
-const COMMANDS: [&str; 9] = [
+const COMMANDS: [&str; 10] = [
     "run study.toml",
     "advise study.toml",
     "size study.toml",
@@ -22,6 +22,7 @@ const COMMANDS: [&str; 9] = [
     "benchmark cluster.yaml",
     "availability -f cluster.yaml",
     "diff study.toml smaller.toml --scenario study.toml",
+    "audit -f smaller.toml --set service_limits.other=1m",
 ];
 /// The depth to which `record.json` is listed. Deeper fields depend on what happens in a run.
 const RECORD_DEPTH: usize = 2;
@@ -34,7 +35,7 @@ fn released_files_and_json_fields_are_still_written() {
         return fs::write(file(&format!("outputs/{commit}.txt")), lines).expect("writable");
     }
     let current = outputs_of(Path::new(env!("CARGO_BIN_EXE_ekssim")));
-    for commit in ["da985f0", "b2905642"] {
+    for commit in ["da985f0", "b2905642", "b3c9a91d"] {
         let released = fs::read_to_string(file(&format!("outputs/{commit}.txt"))).expect("a listing");
         let lost: Vec<&str> = released.lines().filter(|line| !current.contains(*line)).collect();
         assert!(!released.is_empty() && lost.is_empty(), "since {commit}: {lost:#?}");
