@@ -4,6 +4,7 @@
 use sim_kernel::{SimDuration, SimTime};
 
 use crate::components::attempts::AttemptPhase;
+use crate::ids::SourceId;
 use crate::outcomes::{Failure, FailureSummary, Flow, Symptom};
 use crate::traffic::Traffic;
 
@@ -15,12 +16,13 @@ impl Traffic {
     /// failed. During that wait, pods, nodes and the network stay unchanged, and sources send no new requests. The wait
     /// is simulated on a copy, so `self` stays at `now`.
     pub fn drained_flows(&mut self, now: SimTime) -> Vec<Flow> {
-        if self.at(now).in_flight() == 0 && self.requests_paused_at().is_none() {
+        if self.at(now).in_flight() == 0 && self.requests_paused_at().is_none() && self.intermittent.is_none() {
             return self.flows.clone();
         }
         let mut copy = self.clone();
         copy.stop_aggregating(now);
         (copy.is_draining, copy.aggregator.next_tick_at) = (true, None);
+        (0..copy.arrivals.len() as u16).for_each(|source| copy.count_failures_of_pause(now, SourceId(source)));
         for arrivals in &mut copy.arrivals {
             arrivals.set_rate(now, arrivals.configured_rate, 0.0);
         }

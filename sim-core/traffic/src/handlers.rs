@@ -5,7 +5,7 @@
 //!
 //! | Files | Contents |
 //! | --- | --- |
-//! | `sources`, `request` | arrivals; timeouts and retries of clients |
+//! | `sources`, `intermittent`, `request` | arrivals; sources that pause; timeouts and retries of clients |
 //! | `routing`, `network_acls`, `connections`, `retransmission` | the path to a pod, connection reuse, and lost packets |
 //! | `serving`, `calls`, `suspension` | the work in a pod, its calls, and frozen or partitioned pods |
 //! | `host_selection`, `proxying`, `discovery`, `sidecars` | a proxy's balancing, retries, ejections and host lists |
@@ -20,6 +20,7 @@ mod discovery;
 mod fast_path;
 mod health_checks;
 mod host_selection;
+mod intermittent;
 mod network_acls;
 mod proxying;
 mod registration;
@@ -32,6 +33,7 @@ mod sources;
 mod suspension;
 mod zonal_dns;
 
+pub use intermittent::IntermittentSources;
 pub use registration::TargetGroupReconciler;
 pub use retransmission::AttemptTimers;
 pub use sidecars::Sidecar;
@@ -95,6 +97,8 @@ impl RequestStep {
 pub enum ControlEvent {
     /// A traffic source changes its request rate to the next value of its rate curve.
     RateChange(SourceId),
+    /// Each intermittent source that is not paused sends a request.
+    IntermittentRequests,
     /// The load balancer controller has compared a target group's registered and desired targets.
     TargetDiffComputed(GroupId),
     /// The load balancer controller's ELB API calls have passed the rate limiter.
@@ -136,6 +140,7 @@ impl Traffic {
     pub(crate) fn handle_control_event(&mut self, now: SimTime, control: ControlEvent) {
         match control {
             ControlEvent::RateChange(source) => self.advance_rate_curve(now, source),
+            ControlEvent::IntermittentRequests => self.send_intermittent_requests(now),
             ControlEvent::TargetDiffComputed(group) => self.on_target_diff_computed(now, group),
             ControlEvent::Reconciled(group) => self.on_reconciled(now, group),
             ControlEvent::RegistrationPropagated(target) => self.on_registration_propagated(now, target),

@@ -30,8 +30,8 @@ use crate::components::server::Server;
 use crate::components::service::{HandlerSettings, ServiceState};
 use crate::components::target_group::{TargetGroupState, TargetState};
 use crate::handlers::{
-    AttemptTimers, ControlEvent, MIN_STEP_DELAY, PostponedSteps, RESET_LEAD_TIME, RequestStep, Sidecar,
-    TargetGroupReconciler,
+    AttemptTimers, ControlEvent, IntermittentSources, MIN_STEP_DELAY, PostponedSteps, RESET_LEAD_TIME, RequestStep,
+    Sidecar, TargetGroupReconciler,
 };
 use crate::ids::{AttemptId, FlowId, PodId, ServerId, ServiceId, SourceId, ZoneId};
 use crate::layout::{Layout, LayoutError};
@@ -61,6 +61,8 @@ pub struct Traffic {
     simultaneous_steps: Vec<RequestStep>,
 
     pub(crate) arrivals: Vec<ArrivalProcess>,
+    /// The state of the sources if they are intermittent. They then have no arrivals of their own.
+    pub(crate) intermittent: Option<IntermittentSources>,
     pub(crate) senders: Vec<RequestSender>,
     /// The connection pools. Each client of a traffic source has one, and each pod has one for each downstream call.
     pub(crate) connection_pools: Vec<ConnectionPool>,
@@ -142,6 +144,7 @@ impl Traffic {
             connection_reset_times: BTreeSet::new(),
             simultaneous_steps: Vec::new(),
             arrivals: Vec::new(),
+            intermittent: None,
             senders: Vec::new(),
             connection_pools: Vec::new(),
             peers: Peers::default(),
@@ -205,6 +208,7 @@ impl Traffic {
         if self.aggregator.next_tick_at.is_some() && self.affects_requests(&change) {
             self.restart_wait_for_steady_state(now);
         }
+        self.resume_sources_for(now, &change);
         self.cluster_changed_at = now;
         self.apply_change(now, change);
         self.resume_postponed_steps(now);
@@ -318,8 +322,9 @@ impl Traffic {
             return;
         }
         self.undisturbed_until = horizon;
+        let open_loop_sources = if self.intermittent.is_some() { 0 } else { self.arrivals.len() };
         loop {
-            let arrivals = self.arrivals.iter().map(|arrivals| arrivals.next_arrival_at).zip(0..);
+            let arrivals = self.arrivals[..open_loop_sources].iter().map(|arrivals| arrivals.next_arrival_at).zip(0..);
             let (arrival, source) = arrivals.min().unwrap_or((SimTime::MAX, 0));
             let limit = arrival.min(end - MIN_STEP_DELAY);
             while let Some((at, step)) = self.request_steps.pop_until(limit) {

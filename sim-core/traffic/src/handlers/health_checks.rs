@@ -177,6 +177,7 @@ impl Traffic {
     /// Applies the current state of a group's targets to routing and DNS.
     pub(super) fn rebuild_target_group(&mut self, now: SimTime, id: GroupId) {
         self.restart_wait_for_steady_state(now);
+        self.resume_sources_of(now, self.layout.groups[id.index()].service);
         let (group, state) = (&self.layout.groups[id.index()], &mut self.target_groups[id.index()]);
         let (before, kind) = (state.health, self.layout.balancers[group.balancer.index()].kind);
         state.rebuild_candidates(

@@ -20,6 +20,7 @@ impl Traffic {
             return;
         }
         self.stop_aggregating(now);
+        self.resume_all_sources(now);
         self.cluster_changed_at = now;
         self.fabric.acls.set_subnet(member, subnet);
         self.are_health_flags_stale = true;

@@ -9,7 +9,7 @@
 use sim_kernel::{SimTime, StreamId};
 
 use super::{ControlEvent, MIN_STEP_DELAY};
-use crate::ids::{BalancerId, FlowId, ZoneId};
+use crate::ids::{BalancerId, FlowId, ServiceId, ZoneId};
 use crate::outcomes::BalancerEvent;
 use crate::traffic::Traffic;
 
@@ -60,6 +60,11 @@ impl Traffic {
         for zone in balancer.zones.iter().filter(|&zone| before.contains(zone) != addresses.contains(zone)) {
             let to_event = if before.contains(zone) { BalancerEvent::LeftDns } else { BalancerEvent::JoinedDns };
             self.balancer_events.push((now, to_event(id, zone)));
+        }
+        if before != addresses {
+            let groups = self.layout.groups.iter().filter(|group| group.balancer == id);
+            let services: Vec<ServiceId> = groups.map(|group| group.service).collect();
+            services.into_iter().for_each(|service| self.resume_sources_of(now, service));
         }
     }
 

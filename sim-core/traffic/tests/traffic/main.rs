@@ -8,6 +8,7 @@ mod clients;
 mod exactness;
 mod fixtures;
 mod in_cluster;
+mod intermittent;
 mod interruptions;
 mod layout_limits;
 mod node_cpu;
