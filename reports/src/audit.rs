@@ -116,7 +116,7 @@ pub enum Harm {
     Outage,
     /// A rollout or upgrade never finishes.
     BlockedOperation,
-    /// A routine operation fails requests.
+    /// A routine operation fails requests, or some fail in normal operation.
     LostRequests,
 }
 

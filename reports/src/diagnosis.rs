@@ -48,7 +48,7 @@ use crate::verdict::limits::RECOVERY;
 use serde::{Deserialize, Serialize};
 use sim_eks::record::{
     DEADLOCKED_ROLLOUTS, DOWNTIME, DetailedRecord, FAILED_NODE_GROUP_UPDATES, LOCKED_OUT_CLIENTS, SERVICE_DOWNTIME,
-    SERVICE_RECOVERY, is_about_service_graph,
+    SERVICE_RECOVERY, SYNTHETIC_LOSS, is_about_service_graph,
 };
 use sim_eks::spec::Spec;
 use sim_eks::{Model, Plan};
@@ -184,6 +184,7 @@ fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &str) -> Vec<
         {
             return diagnose_metric(model, record, RECOVERY);
         }
+        SYNTHETIC_LOSS => return traffic::services::diagnose_synthetic_loss(&pods::IndexedRun::new(model, record)),
         _ if metric != SERVICE_RECOVERY && is_about_service_graph(metric) => {
             return services::diagnose_metric(model, record, metric);
         }

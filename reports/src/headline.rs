@@ -111,7 +111,11 @@ pub(crate) fn describe_unmet_limit(report: &Report, judgement: &Judgement) -> Op
         return None;
     }
     if objective.measure == SERVICES_OVER_LIMIT {
-        return limits::describe_unmet_limits(report.blast_radius.limits.as_ref()?, *outcome);
+        let lacks_traffic = || report.detailed_records().iter().any(|record| record.details.has_fault_without_traffic);
+        return limits::describe_unmet_limits(report.blast_radius.limits.as_ref()?, *outcome).or_else(|| {
+            lacks_traffic()
+                .then(|| "the effect of a fault depends on the load, which is unknown; add --traffic".to_owned())
+        });
     }
     let failure = match objective.measure.as_str() {
         sim_eks::record::DEADLOCKED_ROLLOUTS => "the rollout is deadlocked and can never finish",

@@ -10,9 +10,10 @@
 //! *Harm* is an outage over the service's downtime limit, a blocked operation, or failed requests during an operation.
 //!
 //! `schedule`, `node_batches` and `follow_up` choose the runs, `survey` simulates them, `harm` reads one run,
-//! and `findings` reduces the runs to findings. `weaknesses` groups and ranks those, `fixes` searches for changes,
+//! and `findings` reduces the runs to findings. `dropped_requests` adds those that do not decide. `weaknesses` groups and ranks those, `fixes` searches for changes,
 //! and `location`, `wording` and `result` write the output.
 
+mod dropped_requests;
 mod findings;
 mod fixes;
 mod follow_up;

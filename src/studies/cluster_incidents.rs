@@ -186,14 +186,14 @@ pub(crate) fn rollout_of(model: &Model, workload: usize) -> String {
     format!("changes+=deployment.update,deployment={}", model.workload_full_name(workload))
 }
 
-/// Returns the Deployments and StatefulSets that have replicas.
+/// Returns the Deployments and StatefulSets that have replicas. Bare pods and DaemonSets are left out.
 pub(crate) fn running_workloads(model: &Model) -> impl Iterator<Item = usize> {
     (0..model.deployments.len()).filter(|index| {
         let workload = &model.deployments[*index];
         workload.replicas > 0
             && workload.control.job.is_none()
             && !model.is_bare(*index)
-            && !Spec::of(model).workload(*index).serves_daemon_set()
+            && Spec::of(model).workload(*index).has_managed_replicas()
     })
 }
 

@@ -16,9 +16,15 @@ fn audit(dir: &TestDir, arguments: &str) -> (i32, Value) {
     (code, serde_json::from_str(&out).unwrap_or_else(|_| panic!("exit code {code}: {err}")))
 }
 
-/// Returns the service and the incidents of each finding.
+/// Returns whether a finding or weakness is only about synthetic requests that a rollout or drain drops.
+fn only_drops_requests(entry: &Value) -> bool {
+    entry["command"].as_str().is_some_and(|command| command.contains("service.synthetic_loss"))
+}
+
+/// Returns the service and the incidents of each finding, except for dropped synthetic requests.
 fn findings_of(result: &Value) -> BTreeSet<(String, String)> {
     let findings = result["audit"]["findings"].as_array().expect("a list of findings").iter();
+    let findings = findings.filter(|finding| !only_drops_requests(finding));
     findings.map(|it| (it["service"].as_str().expect("a name").to_owned(), it["incidents"].to_string())).collect()
 }
 
@@ -156,6 +162,7 @@ fn replicas_on_one_node_and_in_one_zone_are_one_weakness() {
     );
     let (_, result) = audit(&dir, "-f cluster.toml --replications 1 --no-fixes");
     let weaknesses = result["audit"]["weaknesses"].as_array().expect("a list").iter();
+    let weaknesses = weaknesses.filter(|weakness| !only_drops_requests(weakness));
     let of_web: Vec<&Value> = weaknesses.filter(|it| it["name"].to_string().contains("default/web")).collect();
     let [only] = of_web[..] else { panic!("{of_web:?}") };
     assert_eq!(only["name"], "replicas-in-one-zone:default/web");
@@ -249,4 +256,15 @@ fn subnet_cut_can_spare_databases() {
     let run = "run incidents/audit -f cluster.toml -f db.toml --sensitivity off --replications 1 --fault subnet.disrupt,zone=a,duration=15m";
     assert!(dir.run(run).1.contains("ledger"));
     assert!(!dir.run(&format!("{run},dependencies=false")).1.contains("ledger"));
+}
+
+#[test]
+fn weakness_is_still_accepted_under_the_name_of_an_earlier_release() {
+    let dir = TestDir::new();
+    dir.write("cluster.toml", &ONE_PUBLIC_REPLICA.replace("replicas = 1\n", "replicas = 1\nbare_pods = true\n"));
+    dir.write("limits.toml", "[service_limits.accepted]\n\"single-replica:default/web\" = \"a demo\"\n");
+    let (code, result) = audit(&dir, "-f cluster.toml -f limits.toml --replications 3");
+    let weakness = &result["audit"]["weaknesses"][0];
+    assert_eq!((code, &weakness["name"], &weakness["accepted"]), (0, &"bare-pod:default/web".into(), &"a demo".into()));
+    assert!(!result["answer"].to_string().contains("names no weakness"), "{}", result["answer"]);
 }

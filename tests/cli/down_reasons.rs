@@ -41,6 +41,8 @@ test_reasons! {
     needs: Needs => NEEDS,
     lookups_fail: LookupsFail => LOOKUPS_FAIL,
     no_healthy_target: NoHealthyTarget => NO_HEALTHY_TARGET,
+    overloaded: Overloaded => OVERLOADED,
+    requests_fail: RequestsFail => REQUESTS_FAIL,
 }
 
 const SERVICE: &str = "default/app";

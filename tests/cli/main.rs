@@ -23,6 +23,7 @@ mod diagnosis;
 mod diff;
 mod down_reasons;
 mod external_databases;
+mod failed_requests;
 mod import;
 mod input_files;
 mod manual;

@@ -63,7 +63,7 @@ fn diff_fails_if_a_public_service_is_left_with_one_pod() {
         let dir = TestDir::new();
         dir.write("before.yaml", &before);
         dir.write("after.yaml", &after);
-        let (code, out, err) = dir.run("diff before.yaml after.yaml --quiet");
+        let (code, out, err) = dir.run("diff before.yaml after.yaml --replications 3 --quiet");
         assert_eq!(code, 99, "{out}{err}");
     }
 }

@@ -42,6 +42,10 @@ pub struct ServiceResult {
     pub longest_downtime_s: Option<f64>,
     /// Whether the service was still down at the end of a run. If so, `downtime_s` is a lower bound.
     pub is_unfinished: bool,
+    /// The longest time in any one run for which the service lost over a tenth of its requests, in seconds. It is set
+    /// only if that leaves the limit undecided.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub losing_requests_s: Option<f64>,
     /// Whether the service did not work even before the fault.
     pub never_ran: bool,
     /// The number of placements in which the failure of some zone causes the outage.
@@ -125,7 +129,10 @@ fn severity(status: LimitStatus) -> u8 {
 
 /// Summarizes all outages of one service.
 fn summarize(model: &Model, zones: &[ZoneRuns<'_>], mut outages: Vec<Outage<'_>>) -> Option<ServiceResult> {
-    let worst = *outages.iter().rev().max_by_key(|it| (severity(it.downtime.status), it.downtime.down))?;
+    let worst = *outages
+        .iter()
+        .rev()
+        .max_by_key(|it| (severity(it.downtime.status), it.downtime.losing_requests, it.downtime.down))?;
     let ServiceDowntime { status, down: longest, .. } = *worst.downtime;
     // If the limit is not exceeded, ignore much shorter outages, which probably have a different cause.
     let is_comparable =
@@ -158,6 +165,7 @@ fn summarize(model: &Model, zones: &[ZoneRuns<'_>], mut outages: Vec<Outage<'_>>
         downtime_s: by_placement.values().map(|(seconds, _)| seconds).sum::<f64>() / by_placement.len() as f64,
         longest_downtime_s: Some(longest.as_secs_f64()),
         is_unfinished: outages.iter().any(|outage| outage.downtime.is_down_at_end),
+        losing_requests_s: worst.downtime.losing_requests.map(|time| time.as_secs_f64()),
         never_ran: outages.iter().all(|outage| outage.downtime.never_ran),
         affected_placements: by_placement.len() as u32,
         placements,

@@ -23,12 +23,13 @@ mod time_attribution;
 mod unmanaged;
 mod updates;
 
-use super::{Cause, Part, Stage, Subject, events};
+use super::{Cause, Part, Stage, Subject, events, traffic};
 pub(super) use indexed_run::IndexedRun;
 use indexed_run::TimeWindow;
+pub(super) use preconditions::only_fails_probes;
 use sim_eks::Model;
 use sim_eks::record::{
-    DEGRADED, DOWNTIME, DRAIN_BLOCKERS, DetailedRecord, DownReason, LastPod, PodWait, REPLICATED_DOWNTIME,
+    DEGRADED, DOWNTIME, DRAIN_BLOCKERS, DetailedRecord, DownPeriod, DownReason, LastPod, PodWait, REPLICATED_DOWNTIME,
     SERVICE_RECOVERY, SERVICES_DOWN, ServiceDowntime, ServiceImpact, WaitPhase, WorkloadWaits, service_metric,
 };
 use sim_kernel::internal::CompactSort;
@@ -72,16 +73,20 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
     }
 }
 
-/// Splits a service's downtime by cause. Downtime is the time without a serving pod, a quorum or a primary. Amounts are
-/// in seconds.
+/// Splits a service's downtime by cause. The outages of the services that it needs are left out. Amounts are in
+/// seconds.
 pub(super) fn diagnose_service_downtime(run: &IndexedRun<'_>, downtime: &ServiceDowntime) -> Vec<Part> {
     let service = run.record.details.services.iter().find(|service| service.service == downtime.service);
     let workload = service.and_then(|service| service.workloads.first()).unwrap_or(&downtime.service);
     let mut parts = Vec::new();
     for period in downtime.periods.iter().filter(|period| !matches!(period.reason, DownReason::Needs { .. })) {
         let (from, until) = (period.from, period.until.unwrap_or(run.end));
-        if period.reason == DownReason::NoHealthyTarget {
-            parts.extend(target_registration_cause(run, workload, (from, until)));
+        let overload =
+            run.find_workload_index(workload).and_then(|it| traffic::services::overload_causes(run, it, (from, until)));
+        let in_requests =
+            || period.reason.is_seen_in_requests().then(|| request_causes(run, downtime, workload, period));
+        if let Some(causes) = overload.or_else(in_requests) {
+            parts.extend(super::metrics::scale_to_total(indexed_run::window_seconds((from, until)), causes));
             continue;
         }
         let window = match (graceful_shutdown::pod_exit_time(run, service, period), &period.reason) {
@@ -108,12 +113,29 @@ pub(super) fn diagnose_service_downtime(run: &IndexedRun<'_>, downtime: &Service
     parts
 }
 
-fn target_registration_cause(run: &IndexedRun<'_>, workload: &str, window: TimeWindow) -> Option<Part> {
-    let workload = run.find_workload_index(workload)?;
-    let name = run.workload_display_name(workload);
-    let text = format!("the load balancer uses a new {name} pod only once its target is registered and healthy");
-    let part = run.workload_part(workload, Stage::Routing, Cause::TargetRegistration, text);
-    Some(part.scaled(indexed_run::window_seconds(window)))
+/// Returns the causes of a period in which a service had serving pods, but its requests failed. Amounts are relative
+/// weights.
+///
+/// A load balancer always needs time to use a new pod. That time is the cause after an outage of the pods, and whenever
+/// no setting explains why the old targets were lost so soon.
+fn request_causes(run: &IndexedRun<'_>, downtime: &ServiceDowntime, workload: &str, period: &DownPeriod) -> Vec<Part> {
+    let lacks_target = period.reason == DownReason::NoHealthyTarget;
+    let follows_pod_outage =
+        downtime.periods.iter().any(|it| it.until == Some(period.from) && it.reason == DownReason::NoServingPod);
+    let span = (period.from, period.until.unwrap_or(run.end));
+    let mut causes = match lacks_target && follows_pod_outage {
+        true => Vec::new(),
+        false => traffic::services::failure_causes(run, &downtime.service, span),
+    };
+    if lacks_target && causes.iter().all(|part| part.is_ordinary || part.stage == Stage::Precondition) {
+        causes = Vec::from_iter(run.find_workload_index(workload).map(|workload| {
+            let name = run.workload_display_name(workload);
+            let text =
+                format!("the load balancer uses a new {name} pod only once its target is registered and healthy");
+            run.workload_part(workload, Stage::Routing, Cause::TargetRegistration, text)
+        }));
+    }
+    causes
 }
 
 /// Splits a `window` in which a service had serving pods, but was down, by cause.

@@ -1,6 +1,7 @@
 //! Explains why a service did not work. The explanation follows the service graph to the service in which the failure
 //! originated, and then names the setting behind that failure.
 
+use super::events::format_duration;
 use super::metrics::workload_part;
 use super::pods::IndexedRun;
 use super::rendering::describe_cause_with_location;
@@ -128,6 +129,9 @@ pub(crate) fn label_service_downtime(
     root: &ServiceDowntime,
     diagnoses: &[Diagnosis],
 ) -> String {
+    if let Some(time) = downtime.losing_requests {
+        return format!("loses requests for {}", format_duration(time));
+    }
     let setting = || {
         let diagnosis = diagnosis_of_service(model, root, diagnoses);
         let labels: Vec<String> = main_outage_causes(&diagnosis).iter().map(|ranked| ranked.cause.label()).collect();
@@ -144,6 +148,8 @@ pub(crate) fn label_service_downtime(
         DownReason::PrimaryFailover => return "failover of its primary".to_owned(),
         DownReason::PrimaryLost => "primary lost".to_owned(),
         DownReason::LookupsFail => return "lookups fail".to_owned(),
+        DownReason::Overloaded => "overloaded".to_owned(),
+        DownReason::RequestsFail => "requests fail".to_owned(),
         _ if downtime.never_ran => "not running even before the fault".to_owned(),
         _ => return setting().unwrap_or_else(|| "unavailable".to_owned()),
     };
@@ -169,6 +175,9 @@ fn explain_downtime_from_diagnosis(
     diagnosis: &Diagnosis,
 ) -> String {
     let (name, root_name) = (&downtime.service, &root.service);
+    if let Some(time) = downtime.losing_requests {
+        return format!("{name} loses over a tenth of its requests for {}", format_duration(time));
+    }
     let subject = match reason_of(model, downtime) {
         DownReason::Needs { service, .. } if service != root_name => {
             format!("{name} needs {service} and so {root_name}, which")
@@ -183,6 +192,8 @@ fn explain_downtime_from_diagnosis(
         DownReason::PrimaryLost => "loses its primary, and nothing promotes a replica".to_owned(),
         DownReason::LookupsFail if root_name == "kube-system/coredns" => "is unusable".to_owned(),
         DownReason::LookupsFail => "cannot resolve names".to_owned(),
+        DownReason::Overloaded => "is overloaded".to_owned(),
+        DownReason::RequestsFail => "fails most of its requests".to_owned(),
         _ if root.never_ran => "does not run even before the fault".to_owned(),
         _ => "goes down".to_owned(),
     };

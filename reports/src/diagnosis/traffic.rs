@@ -10,6 +10,7 @@ mod dns;
 mod latency;
 mod overload;
 mod routing;
+pub(super) mod services;
 mod supporting_events;
 mod termination;
 

@@ -4,7 +4,7 @@ use super::metrics::{has_best_value, metric_value};
 use crate::diagnosis::events::{describe_event, format_duration, format_percent_of};
 use crate::summary;
 use sim_eks::Model;
-use sim_eks::record::{DetailedRecord, EventKind, is_about_dependencies, is_about_requests};
+use sim_eks::record::{DetailedRecord, EventKind, SYNTHETIC_LOSS, is_about_dependencies, is_about_requests};
 use sim_kernel::internal::CompactSort;
 use sim_kernel::{SimDuration, SimTime};
 
@@ -22,6 +22,7 @@ pub(super) fn best_value_reason(model: &Model, record: &DetailedRecord, metric: 
         ("pods.pending.end", ..) => describe_cluster_creation(record)
             .unwrap_or_else(|| "every pod is scheduled and running by the end of the run".to_owned()),
         _ if metric.ends_with(".quorum") => "a majority of the replicas is always available".to_owned(),
+        (SYNTHETIC_LOSS, ..) => "no synthetic request failed".to_owned(),
         _ if is_about_dependencies(metric) => explain_unaffected_dependency(record, metric),
         _ if is_about_requests(metric) && record.failed_requests.is_empty() => "no request failed".to_owned(),
         _ if is_about_requests(metric) && metric.contains(".availability") => {

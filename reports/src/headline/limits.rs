@@ -26,6 +26,13 @@ pub(crate) fn describe_unmet_limits(limits: &LimitResults, outcome: VerdictStatu
     let over = limits.with_status(LimitStatus::Over);
     let Some(first) = over.first() else {
         let undecided = limits.with_status(LimitStatus::Undecided);
+        if let Some(seconds) = undecided.iter().filter_map(|service| service.losing_requests_s).reduce(f64::max) {
+            let losing: Vec<_> = undecided.into_iter().filter(|service| service.losing_requests_s.is_some()).collect();
+            let (name, time) = (name_or_count(&losing), show(Unit::Seconds, seconds));
+            return Some(format!(
+                "over 10 % of the requests to {name} fail for up to {time}, too few to count as downtime"
+            ));
+        }
         let verb = if undecided.len() == 1 { "is" } else { "are" };
         let when = if undecided.first()?.never_ran { "even before the fault" } else { "when the run ends" };
         return Some(format!("{} {verb} down {when}, so the limits cannot be judged", name_or_count(&undecided)));
@@ -175,7 +182,7 @@ fn describe_services_within_limits(report: &Report, limits: &LimitResults) -> Op
     let listed = names.iter().filter(|name| name.contains('/')).count();
     let up = (report.blast_radius.services as usize).saturating_sub(listed);
     let degraded = report.blast_radius.degraded.iter().filter(|service| !is_listed(&service.name)).count();
-    // The service graph does not see overload or stale load balancer targets, so a service that is up may fail requests.
+    // A service is down only while most of its requests fail, so one that is up may still fail many.
     let success_rate = find_estimate(&report.findings.total, "traffic.availability").and_then(|it| it.mean);
     let fails_requests = success_rate.is_some_and(|it| it < WORKING_SUCCESS_RATE_MIN);
     let is_understated = fails_requests && paused.iter().any(|service| service.is_public);

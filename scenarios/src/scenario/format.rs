@@ -194,6 +194,12 @@ const SCENARIO_KEYS: &[Key] = &[
         "The number of independent replications before the objectives are first evaluated.",
     ),
     key(
+        "synthetic_requests",
+        Flag,
+        Default("true"),
+        "Send light requests to each public service that has no traffic. Without them, its load balancers and proxies add no downtime.",
+    ),
+    key(
         "exact",
         Flag,
         Default("false"),

@@ -16,6 +16,7 @@ mod rates_file;
 mod servers;
 mod service_limits;
 mod service_map;
+mod synthetic;
 mod tail_latency;
 mod target_directory;
 pub(super) mod target_workload;
@@ -24,6 +25,7 @@ pub(super) mod values;
 use super::deployment_index::tables_by_deployment;
 use super::fields::{Errors, Fields, FlattenedEntry};
 use crate::problem::{did_you_mean, quoted, truncated_input};
+use calls::DeclaredCall;
 use operations::Operations;
 use proxies::{PathResolver, Proxies};
 use sim_eks::plan::traffic::{Demand, Source};
@@ -49,10 +51,10 @@ const MAX_RATE_WITH_FAULT: f64 = 2e6;
 /// The default objective of a scenario with traffic.
 const DEFAULT_OBJECTIVE: (&str, &str) = ("traffic.availability", ">= 99.9%");
 
-/// Adds the `[[traffic]]` entries of a scenario to the model. If there are none, the scenario's load balancers and
-/// calls are not simulated.
+/// Adds the `[[traffic]]` entries of a scenario to the model. Public services that none of them reaches get synthetic
+/// requests.
 pub(super) fn resolve(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
-    service_map::resolve(file, plan, errors);
+    let directory = service_map::resolve(file, plan, errors);
     let source_tables = tables(file, "traffic");
     if source_tables.len() > SOURCES_MAX {
         let problem = format!("expected at most {SOURCES_MAX} traffic entries, found {}", source_tables.len());
@@ -60,6 +62,9 @@ pub(super) fn resolve(file: &Fields, folder: &Path, plan: &mut Model, errors: &m
     }
     if !source_tables.is_empty() {
         read(file, folder, plan, errors);
+    }
+    if errors.is_empty() {
+        synthetic::resolve(file, &directory, plan, errors);
     }
     if source_tables.is_empty() && !file.is_invalid("traffic") || errors.is_empty() {
         servers::check_deployments_without_traffic(file, plan, errors);
@@ -112,9 +117,23 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
     paths.add_route_calls(&mut calls);
     calls::guessed_calls::resolve(&mut calls, &directory, plan, errors);
     paths.route_calls_through_sidecars(&mut calls);
+    add_servers(file, &directory, &paths, &calls, plan, errors);
+}
+
+/// Adds an entry to `traffic.servers` for each destination that the model's sources reach, and converts the indices of
+/// the [`TargetDirectory`] to indices into that list. Returns `None` if the calls form a cycle or are nested too deeply.
+fn add_servers(
+    file: &Fields,
+    directory: &TargetDirectory,
+    paths: &PathResolver<'_, '_>,
+    calls: &[DeclaredCall<'_>],
+    plan: &mut Model,
+    errors: &mut Errors,
+) -> Option<()> {
+    let deployment_tables = tables_by_deployment(file, &plan.deployments);
     let entries = plan.traffic.sources.iter().map(|source| source.server);
-    let by_caller = calls::group_by_caller(&calls);
-    let Some(mut reached) = calls::reachable_targets(entries, &by_caller, &directory, errors) else { return };
+    let by_caller = calls::group_by_caller(calls);
+    let mut reached = calls::reachable_targets(entries, &by_caller, directory, errors)?;
     reached.retain(|target| directory.dependency_index(*target).is_none());
     let server_by_target: SortedMap<usize, usize> = reached.iter().copied().zip(0..).collect();
     let server_index = |target: usize| match directory.dependency_index(target) {
@@ -125,14 +144,14 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
     plan.traffic.load_balancers.iter_mut().for_each(|balancer| balancer.server = server_index(balancer.server));
     for &target in &reached {
         let mut server = match directory.shared_services.get(&target) {
-            Some(service) => servers::shared_service_server(target, service, &directory, plan),
-            None => servers::read(deployment_tables[target], target, &directory, plan, errors),
+            Some(service) => servers::shared_service_server(target, service, directory, plan),
+            None => servers::read(deployment_tables[target], target, directory, plan, errors),
         };
         server.calls = by_caller.get(&target).into_iter().flatten().map(|call| call.call.clone()).collect();
         server.calls.iter_mut().for_each(|call| call.to = server_index(call.to));
         plan.traffic.servers.push(server);
     }
-    let operations = Operations::read(file, &reached, &directory, plan, errors);
+    let operations = Operations::read(file, &reached, directory, plan, errors);
     plan.separate_dependency_calls();
     calls::store_settings(calls.iter().filter(|call| server_by_target.contains_key(&call.caller)), plan);
     paths.configure_servers(plan);
@@ -142,6 +161,7 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
     classes::read(file, plan, errors);
     operations.store(plan);
     paths.store_proxies(plan, errors);
+    Some(())
 }
 
 /// Returns the requests per second for each entry of `traffic.servers`. [`Demand::rates`] gives the initial and the

@@ -11,6 +11,7 @@ mod drill_files;
 mod eks_features;
 mod eksctl;
 mod external_dependencies;
+mod failed_requests;
 mod fast_path;
 mod fault_and_change_generator;
 mod faults;

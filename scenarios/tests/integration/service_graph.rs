@@ -11,7 +11,7 @@ use sim_study::ReplicableModel;
 use std::sync::Arc;
 
 /// A cluster with one node group per zone, so that no rebalancing moves pods after an outage.
-const CLUSTER: &str = r#"
+pub const CLUSTER: &str = r#"
 duration = "20m"
 warm_up = "30s"
 cluster = { region = "eu-west-1", zones = ["a", "b", "c"], node_groups = [
@@ -22,13 +22,13 @@ const ZONE_A_OUTAGE: &str = r#"faults = [{ kind = "zone.power_loss", zone = "a",
 const SPREAD_DNS: &str = r#"{ name = "coredns", namespace = "kube-system", replicas = 3, zone_skew = 1 }"#;
 
 /// Returns the table of a workload whose pods can run only in one zone.
-fn pinned(name: &str, zone: &str, more: &str) -> String {
+pub fn pinned(name: &str, zone: &str, more: &str) -> String {
     format!(
         r#"{{ name = "{name}", replicas = 1, node_selector = {{ "topology.kubernetes.io/zone" = "eu-west-1{zone}" }} {more} }}"#
     )
 }
 
-fn scenario(deployments: &[String], more: &str) -> String {
+pub fn scenario(deployments: &[String], more: &str) -> String {
     format!("{CLUSTER}{ZONE_A_OUTAGE}\ndeployments = [{SPREAD_DNS}, {}]\n{more}", deployments.join(", "))
 }
 
@@ -42,7 +42,7 @@ fn run_with_limits(deployments: &[String], more: &str) -> DetailedRecord {
     run_detailed(&load(&[], &scenario(deployments, &format!("service_limits = true\n{more}"))), 0)
 }
 
-fn downtime<'r>(record: &'r DetailedRecord, name: &str) -> &'r ServiceDowntime {
+pub fn downtime<'r>(record: &'r DetailedRecord, name: &str) -> &'r ServiceDowntime {
     record.details.downtime_of(name).unwrap_or_else(|| panic!("{name} is up: {:#?}", record.details.service_downtimes))
 }
 
@@ -282,85 +282,4 @@ fn pod_in_a_graceful_node_shutdown_is_down_once_it_closes_its_port() {
     assert_eq!(seconds_until_down_in_graceful_shutdown("", ""), 0.0);
     assert_eq!(seconds_until_down_in_graceful_shutdown(r#", pre_stop = "20s""#, traffic), 20.0);
     assert_eq!(seconds_until_down_in_graceful_shutdown(r#", on_sigterm = "ignore""#, traffic), 30.0);
-}
-
-/// Kills the only pod of `edge`, which is behind a load balancer with these settings.
-fn run_with_killed_target(load_balancer: &str) -> DetailedRecord {
-    let scenario = format!(
-        r#"{CLUSTER}service_limits = true
-parameters = {{ service_nlb.registration_time = "70s", lb_controller.reconcile_time = "1s" }}
-deployments = [{{ name = "edge", replicas = 1 }}, {{ name = "web", replicas = 1 }}, {{ name = "caller", replicas = 1 }}]
-load_balancers = [{{ name = "edge", {load_balancer} }}]
-proxies = [{{ name = "edge" }}]
-routes = [{{ name = "web", proxy = "edge" }}]
-calls = [{{ from = "caller", to = "edge" }}]
-faults = [{{ kind = "pod.kill", deployment = "edge", at = "1m" }}]"#
-    );
-    run_detailed(&load(&[], &scenario), 0)
-}
-
-#[test]
-fn public_service_stays_down_until_its_new_pod_is_a_healthy_target() {
-    let record = run_with_killed_target(r#"type = "nlb""#);
-    let [edge, web, caller] = ["default/edge", "default/web", "default/caller"].map(|name| downtime(&record, name));
-    assert!(caller.down < SimDuration::from_secs(60), "the pod itself is back within the limit");
-    assert_eq!((edge.down, edge.status), (caller.down + SimDuration::from_secs(71), LimitStatus::Over));
-    assert_eq!(edge.periods[1].reason, DownReason::NoHealthyTarget);
-    assert_eq!(web.down, edge.down);
-}
-
-#[test]
-fn delay_of_a_new_target_follows_the_target_type_and_the_health_checks() {
-    let cases = [
-        (r#"type = "nlb", target_type = "instance""#, 0.0..=0.0),
-        (
-            r#"type = "nlb", target_type = "instance", external_traffic_policy = "Local", healthy_threshold = 5"#,
-            40.0..=50.0,
-        ),
-        (r#"type = "alb", check_interval = "2s", check_timeout = "1s""#, 2.0..=3.0),
-    ];
-    for (settings, expected_s) in cases {
-        let record = run_with_killed_target(settings);
-        let delay_s = metric(&record, "service.edge.downtime") - metric(&record, "service.caller.downtime");
-        assert!(expected_s.contains(&delay_s), "{settings}: {delay_s} s");
-    }
-}
-
-#[test]
-fn target_that_was_only_cut_off_needs_no_registration() {
-    let scenario = scenario(&[pinned("web", "a", "")], r#"load_balancers = [{ name = "web", type = "nlb" }]"#);
-    let scenario = scenario.replace("zone.power_loss", "zone.cut_off").replace("12m", "20s");
-    assert_eq!(metric(&run_detailed(&load(&[], &scenario), 0), "service.web.downtime"), 20.0);
-}
-
-#[test]
-fn service_is_down_if_its_last_healthy_target_fails_while_another_pod_registers() {
-    let scenario = format!(
-        r#"{CLUSTER}service_limits = true
-parameters = {{ service_nlb.registration_time = "2m", lb_controller.reconcile_time = "1s" }}
-deployments = [{{ name = "web", replicas = 3, zone_skew = 1 }}]
-load_balancers = [{{ name = "web", type = "nlb" }}]
-faults = [
-    {{ kind = "pod.kill", deployment = "web", zone = "a", at = "60s" }},
-    {{ kind = "pod.kill", deployment = "web", zone = "b", at = "90s" }},
-    {{ kind = "pod.kill", deployment = "web", zone = "c", at = "90s" }},
-]"#
-    );
-    let record = run_detailed(&load(&[], &scenario), 0);
-    let web = downtime(&record, "default/web");
-    assert!(web.periods.iter().all(|period| period.reason == DownReason::NoHealthyTarget), "{web:?}");
-    assert!((90.0..120.0).contains(&web.down.as_secs_f64()) && web.status == LimitStatus::Over, "{web:?}");
-}
-
-#[test]
-fn rollout_without_traffic_is_assumed_to_wait_for_its_new_targets() {
-    for strategy in ["RollingUpdate", "BlueGreen"] {
-        let scenario = format!(
-            r#"{CLUSTER}service_limits = true
-deployments = [{{ name = "web", replicas = 3, strategy = "{strategy}" }}]
-load_balancers = [{{ name = "web", type = "nlb" }}]
-changes = [{{ kind = "deployment.update", deployment = "web", at = "1m" }}]"#
-        );
-        assert_eq!(metric(&run_detailed(&load(&[], &scenario), 0), "service.web.downtime"), 0.0, "{strategy}");
-    }
 }

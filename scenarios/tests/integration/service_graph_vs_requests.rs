@@ -1,5 +1,6 @@
-//! Compares the downtime according to the service graph with the downtime that simulated requests observe, on random
-//! clusters. `EKSSIM_GRAPH_CLUSTERS=200` checks more clusters, and `--nocapture` prints each disagreement.
+//! Compares the downtime of a public service without traffic, which comes from the service graph and from synthetic
+//! requests, with its downtime at 20 requests a second, on random clusters with ample capacity.
+//! `EKSSIM_GRAPH_CLUSTERS=200` checks more clusters, and `--nocapture` prints each disagreement.
 
 use crate::manifest_helpers::{load, metric};
 use crate::service_graph::run_detailed;
@@ -7,10 +8,12 @@ use sim_eks::record::DetailedRecord;
 use sim_kernel::{Draw, RunKey, StreamId};
 
 const DEFAULT_CLUSTERS: u32 = 20;
-const TOLERANCE_S: f64 = 30.0;
-/// The success rate below which a window of requests counts as an outage. While dead pods are still endpoints, a
-/// service that works loses a part of its requests at each hop, so its success rate can be far below 100 %.
-const OUTAGE_SUCCESS_RATE: f64 = 0.02;
+const TOLERANCE_S: f64 = 15.0;
+const TRAFFIC: &str = r#"traffic = [{ name = "web", rate = "20/s" }]"#;
+/// The success rate below which a window of requests counts as an outage, as in the default limits.
+const OUTAGE_SUCCESS_RATE: f64 = 0.25;
+/// The tolerance for a downtime that is counted in whole windows, where each outage can add or lose one.
+const WINDOW_TOLERANCE_S: f64 = 30.0;
 
 fn pick<'a>(draw: &mut Draw, choices: &[&'a str]) -> &'a str {
     choices[draw.below(choices.len() as u64) as usize]
@@ -18,7 +21,8 @@ fn pick<'a>(draw: &mut Draw, choices: &[&'a str]) -> &'a str {
 
 fn stateless(draw: &mut Draw, name: &str) -> String {
     let replicas = pick(draw, &["replicas = 1", "replicas = 1", "replicas = 2", "replicas = 3, spread_zones = true"]);
-    format!(r#"{{ name = "{name}", {replicas} }}"#)
+    let pre_stop = pick(draw, &["0s", "0s", "5s", "25s"]);
+    format!(r#"{{ name = "{name}", {replicas}, pre_stop = "{pre_stop}" }}"#)
 }
 
 fn store(draw: &mut Draw) -> String {
@@ -33,6 +37,39 @@ fn store(draw: &mut Draw) -> String {
         ],
     );
     format!(r#"{{ name = "store", kind = "StatefulSet", volume = "1Gi", {kind} }}"#)
+}
+
+fn load_balancer(draw: &mut Draw) -> &'static str {
+    pick(
+        draw,
+        &[
+            r#"type = "alb""#,
+            r#"type = "alb", readiness_gate = true"#,
+            r#"type = "alb", target_type = "instance""#,
+            r#"type = "nlb""#,
+            r#"type = "nlb", readiness_gate = true, cross_zone = true"#,
+            r#"type = "nlb", target_type = "instance", external_traffic_policy = "Local""#,
+            r#"type = "classic""#,
+        ],
+    )
+}
+
+/// Returns a fault or a routine operation. `workload` is on the path of the requests.
+fn incident(draw: &mut Draw, workload: &str) -> String {
+    let step = pick(
+        draw,
+        &[
+            r#"faults = [{ kind = "zone.power_loss", zone = "ZONE", duration = "8m""#,
+            r#"faults = [{ kind = "zone.power_loss", zone = "ZONE", duration = "3m""#,
+            r#"faults = [{ kind = "node.terminate", zone = "ZONE", count = 1"#,
+            r#"faults = [{ kind = "node.reboot", zone = "ZONE", count = 2"#,
+            r#"faults = [{ kind = "pod.kill", deployment = "WORKLOAD""#,
+            r#"faults = [{ kind = "network.loss", deployment = "WORKLOAD", loss = "99%", duration = "4m""#,
+            r#"changes = [{ kind = "deployment.update", deployment = "WORKLOAD""#,
+            r#"changes = [{ kind = "node.drain", node_group = "main", nodes = 3"#,
+        ],
+    );
+    step.replace("ZONE", pick(draw, &["a", "b", "c"])).replace("WORKLOAD", workload) + r#", at = "1m" }]"#
 }
 
 /// Returns a scenario in which the public service `web` is behind up to two proxies, and starts a chain of calls.
@@ -53,15 +90,7 @@ fn random_scenario(draw: &mut Draw) -> String {
         format!(r#"{{ from = "{}", to = "{}", required = {required}, {client} }}"#, hop[0], hop[1])
     };
     let calls: Vec<String> = chain.windows(2).map(call).collect();
-    let fault = pick(
-        draw,
-        &[
-            r#"kind = "zone.power_loss", duration = "8m""#,
-            r#"kind = "zone.power_loss", duration = "3m""#,
-            r#"kind = "node.terminate", count = 1"#,
-            r#"kind = "node.reboot", count = 2"#,
-        ],
-    );
+    let workload = pick(draw, &path);
     format!(
         r#"duration = "15m"
 warm_up = "30s"
@@ -70,42 +99,50 @@ deployments = [{}]
 proxies = [{}]
 routes = [{}]
 calls = [{}]
-load_balancers = [{{ name = "{}" }}]
+load_balancers = [{{ name = "{}", {} }}]
 dependencies = [{{ name = "db", type = "{}" }}]
-traffic = [{{ name = "web", rate = "5/s", arrivals = "even", retries = 0 }}]
-faults = [{{ {fault}, zone = "{}", at = "1m" }}]"#,
+{}"#,
         deployments.join(", "),
         proxies.join(", "),
         routes.join(", "),
         calls.join(", "),
         path[0],
+        load_balancer(draw),
         pick(draw, &["rds", "rds-multi-az"]),
-        pick(draw, &["a", "b", "c"]),
+        incident(draw, workload),
     )
 }
 
-/// Returns the total length in seconds of the windows in which nearly all requests failed.
+/// Returns the total length in seconds of the windows in which most requests failed.
 fn outage_of_requests(record: &DetailedRecord) -> f64 {
     let series = record.series.iter().find(|series| series.name == "traffic.availability").expect("traffic");
     series.values.iter().flatten().filter(|rate| **rate < OUTAGE_SUCCESS_RATE).count() as f64 * series.window_s
 }
 
 #[test]
-fn downtime_of_a_public_service_agrees_with_its_requests() {
+fn downtime_without_traffic_agrees_with_that_of_20_requests_a_second() {
     let clusters = std::env::var("EKSSIM_GRAPH_CLUSTERS").map_or(DEFAULT_CLUSTERS, |it| it.parse().expect("a number"));
-    let (mut disagreements, mut outages) = (0, 0);
+    let (mut disagreements, mut window_disagreements, mut outages) = (0, 0, 0);
     for cluster in 0..clusters {
         let scenario = random_scenario(&mut RunKey::new(1, cluster).draw(StreamId::new("test/cluster"), 0, 0));
-        let record = run_detailed(&load(&[], &scenario), cluster);
-        let (graph, requests) = (metric(&record, "service.web.downtime"), outage_of_requests(&record));
-        outages += u32::from(graph > TOLERANCE_S);
-        if (graph - requests).abs() > TOLERANCE_S {
-            disagreements += 1;
-            let periods = record.details.downtime_of("default/web").map(|downtime| &downtime.periods);
-            println!("cluster {cluster}: graph {graph:.0} s, requests {requests:.0} s\n{periods:?}\n{scenario}\n");
+        let records = ["", TRAFFIC].map(|traffic| run_detailed(&load(&[], &format!("{scenario}\n{traffic}")), cluster));
+        let [synthetic, stated] = records.each_ref().map(|record| metric(record, "service.web.downtime"));
+        // This measure shares no code with the other two.
+        let windows = outage_of_requests(&records[1]);
+        let (differs, windows_differ) =
+            ((synthetic - stated).abs() > TOLERANCE_S, (synthetic - windows).abs() > WINDOW_TOLERANCE_S);
+        outages += u32::from(stated > TOLERANCE_S);
+        disagreements += u32::from(differs);
+        window_disagreements += u32::from(windows_differ);
+        if differs || windows_differ {
+            let periods = records.each_ref().map(|it| it.details.downtime_of("default/web").map(|it| &it.periods));
+            println!("cluster {cluster}: synthetic {synthetic:.0} s, stated {stated:.0} s, windows {windows:.0} s");
+            println!("{:?}\n{:?}\n{scenario}\n", periods[0], periods[1]);
         }
     }
-    println!("{disagreements} of {clusters} clusters disagree, and {outages} have an outage");
+    println!("of {clusters} clusters, {outages} have an outage, {disagreements} disagree with the stated traffic");
+    println!("and {window_disagreements} with its windows");
     assert!(outages * 4 >= clusters, "only {outages} of {clusters} clusters have an outage");
     assert!(disagreements * 20 <= clusters, "{disagreements} of {clusters} clusters disagree");
+    assert!(window_disagreements * 20 <= clusters, "{window_disagreements} of {clusters} disagree with the windows");
 }

@@ -315,6 +315,7 @@ pub(crate) const ALWAYS_REPORTED: &[&[MetricDefinition]] = &[
         "service.downtime" => Seconds, Down, List, "longest time that a service did not work", "The highest service.NAME.downtime of any service or dependency.";
         "service.public_downtime" => Seconds, Down, List, "longest time that a public service did not work", "The highest service.NAME.downtime of any public service. A service is public if a load balancer, Ingress or route leads to it.";
         "service.recovery" => Seconds, Down, List, "time to restore replicas", "Like workload.recovery, but without the replicas that wait for a zonal volume in a failed zone, or are ordered behind such a replica, while their service works.";
+        "service.synthetic_loss" => Seconds, Down, List, "loss of synthetic requests", "The most synthetic requests that any public service lost through a load balancer, in seconds of its traffic. Losing half of them for a minute gives 30 s. It has no value if no synthetic requests are sent.";
         "pods.drained" => Count, Neither, Summary, "pods evicted by drains", "Pods that were evicted through the Eviction API to drain, update, consolidate or remove their node.";
         "pods.restarts.max" => Count, Down, Summary, "maximum restarts per pod", "Highest container restart count of any pod, from crashes, OOM kills and failed probes. Several restarts indicate a crash loop.";
     },
@@ -366,7 +367,7 @@ const EACH_SCALED_WORKLOAD: &[MetricDefinition] = rows! {
 const EACH_MONITORED_SERVICE: &[MetricDefinition] = rows! {
     "workload.*.downtime" => Seconds, Down, List, "downtime", "Total time during which no pod was serving in this workload, or in the Service with this name that spans several workloads. Outages of its gateway or dependencies are excluded.";
     "workload.*.degraded" => Seconds, Down, List, "degraded time", "Like workload.degraded, for this workload or Service only.";
-    "service.*.downtime" => Seconds, Down, List, "time not working", "Total time during which this service had no serving pod, no quorum or no primary, or something that it needs did not work. An ongoing outage counts until the end of the run.";
+    "service.*.downtime" => Seconds, Down, List, "time not working", "Total time during which this service had no serving pod, no quorum or no primary, failed most of its requests, or something that it needs did not work. An ongoing outage counts until the end of the run.";
 };
 
 /// Estimates of API availability that vary less between replications than the `api.availability.*` metrics. A run

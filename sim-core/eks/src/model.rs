@@ -12,12 +12,14 @@ mod monitored_services;
 mod node_labels;
 mod observed_nodes;
 mod proxies;
-pub(crate) mod target_delay;
+pub(crate) mod request_paths;
+mod synthetic_traffic;
 mod topology;
 mod workload_queries;
 
 use crate::metric_collection::Collection;
 use crate::objects::{LabelIndex, Objects, Workload};
+use crate::plan::traffic::LoadBalancer;
 use crate::plan::{Note, NoteKind, Plan};
 use crate::spec::Spec;
 use serde_json::Value;
@@ -129,7 +131,12 @@ impl Model {
     /// Returns the name and fields of each Kubernetes object. A name looks like `disruption_budgets shop/web`. The
     /// fields omit the source location.
     pub fn named_objects(&self) -> Vec<(String, Value)> {
-        let Ok(Value::Object(kinds)) = serde_json::to_value(self.objects.without_metadata()) else { return Vec::new() };
+        let mut objects = self.objects.without_metadata();
+        // The rest of the synthetic traffic follows from other objects, or has no effect of its own.
+        let balancers = objects.synthetic_traffic.take().map(|synthetic| synthetic.traffic.load_balancers);
+        let Ok(Value::Object(mut kinds)) = serde_json::to_value(objects) else { return Vec::new() };
+        let balancers = balancers.into_iter().flatten().map(|it| LoadBalancer { server: 0, ..it }).collect::<Vec<_>>();
+        kinds.extend(serde_json::to_value(balancers).ok().map(|list| ("load_balancers".to_owned(), list)));
         let mut named = Vec::new();
         for (kind, objects) in kinds {
             match objects {

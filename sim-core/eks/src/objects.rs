@@ -92,6 +92,9 @@ pub struct Objects {
     /// The settings of traffic sources, servers, calls and load balancers.
     #[serde(skip_serializing_if = "is_default")]
     pub traffic: TrafficSettings,
+    /// The requests to public services that have no other traffic; `None` if there are none.
+    #[serde(skip_serializing_if = "is_default")]
+    pub synthetic_traffic: Option<SyntheticTraffic>,
     /// Databases and other services outside the cluster.
     #[serde(skip_serializing_if = "is_default")]
     pub dependencies: Vec<Dependency>,
@@ -185,6 +188,7 @@ impl Objects {
             .chain(objects.disruption_budgets.iter_mut().map(|each| &mut each.source))
             .chain(objects.pod_autoscalers.iter_mut().map(|each| &mut each.source))
             .chain(objects.services.iter_mut().map(|each| &mut each.source))
+            .chain(objects.synthetic_traffic.iter_mut().flat_map(|it| &mut it.services).map(|each| &mut each.source))
             .chain(objects.dependencies.iter_mut().map(|each| &mut each.source))
             .chain(objects.resource_quotas.iter_mut().map(|each| &mut each.source))
             .chain(objects.volume_claims.iter_mut().map(|each| &mut each.source))
@@ -193,9 +197,10 @@ impl Objects {
         objects
     }
 
-    /// Removes the settings that affect only the service graph's metrics: service limits, entry points and calls.
+    /// Removes the settings that affect only the service graph's metrics: service limits, entry points, calls and
+    /// synthetic requests.
     pub(crate) fn without_service_graph(mut self) -> Objects {
-        self.service_limits = None;
+        (self.service_limits, self.synthetic_traffic) = (None, None);
         self.service_map.entry_points.clear();
         self.service_map.calls.clear();
         self

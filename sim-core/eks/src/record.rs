@@ -13,6 +13,7 @@ mod network_paths;
 mod node_groups;
 mod pod_waits;
 mod reachability;
+mod request_losses;
 mod requests;
 mod service_calls;
 mod service_downtime;
@@ -43,6 +44,7 @@ pub use pod_waits::{PodWait, SchedulingFailure, Shortage, WaitPhase, WaitStep, W
 pub use reachability::{
     BlockedPath, ClientReachability, EndpointPath, InterfaceRecord, NetworkRecord, NetworkSnapshot,
 };
+pub use request_losses::{RequestLoss, SYNTHETIC_LOSS, SyntheticFailures};
 pub use requests::{
     ApiFailures, ApiUser, Blockage, BusyWindow, FailureEpisode, FlowRecord, PodExit, RequestDetails, RunPhase,
     ServerLoad, ServerState,

@@ -35,6 +35,7 @@ use crate::record::{Balance, CreationRecord, DetailedRecord, Details, EventKind,
 use baseline::{PodSnapshot, baseline_snapshot_time_of};
 use sim_kernel::{Digest, LivelockError, RunKey, SimDuration, SimTime, Simulation, StreamId};
 use sim_study::{Case, Metric, ReplicableModel, Series, Unit};
+use sim_traffic::Flow;
 use splitting::RunSplitter;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -101,8 +102,8 @@ impl ReplicableModel for Run {
         let now = self.simulation.now();
         let world = &mut self.simulation.model.0;
         world.key = world.key.branch(k);
-        if let Some(traffic) = &mut world.traffic {
-            traffic.simulation.rekey(now, world.key);
+        for kind in world.traffic.kinds() {
+            world.traffic[kind].simulation.rekey(now, world.key);
         }
     }
 
@@ -235,14 +236,19 @@ impl Run {
         series.extend(more_series);
         balances.extend(more_balances);
         let mut cost = RunCost::of(&world.bill, world.baseline_usage.as_deref(), &world.model, now);
-        let traffic = world.finish_traffic(now, &mut cost, &mut balances, &mut digest);
+        let flows: Vec<_> =
+            world.traffic.kinds().map(|kind| world.traffic[kind].simulation.drained_flows(now)).collect();
+        let traffic = world.finish_traffic(now, flows.first(), &mut cost, &mut balances, &mut digest);
+        let simulations = std::mem::take(&mut world.traffic);
+        let requests: Vec<_> =
+            simulations.kinds().zip(&flows).map(|(kind, flows)| simulations[kind].finished_requests(flows)).collect();
         metrics.extend(cost.measures(&world.model));
         let outages = world.cluster.service_outages.results(&world.model, now);
         metrics.extend(outages.totals);
         let dependencies = world.dependency_results(now);
         let unschedulable = world.cluster.metrics.oldest_unschedulable_pod_times(&world.cluster.pods);
         let (collector, workloads) = world.cluster.service_graph_and_workloads();
-        let graph = collector.results(&world.model, (workloads, &unschedulable), &dependencies.records, now);
+        let graph = collector.results(&world.model, (workloads, &unschedulable), &dependencies.records, &requests, now);
         metrics.extend(graph.totals);
         metrics.extend(world.cluster.pod_counts.cluster_wide_metrics());
         metrics.extend(world.metrics.clients.measures(&world.model));
@@ -264,7 +270,7 @@ impl Run {
         metrics.extend(traffic.metrics);
         world.cpu.iter_mut().for_each(|cpu| cpu.catch_up_dormant_nodes());
         let (cpu, cpu_metrics) =
-            cpu_results(&world.model, &world.cluster, world.cpu.as_deref(), world.traffic.as_deref());
+            cpu_results(&world.model, &world.cluster, world.cpu.as_deref(), simulations.stated.as_deref());
         metrics.extend(cpu_metrics);
         series.extend(traffic.series);
         series.retain(|series| world.model.collection.collects_series(&series.name));
@@ -298,6 +304,11 @@ impl Run {
             requests: world.metrics.api_failure_causes.extend_request_details(traffic.details, &world.model),
             services: outages.affected_services,
             service_downtimes: graph.downtimes,
+            request_losses: graph.request_losses,
+            has_fault_without_traffic: graph.has_fault_without_traffic,
+            synthetic_failures: (simulations.synthetic.as_deref().zip(flows.last()))
+                .map(|(state, flows)| traffic::synthetic_failures(state, flows, now))
+                .unwrap_or_default(),
             reduced_redundancy: graph.reduced_redundancy,
             slowest_to_recover: graph.slowest_to_recover,
             drain_blockers,
@@ -358,7 +369,7 @@ impl Run {
     /// paths are enabled. A study with a work limit therefore makes about the same number of runs either way.
     pub fn work(&mut self) -> u64 {
         let now = self.simulation.now();
-        let attempts = self.simulation.model.0.traffic.as_mut().map_or(0, |traffic| {
+        let attempts = self.simulation.model.0.traffic.stated.as_mut().map_or(0, |traffic| {
             let traffic_simulation = traffic.simulation.at(now);
             traffic_simulation
                 .flows()
@@ -483,16 +494,19 @@ impl World {
         (kind.tier != self.model.parameters.control_plane.tier).then(|| Box::new(self.parameters_for_server_spec(kind)))
     }
 
-    /// Returns the results of application traffic, and adds the traffic to `cost`, `balances` and `digest`. The digest
+    /// Returns the results of stated traffic, and adds the traffic to `cost`, `balances` and `digest`. The digest
     /// would otherwise miss application requests, because they are not simulation events.
     fn finish_traffic(
         &mut self,
         end: SimTime,
+        drained: Option<&Vec<Flow>>,
         cost: &mut RunCost,
         balances: &mut Vec<Balance>,
         digest: &mut Digest,
     ) -> TrafficResults {
-        let Some(traffic_state) = &mut self.traffic else { return TrafficResults::default() };
+        let (Some(traffic_state), Some(drained)) = (&mut self.traffic.stated, drained) else {
+            return TrafficResults::default();
+        };
         let traffic_simulation = traffic_state.simulation.at(end);
         digest.handled(end, &traffic_simulation.flows());
         cost.add_traffic_cost(
@@ -502,13 +516,7 @@ impl World {
             end,
         );
         balances.push(traffic::request_conservation_check(traffic_simulation.flows(), traffic_simulation.in_flight()));
-        let mut results = TrafficResults::compute(
-            &self.model,
-            &mut traffic_state.simulation,
-            &self.metrics,
-            traffic_state.last_change_at,
-            end,
-        );
+        let mut results = TrafficResults::compute(&self.model, traffic_state, drained, &self.metrics, end);
         crate::engine::metrics::proxied_calls::add_proxy_metrics(
             &self.model,
             traffic_state.simulation.at(end),

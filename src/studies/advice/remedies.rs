@@ -178,7 +178,31 @@ const KINDS_WITH_UNSIMULATED_COSTS: [&RemedyKind; 9] = [
     &nodes::UNLIMITED_CPU_CREDITS,
 ];
 
+/// The remedies that also apply to the path of synthetic requests. The others concern load, or the requests' clients.
+const KINDS_FOR_SYNTHETIC_REQUESTS: [&RemedyKind; 8] = [
+    &traffic::IP_TARGETS,
+    &traffic::PRE_STOP,
+    &traffic::READINESS_GATE,
+    &traffic::GRACEFUL_SHUTDOWN,
+    &traffic::FASTER_HEALTH_CHECKS,
+    &traffic::CROSS_ZONE_LOAD_BALANCING,
+    &traffic::LONGER_DEREGISTRATION_DELAY,
+    &traffic::KEEP_ALIVE_PINGS,
+];
+
 impl RemedyKind {
+    /// Returns the edits for the stated traffic, followed by any further ones for the synthetic requests.
+    fn edits_for(&self, target: &Target<'_>) -> Vec<Edit> {
+        let mut edits = (self.compute_edits)(target);
+        let applies = KINDS_FOR_SYNTHETIC_REQUESTS.iter().any(|kind| kind.title == self.title);
+        if let Some(model) = applies.then(|| target.model.with_synthetic_traffic()).flatten() {
+            let mut further = (self.compute_edits)(&Target { model: &model, ..*target });
+            further.retain(|edit| !edits.contains(edit));
+            edits.extend(further);
+        }
+        edits
+    }
+
     /// Returns whether this remedy is only reliable if `other` is applied too. This is true if this remedy adds
     /// capacity and `other` raises resource requests. With requests that are too low, the scheduler can still pack the
     /// busy pods onto one node, so more nodes help only by chance.
@@ -201,7 +225,7 @@ impl RemedyKind {
 /// Returns the proposed changes that address `target.cause`, one for each applicable kind of remedy.
 pub(super) fn proposals(target: &Target<'_>) -> Vec<Proposal> {
     let kinds = REMEDY_KINDS.iter().filter(|kind| kind.causes.contains(&target.cause));
-    kinds.filter_map(|kind| Proposal::new(kind, target.cause, (kind.compute_edits)(target))).collect()
+    kinds.filter_map(|kind| Proposal::new(kind, target.cause, kind.edits_for(target))).collect()
 }
 
 /// Returns the changes that could help a model, without running or diagnosing the model. They are the remedies for

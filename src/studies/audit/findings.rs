@@ -77,6 +77,22 @@ impl Sample {
 }
 
 impl Finding {
+    /// Creates a finding that needs no statistical test, because it does not decide the verdict.
+    pub fn observed(impact: Impact, run: PlannedRun, chance: f64) -> Finding {
+        let (first_replication, own, command) = (run.replication, Evidence::default(), Evidence::default());
+        Finding {
+            impact,
+            run,
+            first_replication,
+            chance,
+            is_confirmed: true,
+            is_isolated: false,
+            is_predicted: false,
+            own,
+            command,
+        }
+    }
+
     /// Returns whether the harm's estimated probability is higher than a service limit allows, even if the evidence is
     /// weak.
     pub fn is_likely(&self) -> bool {
@@ -95,9 +111,7 @@ pub(super) fn smallest(survey: &Survey) -> Vec<Finding> {
             hits.entry((run.case, &impact.service, impact.harm, &impact.root)).or_default().push((run, impact));
         }
     }
-    let ignores_requests = survey.has_baseline_request_failures();
-    let counted = hits.iter().filter(|((_, _, harm, _), _)| !(*harm == Harm::LostRequests && ignores_requests));
-    let mut findings: Vec<Finding> = counted.filter_map(|(_, hits)| summarize(survey, hits)).collect();
+    let mut findings: Vec<Finding> = hits.values().filter_map(|hits| summarize(survey, hits)).collect();
     confirm(survey, &mut findings);
     let mut alone: SortedMap<(&str, &str, Harm), Vec<&Finding>> = SortedMap::new();
     for finding in findings.iter().filter(|finding| survey.case_of(finding).second.is_none()) {
@@ -108,8 +122,11 @@ pub(super) fn smallest(survey: &Survey) -> Vec<Finding> {
         let (case, impact) = (survey.case_of(finding), &finding.impact);
         let halves = case.incidents().filter(|_| case.second.is_some());
         let incidents = halves.chain((finding.run.case > 0).then(|| &cases[0].first));
-        let smaller = incidents.filter_map(|it| alone.get(&(&it.name[..], &impact.service[..], impact.harm)));
+        // Lost requests have other causes than those in normal operation, so only an outage can make them redundant.
+        let harm = if impact.harm == Harm::LostRequests { Harm::Outage } else { impact.harm };
+        let smaller = incidents.filter_map(|it| alone.get(&(&it.name[..], &impact.service[..], harm)));
         !smaller.flatten().any(|smaller| makes_redundant(survey, smaller, finding))
+            && !(impact.harm == Harm::LostRequests && findings.iter().any(|other| is_overload_in(other, finding)))
     };
     findings.iter().filter(is_smallest).cloned().collect()
 }
@@ -123,6 +140,15 @@ fn makes_redundant(survey: &Survey, smaller: &Finding, finding: &Finding) -> boo
         true => has_same_root || !survey.is_accepted(smaller),
         false => has_same_root && finding.chance <= 2.0 * smaller.chance,
     }
+}
+
+/// Returns whether `outage` is an overload of the service and incident of `loss`. It explains the lost requests too,
+/// whatever their symptoms.
+fn is_overload_in(outage: &Finding, loss: &Finding) -> bool {
+    let Impact { service, harm, cause, .. } = &outage.impact;
+    (outage.run.case, service, *harm) == (loss.run.case, &loss.impact.service, Harm::Outage)
+        && outage.is_confirmed
+        && cause.kind == Cause::TooFewReplicas.name()
 }
 
 /// Pools the evidence of the findings that share an `ekssim run` command, and confirms them if it shows a missed limit.

@@ -2,6 +2,7 @@
 //!
 //! The search is the same as in `ekssim advise`. It handles one incident at a time, and keeps the changes found so far.
 
+use super::dropped_requests::{self, FIXABLE_CAUSES};
 use super::findings::Finding;
 use super::harm::Impact;
 use super::schedule::PlannedRun;
@@ -38,7 +39,7 @@ pub(super) struct Fixes {
     pub is_skipped: bool,
 }
 
-/// Searches for fixes to the weaknesses that fail the audit.
+/// Searches for fixes to the weaknesses that fail the audit, and to those that drop requests.
 pub(super) fn search(
     before: &Survey,
     weaknesses: &[Weakness],
@@ -60,31 +61,72 @@ pub(super) fn search(
             if round == 0 && survey.findings.iter().filter(|it| it.run.sets == run.sets).all(is_addressed) {
                 continue;
             }
-            let load = |sets: &[String]| simulator.source.model_variation(SCENARIO, &[sets, &run.sets].concat()).ok();
+            // The search is faster without synthetic requests. The audit that confirms its changes has them.
+            let is_plain = survey.findings.iter().filter(|it| it.run.sets == run.sets).all(|it| it.impact.is_plain);
+            let mut incident = run.sets.clone();
+            incident.extend((round == 0 && is_plain).then(|| "synthetic_requests=false".to_owned()));
+            let load = |sets: &[String]| simulator.source.model_variation(SCENARIO, &[sets, &incident].concat()).ok();
             let placements = (run.replication + 1).max(SEARCH_PLACEMENTS_MIN).min(simulator.placements);
             let earlier = changes.sets();
             changes.extend(&load, &is_exempt, placements, simulator.runner)?;
             let added = changes.sets().into_iter().filter(|set| !earlier.contains(set));
             fixes.searched.entry(run.sets).or_default().extend(added);
         }
+        if round == 0 {
+            search_dropped_requests(before, weaknesses, simulator, &mut changes, &mut fixes.searched)?;
+        }
         let sets = Some(changes.sets()).filter(|sets| *sets != survey.cluster.changes);
         let Some(cluster) = sets.and_then(|sets| Cluster::load(&simulator.source, sets).ok()) else { break };
         let after = Survey::run(&cluster, simulator)?;
         let remaining = weaknesses::group(&after, fails_on_pairs);
-        let removes_any = fixes.remaining.iter().any(|it| it.decides && is_removed(it, survey, &after));
+        let removes = |is_counted: fn(&Weakness) -> bool| {
+            fixes.remaining.iter().any(|it| is_counted(it) && is_removed(it, survey, &after))
+        };
+        let [count_before, count_after] =
+            [expected_finding_count(survey, &fixes.remaining), expected_finding_count(&after, &remaining)];
         let Ok(in_zone_outage) = cluster.with_incident(&simulator.source, &[ZONE_OUTAGE.to_owned()]) else { break };
         let fix = TestedFix {
             model: &in_zone_outage,
             is_missed_without: fixes.remaining.iter().any(|weakness| weakness.decides),
             verdict: remaining.iter().any(|weakness| weakness.decides).then_some(VerdictStatus::Missed),
-            helps: removes_any
-                && expected_finding_count(&after, &remaining) < expected_finding_count(survey, &fixes.remaining),
+            helps: removes(|it| it.decides) && count_after < count_before
+                || removes(Weakness::is_fixable_drop) && count_after <= count_before,
         };
         let Some(accepted) = fix.accept() else { break };
         (fixes.changes, fixes.exposed_quorums) = (changes.recommendations(), accepted.exposed_quorums);
         (fixes.after, fixes.remaining) = (Some(after), remaining);
     }
     Ok(fixes)
+}
+
+/// Searches for the changes that keep rollouts and drains from dropping requests. One search covers the rollouts of all
+/// workloads. A drain is searched only for the weaknesses that no rollout shows.
+fn search_dropped_requests(
+    survey: &Survey,
+    weaknesses: &[Weakness],
+    simulator: &Simulator<'_>,
+    changes: &mut AccumulatedChanges,
+    searched: &mut SortedMap<Vec<String>, Vec<String>>,
+) -> Result<(), StudyError> {
+    let mut by_case: SortedMap<usize, Vec<&Finding>> = SortedMap::new();
+    for finding in weaknesses.iter().filter(|weakness| weakness.is_fixable_drop()).map(Weakness::main) {
+        by_case.entry(finding.run.case).or_default().push(finding);
+    }
+    for (case, findings) in by_case.iter() {
+        let (case, cluster) = (&survey.cluster.cases[*case], &survey.cluster);
+        let roots = || findings.iter().map(|finding| &finding.impact.root);
+        let rollouts = (case.first.scope == Scope::Rollout).then(|| dropped_requests::rollouts_of(roots(), cluster));
+        let incident = [rollouts.unwrap_or_default(), case.sets(), vec![dropped_requests::objective()]].concat();
+        let objects = roots().chain(findings.iter().filter_map(|finding| finding.impact.cause.object.as_ref()));
+        let objects: SortedSet<String> = objects.flat_map(|object| display_names(object, cluster)).collect();
+        let is_exempt = |cause, object: &str| !FIXABLE_CAUSES.contains(&cause) || !objects.contains(&object.to_owned());
+        let load = |sets: &[String]| simulator.source.model_variation(SCENARIO, &[sets, &incident].concat()).ok();
+        let earlier = changes.sets();
+        changes.extend(&load, &is_exempt, SEARCH_PLACEMENTS_MIN.min(simulator.placements), simulator.runner)?;
+        let added: Vec<String> = changes.sets().into_iter().filter(|set| !earlier.contains(set)).collect();
+        findings.iter().for_each(|it| searched.entry(it.run.sets.clone()).or_default().extend(added.clone()));
+    }
+    Ok(())
 }
 
 /// Returns whether a change for `cause` should be skipped because the team has accepted the weakness. `object` is the
@@ -152,7 +194,8 @@ fn expected_finding_count(survey: &Survey, weaknesses: &[Weakness]) -> f64 {
 /// incident, the weakness remains, even if the diagnosed cause has changed.
 fn is_removed(weakness: &Weakness, before: &Survey, after: &Survey) -> bool {
     let remains = |old: &Finding| {
-        after.findings.iter().chain(after.rare.iter().filter(|new| new.is_likely())).any(|new| {
+        let dropped = after.dropped.iter().filter(|_| weakness.only_drops_requests);
+        after.findings.iter().chain(after.rare.iter().filter(|new| new.is_likely())).chain(dropped).any(|new| {
             (&new.impact.root, new.impact.harm) == (&old.impact.root, old.impact.harm)
                 && after.case_of(new).title() == before.case_of(old).title()
                 && (new.impact.cause.name() == weakness.name

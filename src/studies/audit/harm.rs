@@ -1,12 +1,17 @@
 //! Extracts the impact on each service from the record of one run.
 
+use super::dropped_requests;
 use crate::studies::cluster_incidents::FAILED_REQUESTS;
 use crate::trial::{RunOutcomes, ServiceOutcome, outages_by_root};
 use reports::diagnosis::{Cause, Diagnosis, OutageDiagnosis, Part, Subject, diagnose_outages};
 use reports::internal::Harm;
 use sim_eks::Model;
-use sim_eks::record::{DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, DetailedRecord, DownReason, FAILED_NODE_GROUP_UPDATES};
+use sim_eks::record::{
+    DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, DetailedRecord, DownReason, FAILED_NODE_GROUP_UPDATES, ServiceDowntime,
+};
 use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
+use sim_kernel::SimDuration;
+use sim_kernel::internal::SortedSet;
 
 /// The metrics that show a problem in a routine operation. Each is checked only if the model has an objective on it.
 const OPERATION_METRICS: [(&str, Harm); 4] = [
@@ -15,6 +20,16 @@ const OPERATION_METRICS: [(&str, Harm); 4] = [
     (DRAIN_BLOCKERS, Harm::BlockedOperation),
     (FAILED_REQUESTS, Harm::LostRequests),
 ];
+
+/// The causes that commit b3c9a91d reported under other names, which limits files may still accept.
+const FORMER_CAUSES: [(Cause, &[Cause]); 4] = [
+    (Cause::PreStop, &[Cause::TargetRegistration]),
+    (Cause::ReadinessGate, &[Cause::TargetRegistration]),
+    (Cause::BarePod, &[Cause::SingleReplica, Cause::ReplicasInOneZone, Cause::ReplicasOnOneNode]),
+    (Cause::DaemonSetNodes, &[Cause::SingleReplica, Cause::ReplicasInOneZone, Cause::ReplicasOnOneNode]),
+];
+
+const SUCCESS_RATE: &str = "traffic.availability";
 
 /// An outage is near its limit if it takes at least this fraction of the limit. The value is an assumption.
 const NEAR_LIMIT_FRACTION: f64 = 0.75;
@@ -26,6 +41,8 @@ pub(super) struct Impact {
     pub harm: Harm,
     pub downtime_s: f64,
     pub is_unfinished: bool,
+    /// Whether the harm shows without synthetic requests too.
+    pub is_plain: bool,
     /// The service in which the failure originates. It can be the same as `service`.
     pub root: String,
     pub cause: RootCause,
@@ -60,9 +77,14 @@ pub(super) struct Outcome {
     pub outages_within_limit: Vec<OutageWithinLimit>,
     /// The workloads whose rollout was in progress at the end of the run.
     pub unfinished_rollouts: Vec<usize>,
-    pub has_failed_requests: bool,
+    /// The losses of synthetic requests by services that stay within their limits.
+    pub dropped: Vec<Impact>,
+    /// The causes of the stated requests that fail in a run without faults or changes, however few they are.
+    pub steady_failure_causes: Vec<String>,
     /// A service that was still down, but not yet over its limit, at the end of the run.
     pub undecided_service: Option<String>,
+    /// A service that lost part of its stated requests for longer than its limit.
+    pub losing_service: Option<String>,
     /// Whether a node upgrade was still in progress at the end of the run.
     pub has_unfinished_upgrade: bool,
 }
@@ -74,20 +96,43 @@ impl Outcome {
         let outages = diagnose_outages(model, record, &downtimes);
         let mut impacts: Vec<Impact> = outages.iter().map(|outage| outage_impact(model, graph, outage)).collect();
         for (metric, harm) in OPERATION_METRICS {
-            if model.objectives.iter().any(|objective| objective.measure == metric) && is_positive(record, metric) {
+            if has_objective(model, metric) && is_positive(record, metric) {
                 impacts.extend(operation_impacts(model, graph, record, metric, harm));
             }
+        }
+        let is_steady = Spec::of(model).steps().next().is_none() && !has_objective(model, FAILED_REQUESTS);
+        let steady_failures = match is_steady && is_positive(record, FAILED_REQUESTS) {
+            true => operation_impacts(model, graph, record, FAILED_REQUESTS, Harm::LostRequests),
+            false => Vec::new(),
+        };
+        let steady_failure_causes = steady_failures.iter().map(|impact| impact.cause.name()).collect();
+        if impacts.is_empty() && misses_objective_on_requests(model, record) {
+            impacts.extend(steady_failures);
         }
         let mut within_limit = outcomes.iter().filter(|(_, it)| it.limit.is_some() && !it.is_bound_to_exceed_limit());
         Outcome {
             impacts,
-            outages_within_limit: within_limit.clone().map(|(name, it)| OutageWithinLimit::of(name, it)).collect(),
+            outages_within_limit: within_limit
+                .clone()
+                .filter(|(_, it)| it.down.total > SimDuration::ZERO)
+                .map(|(name, it)| OutageWithinLimit::of(name, it))
+                .collect(),
             unfinished_rollouts: record.details.unfinished_rollouts.iter().map(|(workload, _)| *workload).collect(),
+            losing_service: within_limit.clone().find(|(_, it)| it.loses_requests).map(|(name, _)| name.clone()),
             undecided_service: within_limit.find(|(_, it)| it.down.is_unfinished).map(|(name, _)| name.clone()),
-            has_failed_requests: is_positive(record, FAILED_REQUESTS),
+            dropped: dropped_requests::impacts(model, graph, record, &outcomes),
+            steady_failure_causes,
             has_unfinished_upgrade: record.unfinished.iter().any(|metric| metric == "node_groups.update")
                 && !is_positive(record, FAILED_NODE_GROUP_UPDATES),
         }
+    }
+
+    /// Keeps only the main cause of lost requests, among those that are not in `known_causes`.
+    pub fn keep_new_request_failures(&mut self, known_causes: &SortedSet<String>) {
+        let is_loss = |impact: &Impact| impact.harm == Harm::LostRequests;
+        self.impacts.retain(|impact| !is_loss(impact) || !known_causes.contains(&impact.cause.name()));
+        let main = self.impacts.iter().find(|impact| is_loss(impact)).map(|impact| impact.cause.kind.clone());
+        self.impacts.retain(|impact| !is_loss(impact) || Some(&impact.cause.kind) == main.as_ref());
     }
 
     /// Removes the impacts and the near-limit outages from a run that combines several incidents, and returns their
@@ -109,6 +154,16 @@ impl OutageWithinLimit {
             is_near_limit: outcome.limit.is_some_and(|limit| counted_s >= NEAR_LIMIT_FRACTION * limit.as_secs_f64()),
         }
     }
+}
+
+fn has_objective(model: &Model, metric: &str) -> bool {
+    model.objectives.iter().any(|objective| objective.measure == metric)
+}
+
+/// Returns whether a run misses the objective on the success rate that a scenario with traffic gets by default.
+fn misses_objective_on_requests(model: &Model, record: &DetailedRecord) -> bool {
+    let rate = record.measures.iter().find(|measure| measure.name == SUCCESS_RATE).and_then(|measure| measure.value);
+    model.objectives.iter().any(|it| it.measure == SUCCESS_RATE && rate.is_some_and(|rate| !it.keeps(rate)))
 }
 
 fn is_positive(record: &DetailedRecord, metric: &str) -> bool {
@@ -152,21 +207,30 @@ fn outage_impact(model: &Model, graph: &ServiceGraph, outage: &OutageDiagnosis<'
         harm: Harm::Outage,
         downtime_s: outage.downtime.down.as_secs_f64(),
         is_unfinished: outage.downtime.is_down_at_end,
+        is_plain: exceeds_limit_without_requests(model, outage.downtime),
         root: root.clone(),
         cause,
         explanation: outage.explanation.clone(),
     }
 }
 
+/// Returns whether the periods that only the service graph shows are clearly longer than the limit.
+fn exceeds_limit_without_requests(model: &Model, downtime: &ServiceDowntime) -> bool {
+    let periods = downtime.periods.iter().filter(|period| !period.reason.is_seen_in_requests());
+    let down: SimDuration = periods.map(|period| period.until.unwrap_or(model.end()) - period.from).sum();
+    downtime.limit.is_some_and(|limit| !downtime.is_public || down > limit * 2 + downtime.excused)
+}
+
 /// Returns the file and line of a workload, or else of the dependency called `name`.
-fn source_of(model: &Model, name: &str, workload: Option<usize>) -> Option<String> {
+pub(super) fn source_of(model: &Model, name: &str, workload: Option<usize>) -> Option<String> {
     let of_dependency = || model.objects.dependencies.iter().find(|it| it.name == name).map(|it| &it.source);
     let source = workload.and_then(|index| model.workload(index)).map(|it| &it.source).or_else(of_dependency);
     source.filter(|source| !source.is_empty()).cloned()
 }
 
 /// Returns the impact on each service that blocks an operation or loses requests during it. The services come from the
-/// diagnosed main cause of `metric`.
+/// diagnosed main cause of `metric`. For lost requests the other causes follow, since the main one may be present
+/// without the operation too.
 fn operation_impacts(
     model: &Model,
     graph: &ServiceGraph,
@@ -196,16 +260,27 @@ fn operation_impacts(
         let mut cause = part.map_or_else(unknown, RootCause::of);
         cause.source = cause.source.or_else(|| source_of(model, &service, workload));
         let explanation = cause.text.clone();
-        Impact { root: service.clone(), service, harm, downtime_s: 0.0, is_unfinished: false, cause, explanation }
+        let (root, is_plain) = (service.clone(), true);
+        Impact { root, service, harm, downtime_s: 0.0, is_unfinished: false, is_plain, cause, explanation }
     };
-    match diagnosis.main_cause() {
-        Some(main) => main.parts.iter().map(|part| impact(Some(part))).collect(),
-        None => vec![impact(None)],
+    let Some(main) = diagnosis.main_cause() else { return vec![impact(None)] };
+    let others = diagnosis.causes().into_iter().filter(|it| harm == Harm::LostRequests && it.cause != main.cause);
+    let others: Vec<&Part> = others.filter(|it| !it.is_ordinary).flat_map(|it| it.parts).collect();
+    main.parts.iter().chain(&others).map(|part| impact(Some(part))).collect()
+}
+
+impl Impact {
+    /// Returns the names that accept the weakness: its own, then those that an earlier release gave the same outage.
+    pub fn accepting_names(&self) -> impl Iterator<Item = String> {
+        let renamed =
+            FORMER_CAUSES.iter().filter(|(now, _)| self.harm == Harm::Outage && now.name() == self.cause.kind);
+        let former = renamed.flat_map(|(_, former)| *former).map(|cause| format!("{}:{}", cause.name(), self.root));
+        std::iter::once(self.cause.name()).chain(former)
     }
 }
 
 impl RootCause {
-    fn of(part: &Part) -> RootCause {
+    pub fn of(part: &Part) -> RootCause {
         let object = match &part.subject {
             Subject::Workload(name)
             | Subject::NodeGroup(name)

@@ -4,7 +4,6 @@ use super::Audit;
 use super::findings::Finding;
 use super::fixes::Fixes;
 use super::location::locate;
-use super::schedule::Case;
 use super::survey::Survey;
 use super::weaknesses::Weakness;
 use super::wording::{self, list};
@@ -78,11 +77,11 @@ pub(super) fn build(
     Ok(result.with_warnings(&[&plan]))
 }
 
-/// Returns the audit's verdict. It can be inconclusive because a finding is too rare to confirm, a run ended during an
-/// outage, or an incident could not be simulated.
+/// Returns the audit's verdict. It can be inconclusive because a finding is too rare to confirm, a run left a limit
+/// undecided, or an incident could not be simulated.
 fn verdict(survey: &Survey, weaknesses: &[Weakness], fails_on_pairs: bool) -> VerdictStatus {
     let is_inconclusive = rare_findings(survey, fails_on_pairs).next().is_some()
-        || undecided_outage(survey, fails_on_pairs).is_some()
+        || undecided_limit(survey, fails_on_pairs).is_some()
         || !survey.impossible.is_empty();
     match () {
         () if weaknesses.iter().any(|weakness| weakness.decides) => VerdictStatus::Missed,
@@ -97,12 +96,20 @@ fn rare_findings(survey: &Survey, fails_on_pairs: bool) -> impl Iterator<Item = 
     survey.rare.iter().filter(decides).filter(|finding| !survey.is_accepted(finding))
 }
 
-/// Returns a case and a service that was still down, but within its limit, when the run ended. Only cases that count
-/// toward the verdict are searched.
-fn undecided_outage(survey: &Survey, fails_on_pairs: bool) -> Option<(&Case, &str)> {
+/// Describes a run that leaves the limit of a service undecided. Only cases that count toward the verdict are searched.
+fn undecided_limit(survey: &Survey, fails_on_pairs: bool) -> Option<String> {
     survey.runs.iter().find_map(|(run, outcome)| {
         let case = Some(&survey.cluster.cases[run.case]).filter(|case| fails_on_pairs || !case.is_secondary())?;
-        Some((case, outcome.undecided_service.as_deref()?))
+        Some(match (&outcome.undecided_service, &outcome.losing_service) {
+            (Some(service), _) => {
+                format!("A run of {} ends while {service} is down, so it may yet exceed its limit", case.title())
+            }
+            (None, service) => format!(
+                "In {}, {} loses over a tenth of its requests for longer than its limit",
+                case.title(),
+                service.as_ref()?
+            ),
+        })
     })
 }
 
@@ -116,7 +123,7 @@ fn headline(verdict: VerdictStatus, survey: &Survey, weaknesses: &[Weakness], se
         Vec::from_iter((!down.is_empty()).then(|| format!("take {} of {services} down for too long", down.len())));
     let others = [
         (Harm::BlockedOperation, "block a routine operation"),
-        (Harm::LostRequests, "lose requests in routine operations"),
+        (Harm::LostRequests, "lose requests in normal or routine operation"),
     ];
     let occurring = others.into_iter().filter(|(harm, _)| findings().any(|finding| finding.impact.harm == *harm));
     harms.extend(occurring.map(|(_, text)| text.to_owned()));
@@ -142,13 +149,20 @@ fn count_weaknesses(count: usize) -> String {
 fn explanations(weaknesses: &[Weakness], data: &AuditData) -> Vec<Sentence> {
     let why =
         data.weaknesses.iter().find(|weakness| weakness.decides).map(|first| Sentence::why(cause_and_effect(first)));
-    let pairs = weaknesses.iter().zip(&data.weaknesses).filter(|(it, _)| !it.decides && it.accepted.is_none());
-    let pairs: Vec<&data::Weakness> = pairs.map(|(_, described)| described).collect();
+    let others = weaknesses.iter().zip(&data.weaknesses).filter(|(it, _)| !it.decides && it.accepted.is_none());
+    let [pairs, drops] = [false, true].map(|only_drops| {
+        let selected = others.clone().filter(|(weakness, _)| weakness.only_drops_requests == only_drops);
+        selected.map(|(_, described)| described).collect::<Vec<&data::Weakness>>()
+    });
+    let dropped = drops.first().map(|first| {
+        let more = if drops.len() > 1 { format!(" ({} in all)", count_weaknesses(drops.len())) } else { String::new() };
+        Sentence::answer(None, format!("Rollouts or drains drop requests{more}: {}", first.title))
+    });
     let also = pairs.first().map(|first| {
         let count = count_weaknesses(pairs.len());
         Sentence::answer(None, format!("Two failures, or the loss of a node group, expose {count}. {}", first.effect))
     });
-    why.into_iter().chain(also).collect()
+    why.into_iter().chain(dropped).chain(also).collect()
 }
 
 /// Joins the title and the effect of a weakness into one sentence. If only one service is affected, it is named once.
@@ -165,6 +179,7 @@ fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, fixes: &Fixes) -> Ve
     let mut sentences = Vec::new();
     if !changes.is_empty() {
         let removed = match deciding.iter().filter(|weakness| weakness.is_fixed).count() {
+            0 => "the loss of requests".to_owned(),
             1 if deciding.len() == 1 => "it".to_owned(),
             count if count == deciding.len() => "all of them".to_owned(),
             count => format!("{count} of the {}", count_weaknesses(deciding.len())),
@@ -219,17 +234,16 @@ fn caveats(survey: &Survey, weaknesses: &[Weakness], fails_on_pairs: bool) -> Ve
         sentences.push(Label::Caveat.sentence(text));
     }
     let is_missed = weaknesses.iter().any(|weakness| weakness.decides);
-    if let Some((case, service)) = undecided_outage(survey, fails_on_pairs).filter(|_| !is_missed) {
-        let text = format!("A run of {} ends while {service} is down, so it may yet exceed its limit", case.title());
-        sentences.push(Label::Caveat.sentence(text));
-    }
+    sentences
+        .extend(undecided_limit(survey, fails_on_pairs).filter(|_| !is_missed).map(|it| Label::Caveat.sentence(it)));
     for (case, problem) in survey.impossible.iter() {
         let title = survey.cluster.cases[*case].title();
         sentences.push(Label::Warning.sentence(format!("{title} could not be simulated: {problem}")));
     }
     let accepted = survey.cluster.model.objects.service_limits.iter().flat_map(|limits| limits.accepted.keys());
     let accepted = accepted.filter(|name| !name.starts_with(REGRESSION_PREFIX));
-    let found = || survey.findings.iter().chain(&survey.rare).map(|finding| finding.impact.cause.name());
+    let found =
+        || survey.findings.iter().chain(&survey.rare).chain(&survey.dropped).flat_map(|it| it.impact.accepting_names());
     let unused: Vec<&String> = accepted.filter(|name| found().all(|other| other != **name)).collect();
     if !unused.is_empty() {
         sentences

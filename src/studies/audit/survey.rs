@@ -3,13 +3,14 @@
 use super::findings::{self, Finding};
 use super::harm::Outcome;
 use super::schedule::{Case, FIRST_PLACEMENTS, PlannedRun, Schedule};
-use super::{follow_up, node_batches};
+use super::{dropped_requests, follow_up, node_batches};
 use crate::run_source::with_metric_collection;
 use crate::studies::cluster_incidents::{
     Kind, SCENARIO, Scope, ZONE_OUTAGE, draw_placements, incidents_of, rollout_of, running_workloads,
 };
 use crate::studies::{Runner, Source};
 use crate::trial::{Task, default_test_count};
+use reports::internal::Harm;
 use scenarios::InputErrors;
 use sim_eks::plan::ZoneId;
 use sim_eks::record::DetailedRecord;
@@ -58,6 +59,8 @@ pub(super) struct Survey {
     pub findings: Vec<Finding>,
     /// The findings that occurred too rarely to show that a limit is missed.
     pub rare: Vec<Finding>,
+    /// The findings of [`dropped_requests`].
+    pub dropped: Vec<Finding>,
     /// The cases that cannot run on this cluster, by index, each with the reason.
     pub impossible: SortedMap<usize, String>,
     /// For each simulated case, the number of tests among which its `ekssim run` command divides the significance
@@ -150,6 +153,7 @@ impl Survey {
             runs: Vec::new(),
             findings: Vec::new(),
             rare: Vec::new(),
+            dropped: Vec::new(),
             impossible: SortedMap::new(),
             test_counts: SortedMap::new(),
             exposure: SortedMap::new(),
@@ -170,6 +174,7 @@ impl Survey {
         planned.extend(batches.iter().map(|batch| batch.combined.clone()));
         survey.simulate(&planned, simulator)?;
         let mut suspects = survey.separate_rollouts(simulator);
+        survey.repeat_rollouts_that_drop_requests(simulator)?;
         for batch in batches {
             if let Some((_, outcome)) = survey.runs.iter_mut().find(|(run, _)| *run == batch.combined) {
                 suspects.extend(batch.take_suspects(outcome, cluster));
@@ -184,6 +189,7 @@ impl Survey {
             survey.simulate(&follow_up::runs(&survey, &found, count, simulator), simulator)?;
         }
         (survey.findings, survey.rare) = findings::smallest(&survey).into_iter().partition(|it| it.is_confirmed);
+        survey.dropped = dropped_requests::findings(&survey);
         Ok(survey)
     }
 
@@ -208,15 +214,19 @@ impl Survey {
 
     /// Returns whether the team's limits file accepts the root cause of a finding.
     pub fn is_accepted(&self, finding: &Finding) -> bool {
-        let limits = self.cluster.model.objects.service_limits.as_ref();
-        limits.is_some_and(|limits| limits.accepted.contains_key(&finding.impact.cause.name()))
+        self.reason_to_accept(finding).is_some()
     }
 
-    /// Returns whether requests fail without any incident. If so, failed requests cannot be attributed to a routine
-    /// operation, such as a rollout.
-    pub fn has_baseline_request_failures(&self) -> bool {
-        let is_at_rest = |run: &PlannedRun| self.cluster.cases[run.case].first.kind == Kind::AtRest;
-        self.runs.iter().any(|(run, outcome)| is_at_rest(run) && outcome.has_failed_requests)
+    /// Returns the team's reason for accepting the root cause of a finding.
+    pub fn reason_to_accept(&self, finding: &Finding) -> Option<&String> {
+        let limits = self.cluster.model.objects.service_limits.as_ref()?;
+        finding.impact.accepting_names().find_map(|name| limits.accepted.get(&name))
+    }
+
+    /// Returns the causes of the requests that fail without any incident.
+    fn steady_failure_causes(&self) -> SortedSet<String> {
+        let at_rest = self.runs.iter().filter(|(run, _)| self.cluster.cases[run.case].first.kind == Kind::AtRest);
+        at_rest.flat_map(|(_, outcome)| outcome.steady_failure_causes.iter().cloned()).collect()
     }
 
     fn simulate(&mut self, planned: &[PlannedRun], simulator: &Simulator<'_>) -> Result<(), StudyError> {
@@ -225,6 +235,7 @@ impl Survey {
         planned.iter().for_each(|run| by_sets.entry(&run.sets).or_default().push(run));
         let batches: Vec<Vec<&PlannedRun>> = by_sets.into_values().collect();
         let results = simulator.runner.parallel_map(&batches, |runs| simulator.simulate(&self.cluster, runs))?;
+        let first_new = self.runs.len();
         for (runs, result) in batches.into_iter().zip(results) {
             match result {
                 Ok(Batch { outcomes, test_count }) => {
@@ -234,22 +245,52 @@ impl Survey {
                 Err(problem) => _ = self.impossible.insert(runs[0].case, problem),
             }
         }
+        // A cause of failures in normal operation is a finding of its own, and must not hide those of an incident.
+        let (steady_causes, none) = (self.steady_failure_causes(), SortedSet::new());
+        for (run, outcome) in &mut self.runs[first_new..] {
+            let is_at_rest = self.cluster.cases[run.case].first.kind == Kind::AtRest;
+            outcome.keep_new_request_failures(if is_at_rest { &none } else { &steady_causes });
+        }
+        Ok(())
+    }
+
+    /// Repeats the rollout of all workloads with only those that dropped requests in it. The others can be the reason
+    /// for a loss, such as the load balancer controller, whose own rollout delays the changes of targets.
+    fn repeat_rollouts_that_drop_requests(&mut self, simulator: &Simulator<'_>) -> Result<(), StudyError> {
+        let Some(case) = self.cluster.cases.iter().position(|it| it.first.scope == Scope::Rollout) else {
+            return Ok(());
+        };
+        let combined = self.runs.iter_mut().filter(|(run, _)| run.case == case);
+        let dropped: Vec<_> = combined.flat_map(|(_, outcome)| std::mem::take(&mut outcome.dropped)).collect();
+        let rollouts = dropped_requests::rollouts_of(dropped.iter().map(|impact| &impact.service), &self.cluster);
+        if rollouts.is_empty() {
+            return Ok(());
+        }
+        let sets = [rollouts, self.cluster.cases[case].sets(), vec![dropped_requests::objective()]].concat();
+        let first_new = self.runs.len();
+        let run = |replication| PlannedRun { case, sets: sets.clone(), zone: None, replication, at_risk: vec![] };
+        self.simulate(&(0..self.first_placements).map(run).collect::<Vec<_>>(), simulator)?;
+        // Every other kind of harm comes from the separate rollouts.
+        for (_, outcome) in &mut self.runs[first_new..] {
+            *outcome = Outcome { dropped: std::mem::take(&mut outcome.dropped), ..Outcome::default() };
+        }
         Ok(())
     }
 
     /// Removes the impacts from the runs in which all workloads roll out at once. Returns separate runs for each
     /// workload that may have caused them.
     fn separate_rollouts(&mut self, simulator: &Simulator<'_>) -> Vec<PlannedRun> {
-        let judges_requests = !self.has_baseline_request_failures();
         let Cluster { model, graph, cases, .. } = &self.cluster;
         let Some(case) = cases.iter().position(|case| case.first.scope == Scope::Rollout) else { return Vec::new() };
         let mut suspects: SortedSet<usize> = SortedSet::new();
         for (_, outcome) in self.runs.iter_mut().filter(|(run, _)| run.case == case) {
+            let loses_requests = outcome.impacts.iter().any(|impact| impact.harm == Harm::LostRequests);
             let roots = outcome.take_suspect_roots().into_iter().filter_map(|root| graph.find(&root));
             suspects.extend(roots.flat_map(|root| graph.services()[root].members.clone()));
+            outcome.losing_service = None;
             suspects.extend(outcome.unfinished_rollouts.drain(..));
             let servers = model.traffic.servers.iter().map(|server| server.deployment);
-            suspects.extend(servers.filter(|_| outcome.has_failed_requests && judges_requests));
+            suspects.extend(servers.filter(|_| loses_requests));
         }
         let replications = if simulator.is_exhaustive { u32::MAX } else { FIRST_PLACEMENTS }.min(simulator.placements);
         let runs_of = |workload| {

@@ -1,5 +1,6 @@
 //! Groups findings by their root cause, and ranks the groups by harm.
 
+use super::dropped_requests::FIXABLE_CAUSES;
 use super::findings::Finding;
 use super::harm::RootCause;
 use super::survey::Survey;
@@ -16,6 +17,8 @@ pub(super) struct Weakness {
     pub findings: Vec<Finding>,
     /// Whether all findings need two failures, or the loss of a whole node group.
     pub is_secondary: bool,
+    /// Whether the only harm is the loss of synthetic requests within the limit.
+    pub only_drops_requests: bool,
     /// The team's reason for accepting the weakness.
     pub accepted: Option<String>,
     /// Whether the weakness makes the verdict MISSED.
@@ -23,6 +26,12 @@ pub(super) struct Weakness {
 }
 
 impl Weakness {
+    /// Returns whether the weakness only drops requests, and a fix for it is searched for.
+    pub fn is_fixable_drop(&self) -> bool {
+        let kind = &self.main().impact.cause.kind;
+        self.only_drops_requests && self.accepted.is_none() && FIXABLE_CAUSES.iter().any(|it| it.name() == *kind)
+    }
+
     /// Returns the finding that represents the weakness in reports.
     pub fn main(&self) -> &Finding {
         &self.findings[0]
@@ -46,7 +55,10 @@ pub(super) fn group(survey: &Survey, fails_on_pairs: bool) -> Vec<Weakness> {
         by_name.entry(finding.impact.cause.name()).or_default().push(finding.clone());
     }
     merge_spread_weaknesses(&mut by_name, survey);
-    let limits = survey.cluster.model.objects.service_limits.as_ref();
+    let harmful: SortedSet<String> = survey.findings.iter().map(|finding| finding.impact.cause.name()).collect();
+    for finding in survey.dropped.iter().filter(|finding| !harmful.contains(&finding.impact.cause.name())) {
+        by_name.entry(finding.impact.cause.name()).or_default().push(finding.clone());
+    }
     let weakness = |(name, mut findings): (String, Vec<Finding>)| {
         findings.compact_sort_by_key(|it| {
             let is_merged = it.impact.cause.name() != name;
@@ -59,9 +71,12 @@ pub(super) fn group(survey: &Survey, fails_on_pairs: bool) -> Vec<Weakness> {
             )
         });
         let is_secondary = survey.case_of(&findings[0]).is_secondary();
-        let accepted = limits.and_then(|limits| limits.accepted.get(&name)).cloned();
-        let decides = accepted.is_none() && (fails_on_pairs || !is_secondary);
-        Weakness { name, findings, is_secondary, accepted, decides }
+        let mut own = findings.iter().filter(|finding| finding.impact.cause.name() == name);
+        let accepted = own.find_map(|finding| survey.reason_to_accept(finding)).cloned();
+        let only_drops_requests =
+            survey.dropped.iter().any(|it| it.impact.cause.name() == name) && !harmful.contains(&name);
+        let decides = accepted.is_none() && !only_drops_requests && (fails_on_pairs || !is_secondary);
+        Weakness { name, findings, is_secondary, only_drops_requests, accepted, decides }
     };
     let mut ranked: Vec<_> = by_name.into_iter().map(weakness).map(|it| (rank(&it, survey), it)).collect();
     ranked.compact_sort_by_key(|(rank, _)| Reverse(*rank));

@@ -90,7 +90,12 @@ pub(super) fn fix(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String
             "none was searched for, because the weakness is accepted".to_owned()
         }
         (false, _) if fixes.is_skipped => "none was searched for; remove --no-fixes".to_owned(),
-        (false, _) if !weakness.decides => "none was searched for; add --fail-on-pairs".to_owned(),
+        (false, _) if weakness.only_drops_requests && !weakness.is_fixable_drop() => {
+            "none was searched for, because the service stays within its limit".to_owned()
+        }
+        (false, _) if !weakness.decides && !weakness.only_drops_requests => {
+            "none was searched for; add --fail-on-pairs".to_owned()
+        }
         (false, _) => format!("none: {}", why_not_fixed(weakness, survey, fixes)),
     }
 }
@@ -171,17 +176,13 @@ pub(super) fn not_covered(survey: &Survey) -> Vec<String> {
     });
     let has_self_managed = groups_with_nodes(model).any(|(_, group)| !group.managed && group.pool.is_none());
     let conditional = [
-        (!model.has_traffic(), "requests lost in routine operations, because no traffic is stated or measured"),
-        (
-            survey.has_baseline_request_failures(),
-            "requests lost in routine operations, because some fail even without one",
-        ),
+        (!model.has_traffic(), "overload, because no traffic is stated or measured"),
         (model.objects.measured.workloads.is_empty(), "peak load, because none is measured"),
         (!model.objects.dependencies.is_empty(), "a cut of the databases' own subnets"),
         (is_upgrade_blocked, "the rest of a node upgrade after the drain that is blocked"),
         (has_self_managed, "more than one drain in a self-managed node group"),
         (cases.iter().all(|case| case.first.kind != Kind::CorrelatedFailure), "the loss of all nodes at once"),
-        (true, "overload, slow or partial failures, bad releases, DaemonSet rollouts and the loss of two zones"),
+        (true, "slow or partial failures, bad releases, DaemonSet rollouts and the loss of two zones"),
     ];
     gaps.extend(conditional.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));
     gaps

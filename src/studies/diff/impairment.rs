@@ -17,6 +17,8 @@ pub(super) enum Impairment {
     TimeWithoutPods,
     /// The time during which a replica is missing.
     DegradedTime,
+    /// The synthetic requests that fail, in seconds of the service's traffic.
+    DroppedRequests,
     /// The number of pods that are unschedulable before any fault.
     Unschedulable,
     /// Whether PodDisruptionBudgets deny every eviction of the workload's pods. No other metric reveals this problem. A
@@ -35,6 +37,7 @@ impl Impairment {
             Impairment::Downtime => time(outcome.down),
             Impairment::TimeWithoutPods => time(outcome.without_pods),
             Impairment::DegradedTime => time(outcome.degraded),
+            Impairment::DroppedRequests => Loss { value: outcome.dropped.as_secs_f64(), is_unfinished: false },
             Impairment::Unschedulable => Loss { value: outcome.unschedulable_pods.into(), is_unfinished: false },
             Impairment::BlocksDrains => Loss::of_flag(names.iter().any(|name| zone.drain_blockers.contains(*name))),
             Impairment::OverLimit => Loss::of_flag(outcome.is_over_limit()),

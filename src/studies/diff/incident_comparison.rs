@@ -175,7 +175,12 @@ impl Diff<'_> {
     fn compare_metrics(&self, kind: IncidentKind, sides: &[RunsByZone; 2], analyses: usize) -> Vec<ComparedMetric> {
         let is_edited =
             |metric: &Metric| self.at_rest.as_ref().is_some_and(|it| it.edited_services.contains(metric.subject()));
-        let metrics = metrics_to_compare(kind, sides, &is_edited);
+        let metrics = metrics_to_compare(
+            kind,
+            sides,
+            &is_edited,
+            self.at_rest.as_ref().is_some_and(|it| it.edits_only_applications),
+        );
         let incident_count = self.incidents.iter().filter(|incident| incident.needs_simulation()).count();
         let group_of =
             |metric: &Metric| if metric.objective.is_some() { 0 } else { 2 - usize::from(is_edited(metric)) };

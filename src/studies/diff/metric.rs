@@ -185,6 +185,7 @@ impl Metric {
                 format!("PodDisruptionBudget blocks drains, {name}")
             }
             (ValueSource::PerWorkload(Impairment::Unschedulable, name), _) => format!("unschedulable pods, {name}"),
+            (ValueSource::PerWorkload(Impairment::DroppedRequests, name), _) => format!("requests lost, {name}"),
             (ValueSource::PerWorkload(Impairment::OverLimit, name), _) => format!("runs over the limit, {name}"),
             (ValueSource::IsUnfinished, _) => format!("{plain}, unfinished runs"),
             (ValueSource::ViolatesBound, _) => format!("{plain}, runs that miss the target"),

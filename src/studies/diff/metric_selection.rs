@@ -8,6 +8,7 @@ use super::renames::former_names;
 use super::runs::{RunsByZone, ZoneRuns, is_suite_scenario};
 use sim_eks::Model;
 use sim_eks::record::{service_downtime_metric, service_measures_of};
+use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::internal::FAILING_FRACTION_MAX;
 use sim_study::{Objective, Unit};
@@ -19,6 +20,9 @@ use sim_study::{Objective, Unit};
 /// requests that fail.
 const FLOOR_AVAILABILITY: f64 = 0.02;
 const FLOOR_RECOVERY_S: f64 = 120.0;
+/// The [`Metric::min_reference_loss`] for synthetic requests that fail, in seconds of traffic. The default threshold
+/// then notices the few seconds that a rollout behind an ALB loses without a preStop hook.
+const FLOOR_DROPPED_REQUESTS_S: f64 = 4.0;
 const FLOOR_LATENCY_S: f64 = 0.02;
 const FLOOR_PODS: f64 = 1.0;
 /// The [`Metric::min_reference_loss`] for the fraction of runs that end while a duration, such as a recovery time, is
@@ -29,11 +33,13 @@ const FLOOR_UNFINISHED_RUN_FRACTION: f64 = 0.5;
 pub(super) const FLOOR_OVER_LIMIT_FRACTION: f64 = 2.0 * FAILING_FRACTION_MAX;
 
 /// Returns the metrics to compare for an incident. The metrics of the scenario's objectives come first.
-/// `is_edited` tells whether a metric is about a service that the change edits.
+/// `is_edited` tells whether a metric is about a service that the change edits, and `edits_only_applications` whether
+/// the change leaves the load balancers and proxies of the other services as they are.
 pub(super) fn metrics_to_compare(
     kind: IncidentKind,
     sides: &[RunsByZone; 2],
     is_edited: &dyn Fn(&Metric) -> bool,
+    edits_only_applications: bool,
 ) -> Vec<Metric> {
     let models = models_of(sides);
     let mut metrics = objective_metrics(models[0], &sides[1]);
@@ -65,6 +71,10 @@ pub(super) fn metrics_to_compare(
     };
     let objective_metric_names: SortedSet<String> = metrics.iter().map(|metric| metric.name.clone()).collect();
     metrics.extend(additional.into_iter().filter(|metric| !objective_metric_names.contains(&metric.name)));
+    if matches!(kind, IncidentKind::Fault | IncidentKind::Derived) {
+        metrics
+            .extend(dropped_request_metrics(sides).into_iter().filter(|it| is_edited(it) || !edits_only_applications));
+    }
     metrics.extend(over_limit_metrics(sides));
     with_former_names(metrics, models)
 }
@@ -86,6 +96,25 @@ fn with_former_names(mut metrics: Vec<Metric>, models: [&Model; 2]) -> Vec<Metri
 pub(super) fn outage_metrics(sides: &[RunsByZone; 2]) -> Vec<Metric> {
     let models = models_of(sides);
     with_former_names([success_rate_metrics(models), downtime_metrics(sides)].concat(), models)
+}
+
+/// Returns a metric for each service that loses synthetic requests in any run of a rollout or drain.
+fn dropped_request_metrics(sides: &[RunsByZone; 2]) -> Vec<Metric> {
+    let models = models_of(sides);
+    let steps = || Spec::of(models[1]).steps();
+    if steps().any(StepSpec::is_fault) || !steps().any(|it| it.updated_workload().is_some() || it.is_node_maintenance())
+    {
+        return Vec::new();
+    }
+    let outcomes = sides.iter().flat_map(RunsByZone::outcomes);
+    let losing: SortedSet<&String> =
+        outcomes.filter(|(_, it)| it.dropped.as_nanos() > 0).map(|(name, _)| name).collect();
+    let metric = |(service, _)| Metric {
+        value_source: ValueSource::PerWorkload(Impairment::DroppedRequests, service),
+        unit: Unit::Seconds,
+        ..Metric::new("", FLOOR_DROPPED_REQUESTS_S)
+    };
+    services_in_both_models(models).filter(|(service, _)| losing.contains(&service)).map(metric).collect()
 }
 
 /// Returns a metric for each service or dependency that exceeds its limit in any run of either side.

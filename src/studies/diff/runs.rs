@@ -10,7 +10,7 @@ use crate::trial::{Outcomes, ServiceOutcome, Task, Trial};
 use reports::diagnosis::{Diagnosis, RankedCause};
 use scenarios::Suite;
 use sim_eks::plan::ZoneId;
-use sim_eks::record::{DOWNTIME, DetailedRecord};
+use sim_eks::record::{DOWNTIME, DetailedRecord, SYNTHETIC_LOSS};
 use sim_eks::spec::{Spec, StepSpec};
 use sim_eks::{Collection, Model};
 use sim_kernel::internal::SortedSet;
@@ -105,6 +105,9 @@ impl ZoneRuns {
             }
             ValueSource::PerWorkload(Impairment::DegradedTime | Impairment::Unschedulable, name) => {
                 Some(find_diagnosis("workload.availability")?.of_workload(name))
+            }
+            ValueSource::PerWorkload(Impairment::DroppedRequests, name) => {
+                Some(find_diagnosis(SYNTHETIC_LOSS)?.of_workload(name))
             }
             _ => find_diagnosis(&metric.name),
         }

@@ -68,7 +68,10 @@ fn gains(metric: &Metric, [before, after]: [&RunsByZone; 2]) -> PairedLosses {
 /// Returns the factor that converts a metric to seconds of downtime, or `None` if the metric cannot be converted.
 fn seconds_per_unit(metric: &Metric, model: &Model) -> Option<f64> {
     match metric.value_source {
-        ValueSource::PerWorkload(Impairment::Downtime | Impairment::TimeWithoutPods, _) => Some(1.0),
+        ValueSource::PerWorkload(
+            Impairment::Downtime | Impairment::TimeWithoutPods | Impairment::DroppedRequests,
+            _,
+        ) => Some(1.0),
         ValueSource::PerWorkload(..) | ValueSource::ViolatesBound | ValueSource::IsUnfinished => None,
         _ if metric.name.ends_with(".downtime") => Some(1.0),
         _ if metric.name.starts_with("traffic.") && metric.name.ends_with(".availability") => {

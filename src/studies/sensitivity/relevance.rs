@@ -146,7 +146,7 @@ pub(super) fn rank_assumptions(
             None if mechanism == Mechanism::ControlPlaneMaintenance && updates_without_upgrade(baseline) => 0.0,
             // A lack of capacity points to this mechanism only if a node has failed.
             None if mechanism == Mechanism::NodeReplacement && !has_any_event(baseline, NODE_FAILURE_EVENTS) => 0.0,
-            // Without simulated traffic, a registration leaves no event in the timeline.
+            // With only synthetic requests, a registration leaves no event in the timeline.
             None if mechanism == Mechanism::Registration && has_waited_for_a_target(baseline) => {
                 let criteria = RelevanceCriteria { events: &[], ..relevance_criteria_of(mechanism) };
                 relevance_score(&criteria, deciding, baseline)

@@ -50,7 +50,7 @@ impl<'t> FailingRuns<'t> {
         let by_zone = results_by_zone(trial).map(|zone| (replications_that_miss(objective, zone.0).len(), zone));
         let (_, (findings, diagnoses)) = by_zone.reduce(|worst, zone| if zone.0 > worst.0 { zone } else { worst })?;
         let diagnosis = Diagnosis::find(diagnoses, &objective.measure);
-        Some(MissedObjective { objective, findings, diagnosis, model: &trial.model })
+        Some(MissedObjective { objective, findings, diagnosis, model: &trial.model, outcomes: &trial.outcomes })
     }
 
     /// Returns the metrics whose targets are each missed in more than 1 run of 10.

@@ -20,7 +20,6 @@ use reports::{Cell, Column, Detail, Row, Sentence, StudyResult};
 use serde_json::{Value, json};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::quantity::counted;
-use sim_eks::record::SERVICES_OVER_LIMIT;
 use sim_study::{Unit, VerdictStatus};
 use std::collections::BTreeMap;
 
@@ -377,10 +376,8 @@ impl<'c> ChosenSize<'c> {
     }
 
     fn describe_miss(&self, miss: &MissedObjective<'_>) -> String {
-        let over_limit: Vec<_> = self.trial.outcomes.over_limit().collect();
-        if let Some(worst) = over_limit.first().filter(|_| miss.objective.measure == SERVICES_OVER_LIMIT) {
-            let names: Vec<&str> = over_limit.iter().map(|service| &*service.name).collect();
-            return format!("the downtime limit is exceeded by {}: {}", format_name_list(&names), worst.explanation);
+        if let Some(text) = miss.describe_exceeded_limits() {
+            return text;
         }
         let cause = miss.size_independent_cause().map(|cause| format!(", because {cause}")).unwrap_or_default();
         format!("{}{cause}", miss.describe())

@@ -6,7 +6,7 @@ use super::rejection_reason::{RejectionReason, format_name_list};
 use super::running_nodes::RunningNodes;
 use super::search::SizeCandidate;
 use super::size_sequence::{has_zone_failure, peak_replicas};
-use crate::trial::{Outage, ServiceOutcome, Trial};
+use crate::trial::{Outage, Outcomes, ServiceOutcome, Trial};
 use reports::blast_radius::{BlastRadius, ServiceResult};
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
 use reports::internal::{chance_of_outage, judged_metric};
@@ -15,7 +15,7 @@ use sim_eks::Model;
 use sim_eks::internal::DownReasonKind;
 use sim_eks::objects::MeasuredLoad;
 use sim_eks::quantity::counted;
-use sim_eks::record::{UnschedulablePods, unit_of};
+use sim_eks::record::{SERVICES_OVER_LIMIT, UnschedulablePods, unit_of};
 use sim_kernel::internal::{CompactSort, SortedMap};
 use sim_study::internal::{is_frequent, may_hide_miss};
 use sim_study::{Findings, Objective, Unit, VerdictStatus};
@@ -41,6 +41,7 @@ pub(super) struct MissedObjective<'t> {
     pub findings: &'t Findings,
     pub diagnosis: Option<&'t Diagnosis>,
     pub model: &'t Model,
+    pub outcomes: &'t Outcomes,
 }
 
 /// Returns whether a cause gets worse with more nodes. The nodes of a failed zone are tainted one at a time.
@@ -125,7 +126,7 @@ pub(super) fn missed_objectives(trial: &Trial) -> impl Iterator<Item = MissedObj
         missed.map(move |decision| {
             let objective = &decision.objective;
             let diagnosis = Diagnosis::find(diagnoses, &objective.measure);
-            MissedObjective { objective, findings, diagnosis, model: &trial.model }
+            MissedObjective { objective, findings, diagnosis, model: &trial.model, outcomes: &trial.outcomes }
         })
     })
 }
@@ -172,6 +173,13 @@ impl MissedObjective<'_> {
         persistent.summary()
     }
 
+    /// Names the services over their limits, with the cause for the worst. Returns `None` for any other objective.
+    pub fn describe_exceeded_limits(&self) -> Option<String> {
+        let worst = self.outcomes.over_limit().next().filter(|_| self.objective.measure == SERVICES_OVER_LIMIT)?;
+        let names: Vec<&str> = self.outcomes.over_limit().map(|service| &*service.name).collect();
+        Some(format!("the downtime limit is exceeded by {}: {}", format_name_list(&names), worst.explanation))
+    }
+
     /// Formats the metric, its value and its target.
     pub fn describe(&self) -> String {
         let Objective { measure, text, .. } = self.objective;
@@ -206,7 +214,7 @@ impl MissedObjective<'_> {
         let Some(cause) =
             causes.iter().find(|cause| depends_on_size(cause.cause) && cause.share >= LIMITING_CAUSE_MIN_FRACTION)
         else {
-            let cause = self.diagnosis.and_then(Diagnosis::summary);
+            let cause = self.describe_exceeded_limits().or_else(|| self.diagnosis?.summary());
             return RejectionReason::new("other", cause.unwrap_or_else(|| self.describe()));
         };
         let value = |metric: &str| Cell::measured(self.findings, metric);
@@ -377,8 +385,8 @@ pub(super) fn avoidable_outages(trial: &Trial) -> Vec<Outage> {
 fn may_depend_on_nodes(reason: DownReasonKind) -> bool {
     use DownReasonKind::*;
     match reason {
-        NoServingPod | QuorumLost | NoHealthyTarget => true,
-        PrimaryFailover | PrimaryLost | DependencyUnavailable | Needs | LookupsFail => false,
+        NoServingPod | QuorumLost | NoHealthyTarget | Overloaded => true,
+        PrimaryFailover | PrimaryLost | DependencyUnavailable | Needs | LookupsFail | RequestsFail => false,
     }
 }
 

@@ -26,6 +26,10 @@ pub(crate) struct ServiceOutcome {
     pub without_pods: TimeLost,
     /// The time in which a replica was missing.
     pub degraded: TimeLost,
+    /// The synthetic requests that failed at the service's real entry points, as the time in which it gets that many.
+    pub dropped: SimDuration,
+    /// Whether the service lost part of its stated requests for longer than its limit, which leaves `status` undecided.
+    pub loses_requests: bool,
     /// The desired replicas; 0 if the service lost none.
     pub replicas: u32,
     /// The number of pods of the workload with this name that were unschedulable before any fault.
@@ -55,6 +59,10 @@ impl RunOutcomes {
         }
         for impact in record.details.services.iter().filter(|impact| impact.is_service) {
             outcomes.entry(impact.service.clone()).or_default().set_missing_replicas(impact);
+        }
+        for loss in record.details.request_losses.iter().filter(|loss| loss.counts_as_synthetic_loss()) {
+            let dropped = &mut outcomes.entry(loss.service.clone()).or_default().dropped;
+            *dropped = loss.lost.max(*dropped);
         }
         for pods in record.details.baseline.iter().flat_map(|baseline| &baseline.unschedulable) {
             outcomes.entry(pods.workload.clone()).or_default().unschedulable_pods = pods.pods;
@@ -88,6 +96,7 @@ impl ServiceOutcome {
             counted: downtime.counted(),
             limit: downtime.limit,
             status: downtime.status,
+            loses_requests: downtime.losing_requests.is_some(),
             reasons,
             root: Some(recorded_root(downtime, end)).filter(|root| *root != downtime.service).map(str::to_owned),
             ..ServiceOutcome::default()

@@ -3,7 +3,7 @@
 //! `EKSSIM_AUDIT_CLUSTERS=200` tests that many clusters. `EKSSIM_AUDIT_EXHAUSTIVE=50` compares that many with
 //! `--exhaustive`, and `EKSSIM_AUDIT_COMMANDS=50` repeats the findings of that many with another seed.
 
-use super::{audit, findings_of};
+use super::{audit, findings_of, only_drops_requests};
 use crate::support::TestDir;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -192,9 +192,9 @@ fn audit_finds_planted_weaknesses() {
 #[test]
 fn clusters_without_planted_weaknesses_have_no_finding() {
     for cluster in 0..cluster_count("EKSSIM_AUDIT_CLUSTERS", 3) {
-        let (_, result) = audit_of(&healthy_cluster(cluster), "");
+        let (_, result) = audit_of(&healthy_cluster(cluster), "--no-fixes");
         assert_eq!(findings_of(&result), BTreeSet::new(), "cluster {cluster}: {}", result["answer"]);
-        assert_ne!(result["verdict"], "missed");
+        assert_eq!(result["verdict"], "met", "cluster {cluster}: {}", result["answer"]);
     }
 }
 
@@ -232,7 +232,7 @@ fn outage_near_its_limit_is_followed_into_other_placements() {
     let lost_dns = ("default/weak1".to_owned(), r#"["group-loss:general"]"#.to_owned());
     assert!(findings_of(&result).contains(&lost_dns), "{:?}", findings_of(&result));
     let weaknesses = result["audit"]["weaknesses"].as_array().expect("a list").iter();
-    let names: Vec<&Value> = weaknesses.map(|weakness| &weakness["name"]).collect();
+    let names: Vec<&Value> = weaknesses.filter(|it| !only_drops_requests(it)).map(|it| &it["name"]).collect();
     assert_eq!(names, ["slow-failover:default/weak0", "one-node-group:general", "one-node-group:weak1"]);
 }
 

@@ -26,6 +26,12 @@ const ZONE_OUTAGE: Incident = Incident {
     in_audit: Some("zone-outage"),
     in_year: Some("zone-lost"),
 };
+/// The objective replaces the default one on requests, so that only the limits decide.
+const ZONE_OUTAGE_WITH_TRAFFIC: Incident = Incident {
+    step: "objectives = { \"traffic.availability\" = \">= 1%\" }\n\
+        [[faults]]\nkind = \"zone.power_loss\"\nzone = \"every\"\nduration = \"5m\"\n",
+    ..ZONE_OUTAGE
+};
 const ROLLOUT: Incident = Incident {
     step: "[[changes]]\nkind = \"deployment.update\"\ndeployment = \"app\"\n",
     in_audit: Some("rollout"),
@@ -48,6 +54,15 @@ const CALLS_REGIONAL_SERVICE: &str =
     "[[dependencies]]\nname = \"queue\"\ntype = \"regional\"\n[[calls]]\nfrom = \"app\"\nto = \"queue\"\n";
 const RECREATED_BEHIND_NLB: &str =
     "strategy = \"Recreate\"\nends_after = \"1s\"\n[[load_balancers]]\nname = \"app\"\ntype = \"nlb\"\n";
+/// With one worker each, three pods can serve this load, and two cannot.
+const SLOW_UNDER_TRAFFIC: &str = "service_time = \"1s\"\npre_stop = \"60s\"\ntermination_grace = \"90s\"\n\
+    pdb_max_unavailable = \"1\"\n[[load_balancers]]\nname = \"app\"\nreadiness_gate = true\ncheck_protocol = \"TCP\"\n\
+    [[traffic]]\nname = \"app\"\nrate = \"2.5/s\"\narrivals = \"even\"\ntimeout = \"20s\"\n";
+const BEHIND_ALB: &str = "[[load_balancers]]\nname = \"app\"\n";
+/// This one ends in the table of the call. The pods of a failed node stay endpoints for minutes.
+const CALLS_STALE_ENDPOINTS: &str = "[parameters]\n\"node_lifecycle.grace_period\" = \"4m\"\n\
+    [[deployments]]\nname = \"backend\"\nreplicas = 3\nzone_skew = 1\n\
+    [[calls]]\nfrom = \"app\"\nto = \"backend\"\nconnections = \"per-request\"\n";
 
 pub const NO_SERVING_POD: Case = Case { healthy: &[SPREAD], weak: &[IN_ONE_ZONE], origin: APP, incident: ZONE_OUTAGE };
 
@@ -98,4 +113,18 @@ pub const NO_HEALTHY_TARGET: Case = Case {
     weak: &[SPREAD, RECREATED_BEHIND_NLB, "[parameters]\n\"service_nlb.registration_time\" = \"4m\"\n"],
     origin: APP,
     incident: ROLLOUT,
+};
+
+pub const OVERLOADED: Case = Case {
+    healthy: &[SPREAD, "workers = 4\n", SLOW_UNDER_TRAFFIC],
+    weak: &[SPREAD, "workers = 1\n", SLOW_UNDER_TRAFFIC],
+    origin: APP,
+    incident: ZONE_OUTAGE_WITH_TRAFFIC,
+};
+
+pub const REQUESTS_FAIL: Case = Case {
+    healthy: &[SPREAD, BEHIND_ALB, CALLS_STALE_ENDPOINTS],
+    weak: &[SPREAD, BEHIND_ALB, CALLS_STALE_ENDPOINTS, "fan_out = 10\n"],
+    origin: APP,
+    incident: ZONE_OUTAGE,
 };

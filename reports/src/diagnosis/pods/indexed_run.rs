@@ -35,6 +35,7 @@ pub(in crate::diagnosis) struct IndexedRun<'r> {
     pub end: SimTime,
     /// The most common cause of failed kubelet requests, computed on first use.
     pub kubelet_failure_cause: OnceCell<Option<Part>>,
+    synthetic_model: OnceCell<Option<Model>>,
     waits: OnceCell<Cow<'r, [WorkloadWaits]>>,
     events_by_kind: OnceCell<BTreeMap<EventKind, Vec<&'r TimelineEvent>>>,
     workloads_by_name: OnceCell<BTreeMap<String, usize>>,
@@ -48,6 +49,7 @@ impl<'r> IndexedRun<'r> {
             record,
             end: model.end(),
             kubelet_failure_cause: kubelet_failure,
+            synthetic_model: OnceCell::new(),
             waits,
             events_by_kind: by_kind,
             workloads_by_name: by_name,
@@ -56,6 +58,11 @@ impl<'r> IndexedRun<'r> {
 
     pub fn spec(&self) -> Spec<'r> {
         Spec::of(self.model)
+    }
+
+    /// Returns the result of [`Model::with_synthetic_traffic`].
+    pub fn synthetic_model(&self) -> Option<&Model> {
+        self.synthetic_model.get_or_init(|| self.model.with_synthetic_traffic()).as_ref()
     }
 
     pub fn metric_value(&self, metric: &str) -> Option<f64> {

@@ -40,7 +40,8 @@ struct MissingReplicas<'w> {
     workload_waits: &'w WorkloadWaits,
     /// The wait of the most recently lost replica.
     latest_wait: &'w PodWait,
-    /// The node and zone in which each missing replica had been running.
+    /// The node and zone in which each missing replica had been running. A replica that only fails its probes has no
+    /// entry, because its place is not why it is missing.
     previous_locations: Vec<(u32, ZoneId)>,
     missing: u32,
     desired: u32,
@@ -219,13 +220,19 @@ fn missing_replicas_at<'w>(
     let ongoing: Vec<_> =
         all.filter(|(_, wait)| wait.from() <= at + ENDPOINT_PROPAGATION_DELAY && wait.until > at).collect();
     let (waits, last) = *ongoing.iter().max_by_key(|(_, wait)| (wait.lost_on.is_some(), wait.from()))?;
-    Some(MissingReplicas {
-        workload_waits: waits,
-        latest_wait: last,
-        previous_locations: ongoing.iter().filter_map(|(_, wait)| wait.lost_on).collect(),
-        missing,
-        desired,
-    })
+    let lost = ongoing.iter().filter(|(_, wait)| !only_fails_probes(wait));
+    let previous_locations: Vec<_> = lost.filter_map(|(_, wait)| wait.lost_on).collect();
+    let has_probe_failures = workloads.iter().flat_map(|waits| &waits.waits).any(only_fails_probes);
+    let missing = match previous_locations.len() as u32 {
+        lost @ 1.. if has_probe_failures => missing.min(lost),
+        _ => missing,
+    };
+    Some(MissingReplicas { workload_waits: waits, latest_wait: last, previous_locations, missing, desired })
+}
+
+/// Returns whether a replica is missing because it fails its probes, and not because its pod was lost.
+pub(in crate::diagnosis) fn only_fails_probes(wait: &PodWait) -> bool {
+    wait.steps.first().is_some_and(|first| matches!(first.phase, WaitPhase::Unready | WaitPhase::Restarting))
 }
 
 fn find_preconditions(run: &IndexedRun<'_>, loss: &MissingReplicas<'_>, at: SimTime) -> Vec<Part> {

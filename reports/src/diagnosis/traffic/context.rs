@@ -28,6 +28,7 @@ pub(super) struct TrafficContext<'r> {
     pub flows: Vec<RequestFlow>,
     /// The plan's load balancers, with defaults applied.
     pub balancers: Vec<BalancerSettings<'r>>,
+    failed_requests: &'r [FailedRequests],
     /// All failed requests of the run, in groups that failed in the same way.
     pub episodes: Vec<FailureEpisode<'r>>,
     /// The members of each Service that selects the pods of several workloads. Such a Service and each of its workloads
@@ -77,6 +78,21 @@ pub(super) struct FailureEpisode<'r> {
 
 impl<'r> TrafficContext<'r> {
     pub fn new(model: &'r Model, record: &'r DetailedRecord) -> Self {
+        Self::of_failures(model, record, &record.record.failed_requests, &record.details.requests.episodes)
+    }
+
+    /// Creates the context for the synthetic requests of a run. `model` comes from [`Model::with_synthetic_traffic`].
+    pub fn of_synthetic_requests(model: &'r Model, record: &'r DetailedRecord) -> Self {
+        let failures = &record.details.synthetic_failures;
+        Self::of_failures(model, record, &failures.failed_requests, &failures.episodes)
+    }
+
+    fn of_failures(
+        model: &'r Model,
+        record: &'r DetailedRecord,
+        failed_requests: &'r [FailedRequests],
+        episodes: &[sim_eks::record::FailureEpisode],
+    ) -> Self {
         let traffic = model.full_traffic();
         let source_ends = traffic.sources.iter().map(|source| (source.server, None));
         let call_ends = traffic.servers.iter().enumerate().flat_map(|(caller, server)| {
@@ -88,17 +104,23 @@ impl<'r> TrafficContext<'r> {
             .map(|(sender, (to, caller))| RequestFlow { sender, destination: to, caller })
             .collect();
         let (balancers, members) = (resolve_balancers(model), model.service_members());
-        let context =
-            TrafficContext { model, record, traffic, flows, balancers, episodes: Vec::new(), service_members: members };
-        TrafficContext { episodes: context.read_episodes(), ..context }
+        let context = TrafficContext {
+            model,
+            record,
+            traffic,
+            flows,
+            balancers,
+            failed_requests,
+            episodes: Vec::new(),
+            service_members: members,
+        };
+        TrafficContext { episodes: context.read_episodes(episodes), ..context }
     }
 
     /// Reads the groups of failed requests from the record. Earlier ekssim versions stored only totals per sender,
     /// server and cause. For their records, each total becomes one `FailureEpisode`.
-    fn read_episodes(&self) -> Vec<FailureEpisode<'r>> {
-        let aggregates: Vec<_> =
-            self.record.record.failed_requests.iter().map(|failed| self.whole_run_episode(failed)).collect();
-        let recorded = &self.record.details.requests.episodes;
+    fn read_episodes(&self, recorded: &[sim_eks::record::FailureEpisode]) -> Vec<FailureEpisode<'r>> {
+        let aggregates: Vec<_> = self.failed_requests.iter().map(|failed| self.whole_run_episode(failed)).collect();
         if recorded.is_empty() {
             return aggregates.into_iter().flatten().collect();
         }
@@ -191,7 +213,11 @@ impl<'r> TrafficContext<'r> {
     /// Returns a server's display name.
     pub fn display_name(&self, server: usize) -> String {
         let name = &self.server(server).name;
-        if self.record.details.gateways.contains(&server) { format!("the proxy {name}") } else { name.clone() }
+        if self.model.proxy_of(server).is_some_and(|proxy| !proxy.is_sidecar()) {
+            format!("the proxy {name}")
+        } else {
+            name.clone()
+        }
     }
 
     /// Returns the distribution of the time that `server` needs to serve a request. It comes from the first traffic
@@ -223,7 +249,7 @@ impl<'r> TrafficContext<'r> {
         }
         let failures = |flow: &usize| -> u64 {
             let similar =
-                self.record.failed_requests.iter().filter(|entry| (entry.cause, entry.at) == (failed.cause, failed.at));
+                self.failed_requests.iter().filter(|entry| (entry.cause, entry.at) == (failed.cause, failed.at));
             similar.filter(|entry| entry.sender == self.flows[*flow].sender).map(|entry| entry.count).sum()
         };
         let calls = self.flows_into(failed.at).filter(|flow| self.flows[*flow].caller.is_some());
@@ -282,14 +308,19 @@ impl<'r> TrafficContext<'r> {
 
     /// Returns the first timeline event that has one of `kinds` and began by `until` plus the model parameter
     /// `server.sync_period`. Events about a workload other than that of `server` are skipped.
-    pub fn find_event(
+    pub fn find_event(&self, server: usize, span: SendTimeRange, kinds: &[EventKind]) -> Option<&'r TimelineEvent> {
+        self.events_of(server, span, kinds).next()
+    }
+
+    /// Returns all events of which [`Self::find_event`] returns the first.
+    pub fn events_of(
         &self,
         server: usize,
         (_, until): SendTimeRange,
         kinds: &[EventKind],
-    ) -> Option<&'r TimelineEvent> {
+    ) -> impl Iterator<Item = &'r TimelineEvent> {
         let workload = self.model.workload_full_name(self.server(server).deployment);
-        let is_relevant = |event: &&TimelineEvent| {
+        let is_relevant = move |event: &&TimelineEvent| {
             self.record
                 .details
                 .of(event)
@@ -298,7 +329,7 @@ impl<'r> TrafficContext<'r> {
         };
         let latest = until + self.model.parameters.server.sync_period;
         let timeline = &self.record.record.timeline;
-        timeline.iter().filter(|event| event.first <= latest && event.is_any(kinds)).find(is_relevant)
+        timeline.iter().filter(move |event| event.first <= latest && event.is_any(kinds)).filter(is_relevant)
     }
 }
 

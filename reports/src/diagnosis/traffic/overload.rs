@@ -15,6 +15,7 @@ use sim_eks::plan::traffic::{Reuse, TrafficDistribution};
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{EventKind, FailureCause, ServerLoad, ServerState, WorkloadLoad};
 use sim_eks::spec::StepSpec;
+use sim_kernel::SimDuration;
 use sim_kernel::internal::CompactSort;
 
 /// The utilization above which queues grow quickly.
@@ -31,6 +32,11 @@ const LOAD_IMBALANCE_FACTOR: f64 = 1.3;
 /// Queueing is blamed on a CPU shortage if the time spent waiting for CPU is at least this fraction of the service
 /// time.
 const NOTABLE_CPU_WAIT_FRACTION: f64 = 0.25;
+/// The lowest utilization at which failed probes are blamed on the load. The value is an assumption.
+const PROBE_FAILURE_UTILIZATION: f64 = 0.7;
+/// The time for which an overload explains an outage after its last sign. Pods stay unready or restart for about this
+/// long. The value is an assumption.
+pub(super) const OVERLOAD_AFTERMATH: SimDuration = SimDuration::from_mins(1);
 
 /// The load on a server during a period in which its requests were queued or rejected.
 #[derive(Clone, Copy)]
@@ -64,11 +70,7 @@ pub(super) fn queue_failure_causes(context: &TrafficContext<'_>, episode: &Failu
             >= SATURATION_UTILIZATION
     };
     let is_earlier = |other: &&FailureEpisode<'_>| {
-        let is_in_queue = matches!(
-            other.run_totals.cause,
-            FailureCause::QueueFull | FailureCause::Queueing | FailureCause::Throttled
-        );
-        is_in_queue
+        is_queue_failure(other.run_totals.cause)
             && (other.flow_index, other.run_totals.at) == (episode.flow_index, episode.run_totals.at)
             && other.first_sent_at < episode.first_sent_at
     };
@@ -314,6 +316,21 @@ fn explain_retry_storm(context: &TrafficContext<'_>, server: usize) -> Part {
     context.blame_sender(flow, Stage::Queueing, Cause::RetryStorm, text)
 }
 
+/// Explains why a server had no capacity to spare.
+fn explain_lack_of_headroom(
+    context: &TrafficContext<'_>,
+    snapshot: &LoadSnapshot,
+    autoscaler: Option<&HorizontalPodAutoscaler>,
+) -> Part {
+    let LoadSnapshot { server, state, .. } = *snapshot;
+    if let Some(autoscaler) = autoscaler.filter(|_| state.desired > context.healthy_server_state(server).desired) {
+        return explain_late_scale_out(context, server, autoscaler);
+    }
+    let (replicas, name) = (count_with_noun(state.desired.into(), "replica"), context.display_name(server));
+    let text = format!("{name} has {replicas}, too few to serve its load while some are missing");
+    context.blame_server(server, Stage::Queueing, Cause::TooFewReplicas, text)
+}
+
 /// Returns the causes of an overload in which the desired replicas could serve the load, but some of them are missing.
 fn explain_overload_from_missing_pods(
     context: &TrafficContext<'_>,
@@ -322,15 +339,7 @@ fn explain_overload_from_missing_pods(
 ) -> Vec<Part> {
     let LoadSnapshot { server, period: span, state, .. } = *snapshot;
     let mut parts = scale_to_total(1.0, routing::explain_missing_pods(context, server, span, state));
-    let scaling_out = autoscaler.filter(|_| state.desired > context.healthy_server_state(server).desired);
-    let headroom = match scaling_out {
-        Some(autoscaler) => explain_late_scale_out(context, server, autoscaler),
-        None => {
-            let (replicas, name) = (count_with_noun(state.desired.into(), "replica"), context.display_name(server));
-            let text = format!("{name} has {replicas}, too few to serve its load while some are missing");
-            context.blame_server(server, Stage::Queueing, Cause::TooFewReplicas, text)
-        }
-    };
+    let headroom = explain_lack_of_headroom(context, snapshot, autoscaler);
     if parts.iter().all(|part| part.cause == Cause::Other) {
         return vec![headroom];
     }
@@ -343,6 +352,53 @@ fn explain_overload_from_missing_pods(
         parts.push(Part { stage: Stage::Precondition, ..headroom.scaled(usual) });
     }
     parts
+}
+
+/// Returns the causes of an overload of `server` during `span`, in which the pods that were left could not serve the
+/// load. Returns `None` if there was no overload, or if those pods should have sufficed. `lost` is the number of
+/// replicas that were missing for other reasons than failed probes.
+pub(super) fn explain_collapse(
+    context: &TrafficContext<'_>,
+    server: usize,
+    span: SendTimeRange,
+    lost: u32,
+) -> Option<Vec<Part>> {
+    let is_recent = |(first, last): SendTimeRange| first <= span.1 && span.0 <= last + OVERLOAD_AFTERMATH;
+    let episodes = context.episodes.iter().filter(|episode| episode.run_totals.at == server);
+    let mut recent = episodes.clone().filter(|episode| is_recent(episode.send_time_range()));
+    let mut probes = context.events_of(server, span, &[EventKind::TrafficUnready, EventKind::TrafficRestarted]);
+    let fails_probes = probes.any(|event| is_recent((event.first, event.last)));
+    if !fails_probes && !recent.any(|episode| is_queue_failure(episode.run_totals.cause)) {
+        return None;
+    }
+    let mut snapshot = episodes.max_by_key(|it| (is_recent(it.send_time_range()), it.count))?.load_snapshot();
+    let desired = snapshot.state.desired;
+    let left = desired.checked_sub(lost).filter(|left| *left > 0)?;
+    let utilization = PodCapacity::of(context, server).utilization(snapshot.load.without_retries_per_s, left);
+    let is_slowed = |step: StepSpec<'_>| faults::slows_pods(step) || faults::degrades_network(step);
+    // Busy pods answer their probes late and leave the endpoints, which overloads the others.
+    let spreads = fails_probes
+        && utilization >= PROBE_FAILURE_UTILIZATION
+        && context.blame_active_fault(server, span, Stage::Queueing, is_slowed).is_none();
+    if utilization < SATURATION_UTILIZATION && !spreads {
+        return None;
+    }
+    (snapshot.period, snapshot.state.answering, snapshot.state.targets) = ((span.0, span.0), left, None);
+    if let Some(causes) = explain_overload_at_full_replicas(context, &snapshot) {
+        return Some(causes);
+    }
+    let autoscaler = context.model.pod_autoscalers().swap_remove(context.server(server).deployment);
+    let zones = context.model.cluster.zones.iter().filter(|zone| zone.in_cluster).count().max(1) as u32;
+    if lost > desired.div_ceil(zones) {
+        return Some(explain_overload_from_missing_pods(context, &snapshot, autoscaler.as_ref()));
+    }
+    // No placement loses fewer replicas in a zone outage. The lack of capacity both allows the outage and prolongs it.
+    let headroom = explain_lack_of_headroom(context, &snapshot, autoscaler.as_ref());
+    Some(vec![Part { stage: Stage::Precondition, ..headroom.clone() }, headroom])
+}
+
+fn is_queue_failure(cause: FailureCause) -> bool {
+    matches!(cause, FailureCause::QueueFull | FailureCause::Queueing | FailureCause::Throttled)
 }
 
 /// Returns the causes of an overload that would persist even if all desired pods were serving. Returns `None` if the

@@ -20,6 +20,12 @@ static SERVICE_LIMITS: TableSchema = TableSchema {
         key("namespaces", TextMap, Derived("none"), "The limit of the services in each namespace."),
         key("services", TextMap, Derived("none"), "The limits of single services, by NAME or NAMESPACE/NAME."),
         key(
+            "error_rate",
+            Text,
+            Derived("75%"),
+            "The percentage of failed requests from which a service is down, 1% to 100%.",
+        ),
+        key(
             "accepted",
             TextMap,
             Derived("none"),

@@ -115,6 +115,22 @@ fn read_client_balancing(fields: &Fields, errors: &mut Errors) -> Option<ClientB
     Some(balancing)
 }
 
+/// Keeps the calls for which `keep` is true, each in its stage.
+pub(super) fn retain<'f>(calls: &mut Vec<DeclaredCall<'f>>, mut keep: impl FnMut(&mut DeclaredCall<'f>) -> bool) {
+    // The calls of one stage run in parallel, and `with_previous = false` marks the first call of a stage. If that
+    // first call is removed, the caller's next call must take over the mark. This set holds the callers for which that
+    // is still to be done.
+    let mut without_first_call = SortedSet::new();
+    calls.retain_mut(|listed| {
+        if without_first_call.remove(&listed.caller) {
+            listed.settings.with_previous = false;
+        }
+        let is_kept = keep(listed);
+        without_first_call.extend((!is_kept && !listed.settings.with_previous).then_some(listed.caller));
+        is_kept
+    });
+}
+
 /// Stores the non-default settings of these calls in the model.
 pub(super) fn store_settings<'a, 'f: 'a>(calls: impl Iterator<Item = &'a DeclaredCall<'f>>, model: &mut Model) {
     let non_default = calls.filter(|listed| listed.settings != CallSettings::default());

@@ -4,6 +4,7 @@
 //! backend. A sidecar proxies the outbound calls of its workload.
 
 mod calls;
+mod entry_points;
 mod paths;
 mod policy;
 mod servers;

@@ -158,7 +158,7 @@ pub(super) fn derive_cpu_and_note_defaults(plan: &mut Plan, rates: &[f64]) {
 
 /// Validates the Deployments that receive no requests. An HPA on CPU requires the key `load` in such a Deployment, and
 /// the key `pre_stop` requires `ends_after`.
-pub(super) fn check_deployments_without_traffic(file: &Fields, plan: &Plan, errors: &mut Errors) {
+pub(super) fn check_deployments_without_traffic(file: &Fields, plan: &Model, errors: &mut Errors) {
     let index = DeploymentIndex::of(&plan.deployments);
     let reached: SortedSet<usize> = plan.traffic.servers.iter().map(|server| server.deployment).collect();
     let is_reached = |fields: &Fields| index.find_table(fields).is_some_and(|deployment| reached.contains(&deployment));
@@ -169,6 +169,7 @@ pub(super) fn check_deployments_without_traffic(file: &Fields, plan: &Plan, erro
         }
         if fields.duration("pre_stop").is_some()
             && !fields.has("ends_after")
+            && !index.find_table(fields).is_some_and(|deployment| plan.receives_requests(deployment))
             && !super::proxies::is_proxy_workload(file, fields)
         {
             reject(

@@ -1,6 +1,7 @@
 //! Reads the table `[service_limits]`, and looks up the services and namespaces that it names.
 
 use super::target_directory::TargetDirectory;
+use super::values::read_with_parser;
 use crate::problem::{did_you_mean, expected_found_message, quoted, truncated_input};
 use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::tree::Line;
@@ -29,6 +30,9 @@ fn read(table: &Fields, names: &Names, errors: &mut Errors) -> ServiceLimits {
         let limit = parse_limit(table.text(key)?);
         limit.map_err(|problem| errors.add(table.line_of(key), table.key_path(key), problem)).ok()
     });
+    let parse_percent = |text: &str| text.strip_suffix('%')?.trim().parse().ok().filter(|it| (1..=100).contains(it));
+    limits.error_percent =
+        read_with_parser(table, "error_rate", "a whole percentage from 1% to 100%", parse_percent, errors);
     let mut report = |line: Line, field: String, result: Result<(), String>| {
         result.unwrap_or_else(|problem| errors.add(line, field, problem));
     };

@@ -18,12 +18,13 @@ use sim_kernel::internal::{CompactSort, SortedSet};
 const LISTS: [&str; 5] = ["services", "routes", "load_balancers", "unknown_entries", "calls"];
 
 /// Stores the service map and the service limits in the model, and checks the objectives that name a service.
-pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
+/// Returns the directory of the valid Services, which is empty if nothing needs one.
+pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) -> TargetDirectory {
     // Discard the errors in Services, routes and calls. They count only if the scenario has traffic, and the traffic
     // reader then reports them.
     let skipped = &mut errors.empty_copy();
     let mut directory = TargetDirectory::default();
-    if LISTS.iter().any(|list| !tables(file, list).is_empty()) {
+    if LISTS.iter().any(|list| !tables(file, list).is_empty()) || file.table("service_limits").is_some() {
         directory = TargetDirectory::build(file, model, skipped);
         add_services(&directory, model);
         let gateways = add_routes(file, &directory, model, skipped);
@@ -42,6 +43,7 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
     add_workloads_with_clients(&directory, model);
     check_service_objectives(file, model, errors);
     check_downtime_objectives(file, model, errors);
+    directory
 }
 
 /// Adds the routes of gateways, and returns the workloads that run a gateway.

@@ -168,6 +168,17 @@ impl TargetDirectory {
         }
     }
 
+    /// Returns the target that exactly these workloads serve.
+    pub fn target_of(&self, workloads: &[usize]) -> Option<usize> {
+        let is_match = |service: &SharedService| {
+            service.workloads.len() == workloads.len() && workloads.iter().all(|it| service.workloads.contains(it))
+        };
+        match workloads {
+            [only] => Some(*only),
+            _ => self.shared_services.iter().find(|(_, service)| is_match(service)).map(|(target, _)| *target),
+        }
+    }
+
     /// Returns the index of the Deployment whose name is the value of `key`.
     pub fn resolve_deployment(&self, fields: &Fields, key: &str, errors: &mut Errors) -> Option<usize> {
         self.look_up(&[&self.deployments], fields, key, errors)

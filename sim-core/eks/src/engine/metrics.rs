@@ -83,8 +83,6 @@ use timeline::Timeline;
 pub struct Metrics {
     /// The bursts of failed requests of each traffic source.
     pub(crate) failure_bursts: Vec<failure_bursts::FailureBursts>,
-    /// The number of desired, ready and responding pods of each Service over time.
-    pub(crate) service_pod_history: failure_episodes::ServicePodHistory,
     /// The causes of failed API requests, and the API server CPU time by client.
     pub(crate) api_failure_causes: api_failure_causes::ApiFailureAndCpuMetrics,
     /// The events of the run and their causes.
@@ -128,7 +126,6 @@ impl Metrics {
         let counted_from = SimTime::ZERO + plan.warm_up;
         Metrics {
             failure_bursts: vec![failure_bursts::FailureBursts::default(); plan.traffic.sources.len()],
-            service_pod_history: failure_episodes::ServicePodHistory::new(plan.traffic.servers.len()),
             api_failure_causes: api_failure_causes::ApiFailureAndCpuMetrics::new(plan),
             timeline: Timeline::new(off),
             requests: ApiRequestMetrics::new(plan.window(), counted_from, off).with_collection(collection),

@@ -4,7 +4,8 @@
 //! which catches up to the current time whenever the cluster reports a change or reads a result. Changes of pods,
 //! endpoints, failed nodes and faults are reported immediately. A periodic sync, once a second, reports the state of
 //! nodes, zones, CoreDNS and load balancer controllers. The sync also reads back probe results, readiness gates and CPU
-//! usage. In a run without traffic, `World::traffic` is `None`.
+//! usage. Synthetic requests run in a second simulation, which has no
+//! effect on CPU or DNS, and syncs less often.
 //!
 //! Modelled here: preStop hooks and SIGTERM, sidecar shutdown, the readiness gates and fail-open rules of the AWS Load
 //! Balancer Controller, AWS credentials at startup, and the DNS load of new connections. Routing, connections, health
@@ -12,7 +13,8 @@
 //!
 //! | Files | Contents |
 //! | --- | --- |
-//! | `state` | the traffic simulation, and the pods that serve requests with their probes and readiness gates |
+//! | `simulations` | the simulations of stated and of synthetic requests |
+//! | `state` | one traffic simulation, and the pods that serve requests with their probes and readiness gates |
 //! | `fail_open` | the load balancer targets that stay registered while no target is ready |
 //! | `proxies` | gateways and sidecars |
 //! | `dns_load` | the query backlog and record expiry of CoreDNS replicas |
@@ -27,4 +29,5 @@ mod dns_load;
 mod fail_open;
 mod handlers;
 mod proxies;
+pub(crate) mod simulations;
 pub(crate) mod state;

@@ -25,7 +25,7 @@ use crate::engine::network::vpc::Vpc;
 use crate::engine::network::zones::Zones;
 use crate::engine::node_autoscaling::cluster_autoscaler::state::ClusterAutoscaler;
 use crate::engine::node_autoscaling::karpenter::state::Karpenter;
-use crate::engine::traffic::state::TrafficState;
+use crate::engine::traffic::simulations::TrafficSimulations;
 use crate::engine::{clients, dependencies, network};
 use crate::ids::{ApiServerId, Component};
 use crate::model::Model;
@@ -70,8 +70,7 @@ pub struct World {
     pub(crate) cluster_autoscaler: ClusterAutoscaler,
     /// Karpenter's state.
     pub(crate) karpenter: Karpenter,
-    /// The state of the application traffic, if the model has any.
-    pub(crate) traffic: Option<Box<TrafficState>>,
+    pub(crate) traffic: TrafficSimulations,
     /// Databases and other services outside the cluster.
     pub(crate) dependencies: Vec<TrackedDependency>,
     /// The CPU usage of nodes and pods, if the model specifies any.
@@ -121,7 +120,7 @@ impl World {
             controllers: Controllers::new(&model),
             cluster_autoscaler: ClusterAutoscaler::new(model.cluster.node_groups.len()),
             karpenter,
-            traffic: None,
+            traffic: TrafficSimulations::default(),
             cpu: None,
             dependencies: dependencies::state::create_dependencies(&model, key),
             creation: creation_tasks(&model),

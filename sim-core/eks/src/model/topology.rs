@@ -1,8 +1,10 @@
 //! Converts a model's traffic to a `sim-traffic` topology.
 
 use super::Model;
-use super::target_delay::derived_registration_time;
-use sim_traffic::{LayoutError, ServiceId, Topology};
+use crate::objects::target_group_defaults::first_health_check_delay;
+use crate::parameters::{AlbParameters, ClassicLbParameters};
+use sim_kernel::{Distribution, SimDuration};
+use sim_traffic::{Balancer, BalancerKind, LayoutError, ServiceId, Topology};
 
 impl Model {
     /// Validates the traffic against the simulator's limits.
@@ -41,4 +43,15 @@ impl Model {
             }
         }
     }
+}
+
+/// Returns the delay from a target's registration to its first health check, which runs within one check `interval`.
+/// Returns `None` if the user has set the registration time, and for an NLB, whose time is measured and much longer.
+fn derived_registration_time(balancer: &Balancer, interval: SimDuration) -> Option<Distribution> {
+    let default = match balancer.kind {
+        BalancerKind::Application => AlbParameters::default().registration_time,
+        BalancerKind::ClassicTcp | BalancerKind::ClassicHttp => ClassicLbParameters::default().registration_time,
+        BalancerKind::Network => return None,
+    };
+    (balancer.registration == default).then(|| first_health_check_delay(interval))
 }

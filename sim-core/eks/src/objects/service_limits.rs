@@ -48,6 +48,10 @@ pub struct ServiceLimits {
     /// Maps the name of each weakness that `ekssim audit` treats as an accepted risk to the team's reason.
     #[serde(skip_serializing_if = "is_default")]
     pub accepted: BTreeMap<String, String>,
+    /// The percentage of failed requests from which a service is down; `None` for
+    /// [`ServiceLimits::DEFAULT_ERROR_PERCENT`].
+    #[serde(skip_serializing_if = "is_default")]
+    pub error_percent: Option<u8>,
 }
 
 /// The settings of one service, or of all services in one namespace.
@@ -70,4 +74,17 @@ impl ServiceLimits {
     /// The default limit of any other service. The value is an assumption: it allows for the replacement of a pod on a
     /// lost node, which Kubernetes starts after about six minutes.
     pub const DEFAULT_OTHER: SimDuration = SimDuration::from_mins(10);
+    /// The default percentage of failed requests from which a service is down. The value is an assumption: it is well
+    /// above half, because a service with two replicas loses half of its requests until health checks notice a failure.
+    pub const DEFAULT_ERROR_PERCENT: u8 = 75;
+    /// The fraction of failed requests above which a service is degraded. The value is an assumption.
+    pub(crate) const DEGRADED_ERROR_RATE: f64 = 0.1;
+    /// The time by which failed requests must outlast an outage of the service graph, or precede it, to count. The value
+    /// is an assumption: endpoints and requests take about this long to follow a change of the pods.
+    pub(crate) const REQUEST_TIME_RESOLUTION: SimDuration = SimDuration::from_secs(2);
+
+    /// Returns the fraction of failed requests from which a service is down.
+    pub(crate) fn error_rate_of(limits: Option<&ServiceLimits>) -> f64 {
+        f64::from(limits.and_then(|limits| limits.error_percent).unwrap_or(Self::DEFAULT_ERROR_PERCENT)) / 100.0
+    }
 }

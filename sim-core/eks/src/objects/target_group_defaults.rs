@@ -9,10 +9,3 @@ pub(crate) fn first_health_check_delay(interval: SimDuration) -> Distribution {
     let interval = interval.as_secs_f64();
     Distribution::uniform((interval / 2.0).min(1.0), interval)
 }
-
-/// Returns the distribution of the time that an unhealthy target takes to pass `healthy_threshold` checks, in seconds.
-pub(crate) fn recovery_delay(interval: SimDuration, healthy_threshold: u32) -> Distribution {
-    let interval = interval.as_secs_f64();
-    let longest = interval * f64::from(healthy_threshold.max(1));
-    Distribution::uniform(longest - interval, longest)
-}

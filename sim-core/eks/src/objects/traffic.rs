@@ -1,7 +1,7 @@
 //! The traffic settings that have no field in [`crate::plan::Traffic`].
 
 use super::{Alternative, ClassCost, ClientBalancing, Operation, TerminationStep, is_default};
-use super::{Proxy, ProxyPolicy};
+use super::{DependencyCall, Proxy, ProxyPolicy, Service};
 use crate::plan::traffic::{Source, Traffic};
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimDuration;
@@ -34,6 +34,46 @@ impl TrafficSettings {
         let hops = self.sources.get(&source.name).map(|settings| &settings.path).filter(|hops| !hops.is_empty())?;
         let balancer = source.load_balancer.and_then(|index| traffic.load_balancers.get(index));
         Some(format!("{} -> {}", balancer.map_or("ClusterIP", |it| it.kind.name()), hops.join(" -> ")))
+    }
+}
+
+/// The synthetic requests to the public services that have no stated or measured traffic. The fields stand in for
+/// [`crate::Plan::traffic`] and its objects; see [`crate::Model::with_synthetic_traffic`].
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct SyntheticTraffic {
+    /// One source for each entry point, with the load balancers and workloads on its path.
+    pub traffic: Traffic,
+    /// The counterpart of [`super::Objects::traffic`].
+    #[serde(skip_serializing_if = "is_default")]
+    pub settings: TrafficSettings,
+    /// The counterpart of [`super::Objects::services`].
+    #[serde(skip_serializing_if = "is_default")]
+    pub services: Vec<Service>,
+    /// Always empty, because synthetic requests stay inside the cluster.
+    #[serde(skip)]
+    pub(crate) dependency_calls: Vec<DependencyCall>,
+}
+
+impl SyntheticTraffic {
+    /// The time between two requests of one source. The value is an assumption: it gives enough requests in ten seconds
+    /// to tell a service that loses two thirds of them from one that is down.
+    pub const INTERVAL: SimDuration = SimDuration::from_millis(200);
+    /// The longest time between two syncs with the cluster while any source sends or fails. Faults and changes of pods
+    /// are reported at once, so this delays only what the cluster itself takes many seconds to notice, such as a node
+    /// that stops being a target.
+    pub(crate) const SYNC_PERIOD: SimDuration = SimDuration::from_secs(5);
+    /// The time between two syncs while all requests would succeed.
+    pub(crate) const IDLE_SYNC_PERIOD: SimDuration = SimDuration::from_secs(60);
+    /// The time that a load balancer may take to use a workload's first pod. Requests that fail until then are ignored,
+    /// because the first start of a workload is no outage. The value is an assumption, well above the registration time
+    /// of an NLB.
+    pub(crate) const FIRST_REGISTRATION_MAX: SimDuration = SimDuration::from_mins(5);
+
+    /// Returns the request rate of one source.
+    pub fn requests_per_second() -> f64 {
+        1.0 / Self::INTERVAL.as_secs_f64()
     }
 }
 

@@ -6,8 +6,6 @@
 mod fault;
 mod layout;
 
-pub(crate) use layout::{build_load_balancer, build_target_group};
-
 use super::Plan;
 pub use fault::TrafficFault;
 use serde::{Deserialize, Serialize};

@@ -75,6 +75,15 @@ pub struct Details {
     /// The services and dependencies that did not work at some time, for any reason.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub service_downtimes: Vec<super::ServiceDowntime>,
+    /// The services that lost application requests, whether or not they were down.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub request_losses: Vec<super::RequestLoss>,
+    /// Whether a fault had no effect for lack of traffic. The service limits then cannot be met, only missed.
+    #[serde(skip_serializing_if = "crate::objects::is_default")]
+    pub has_fault_without_traffic: bool,
+    /// The synthetic requests that failed.
+    #[serde(skip_serializing_if = "crate::objects::is_default")]
+    pub synthetic_failures: super::SyntheticFailures,
     /// The workloads whose replicas waited for a zonal volume while their service stayed available.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub reduced_redundancy: Vec<super::ReducedRedundancy>,

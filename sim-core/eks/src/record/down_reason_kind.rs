@@ -22,6 +22,10 @@ pub enum DownReasonKind {
     LookupsFail,
     /// [`DownReason::NoHealthyTarget`].
     NoHealthyTarget,
+    /// [`DownReason::Overloaded`].
+    Overloaded,
+    /// [`DownReason::RequestsFail`].
+    RequestsFail,
 }
 
 impl DownReasonKind {
@@ -36,6 +40,8 @@ impl DownReasonKind {
             DownReason::Needs { .. } => DownReasonKind::Needs,
             DownReason::LookupsFail => DownReasonKind::LookupsFail,
             DownReason::NoHealthyTarget => DownReasonKind::NoHealthyTarget,
+            DownReason::Overloaded => DownReasonKind::Overloaded,
+            DownReason::RequestsFail => DownReasonKind::RequestsFail,
         }
     }
 }

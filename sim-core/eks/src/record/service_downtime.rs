@@ -1,7 +1,7 @@
 //! The time for which services did not work in one run, as their users see it.
 //!
-//! A [`super::ServiceImpact`] counts only a service's own pods. The types here also count a lost quorum or primary, and
-//! the outages of everything that the service needs.
+//! A [`super::ServiceImpact`] counts only a service's own pods. The types here also count a lost quorum or primary,
+//! failed requests, and the outages of everything that the service needs.
 
 use super::Details;
 use crate::objects::is_default;
@@ -17,7 +17,8 @@ pub const PUBLIC_DOWNTIME: &str = "service.public_downtime";
 /// The name of the metric for the recovery time, excluding the replicas that count as [`ReducedRedundancy`].
 pub const SERVICE_RECOVERY: &str = "service.recovery";
 
-/// The downtime of one service or dependency. A service has an entry only if it did not work at some time.
+/// The downtime of one service or dependency. A service has an entry only if it did not work at some time, or if
+/// [`ServiceDowntime::losing_requests`] is set.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -43,6 +44,11 @@ pub struct ServiceDowntime {
     pub limit: Option<SimDuration>,
     /// How the downtime compares with the limit.
     pub status: LimitStatus,
+    /// The time in which the service lost over a tenth of its requests. It is set only if it exceeds the limit and the
+    /// downtime does not, which makes the status [`LimitStatus::Undecided`]. Synthetic requests count only in a scenario
+    /// with a fault that slows or fails requests.
+    #[serde(skip_serializing_if = "is_default")]
+    pub losing_requests: Option<SimDuration>,
     /// Whether the service still did not work at the end of the run. If so, `down` is a lower bound.
     #[serde(skip_serializing_if = "is_default")]
     pub is_down_at_end: bool,
@@ -70,8 +76,9 @@ pub enum LimitStatus {
     /// The service was down for longer than its limit.
     Over,
     /// The run is inconclusive. Either the run ended during an outage that had not reached the limit yet, or the
-    /// service had never worked before the fault and stayed within its limit. [`SERVICES_OVER_LIMIT`] does not count
-    /// such a service, but is listed in [`super::Record::unfinished`].
+    /// service had never worked before the fault and stayed within its limit, or it lost part of its requests for longer
+    /// than the limit. [`SERVICES_OVER_LIMIT`] does not count such a service, but is listed in
+    /// [`super::Record::unfinished`].
     Undecided,
 }
 
@@ -124,6 +131,17 @@ pub enum DownReason {
     LookupsFail,
     /// Pods were serving, but none was yet a healthy target of the service's load balancer.
     NoHealthyTarget,
+    /// Most requests were rejected or timed out, because the pods or the load balancer could not keep up.
+    Overloaded,
+    /// Pods were serving, but most requests failed for another reason, such as packet loss or stale routing.
+    RequestsFail,
+}
+
+impl DownReason {
+    /// Returns whether the outage shows only in the service's requests, and not in the state of its pods.
+    pub fn is_seen_in_requests(&self) -> bool {
+        matches!(self, DownReason::NoHealthyTarget | DownReason::Overloaded | DownReason::RequestsFail)
+    }
 }
 
 /// The way in which one service depends on another.
@@ -192,6 +210,6 @@ pub fn service_in_downtime_metric(metric: &str) -> Option<&str> {
 
 /// Whether a metric comes from the service graph. Other metrics that start with `service.` are about requests.
 pub fn is_about_service_graph(metric: &str) -> bool {
-    [SERVICES_OVER_LIMIT, SERVICE_DOWNTIME, PUBLIC_DOWNTIME, SERVICE_RECOVERY].contains(&metric)
+    [SERVICES_OVER_LIMIT, SERVICE_DOWNTIME, PUBLIC_DOWNTIME, SERVICE_RECOVERY, super::SYNTHETIC_LOSS].contains(&metric)
         || service_in_downtime_metric(metric).is_some()
 }

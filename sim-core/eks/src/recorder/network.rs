@@ -170,7 +170,7 @@ fn nat_state(world: &World, nat: u8) -> NatState {
 }
 
 fn build_replay_load_balancers(world: &World) -> Vec<LoadBalancer> {
-    let (Some(serving), traffic) = (&world.traffic, &world.model.traffic) else { return Vec::new() };
+    let (Some(serving), traffic) = (&world.traffic.stated, &world.model.traffic) else { return Vec::new() };
     let describe = |planned: &crate::plan::traffic::LoadBalancer| LoadBalancer {
         name: planned.name.clone(),
         kind: planned.kind.name().to_owned(),
@@ -183,7 +183,7 @@ fn build_replay_load_balancers(world: &World) -> Vec<LoadBalancer> {
 /// Samples the target counts of the load balancers. The traffic simulation may lag behind the current time, but by at
 /// most one second. That is accurate enough for a replay.
 fn sample_load_balancer_targets(world: &World, ms: u64, balancers: &mut [LoadBalancer]) {
-    let Some(traffic) = &world.traffic else { return };
+    let Some(traffic) = &world.traffic.stated else { return };
     let zones = world.model.cluster.zones.len();
     for (group, balancer) in (0..).map(sim_traffic::GroupId).zip(balancers) {
         let mut targets = Targets { healthy: vec![0; zones], registered: vec![0; zones] };

@@ -105,7 +105,7 @@ impl RunSplitter {
             return Ok(());
         }
         self.stage = SplitStage::Copied;
-        let traffic = run.model.0.traffic.take();
+        let traffic = std::mem::take(&mut run.model.0.traffic);
         let result = (0..RUN_COPY_COUNT).try_for_each(|number| self.run_copy(run, number));
         run.model.0.traffic = traffic;
         result

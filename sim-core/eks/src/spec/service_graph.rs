@@ -15,10 +15,9 @@ pub use failures::{MemberState, ServiceFailure};
 
 use super::Spec;
 use crate::model::Model;
-use crate::model::target_delay::TargetDelay;
 use crate::objects::{DowntimeLimit, ServiceLimit, ServiceLimits};
 use sim_kernel::SimDuration;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 /// The services of a model, and what each of them needs. A service is identified by its index in
 /// [`ServiceGraph::services`].
@@ -39,8 +38,6 @@ pub struct ServiceGraph {
     /// The workloads that make a DNS lookup for each required call. The `bool` is true if the DNS name is outside the
     /// cluster.
     dns_clients: Vec<(usize, bool)>,
-    /// The delay of each load balancer of a workload. A workload is absent if any of them reaches it at once.
-    target_delays: BTreeMap<usize, Vec<TargetDelay>>,
 }
 
 /// A service or a dependency.
@@ -89,7 +86,6 @@ impl ServiceGraph {
             possible_callers: vec![Vec::new(); member_count],
             dns: names.workload("kube-system/coredns").filter(|_| !Spec::of(model).has_node_local_dns()),
             dns_clients: Vec::new(),
-            target_delays: links::target_delays(model, &names),
         };
         graph.index_services_by_member();
         graph.add_entry_points(model, &names);
@@ -111,7 +107,7 @@ impl ServiceGraph {
     }
 
     /// Returns the CoreDNS workload, or `None` if DNS runs on each node.
-    pub(crate) fn cluster_dns(&self) -> Option<usize> {
+    pub fn cluster_dns(&self) -> Option<usize> {
         self.dns
     }
 
@@ -119,11 +115,6 @@ impl ServiceGraph {
     /// outside the cluster. A workload can occur more than once.
     pub(crate) fn dns_clients(&self) -> &[(usize, bool)] {
         &self.dns_clients
-    }
-
-    /// Returns the time that each load balancer of a workload takes to use a new pod, or `None` if there is no delay.
-    pub(crate) fn target_delays(&self, workload: usize) -> Option<&[TargetDelay]> {
-        self.target_delays.get(&workload).map(Vec::as_slice)
     }
 
     /// Returns the number of members: all workloads and dependencies.

@@ -235,6 +235,30 @@ impl<'m> StepSpec<'m> {
         }
     }
 
+    /// Returns whether the step is a fault that slows or fails requests, while the pods keep running.
+    pub(crate) fn degrades_requests(self) -> bool {
+        use ChaosFault::{HttpFault, Latency, PacketLoss, SlowZone};
+        matches!(
+            self.as_change(),
+            Some(
+                Change::Disturbance { what: Latency(..) | PacketLoss(..) | SlowZone(..) | HttpFault { .. }, .. }
+                    | Change::Traffic { what: TrafficFault::Impairment { .. }, .. }
+            )
+        )
+    }
+
+    /// Returns the index of the one workload whose requests the step slows or fails.
+    pub fn workload_with_degraded_requests(self) -> Option<usize> {
+        match self.as_change().filter(|_| self.degrades_requests())? {
+            Change::Traffic { what: TrafficFault::Impairment { deployment, .. }, .. } => Some(*deployment),
+            Change::Disturbance { what, .. } => match what.victims()? {
+                FaultTargets::Pods(pods) => Some(pods.deployment),
+                _ => None,
+            },
+            _ => None,
+        }
+    }
+
     /// Returns whether the step can affect the pods of `workload`. The result is false only for a fault that targets
     /// the pods of another workload.
     pub fn may_affect_workload(self, workload: usize) -> bool {

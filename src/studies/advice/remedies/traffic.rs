@@ -7,6 +7,7 @@ use super::target::Workload;
 use super::{Cause, Edit, Effort, RemedyKind, Target, quote_path_segment};
 use sim_eks::Model;
 use sim_eks::plan::traffic::{ClientPolicy, LoadBalancer, LoadBalancerKind, OnSigterm, Reuse, TargetType};
+use sim_eks::record::SYNTHETIC_LOSS;
 
 /// After a pod is deleted, it keeps receiving requests for a random time, until load balancers and proxies stop routing
 /// to it. The recommended preStop sleep is longer than this quantile of that time.
@@ -253,7 +254,9 @@ fn seconds_until_traffic_ends(model: &Model, server: usize) -> f64 {
     let may_select = |service: usize| service == server || model.traffic.is_shared_service(service);
     let direct =
         layout.groups.iter().filter(|group| may_select(group.service.index()) && group.target_type == TargetType::Ip);
-    let handover = if has_node_drains(model) && !model.has_auto_mode() { CONTROLLER_HANDOVER_S } else { 0.0 };
+    // A fix for dropped requests is searched for in a rollout, but has to hold in drains too.
+    let has_drains = has_node_drains(model) || model.objectives.iter().any(|it| it.measure == SYNTHETIC_LOSS);
+    let handover = if has_drains && !model.has_auto_mode() { CONTROLLER_HANDOVER_S } else { 0.0 };
     let reconcile = handover + layout.controller.reconcile.quantile(PRE_STOP_DELAY_QUANTILE);
     let times = direct.map(|group| {
         reconcile + layout.balancers[group.balancer.index()].deregistration.quantile(PRE_STOP_DELAY_QUANTILE)

@@ -62,7 +62,7 @@ pub(super) static NETWORK_PORT_BLACKHOLE: TableSchema = TableSchema {
 };
 
 pub(super) static ZONE_SLOWDOWN: TableSchema = TableSchema {
-    description: "With traffic: adds network latency to requests within a zone. For cross-zone requests, use zone.impair.",
+    description: "Adds network latency to requests within a zone. For cross-zone requests, use zone.impair.",
     keys: &[ZONE, LATENCY, START_TIME, EFFECT_DURATION],
 };
 
@@ -110,7 +110,7 @@ pub(super) static POD_OOM: TableSchema = TableSchema {
 };
 
 pub(super) static HTTP_FAULT: TableSchema = TableSchema {
-    description: "With traffic: pods abort or delay requests. Kubelet probes still pass.",
+    description: "Pods abort or delay requests. Kubelet probes still pass.",
     keys: &[
         WORKLOAD,
         OPTIONAL_ZONE,

@@ -118,14 +118,14 @@ pub(crate) static FAULT_KINDS: &[(&str, &TableSchema)] = &[
     (
         "load_balancer.controller_down",
         &TableSchema {
-            description: "With traffic: the load balancer controller stops. Targets are not registered or deregistered, and pod readiness gates do not pass.",
+            description: "The load balancer controller stops. Targets are not registered or deregistered, and pod readiness gates do not pass.",
             keys: &[START_TIME, EFFECT_DURATION],
         },
     ),
     (
         "load_balancer.checks_fail",
         &TableSchema {
-            description: "With traffic: the health checks of all load balancers fail at random.",
+            description: "The health checks of all load balancers fail at random.",
             keys: &[
                 key("share", Text, Required, "The percentage of health checks that fail, such as \"50%\"."),
                 START_TIME,
@@ -136,7 +136,7 @@ pub(crate) static FAULT_KINDS: &[(&str, &TableSchema)] = &[
     (
         "deployment.impair",
         &TableSchema {
-            description: "With traffic: a Deployment's pods respond slowly or return errors.",
+            description: "A Deployment's pods respond slowly or return errors.",
             keys: &[
                 key("deployment", Text, Required, "The Deployment, as NAMESPACE/NAME if the name is ambiguous."),
                 key("slowdown", Text, Default("1x"), "The multiplier for its service times, 1x to 1000x."),

@@ -60,37 +60,17 @@ pub(in crate::scenario::traffic) fn resolve(
         );
         note_assumption(&mut model.notes, "calls", text);
     }
-    retain_used_calls(calls, sources_by_call, source_count);
+    let mut sources_of_calls = (0..).map(|index| sources_by_call.get(&index));
+    super::retain(calls, |listed| {
+        let Some(sources) = sources_of_calls.next().flatten() else { return !listed.settings.guessed };
+        listed.settings.sources = (sources.len() < source_count).then(|| sources.clone());
+        true
+    });
 }
 
 fn summarize_call_names<'i>(indices: impl Iterator<Item = &'i usize>, calls: &[DeclaredCall<'_>]) -> String {
     let names: Vec<&str> = indices.map(|index| calls[*index].call.name.as_str()).collect();
     short_list(&names, MAX_CALLS_IN_NOTE, ListStyle::Commas)
-}
-
-fn retain_used_calls(
-    calls: &mut Vec<DeclaredCall<'_>>,
-    mut sources_by_call: SortedMap<usize, Vec<String>>,
-    source_count: usize,
-) {
-    // The calls of one stage run in parallel, and `with_previous = false` marks the first call of a stage. If that
-    // first call is removed, the caller's next call must take over the mark. This set holds the callers for which that
-    // is still to be done.
-    let mut without_first_call = SortedSet::new();
-    for (index, mut listed) in std::mem::take(calls).into_iter().enumerate() {
-        if without_first_call.remove(&listed.caller) {
-            listed.settings.with_previous = false;
-        }
-        match sources_by_call.remove(&index) {
-            Some(sources) => listed.settings.sources = (sources.len() < source_count).then_some(sources),
-            None if listed.settings.guessed => {
-                without_first_call.extend((!listed.settings.with_previous).then_some(listed.caller));
-                continue;
-            }
-            None => {}
-        }
-        calls.push(listed);
-    }
 }
 
 /// Maps a workload index to the indices of the calls that the workload receives.

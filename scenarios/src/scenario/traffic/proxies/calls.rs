@@ -119,7 +119,7 @@ impl<'f> PathResolver<'_, 'f> {
 }
 
 /// Returns a call name that is not in `names` yet, and adds it to `names`. A suffix such as `-2` is appended if needed.
-fn reserve_unique_name(name: &str, names: &mut SortedSet<String>) -> String {
+pub(super) fn reserve_unique_name(name: &str, names: &mut SortedSet<String>) -> String {
     let (mut candidate, mut number) = (name.to_owned(), 1);
     while !names.insert(candidate.clone()) {
         number += 1;

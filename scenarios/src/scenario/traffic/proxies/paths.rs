@@ -20,7 +20,7 @@ pub(in crate::scenario::traffic) struct PathResolver<'a, 'f> {
     pub(super) proxies: &'a Proxies<'f>,
     pub(super) directory: &'a TargetDirectory,
     balancer_names: &'a NameIndex,
-    balancers: &'a [LoadBalancer],
+    pub(super) balancers: &'a [LoadBalancer],
     /// The destinations whose real ingress is of a type that the simulator does not model. Each pair is a
     /// [`TargetDirectory`] index and the `[[unknown_entries]]` table that describes the ingress.
     unsupported_entry_points: Vec<(usize, &'f Fields)>,
@@ -40,15 +40,22 @@ enum EntryPointWarning {
 }
 
 /// The path of a request from the client to a workload. It is built backwards, starting at the workload.
-struct RequestPath<'a> {
+pub(super) struct RequestPath<'a> {
     /// The final destination of the requests, as a [`TargetDirectory`] index.
-    target: usize,
+    pub target: usize,
     /// The first destination inside the cluster. The load balancer connects to it, or the clients do if there is no
     /// load balancer.
-    first_hop: usize,
-    balancer: Option<&'a LoadBalancer>,
+    pub first_hop: usize,
+    pub balancer: Option<&'a LoadBalancer>,
     /// The indices of the proxy routes that lead from `first_hop` to `target`.
     routes: Vec<usize>,
+}
+
+impl<'a> RequestPath<'a> {
+    /// Returns a path without proxies.
+    pub fn direct(target: usize, balancer: Option<&'a LoadBalancer>) -> Self {
+        RequestPath { target, first_hop: target, balancer, routes: Vec::new() }
+    }
 }
 
 impl<'a, 'f> PathResolver<'a, 'f> {
@@ -123,7 +130,7 @@ impl<'a, 'f> PathResolver<'a, 'f> {
             _ => (self.directory.resolve_service(source, key, errors)?, None),
         };
         let balancer = named.or_else(|| self.balancers.iter().find(|balancer| balancer.server == target));
-        Some(RequestPath { target, first_hop: target, balancer, routes: Vec::new() })
+        Some(RequestPath::direct(target, balancer))
     }
 
     /// Finds a proxy route that leads to the pods of `target`. The routes of the proxy workloads in `visited_proxies` are
@@ -144,7 +151,7 @@ impl<'a, 'f> PathResolver<'a, 'f> {
     }
 
     /// Prepends `route` to a path, and then further routes until the path starts at a proxy that has a load balancer.
-    fn prepend_routes(&self, path: &mut RequestPath<'a>, route: usize) {
+    pub(super) fn prepend_routes(&self, path: &mut RequestPath<'a>, route: usize) {
         let (mut next, mut visited_proxies) = (Some(route), Vec::new());
         while let Some(route) = next {
             let workload = self.proxies.routes[route].proxy_workload;
@@ -160,7 +167,7 @@ impl<'a, 'f> PathResolver<'a, 'f> {
     /// Records which proxy routes the requests of a traffic source use, and stores a description of the path for
     /// reports. If requests reach a proxy but `path.routes` has no route of that proxy, the requests are spread evenly
     /// over all routes of the proxy.
-    fn register_routes(&mut self, source: &str, path: &RequestPath<'_>, model: &mut Model) {
+    pub(super) fn register_routes(&mut self, source: &str, path: &RequestPath<'_>, model: &mut Model) {
         let (proxies, directory) = (self.proxies, self.directory);
         let (mut hops, mut seen) = (Vec::new(), SortedSet::new());
         let mut targets = vec![path.first_hop];
@@ -205,7 +212,7 @@ impl<'a, 'f> PathResolver<'a, 'f> {
 
     /// Returns the index of the path's load balancer in `traffic.load_balancers`, and adds the load balancer to that
     /// list if necessary. If the path has no load balancer, an ALB is assumed.
-    fn find_or_add_load_balancer(&self, path: &RequestPath<'_>, model: &mut Model) -> usize {
+    pub(super) fn find_or_add_load_balancer(&self, path: &RequestPath<'_>, model: &mut Model) -> usize {
         let assumed =
             LoadBalancer { name: self.directory.name(path.first_hop), server: path.first_hop, ..Default::default() };
         let (balancer, used) = (path.balancer.unwrap_or(&assumed), &mut model.plan.traffic.load_balancers);

@@ -82,6 +82,10 @@ impl World {
         }
         if self.is_fault_target_without_traffic(&fault) {
             self.record_step_without_effect(now, step, selection::NO_TRAFFIC_MESSAGE);
+            // Without requests there is no load balancer either, so a fault of one is really harmless.
+            if !matches!(fault.target, Target::LoadBalancerController | Target::LoadBalancerHealthChecks) {
+                self.cluster.service_graph.on_fault_without_traffic();
+            }
         }
         if let Some(ends_at) = ends_at {
             self.notify_fast_path_of_plan_step(ends_at, step);

@@ -39,7 +39,7 @@ pub(super) struct RequestFailureContext<'r> {
 }
 
 impl ServicePodHistory {
-    pub(super) fn new(servers: usize) -> Self {
+    pub fn new(servers: usize) -> Self {
         ServicePodHistory { states: vec![Vec::new(); servers], last_pod_exits: vec![None; servers] }
     }
 

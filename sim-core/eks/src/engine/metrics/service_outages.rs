@@ -5,17 +5,19 @@
 //! until as many replicas are serving as before the loss. Scale-ups and rolling updates do not count as losses, unless
 //! they take the service down.
 //!
-//! These trackers count only a service's own pods. The submodule `graph` also counts quorums, primaries and a service's
-//! dependencies.
+//! These trackers count only a service's own pods. The submodule `graph` also counts quorums, primaries, a service's
+//! dependencies and its failed requests.
 
 mod conditions;
 mod downtime;
+mod failing_periods;
 mod graph;
 mod redundancy;
-mod registration;
+mod requests;
 mod workloads;
 
 pub(crate) use graph::ServiceGraphMetrics;
+pub(crate) use requests::SimulatedRequests;
 use workloads::Workloads;
 
 use crate::engine::controllers::deployment::Deployment;

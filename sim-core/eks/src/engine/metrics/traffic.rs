@@ -3,15 +3,16 @@
 use super::Metrics;
 use super::failure_episodes::{RequestFailureContext, merge_episodes};
 use crate::cause::TimelineEventId;
+use crate::engine::traffic::state::TrafficState;
 use crate::measures::build_metric;
 use crate::measures::traffic::ALL_SOURCES;
 use crate::model::Model;
 use crate::plan::Plan;
 use crate::record::Balance;
-use crate::record::{FailedRequests, RequestDetails, RunPhase, request_measures, senders};
+use crate::record::{FailedRequests, RequestDetails, RunPhase, SyntheticFailures, request_measures, senders};
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::{Metric, Series, Unit};
-use sim_traffic::{Counts, Flow, Traffic};
+use sim_traffic::{Counts, FailureSummary, Flow};
 use std::ops::Range;
 
 /// The traffic results of a run.
@@ -30,55 +31,26 @@ pub(crate) struct TrafficResults {
 impl TrafficResults {
     /// Computes the results of a run that ends at `end`.
     ///
-    /// The traffic simulation `simulation` counts requests per `Flow`. The flows of the plan's traffic sources come
-    /// first, followed by one flow for each service-to-service call in [`Model::full_traffic`]. `settled_at` is the
-    /// time of the last change to the pods or load balancer targets of any service.
-    pub fn compute(
-        plan: &Model,
-        simulation: &mut Traffic,
-        metrics: &Metrics,
-        settled_at: SimTime,
-        end: SimTime,
-    ) -> Self {
-        let drained = simulation.drained_flows(end);
+    /// `drained` has the final request counts. The flows of the plan's traffic sources come first, followed by one flow
+    /// for each service-to-service call in [`Model::full_traffic`].
+    pub fn compute(plan: &Model, state: &mut TrafficState, drained: &[Flow], metrics: &Metrics, end: SimTime) -> Self {
         let in_flight = |flow: &Flow| flow.windows.iter().map(|all| all.sent - all.answered() - all.failed()).sum();
-        let flows: Vec<(&Flow, u64)> = drained.iter().zip(simulation.at(end).flows().iter().map(in_flight)).collect();
-        let traffic = plan.full_traffic();
+        let in_flight = state.simulation.at(end).flows().iter().map(in_flight);
+        let flows: Vec<(&Flow, u64)> = drained.iter().zip(in_flight).collect();
+        let (traffic, settled_at) = (plan.full_traffic(), state.last_change_at);
         let all = RequestTotals::from_flows(plan, flows[..plan.traffic.sources.len()].iter().copied(), settled_at, end);
         let mut results = TrafficResults { series: all.series(), ..TrafficResults::default() };
         results.add_metrics("traffic", &all);
-        let context = RequestFailureContext {
-            pod_history: &metrics.service_pod_history,
-            flows: &drained,
-            window: plan.window(),
-            measured_windows: all.measured_windows.clone(),
-            phase_windows: RunPhase::ALL
-                .into_iter()
-                .filter_map(|phase| Some((phase, all.phase_windows(phase.name())?)))
-                .collect(),
-            pod_sample_interval: plan.parameters.server.sync_period,
-            max_gap_within_episode: plan.parameters.app_client.quiet_time,
-        };
+        let phases = RunPhase::ALL.into_iter().filter_map(|phase| Some((phase, all.phase_windows(phase.name())?)));
+        let context = RequestFailureContext { phase_windows: phases.collect(), ..failure_context(state, drained, end) };
         for (index, (sender, &(flow, in_flight))) in senders(&traffic).zip(&flows).enumerate() {
             let requests = RequestTotals::from_flows(plan, [(flow, in_flight)], settled_at, end);
             results.add_metrics(&sender, &requests);
             results.add_details(&context, index, &requests);
             results.failed_requests.extend(requests.total.losses.iter().map(|loss| {
-                FailedRequests {
-                    sender: sender.clone(),
-                    to: flow.service.index(),
-                    at: loss.failure.at.index(),
-                    cause: loss.failure.cause,
-                    symptom: loss.failure.symptom,
-                    count: loss.count,
-                    first: loss.first,
-                    last: loss.last,
-                    fact: metrics
-                        .failure_bursts
-                        .get(index)
-                        .and_then(|bursts| bursts.first_event((loss.failure.cause, loss.failure.at)))
-                        .map(TimelineEventId::index),
-                }
+                let bursts = metrics.failure_bursts.get(index);
+                let event = bursts.and_then(|bursts| bursts.first_event((loss.failure.cause, loss.failure.at)));
+                FailedRequests { fact: event.map(TimelineEventId::index), ..failed_requests(&sender, flow, loss) }
             }));
         }
         for (index, server) in traffic.addressed_servers() {
@@ -123,6 +95,46 @@ impl TrafficResults {
                 self.metrics.push(build_metric(name, requests.metric_value(suffix)));
             }
         }
+    }
+}
+
+/// Returns the failures of the synthetic requests in `state`, whose final counts are `drained`.
+pub(crate) fn synthetic_failures(state: &TrafficState, drained: &[Flow], end: SimTime) -> SyntheticFailures {
+    let (context, mut failures) = (failure_context(state, drained, end), SyntheticFailures::default());
+    for (sender, flow) in senders(&state.model.traffic).zip(drained) {
+        let measured = flow.windows.iter().skip(context.measured_windows.start);
+        for loss in measured.filter(|counts| !counts.losses.is_empty()).sum::<Counts>().losses {
+            failures.episodes.extend(context.failure_episodes(flow, loss.failure, failures.failed_requests.len()));
+            failures.failed_requests.push(failed_requests(&sender, flow, &loss));
+        }
+    }
+    failures
+}
+
+fn failure_context<'r>(state: &'r TrafficState, flows: &'r [Flow], end: SimTime) -> RequestFailureContext<'r> {
+    let model = &state.model;
+    RequestFailureContext {
+        pod_history: &state.pod_history,
+        flows,
+        window: model.window(),
+        measured_windows: windows_overlapping(model, SimTime::ZERO + model.warm_up, end),
+        phase_windows: Vec::new(),
+        pod_sample_interval: state.longest_sync_period(),
+        max_gap_within_episode: model.parameters.app_client.quiet_time,
+    }
+}
+
+fn failed_requests(sender: &str, flow: &Flow, loss: &FailureSummary) -> FailedRequests {
+    FailedRequests {
+        sender: sender.to_owned(),
+        to: flow.service.index(),
+        at: loss.failure.at.index(),
+        cause: loss.failure.cause,
+        symptom: loss.failure.symptom,
+        count: loss.count,
+        first: loss.first,
+        last: loss.last,
+        fact: None,
     }
 }
 

@@ -22,45 +22,62 @@ mod timeline;
 
 use crate::engine::event::steps::TrafficStep;
 use crate::engine::event::{Calendar, Event};
+use crate::engine::node_autoscaling::lease_owner::LeaseOwner;
 use crate::engine::traffic::aggregation;
+use crate::engine::traffic::simulations::TrafficKind;
 use crate::engine::traffic::state::TrafficState;
 use crate::engine::world::World;
 use crate::ids::PodId;
+use crate::model::Model;
+use crate::objects::SyntheticTraffic;
 use crate::plan::ZoneId;
 use sim_kernel::{SimTime, StreamId};
 use sim_traffic::{Change, Traffic};
+use std::sync::Arc;
 
 const SYNC_PHASE_STREAM: StreamId = StreamId::new("traffic/sync-phase");
 
 impl World {
     /// Starts the traffic in its steady state, with all running pods as endpoints and healthy targets.
     pub(crate) fn start_traffic(&mut self, calendar: &mut Calendar) {
-        if !self.model.has_traffic() {
+        let now = SimTime::ZERO;
+        let new_state = |kind, model: Arc<Model>| {
+            let mut topology = model.traffic_topology();
+            topology.layout.network.round_trip_in_zone = self.zones.mean(ZoneId(0), ZoneId(0)) * 2;
+            topology.layout.network.round_trip_across_zones = self.zones.mean(ZoneId(0), ZoneId(1)) * 2;
+            let simulation = Traffic::of_topology(topology, self.key).expect("a plan's traffic has been checked");
+            let simulation = match kind {
+                TrafficKind::Stated => {
+                    aggregation::aggregation_settings(&model).into_iter().fold(simulation, Traffic::aggregating)
+                }
+                TrafficKind::Synthetic => simulation.intermittent(SyntheticTraffic::INTERVAL),
+            };
+            Box::new(TrafficState::new(kind, model, simulation))
+        };
+        self.traffic.stated = self.model.has_traffic().then(|| new_state(TrafficKind::Stated, self.model.clone()));
+        self.traffic.synthetic =
+            self.model.with_synthetic_traffic().map(|model| new_state(TrafficKind::Synthetic, Arc::new(model)));
+        if !self.traffic.is_any() {
             return;
         }
-        let (now, parameters) = (SimTime::ZERO, &self.model.parameters);
-        let mut topology = self.model.traffic_topology();
-        topology.layout.network.round_trip_in_zone = self.zones.mean(ZoneId(0), ZoneId(0)) * 2;
-        topology.layout.network.round_trip_across_zones = self.zones.mean(ZoneId(0), ZoneId(1)) * 2;
-        let mut simulation = Traffic::of_topology(topology, self.key).expect("a plan's traffic has been checked");
-        if let Some(settings) = aggregation::aggregation_settings(&self.model) {
-            simulation = simulation.aggregating(settings);
+        let first_sync = self.key.draw(SYNC_PHASE_STREAM, 0, 0).part_of(self.model.parameters.server.sync_period);
+        calendar.schedule(now + first_sync, Event::Traffic(TrafficStep::Sync));
+        self.start_autoscaler_election(LeaseOwner::LoadBalancerController, calendar);
+        for kind in self.traffic.kinds() {
+            self.update_assumed_lb_leader(now, kind);
+            self.sync_nodes_to_traffic(now, kind);
         }
-        let mut draw = self.key.draw(SYNC_PHASE_STREAM, 0, 0);
-        calendar.schedule(now + draw.part_of(parameters.server.sync_period), Event::Traffic(TrafficStep::Sync));
-        self.traffic = Some(Box::new(TrafficState::new(&self.model, simulation, self.model.service_members())));
-        self.start_lb_controller(calendar);
-        self.sync_nodes_to_traffic(now);
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
             self.sync_pod_to_traffic(now, pod);
             self.sync_endpoint_to_traffic(now, pod);
         }
         self.add_dependencies_to_traffic(now);
-        let simulation = &mut self.traffic_state_mut().simulation;
-        simulation.change(now, Change::Settled);
-        simulation.take_moments(now);
-        self.sync_infrastructure_to_traffic(now);
-        self.sample_service_pod_counts(now, true);
+        for kind in self.traffic.kinds() {
+            self.traffic[kind].simulation.change(now, Change::Settled);
+            self.traffic[kind].simulation.take_moments(now);
+            self.report_infrastructure(now, kind);
+            self.sample_service_pod_counts(now, kind, true);
+        }
     }
 
     /// Handles the periodic traffic sync, or a pod's SIGTERM.
@@ -69,37 +86,51 @@ impl World {
         match step {
             // To estimate rare API failures, `run/splitting.rs` clones a run and removes the traffic from the clones.
             // Their pending traffic events are ignored.
-            _ if self.traffic.is_none() => {}
-            TrafficStep::Sync => self.sync_traffic(now, calendar),
+            _ if !self.traffic.is_any() => {}
+            TrafficStep::Sync => {
+                for kind in self.traffic.kinds() {
+                    let traffic = &mut self.traffic[kind];
+                    if traffic.next_sync_at <= now && !traffic.skip_idle_sync(now, self.faults.can_affect_pods()) {
+                        self.sync_traffic(now, kind, calendar);
+                    }
+                }
+                let first = self.traffic.kinds().next().expect("the model has traffic");
+                calendar.schedule(self.traffic[first].next_sync_at, Event::Traffic(TrafficStep::Sync));
+            }
             TrafficStep::Sigterm(pod, generation) => self.on_serving_pod_sigterm(now, pod, generation),
         }
     }
 
-    fn sync_traffic(&mut self, now: SimTime, calendar: &mut Calendar) {
-        self.record_traffic_surges(now);
-        self.sync_nodes_to_traffic(now);
-        self.sync_coredns_load(now, calendar);
-        self.check_load_balancer_addresses(now);
-        self.update_assumed_lb_leader(now);
-        self.sync_infrastructure_to_traffic(now);
-        self.update_proxy_watches(now);
-        if let Some(traffic) = &mut self.traffic {
-            traffic.update_fail_open_targets(now, &self.cluster);
+    /// Exchanges state with one simulation. Synthetic requests put no load on CoreDNS, CPU or memory, and their failures
+    /// and targets stay out of the timeline.
+    fn sync_traffic(&mut self, now: SimTime, kind: TrafficKind, calendar: &mut Calendar) {
+        let is_stated = kind == TrafficKind::Stated;
+        if is_stated {
+            self.record_traffic_surges(now);
         }
-        self.record_load_balancer_events(now);
-        self.record_failed_requests(now);
-        self.poll_readiness_gates(now, calendar);
-        self.kill_overloaded_containers(now, calendar);
-        self.sync_cpu(now, calendar);
-        self.probe_serving_pods(now, calendar);
-        self.sample_service_pod_counts(
-            now,
-            self.model.traffic.load_balancers.is_empty() || self.is_lb_controller_working(now),
-        );
-        calendar.schedule(now + self.model.parameters.server.sync_period, Event::Traffic(TrafficStep::Sync));
-    }
-
-    fn traffic_state_mut(&mut self) -> &mut TrafficState {
-        self.traffic.as_mut().expect("the plan has traffic")
+        self.sync_nodes_to_traffic(now, kind);
+        if is_stated {
+            self.sync_coredns_load(now, calendar);
+            self.check_load_balancer_addresses(now);
+        }
+        self.update_assumed_lb_leader(now, kind);
+        self.report_infrastructure(now, kind);
+        self.update_proxy_watches(now, kind);
+        self.traffic[kind].update_fail_open_targets(now, &self.cluster);
+        let balancer_events = self.traffic[kind].simulation.take_moments(now);
+        if is_stated {
+            self.record_load_balancer_events(now, balancer_events);
+            self.record_failed_requests(now);
+        }
+        self.poll_readiness_gates(now, kind, calendar);
+        if is_stated {
+            self.kill_overloaded_containers(now, calendar);
+            self.sync_cpu(now, calendar);
+        }
+        self.probe_serving_pods(now, kind, calendar);
+        let has_balancers = !self.traffic[kind].model.traffic.load_balancers.is_empty();
+        self.sample_service_pod_counts(now, kind, !has_balancers || self.is_lb_controller_working(now, kind));
+        self.traffic[kind].record_target_health(now);
+        self.traffic[kind].plan_next_sync(now, self.faults.can_affect_pods());
     }
 }

@@ -3,17 +3,23 @@
 
 use super::dns_load::DnsLoad;
 use super::proxies::{PodProxy, ProxyContainerKind};
+use super::simulations::TrafficKind;
 use crate::cause::Cause;
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::{Containers, PodObjectState};
 use crate::engine::kubelet::pod_startup::PodStartup;
+use crate::engine::metrics::failure_episodes::ServicePodHistory;
+use crate::engine::metrics::service_outages::SimulatedRequests;
 use crate::engine::node_autoscaling::lease_owner::LeaseOwner;
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::model::Model;
+use crate::objects::SyntheticTraffic;
 use crate::plan::traffic::Probe;
 use sim_kernel::{SimDuration, SimTime, StreamId};
-use sim_traffic::{Change, Endpoint, Process, Traffic};
+use sim_traffic::{Change, Endpoint, Flow, GroupId, Process, Traffic};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::sync::Arc;
 
 const PROBE_PHASE_STREAM: StreamId = StreamId::new("traffic/probe-phase");
 
@@ -21,7 +27,13 @@ const PROBE_PHASE_STREAM: StreamId = StreamId::new("traffic/probe-phase");
 /// "server" is an entry of the plan's `traffic.servers`: a workload or Service that receives requests.
 #[derive(Clone)]
 pub(crate) struct TrafficState {
+    pub kind: TrafficKind,
+    /// The model whose `traffic` is simulated. Its faults may be out of date.
+    pub model: Arc<Model>,
     pub simulation: Traffic,
+    pub(super) next_sync_at: SimTime,
+    /// The time until which syncs are skipped, unless a source resumes. It is in the past for stated traffic.
+    idle_until: SimTime,
     /// The pods that the traffic simulation knows about.
     pub pods: BTreeMap<PodId, ServingPod>,
     /// The starting pods whose request for AWS credentials is in flight. Each pod is stored with its container
@@ -51,10 +63,13 @@ pub(crate) struct TrafficState {
     pub last_change_at: SimTime,
     /// For each entry of `traffic.servers`, the timeline event that caused its latest pod exit.
     pub(super) last_pod_exit_causes: Vec<Cause>,
+    pub pod_history: ServicePodHistory,
+    /// For each target group, the periods without a healthy target. An unfinished period ends at `SimTime::MAX`.
+    without_target: Vec<Vec<Range<SimTime>>>,
     /// The Deployment of the AWS Load Balancer Controller, if the plan has it.
     pub(super) lb_controller: Option<WorkloadId>,
     /// The node on which the AWS Load Balancer Controller's leader is assumed to run, and the time at which the leader
-    /// last renewed its Lease. Used only if `lb_controller` is `None`.
+    /// last renewed its Lease. Used only if the election is not simulated.
     pub(super) assumed_lb_leader: Option<(NodeId, SimTime)>,
 }
 
@@ -94,10 +109,9 @@ pub(crate) struct Prober {
 }
 
 impl TrafficState {
-    /// Creates the state without any pods. For each Service that selects several workloads, `members` lists the indices
-    /// of those workloads in `traffic.servers`.
-    pub(super) fn new(model: &Model, simulation: Traffic, members: Vec<Vec<usize>>) -> Self {
-        let (mut backends, mut frontends) = (members, vec![Vec::new(); model.traffic.servers.len()]);
+    /// Creates the state without any pods.
+    pub(super) fn new(kind: TrafficKind, model: Arc<Model>, simulation: Traffic) -> Self {
+        let (mut backends, mut frontends) = (model.service_members(), vec![Vec::new(); model.traffic.servers.len()]);
         for (server, backends) in backends.iter_mut().enumerate() {
             if backends.is_empty() {
                 backends.push(server);
@@ -111,7 +125,10 @@ impl TrafficState {
             server_by_workload[server.deployment] = Some(index);
         }
         TrafficState {
+            kind,
             simulation,
+            next_sync_at: SimTime::ZERO,
+            idle_until: SimTime::ZERO,
             pods: BTreeMap::new(),
             pending_credentials: BTreeSet::new(),
             reported_nodes: Vec::new(),
@@ -119,15 +136,72 @@ impl TrafficState {
             server_by_workload,
             backends,
             frontends,
-            proxies: PodProxy::of_all_servers(model),
+            proxies: PodProxy::of_all_servers(&model),
             keeps_unknown_nodes_as_targets: false,
             lacks_subnet_addresses: false,
             dns_load: DnsLoad::default(),
             last_change_at: SimTime::ZERO,
             last_pod_exit_causes: vec![None; model.traffic.servers.len()],
-            lb_controller: LeaseOwner::LoadBalancerController.workload(model),
+            pod_history: ServicePodHistory::new(model.traffic.servers.len()),
+            without_target: vec![Vec::new(); model.traffic.load_balancers.len()],
+            lb_controller: LeaseOwner::LoadBalancerController.workload(&model),
             assumed_lb_leader: None,
+            model,
         }
+    }
+
+    pub fn longest_sync_period(&self) -> SimDuration {
+        let period = self.model.parameters.server.sync_period;
+        if self.kind == TrafficKind::Stated { period } else { period.max(SyntheticTraffic::SYNC_PERIOD) }
+    }
+
+    /// Sets the time of the next sync. Synthetic requests need the usual period only while faults can make probes fail,
+    /// and an earlier sync only to poll a readiness gate.
+    pub(super) fn plan_next_sync(&mut self, now: SimTime, has_pod_faults: bool) {
+        let earliest = now + self.model.parameters.server.sync_period;
+        let latest = if has_pod_faults { earliest } else { now + self.longest_sync_period() };
+        let polls = self.pods.values().filter_map(|entry| match entry.readiness_gate {
+            ReadinessGate::NextPollAt(due) if due > now => Some(due.max(earliest)),
+            _ => None,
+        });
+        self.next_sync_at = if latest > earliest { polls.fold(latest, SimTime::min) } else { earliest };
+        let is_settled = |pod: &ServingPod| {
+            !matches!(pod.readiness_gate, ReadinessGate::NextPollAt(_))
+                && pod.readiness_prober.last_probe_passed()
+                && pod.liveness_prober.last_probe_passed()
+        };
+        let is_idle = self.simulation.is_idle() && self.pods.values().all(is_settled);
+        self.idle_until = if is_idle { now + SyntheticTraffic::IDLE_SYNC_PERIOD } else { now };
+    }
+
+    /// Postpones the sync that is due if nothing has happened since the last one. Returns whether it did.
+    pub(super) fn skip_idle_sync(&mut self, now: SimTime, has_pod_faults: bool) -> bool {
+        let is_idle = now < self.idle_until && !has_pod_faults && self.simulation.is_idle();
+        if is_idle {
+            self.next_sync_at = now + self.longest_sync_period();
+        }
+        is_idle
+    }
+
+    /// Records which target groups have no healthy target. The change may have happened at any time since the previous
+    /// sync, so a period is extended to both syncs.
+    pub(super) fn record_target_health(&mut self, now: SimTime) {
+        let previous_sync = SimTime::from_nanos(now.as_nanos().saturating_sub(self.longest_sync_period().as_nanos()));
+        self.simulation.at(now);
+        for (group, periods) in (0..).map(GroupId).zip(&mut self.without_target) {
+            let has_target = self.simulation.targets(group).any(|(_, is_healthy)| is_healthy);
+            match periods.last_mut().filter(|period| period.end == SimTime::MAX) {
+                Some(current) if has_target => current.end = now,
+                None if !has_target => periods.push(previous_sync..SimTime::MAX),
+                _ => {}
+            }
+        }
+    }
+
+    /// Returns the requests of a finished run, whose final counts are `flows`.
+    pub fn finished_requests<'a>(&'a self, flows: &'a [Flow]) -> SimulatedRequests<'a> {
+        let is_synthetic = self.kind == TrafficKind::Synthetic;
+        SimulatedRequests { model: &self.model, is_synthetic, flows, without_target: &self.without_target }
     }
 
     /// Returns a workload's index in the plan's `traffic.servers`, or `None` if the workload receives no requests.
@@ -184,7 +258,7 @@ impl TrafficState {
     /// in its period.
     pub(super) fn start_probes(&mut self, now: SimTime, pod: PodId, startup: PodStartup<'_>) {
         let entry = self.pods.get_mut(&pod).expect("a pod is added to the traffic simulation before it serves");
-        let config = &startup.model.traffic.servers[entry.server_index];
+        let config = &self.model.traffic.servers[entry.server_index];
         let mut draw = startup.key.draw(PROBE_PHASE_STREAM, startup.pod.entity(), u64::from(startup.pod.life()));
         entry.readiness_prober = Prober::with_phase(now, config.readiness_probe, draw.uniform());
         entry.liveness_prober =

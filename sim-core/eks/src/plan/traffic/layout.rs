@@ -177,7 +177,7 @@ fn load_balancer_defaults(kind: LoadBalancerKind, parameters: &Parameters) -> Lo
     }
 }
 
-pub(crate) fn build_load_balancer(planned: &LoadBalancer, zones: &[ZoneId], parameters: &Parameters) -> Balancer {
+fn build_load_balancer(planned: &LoadBalancer, zones: &[ZoneId], parameters: &Parameters) -> Balancer {
     let (default, elb) = (load_balancer_defaults(planned.kind, parameters), &parameters.elb);
     Balancer {
         kind: default.kind,
@@ -193,7 +193,7 @@ pub(crate) fn build_load_balancer(planned: &LoadBalancer, zones: &[ZoneId], para
     }
 }
 
-pub(crate) fn build_target_group(planned: &LoadBalancer, balancer: BalancerId, parameters: &Parameters) -> TargetGroup {
+fn build_target_group(planned: &LoadBalancer, balancer: BalancerId, parameters: &Parameters) -> TargetGroup {
     let default = load_balancer_defaults(planned.kind, parameters);
     let algorithm = match default.kind {
         BalancerKind::Application | BalancerKind::ClassicTcp => Algorithm::RoundRobin,

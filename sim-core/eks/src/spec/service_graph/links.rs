@@ -2,9 +2,7 @@
 
 use super::{RequiredCall, ServiceGraph};
 use crate::model::Model;
-use crate::model::target_delay::TargetDelay;
 use crate::objects::ServiceCall;
-use crate::plan::traffic::LoadBalancer;
 use std::collections::BTreeMap;
 
 /// The member indices of workloads and dependencies, by name.
@@ -37,29 +35,12 @@ impl MemberNames {
     }
 }
 
-/// Returns the delays of the workloads whose load balancers all need time to use a new pod. A route through a proxy is
-/// no substitute, because the proxy may be down too.
-pub(super) fn target_delays(model: &Model, names: &MemberNames) -> BTreeMap<usize, Vec<TargetDelay>> {
-    let mut delays: BTreeMap<usize, Vec<Option<TargetDelay>>> = BTreeMap::new();
-    for entry in model.objects.service_map.entry_points.iter().filter(|entry| entry.proxy.is_none()) {
-        let delay = entry.load_balancer.and_then(|settings| TargetDelay::of(&settings.into(), &model.parameters));
-        for workload in names.workloads(&entry.workloads) {
-            delays.entry(workload).or_default().push(delay.clone());
-        }
-    }
-    // With a simulated readiness gate, a pod serves only once it is a healthy target.
-    for (_, workloads) in simulated_load_balancers(model).filter(|(balancer, _)| balancer.readiness_gate) {
-        delays.retain(|workload, _| !workloads.contains(workload));
-    }
-    delays.into_iter().filter_map(|(workload, all)| Some((workload, all.into_iter().collect::<Option<_>>()?))).collect()
-}
-
-/// Returns each load balancer that carries simulated traffic, with the workloads behind it.
-fn simulated_load_balancers(model: &Model) -> impl Iterator<Item = (&LoadBalancer, Vec<usize>)> {
+/// Returns the workloads behind each load balancer that carries stated traffic.
+fn workloads_behind_load_balancers(model: &Model) -> impl Iterator<Item = Vec<usize>> {
     let members = if model.traffic.load_balancers.is_empty() { Vec::new() } else { model.service_members() };
     model.traffic.load_balancers.iter().map(move |balancer| {
         let servers = members[balancer.server].iter().chain([&balancer.server]);
-        (balancer, servers.map(|server| model.traffic.servers[*server].deployment).collect())
+        servers.map(|server| model.traffic.servers[*server].deployment).collect()
     })
 }
 
@@ -80,14 +61,14 @@ impl ServiceGraph {
         services.filter(|(_, is_direct)| *is_direct).for_each(|(service, _)| service.proxies.clear());
         // Simulated traffic can arrive through a load balancer that the simulator assumes. Such a load balancer makes
         // its service public, but does not bypass the service's real proxies.
-        for (_, workloads) in simulated_load_balancers(model) {
+        for workloads in workloads_behind_load_balancers(model) {
             self.services_behind(&workloads).into_iter().for_each(|index| self.services[index].is_public = true);
         }
     }
 
     /// Returns the service that has `is_judged` and consists of exactly these workloads. If there is none, returns the
     /// most specific service of each workload.
-    fn services_behind(&self, workloads: &[usize]) -> Vec<usize> {
+    pub(crate) fn services_behind(&self, workloads: &[usize]) -> Vec<usize> {
         let is_exact = |index: &usize| {
             let service = &self.services[*index];
             service.is_judged

@@ -44,8 +44,9 @@ impl World {
             return false;
         }
         let state = &self.cluster.pods[pod.index()];
-        let server = self.model.traffic.servers.iter().find(|server| server.deployment == state.deployment.index());
-        let retry_after = match server.and_then(|server| server.readiness_probe) {
+        let server = self.traffic.server_of(state.deployment);
+        let retry_after = match server.and_then(|(traffic, index)| traffic.model.traffic.servers[index].readiness_probe)
+        {
             _ if self.is_pod_blocked_on_volume(pod) => self.model.parameters.volumes.stuck_retry,
             Some(probe) if self.draw_probe_network_delay(now, pod).is_none_or(|delay| delay > probe.timeout) => {
                 probe.period

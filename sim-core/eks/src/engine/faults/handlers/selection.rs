@@ -98,13 +98,16 @@ impl World {
     /// Returns whether a fault has no effect for lack of traffic. That is the case if the fault affects only
     /// application requests, and its target receives no such requests.
     pub(super) fn is_fault_target_without_traffic(&self, fault: &ActiveFault) -> bool {
-        let (has_traffic, dns) = (self.model.has_traffic(), self.network.coredns.deployment().map(WorkloadId::index));
-        let has_server =
-            |workload: usize| self.model.traffic.servers.iter().any(|server| server.deployment == workload);
+        let (has_traffic, dns) = (self.traffic.is_any(), self.network.coredns.deployment().map(WorkloadId::index));
+        let has_server = |workload: usize| self.model.receives_requests(workload);
         let is_webhook = |workload: usize| self.model.webhooks.iter().any(|hook| hook.deployment == Some(workload));
         match (&fault.target, &fault.effect) {
             (Target::Pods(pods), DegradeRequests { .. }) => !has_server(pods.deployment),
-            (Target::Workload(workload), DegradeRequests { .. } | Limit(_)) => !has_server(*workload),
+            (Target::Workload(workload), DegradeRequests { .. }) => !has_server(*workload),
+            // Synthetic requests are too few to reach a limit on the requests in flight.
+            (Target::Workload(workload), Limit(_)) => {
+                self.model.traffic.servers.iter().all(|server| server.deployment != *workload)
+            }
             (Target::Pods(pods), Delay(_) | PacketLoss(..1.0)) => {
                 !has_server(pods.deployment) && !is_webhook(pods.deployment) && dns != Some(pods.deployment)
             }

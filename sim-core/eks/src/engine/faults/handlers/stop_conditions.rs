@@ -42,7 +42,7 @@ impl World {
     }
 
     fn sample_request_success_rate(&mut self, now: SimTime, alarm: usize) -> Option<f64> {
-        let flows = &self.traffic.as_mut()?.simulation.at(now).flows()[..self.model.traffic.sources.len()];
+        let flows = &self.traffic.stated.as_mut()?.simulation.at(now).flows()[..self.model.traffic.sources.len()];
         let windows = || flows.iter().flat_map(|flow| &flow.windows);
         let [succeeded, failed] = [Counts::answered, Counts::failed].map(|count| windows().map(count).sum());
         self.faults.stop_condition_alarms[alarm].sample_success_rate(succeeded, failed)

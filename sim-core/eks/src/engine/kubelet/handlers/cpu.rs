@@ -61,7 +61,7 @@ impl World {
         calendar.schedule(now + first_scrape_offset(plan, self.key), Event::Cpu(CpuTimer::Scrape));
         let view = KubeletView { model: plan, key: self.key, cluster: &self.cluster, faults: &self.faults };
         for node in (0..self.cluster.node_count()).map(NodeId) {
-            cpu.update_consumers(view, self.traffic.as_deref_mut(), now, node);
+            cpu.update_consumers(view, self.traffic.stated.as_deref_mut(), now, node);
         }
         self.cpu = Some(cpu);
         self.scrape_cpu_metrics(now);
@@ -84,7 +84,7 @@ impl World {
 
     pub(crate) fn sync_cpu(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
-        let reader = self.traffic.as_deref_mut().map(|serving| serving.simulation.at(now));
+        let reader = self.traffic.stated.as_deref_mut().map(|serving| serving.simulation.at(now));
         let (mut newly_saturated, mut all_dormant) = (Vec::new(), cpu.is_load_distribution_current);
         for (id, node) in cpu.nodes.active_mut() {
             let is_running = self.cluster.nodes[id.index()].lives();
@@ -130,7 +130,7 @@ impl World {
             self.record_cpu_saturation(now, node, is_out_of_credits);
         }
         if let Some(cpu) = self.cpu.as_deref_mut() {
-            cpu.distribute_loads(now, &self.cluster.cpu_loads, self.traffic.as_deref_mut());
+            cpu.distribute_loads(now, &self.cluster.cpu_loads, self.traffic.stated.as_deref_mut());
         }
         self.probe_pods_under_cpu_load(now, calendar);
     }
@@ -150,7 +150,7 @@ impl World {
         if let Some(cpu) = self.cpu.as_deref_mut() {
             cpu.load_receivers.mark_changed(workload);
             cpu.is_load_distribution_current = false;
-            cpu.distribute_loads(now, &self.cluster.cpu_loads, self.traffic.as_deref_mut());
+            cpu.distribute_loads(now, &self.cluster.cpu_loads, self.traffic.stated.as_deref_mut());
         }
     }
 
@@ -162,13 +162,13 @@ impl World {
         let Some(node) = self.cluster.pods[pod.index()].node else { return };
         let view = KubeletView { model: &self.model, key: self.key, cluster: &self.cluster, faults: &self.faults };
         if !cpu.try_update_weights_for_idle_pod(view, pod, node) {
-            cpu.update_consumers(view, self.traffic.as_deref_mut(), now, node);
+            cpu.update_consumers(view, self.traffic.stated.as_deref_mut(), now, node);
         }
     }
 
     fn scrape_cpu_metrics(&mut self, now: SimTime) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
-        cpu.distribute_loads(now, &self.cluster.cpu_loads, self.traffic.as_deref_mut());
+        cpu.distribute_loads(now, &self.cluster.cpu_loads, self.traffic.stated.as_deref_mut());
         cpu.scrape(now, self.model.objects.exact);
     }
 }

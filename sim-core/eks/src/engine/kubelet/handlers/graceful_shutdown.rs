@@ -12,6 +12,7 @@
 use crate::engine::cluster::pod::Pod;
 use crate::engine::event::steps::{InstanceStep, PodStep};
 use crate::engine::event::{Calendar, Event};
+use crate::engine::traffic::simulations::TrafficSimulations;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::model::Model;
@@ -82,7 +83,8 @@ impl World {
             state.has_failed = true;
             let stop = self.model.pod_start(state.deployment).stop;
             let stopped = signal_offset + stop.takes(self.model.parameters.pod.termination_grace).min(grace);
-            let closed = time_until_port_closes(&self.model, state.deployment).map(|time| signal_offset + time);
+            let closed =
+                time_until_port_closes(&self.model, &self.traffic, state.deployment).map(|time| signal_offset + time);
             self.update_pod(now, pod, Pod::stops);
             self.run_pre_stop_hook(now + signal_offset, pod, calendar);
             let generation = self.cluster.pods[pod.index()].life();
@@ -98,14 +100,11 @@ impl World {
 
 /// Returns the time from the start of a pod's termination until it refuses connections, or `None` if it accepts them
 /// until it exits. A workload without simulated traffic is assumed to close its port on SIGTERM.
-fn time_until_port_closes(model: &Model, workload: WorkloadId) -> Option<SimDuration> {
-    let (servers, sigterm) = (&model.traffic.servers, model.pod_start(workload).stop.pre_stop);
-    // A Service with several workloads has an earlier entry that repeats the index of one of them.
-    let Some(server) = servers.iter().rposition(|server| server.deployment == workload.index()) else {
-        return Some(sigterm);
-    };
-    let closes = (servers[server].on_sigterm != OnSigterm::Ignore).then_some(sigterm);
-    match model.proxy_of(server) {
+fn time_until_port_closes(model: &Model, traffic: &TrafficSimulations, workload: WorkloadId) -> Option<SimDuration> {
+    let sigterm = model.pod_start(workload).stop.pre_stop;
+    let Some((traffic, server)) = traffic.server_of(workload) else { return Some(sigterm) };
+    let closes = (traffic.model.traffic.servers[server].on_sigterm != OnSigterm::Ignore).then_some(sigterm);
+    match traffic.model.proxy_of(server) {
         Some(gateway) if !gateway.is_sidecar() => {
             Some(closes? + gateway.closes_after().unwrap_or(gateway.shutdown_delay))
         }

@@ -1,5 +1,6 @@
 //! Counts the pods of each Service that can take requests.
 
+use crate::engine::traffic::simulations::TrafficKind;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
 use crate::plan::traffic::TargetType;
@@ -10,9 +11,17 @@ use sim_traffic::{Endpoint, GroupId, Process};
 impl World {
     /// Records how many pods of each Service are desired, ready and responding. `is_load_balancer_controller_up` is
     /// whether the AWS Load Balancer Controller is working.
-    pub(crate) fn sample_service_pod_counts(&mut self, now: SimTime, is_load_balancer_controller_up: bool) {
-        let Some(traffic_state) = self.traffic.as_deref().filter(|_| !self.model.modes.probes_off) else { return };
-        let traffic = &self.model.traffic;
+    pub(crate) fn sample_service_pod_counts(
+        &mut self,
+        now: SimTime,
+        kind: TrafficKind,
+        is_load_balancer_controller_up: bool,
+    ) {
+        if self.model.modes.probes_off {
+            return;
+        }
+        let (traffic_state, model) = (&self.traffic[kind], self.traffic[kind].model.clone());
+        let traffic = &model.traffic;
         let mut counts = vec![(0, 0); traffic.servers.len()];
         for (pod, entry) in traffic_state.pods.iter().filter(|(_, entry)| entry.endpoint == Endpoint::Ready) {
             counts[entry.server_index].0 += 1;
@@ -29,7 +38,7 @@ impl World {
             }
         };
         let mut states: Vec<ServerState> = traffic_state.backends.iter().map(state_of).collect();
-        let Some(traffic_state) = self.traffic.as_deref_mut() else { return };
+        let traffic_state = &mut self.traffic[kind];
         for (group, balancer) in (0..).map(GroupId).zip(&traffic.load_balancers) {
             let state = &mut states[balancer.server];
             state.has_frozen_targets |= !is_load_balancer_controller_up && !balancer.kind.is_in_tree();
@@ -39,7 +48,7 @@ impl World {
             }
         }
         for (server, state) in states.into_iter().enumerate() {
-            self.metrics.service_pod_history.record_state(now, server, &traffic_state.backends[server], state);
+            traffic_state.pod_history.record_state(now, server, &traffic_state.backends[server], state);
         }
     }
 

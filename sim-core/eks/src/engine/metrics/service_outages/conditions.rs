@@ -24,6 +24,8 @@ pub(super) enum OwnFailure {
     LookupsFail,
     DependencyUnavailable,
     NoHealthyTarget,
+    Overloaded,
+    RequestsFail,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -152,6 +154,13 @@ impl Conditions {
     pub fn condition_at(&self, now: SimTime, workload: usize) -> Condition {
         let latest = self.histories[workload].iter().rev().find(|(at, _)| *at <= now);
         latest.map_or(Condition::Idle, |(_, condition)| *condition)
+    }
+
+    /// Returns whether a workload has worked by the time `at`, since it was created or last scaled up from zero.
+    pub fn has_started(&self, at: SimTime, workload: usize) -> bool {
+        let history = self.histories.get(workload).into_iter().flatten();
+        let mut earlier = history.rev().filter(|(since, it)| *since <= at && !matches!(it, Condition::Starting(_)));
+        earlier.next().is_some_and(|(_, condition)| *condition != Condition::Idle)
     }
 
     /// Returns the condition changes of each workload, by workload index.

@@ -1,9 +1,10 @@
-//! Evaluates the service graph at each change of a workload's or dependency's condition, and compares the resulting
-//! downtime of each service with its limit.
+//! Evaluates the service graph at each change of a workload's or dependency's condition, adds the periods in which
+//! requests failed, and compares the resulting downtime of each service with its limit.
 
 use super::conditions::{Condition, OwnFailure};
+use super::requests::RequestOutage;
 use super::{MAX_OUTAGE_RECORDS, MeasurementPeriod};
-use crate::objects::Dependency;
+use crate::objects::{Dependency, ServiceLimits};
 use crate::record::{DependencyOutage, DownPeriod, DownReason, LimitStatus, NeedKind, ServiceDowntime};
 use crate::spec::{GraphService, MemberState, ServiceFailure, ServiceGraph};
 use sim_kernel::internal::CompactSort;
@@ -44,17 +45,12 @@ impl MemberChange {
     fn down(at: SimTime, member: usize, failure: OwnFailure) -> MemberChange {
         MemberChange { failure, ..MemberChange::new(at, member, MemberState::Down) }
     }
-
-    fn fails_requests(&self) -> bool {
-        matches!(self.state, MemberState::Down | MemberState::Registering)
-    }
 }
 
 /// Converts a workload's history to state changes. A starting workload is idle until its startup counts as an outage.
 pub(super) fn workload_changes(
     member: usize,
     history: &[(SimTime, Condition)],
-    without_target: &[Range<SimTime>],
     period: MeasurementPeriod,
     end: SimTime,
 ) -> Vec<MemberChange> {
@@ -66,10 +62,7 @@ pub(super) fn workload_changes(
         let state = |state| MemberChange::new(since, member, state);
         match entries[entries.len() - 1].1 {
             Condition::Idle => changes.push(state(MemberState::Idle)),
-            Condition::Works => {
-                changes.push(state(MemberState::Works));
-                changes.extend(registration_changes(member, without_target, since..until.unwrap_or(end)));
-            }
+            Condition::Works => changes.push(state(MemberState::Works)),
             Condition::Down(failure) => changes.push(MemberChange::down(since, member, failure)),
             Condition::Starting(failure) => {
                 changes.push(state(MemberState::Idle));
@@ -79,21 +72,6 @@ pub(super) fn workload_changes(
                     .extend(from.map(|at| MemberChange { never_ran: true, ..MemberChange::down(at, member, failure) }));
             }
         }
-    }
-    changes
-}
-
-/// Returns the state changes for the periods without a healthy target, as far as they overlap the `working` period.
-fn registration_changes(
-    member: usize,
-    without_target: &[Range<SimTime>],
-    working: Range<SimTime>,
-) -> Vec<MemberChange> {
-    let mut changes = Vec::new();
-    for period in without_target.iter().filter(|period| period.start < working.end && period.end > working.start) {
-        let registering = MemberChange::new(period.start.max(working.start), member, MemberState::Registering);
-        changes.push(MemberChange { failure: OwnFailure::NoHealthyTarget, ..registering });
-        changes.extend((period.end < working.end).then(|| MemberChange::new(period.end, member, MemberState::Works)));
     }
     changes
 }
@@ -136,10 +114,10 @@ struct Period {
 /// The downtime of one service so far.
 #[derive(Clone, Debug, Default)]
 struct AccumulatedDowntime {
-    down: SimDuration,
-    excused: SimDuration,
+    /// The periods that do not count against a default limit.
+    failovers: Vec<Range<SimTime>>,
     never_ran: bool,
-    was_down_on_its_own: bool,
+    /// All periods, in time order.
     periods: Vec<Period>,
 }
 
@@ -148,6 +126,7 @@ pub(super) fn service_downtimes(
     graph: &ServiceGraph,
     mut changes: Vec<MemberChange>,
     failing_lookups: &[(SimTime, FailingLookups)],
+    request_outages: &[RequestOutage],
     (start, end): (SimTime, SimTime),
 ) -> Vec<ServiceDowntime> {
     changes.compact_sort_by_key(|change| change.at);
@@ -164,12 +143,36 @@ pub(super) fn service_downtimes(
             if from < until && lookups != FailingLookups::None {
                 let members = with_failed_dns_clients(graph, members.clone(), lookups);
                 add_interval(graph, &members, lookups, (from, until), &mut tallies);
-            } else if from < until && members.iter().any(MemberChange::fails_requests) {
+            } else if from < until && members.iter().any(|member| member.state == MemberState::Down) {
                 add_interval(graph, &members, lookups, (from, until), &mut tallies);
             }
         }
     }
+    // A service can be blamed for another's failed requests only once its own outages are known.
+    let (own, caused): (Vec<_>, Vec<_>) = request_outages.iter().partition(|outage| outage.origin.is_none());
+    own.into_iter().chain(caused).for_each(|outage| add_request_outage(outage, &mut tallies));
     tallies.iter().enumerate().map(|(service, tally)| tally.to_record(graph, service, end)).collect()
+}
+
+/// Adds the parts of an outage in which the service is not down already. If the requests failed at another service, that
+/// service is the reason for as long as it is down itself.
+fn add_request_outage(outage: &RequestOutage, all: &mut [AccumulatedDowntime]) {
+    if let Some((origin, kind)) = outage.origin {
+        let clip = |from: SimTime, until: SimTime| from.max(outage.period.start)..until.min(outage.period.end);
+        let AccumulatedDowntime { periods, failovers, .. } = all[origin].clone();
+        for period in periods {
+            let root = match period.reason {
+                Reason::Needs { root, .. } => root,
+                Reason::Own(_) => origin,
+            };
+            let reason = Reason::Needs { service: origin, kind, root };
+            for added in all[outage.service].fill(clip(period.from, period.until), reason) {
+                let excused = failovers.iter().map(|it| it.start.max(added.start)..it.end.min(added.end));
+                all[outage.service].failovers.extend(excused.filter(|period| !period.is_empty()));
+            }
+        }
+    }
+    all[outage.service].fill(outage.period.clone(), Reason::Own(outage.failure));
 }
 
 /// Returns `members`, with each working member marked as down if its calls need one of the failing DNS `lookups`.
@@ -221,34 +224,58 @@ fn add_interval(
             }
         };
         let is_only_failover = without_failovers.as_ref().is_some_and(|failures| failures[service].is_none());
-        if is_only_failover && !lacks_dns && graph.services()[service].has_default_limit {
-            tally.excused += until - from;
-        }
+        tally.failovers.extend((is_only_failover && !lacks_dns).then_some(from..until));
         tally.never_ran |= tally.periods.is_empty() && members[failure.root()].never_ran;
         tally.add(Period { from, until, reason });
     }
 }
 
 impl AccumulatedDowntime {
+    /// Adds a period that begins after all others.
     fn add(&mut self, period: Period) {
-        self.down += period.until - period.from;
-        self.was_down_on_its_own |= matches!(period.reason, Reason::Own(_));
         match self.periods.last_mut() {
             Some(last) if (last.until, last.reason) == (period.from, period.reason) => last.until = period.until,
             _ => self.periods.push(period),
         }
-        if self.periods.len() > MAX_OUTAGE_RECORDS {
-            let length = |index: &usize| self.periods[*index].until - self.periods[*index].from;
-            let shortest = (0..MAX_OUTAGE_RECORDS).min_by_key(length);
-            self.periods.remove(shortest.unwrap_or(0));
+    }
+
+    /// Adds the parts of `span` that no period covers yet, and returns them.
+    fn fill(&mut self, span: Range<SimTime>, reason: Reason) -> Vec<Range<SimTime>> {
+        let (mut gaps, mut from) = (Vec::new(), span.start);
+        for period in self.periods.iter().filter(|period| period.from < span.end && period.until > span.start) {
+            gaps.push(from..period.from);
+            from = period.until;
         }
+        gaps.push(from..span.end);
+        gaps.retain(|gap| gap.end.saturating_since(gap.start) >= ServiceLimits::REQUEST_TIME_RESOLUTION);
+        let mut periods = std::mem::take(&mut self.periods);
+        periods.extend(gaps.iter().map(|gap| Period { from: gap.start, until: gap.end, reason }));
+        periods.compact_sort_by_key(|period| period.from);
+        periods.into_iter().for_each(|period| self.add(period));
+        gaps
+    }
+
+    /// Returns the latest period and the longest others, in time order.
+    fn longest_periods(&self) -> Vec<Period> {
+        let mut kept: Vec<Period> = Vec::new();
+        for period in &self.periods {
+            kept.push(*period);
+            if kept.len() > MAX_OUTAGE_RECORDS {
+                let shortest = (0..MAX_OUTAGE_RECORDS).min_by_key(|index| kept[*index].until - kept[*index].from);
+                kept.remove(shortest.unwrap_or(0));
+            }
+        }
+        kept
     }
 
     fn to_record(&self, graph: &ServiceGraph, index: usize, end: SimTime) -> ServiceDowntime {
         let service = &graph.services()[index];
         let is_down_at_end = self.periods.last().is_some_and(|period| period.until == end);
+        let down: SimDuration = self.periods.iter().map(|period| period.until - period.from).sum();
+        let failovers = self.failovers.iter().filter(|_| service.has_default_limit);
+        let excused: SimDuration = failovers.map(|period| period.end - period.start).sum();
         let status = match service.limit {
-            Some(limit) if self.down - self.excused > limit => LimitStatus::Over,
+            Some(limit) if down - excused > limit => LimitStatus::Over,
             Some(_) if is_down_at_end || self.never_ran => LimitStatus::Undecided,
             _ => LimitStatus::Within,
         };
@@ -257,20 +284,22 @@ impl AccumulatedDowntime {
             until: (period.until < end).then_some(period.until),
             reason: period.reason.to_record(graph),
         };
-        let affected = if self.was_down_on_its_own { graph.probably_affected(index) } else { Vec::new() };
+        let was_down_on_its_own = self.periods.iter().any(|period| matches!(period.reason, Reason::Own(_)));
+        let affected = if was_down_on_its_own { graph.probably_affected(index) } else { Vec::new() };
         let affected = affected.into_iter().take(MAX_PROBABLY_AFFECTED);
         ServiceDowntime {
             service: service.name.clone(),
             metric_name: service.metric_name.clone(),
             is_dependency: service.is_dependency,
             is_public: service.is_public,
-            down: self.down,
-            excused: self.excused,
+            down,
+            excused,
             limit: service.limit,
             status,
+            losing_requests: None,
             is_down_at_end,
             never_ran: self.never_ran,
-            periods: self.periods.iter().map(to_record).collect(),
+            periods: self.longest_periods().iter().map(to_record).collect(),
             probably_affected: affected.map(|other| graph.services()[other].name.clone()).collect(),
         }
     }
@@ -287,6 +316,8 @@ impl Reason {
             Reason::Own(OwnFailure::LookupsFail) => DownReason::LookupsFail,
             Reason::Own(OwnFailure::DependencyUnavailable) => DownReason::DependencyUnavailable,
             Reason::Own(OwnFailure::NoHealthyTarget) => DownReason::NoHealthyTarget,
+            Reason::Own(OwnFailure::Overloaded) => DownReason::Overloaded,
+            Reason::Own(OwnFailure::RequestsFail) => DownReason::RequestsFail,
             Reason::Needs { service, kind, root } => {
                 DownReason::Needs { service: name(service), kind, root: name(root) }
             }

@@ -6,23 +6,19 @@
 use super::conditions::{Condition, Conditions, OwnFailure};
 use super::downtime::{FailingLookups, dependency_changes, service_downtimes, workload_changes};
 use super::redundancy::{ReplicaRecovery, WaitingReplicas};
-use super::registration::{TargetLoss, Targets};
+use super::requests::{RequestReader, RequestResults, SimulatedRequests};
 use super::{MeasurementPeriod, PodLoss, Workloads};
-use crate::engine::cluster::pod::Pod;
 use crate::ids::{PodId, WorkloadId};
 use crate::measures::{build_metric, duration_metric};
 use crate::model::Model;
 use crate::record::{
-    DependencyRecord, LimitStatus, PUBLIC_DOWNTIME, ReducedRedundancy, ReplicaLoss, SERVICE_DOWNTIME, SERVICE_RECOVERY,
-    SERVICES_OVER_LIMIT, ServiceDowntime, WORKLOADS_TOLD, service_downtime_metric,
+    DependencyRecord, LimitStatus, PUBLIC_DOWNTIME, ReducedRedundancy, RequestLoss, SERVICE_DOWNTIME, SERVICE_RECOVERY,
+    SERVICES_OVER_LIMIT, SYNTHETIC_LOSS, ServiceDowntime, WORKLOADS_TOLD, service_downtime_metric,
 };
-use crate::spec::ServiceGraph;
-use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
+use crate::spec::{ServiceGraph, Spec, StepSpec};
+use sim_kernel::{RunKey, SimDuration, SimTime};
 use sim_study::Metric;
-use std::collections::BTreeMap;
 use std::sync::Arc;
-
-const REGISTRATION_STREAM: StreamId = StreamId::new("service/target-registration");
 
 /// Collects the metrics of the service graph.
 #[derive(Clone, Debug, Default)]
@@ -30,12 +26,9 @@ pub(crate) struct ServiceGraphMetrics {
     graph: Arc<ServiceGraph>,
     conditions: Conditions,
     recovery: ReplicaRecovery,
-    /// The targets of the workloads whose load balancers need time to use a new pod, by workload index.
-    targets: BTreeMap<usize, Targets>,
-    /// The run's key; `None` until the cluster's pods exist.
-    key: Option<RunKey>,
     /// The history of DNS failures at resolvers outside the service graph, in time order.
     failing_lookups: Vec<(SimTime, FailingLookups)>,
+    has_fault_without_traffic: bool,
 }
 
 /// The metrics and records of the service graph in one run.
@@ -46,6 +39,8 @@ pub(crate) struct ServiceGraphResults {
     pub per_service: Vec<Metric>,
     pub unfinished_metrics: Vec<String>,
     pub downtimes: Vec<ServiceDowntime>,
+    pub request_losses: Vec<RequestLoss>,
+    pub has_fault_without_traffic: bool,
     pub reduced_redundancy: Vec<ReducedRedundancy>,
     pub slowest_to_recover: Option<String>,
 }
@@ -56,47 +51,27 @@ impl ServiceGraphMetrics {
         let graph = ServiceGraph::of(model);
         let conditions = Conditions::new(model, &graph, workloads, key);
         let recovery = ReplicaRecovery::new(workloads);
-        let targets = initial_targets(&graph, workloads);
-        ServiceGraphMetrics { graph: Arc::new(graph), conditions, recovery, targets, key: Some(key), ..Self::default() }
+        ServiceGraphMetrics { graph: Arc::new(graph), conditions, recovery, ..Self::default() }
+    }
+
+    /// Records that the effect of a fault is unknown for lack of traffic, so that the limits cannot be called met.
+    pub fn on_fault_without_traffic(&mut self) {
+        self.has_fault_without_traffic = true;
     }
 
     /// Records that a pod has stopped serving, or has started serving if `loss` is `None`.
     pub fn on_serving_changed(&mut self, now: SimTime, pod: PodId, workloads: Workloads<'_>, loss: Option<PodLoss>) {
         let workload = workloads.pods[pod.index()].deployment;
-        match loss {
-            Some(loss) => self.remove_target(now, &workloads.pods[pod.index()], target_loss(pod, loss, workloads)),
-            None => self.add_target(now, &workloads.pods[pod.index()]),
-        }
         self.conditions.on_serving_changed(now, pod, workload, loss);
         self.conditions.update(now, workload.index(), workloads, loss.is_some_and(|loss| loss.has_ready_replacement));
         let is_lost = loss.is_some_and(|loss| !workloads.nodes[loss.node.index()].is_emptied_by_will());
         self.update_recovery_with_related_workloads(now, workload.index(), workloads, is_lost);
     }
 
-    /// Registers a pod with its load balancers. Call it before the workload's condition is updated.
-    fn add_target(&mut self, now: SimTime, pod: &Pod) {
-        let workload = pod.deployment.index();
-        let (Some(key), Some(delays)) = (self.key, self.graph.target_delays(workload)) else { return };
-        let mut draw = key.draw(REGISTRATION_STREAM, pod.entity(), pod.life().into());
-        let delay = match self.conditions.condition_at(now, workload) {
-            // Neither the first start of a workload nor a handover in a rollout is an outage.
-            Condition::Idle | Condition::Starting(_) => SimDuration::ZERO,
-            _ => delays.iter().map(|delay| delay.sample(&mut draw)).min().unwrap_or_default(),
-        };
-        self.targets.entry(workload).or_default().add(now, pod.entity(), pod.ready_since, now + delay);
-    }
-
-    fn remove_target(&mut self, now: SimTime, pod: &Pod, loss: TargetLoss) {
-        if let Some(targets) = self.targets.get_mut(&pod.deployment.index()) {
-            targets.remove(now, pod.entity(), loss);
-        }
-    }
-
     /// Records that a pod refuses connections, although it is still an endpoint. CoreDNS is exempt, because it answers
     /// until it exits.
     pub fn on_port_closed(&mut self, pod: PodId, workloads: Workloads<'_>, loss: PodLoss) {
         if self.graph.cluster_dns() != Some(loss.workload.index()) {
-            self.remove_target(loss.at, &workloads.pods[pod.index()], TargetLoss::Failed);
             self.conditions.on_port_closed(pod, loss);
             self.conditions.update(loss.at, loss.workload.index(), workloads, false);
         }
@@ -186,33 +161,45 @@ impl ServiceGraphMetrics {
         model: &Model,
         (workloads, unschedulable): (Workloads<'_>, &[Option<SimTime>]),
         dependencies: &[DependencyRecord],
+        simulations: &[SimulatedRequests<'_>],
         end: SimTime,
     ) -> ServiceGraphResults {
         let period = MeasurementPeriod::of(model);
         let mut changes = Vec::new();
         for (workload, history) in self.conditions.histories().iter().enumerate() {
-            let without_target = self.targets.get(&workload).map_or(&[][..], Targets::unhealthy_periods);
-            changes.extend(workload_changes(workload, history, without_target, period, end));
+            changes.extend(workload_changes(workload, history, period, end));
         }
         for ((spec, record), member) in
             model.objects.dependencies.iter().zip(dependencies).zip(model.workload_count()..)
         {
             changes.extend(dependency_changes(member, spec, &record.outages));
         }
-        let mut results = ServiceGraphResults::default();
+        let has_fault_without_traffic = self.has_fault_without_traffic;
+        let mut results = ServiceGraphResults { has_fault_without_traffic, ..ServiceGraphResults::default() };
         let is_small = self.graph.services().len() <= WORKLOADS_TOLD;
-        let downtimes = service_downtimes(&self.graph, changes, &self.failing_lookups, (period.counted_from, end));
+        let mut failed = RequestResults::default();
+        for requests in simulations {
+            let measured = period.counted_from..end;
+            RequestReader { requests, graph: &self.graph, conditions: &self.conditions, measured }.add_to(&mut failed);
+        }
+        let measured = (period.counted_from, end);
+        let mut downtimes = service_downtimes(&self.graph, changes, &self.failing_lookups, &failed.outages, measured);
+        results.add_request_losses(model, failed.losses, &mut downtimes);
         for (service, downtime) in self.graph.services().iter().zip(downtimes) {
             let name = service_downtime_metric(&service.metric_name);
             if !service.is_dependency && (is_small || model.objectives.iter().any(|it| it.measure == name)) {
                 results.unfinished_metrics.extend(downtime.is_down_at_end.then(|| name.clone()));
                 results.per_service.push(duration_metric(name, Some(downtime.down)));
             }
-            results.downtimes.extend((service.is_judged && downtime.down > SimDuration::ZERO).then_some(downtime));
+            let is_harmed = downtime.down > SimDuration::ZERO || downtime.losing_requests.is_some();
+            results.downtimes.extend((service.is_judged && is_harmed).then_some(downtime));
         }
         results.add_totals(model.objects.service_limits.is_some());
         let recovery = self.recovery.results(model, end, workloads.fault_times, unschedulable);
         results.totals.push(duration_metric(SERVICE_RECOVERY, recovery.duration));
+        let synthetic = results.request_losses.iter().filter(|loss| loss.counts_as_synthetic_loss());
+        let largest = synthetic.map(|loss| loss.lost).max().unwrap_or_default();
+        results.totals.push(duration_metric(SYNTHETIC_LOSS, model.objects.synthetic_traffic.as_ref().map(|_| largest)));
         results.unfinished_metrics.extend(recovery.is_unfinished.then(|| SERVICE_RECOVERY.to_owned()));
         (results.reduced_redundancy, results.slowest_to_recover) = (recovery.reduced_redundancy, recovery.slowest);
         results
@@ -220,39 +207,39 @@ impl ServiceGraphMetrics {
 }
 
 impl ServiceGraphResults {
+    /// Adds the losses of requests, each with the index of its service in `downtimes`. A long loss leaves the service's
+    /// limit undecided, if the requests are stated or a fault acts on them.
+    fn add_request_losses(
+        &mut self,
+        model: &Model,
+        losses: Vec<(usize, RequestLoss)>,
+        downtimes: &mut [ServiceDowntime],
+    ) {
+        let has_request_fault = Spec::of(model).steps().any(StepSpec::degrades_requests);
+        for (service, mut loss) in losses {
+            let downtime = &mut downtimes[service];
+            loss.degraded = loss.degraded.max(downtime.excused) - downtime.excused;
+            let exceeds_limit =
+                (!loss.is_synthetic || has_request_fault) && downtime.limit.is_some_and(|limit| loss.degraded > limit);
+            if exceeds_limit && downtime.status != LimitStatus::Over {
+                downtime.status = LimitStatus::Undecided;
+                downtime.losing_requests = downtime.losing_requests.max(Some(loss.degraded));
+            }
+            self.request_losses.push(loss);
+        }
+    }
+
     fn add_totals(&mut self, has_limits: bool) {
         let count = |status| self.downtimes.iter().filter(|downtime| downtime.status == status).count();
         let (over, undecided) = (count(LimitStatus::Over), count(LimitStatus::Undecided));
         self.totals.push(build_metric(SERVICES_OVER_LIMIT, has_limits.then_some(over as f64)));
-        self.unfinished_metrics.extend((undecided > 0).then(|| SERVICES_OVER_LIMIT.to_owned()));
+        let is_unknown = undecided > 0 || has_limits && self.has_fault_without_traffic;
+        self.unfinished_metrics.extend(is_unknown.then(|| SERVICES_OVER_LIMIT.to_owned()));
         for (name, is_only_public) in [(SERVICE_DOWNTIME, false), (PUBLIC_DOWNTIME, true)] {
             let mut included = self.downtimes.iter().filter(|downtime| downtime.is_public || !is_only_public);
             let longest = included.clone().map(|downtime| downtime.down).max().unwrap_or(SimDuration::ZERO);
             self.totals.push(duration_metric(name, Some(longest)));
             self.unfinished_metrics.extend(included.any(|downtime| downtime.is_down_at_end).then(|| name.to_owned()));
         }
-    }
-}
-
-/// Returns the targets at time zero, which are all healthy.
-fn initial_targets(graph: &ServiceGraph, workloads: Workloads<'_>) -> BTreeMap<usize, Targets> {
-    let mut targets: BTreeMap<usize, Targets> = BTreeMap::new();
-    for pod in workloads.pods.iter().filter(|pod| pod.standing().serving) {
-        let workload = pod.deployment.index();
-        if graph.target_delays(workload).is_some() {
-            targets.entry(workload).or_default().add(SimTime::ZERO, pod.entity(), None, SimTime::ZERO);
-        }
-    }
-    targets
-}
-
-fn target_loss(pod: PodId, loss: PodLoss, workloads: Workloads<'_>) -> TargetLoss {
-    match loss.reason {
-        ReplicaLoss::Replaced => TargetLoss::Planned,
-        // A blue-green rollout switches the Service away from pods that stay Ready.
-        ReplicaLoss::NotReady if workloads.pods[pod.index()].is_ready() => TargetLoss::Planned,
-        ReplicaLoss::Deleted if workloads.nodes[loss.node.index()].is_emptied_by_will() => TargetLoss::Planned,
-        ReplicaLoss::ZoneCutOff | ReplicaLoss::SubnetDisrupted => TargetLoss::Unreachable,
-        _ => TargetLoss::Failed,
     }
 }

@@ -97,6 +97,7 @@ impl World {
         let (mut initial_load, attempts) = (offered(lookups, parameters), parameters.client_attempts as u32);
         initial_load.queries += self
             .traffic
+            .stated
             .as_ref()
             .map_or(0.0, |traffic| traffic.dns_load.queries_per_second(&self.model.parameters.coredns));
         let outcome = serve_repeated(initial_load, &replicas, &dns_settings(parameters), attempts);
@@ -145,7 +146,7 @@ impl World {
 
     /// Returns the fraction of lookups that get an error response.
     pub(crate) fn dns_error_rate(&self) -> f64 {
-        let expired = self.traffic.as_ref().map_or(0.0, |traffic| traffic.dns_load.expired_fraction);
+        let expired = self.traffic.stated.as_ref().map_or(0.0, |traffic| traffic.dns_load.expired_fraction);
         1.0 - (1.0 - expired) * (1.0 - self.faults.error_rate(Target::ClusterDns))
     }
 

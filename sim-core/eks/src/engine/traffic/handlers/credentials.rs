@@ -20,12 +20,14 @@ const STS_LATENCY_STREAM: StreamId = StreamId::new("traffic/credentials");
 impl World {
     /// Requests AWS credentials for a pod that is otherwise ready. Returns whether the pod must wait for them.
     pub(crate) fn wait_for_credentials(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
-        let Some(traffic) = &mut self.traffic else { return false };
         let state = &self.cluster.pods[pod.index()];
-        let (Some(server), Some(node)) = (traffic.server_index_of(state.deployment), state.node) else { return false };
-        let (generation, config) = (state.life(), &self.model.traffic.servers[server]);
+        let (Some((traffic, server)), Some(node)) = (self.traffic.server_of(state.deployment), state.node) else {
+            return false;
+        };
+        let (kind, model) = (traffic.kind, traffic.model.clone());
+        let (generation, config) = (state.life(), &model.traffic.servers[server]);
         let service = match config.credentials {
-            Some(_) if traffic.pending_credentials.remove(&(pod, generation)) => return false,
+            Some(_) if self.traffic[kind].pending_credentials.remove(&(pod, generation)) => return false,
             Some(Credentials::Irsa) => AwsService::Sts,
             Some(Credentials::PodIdentity) => AwsService::Eks,
             None => return false,
@@ -45,7 +47,7 @@ impl World {
             };
         calendar.schedule(now + delay, Event::Pod(pod, generation, PodStep::Ready));
         match failure {
-            None => _ = self.traffic_state_mut().pending_credentials.insert((pod, generation)),
+            None => _ = self.traffic[kind].pending_credentials.insert((pod, generation)),
             Some((cause, reason)) => {
                 let text = || format!("{} pod cannot get AWS credentials and stays unready: {reason}", config.name);
                 let subject =

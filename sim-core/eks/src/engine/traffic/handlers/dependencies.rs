@@ -21,7 +21,7 @@ impl World {
         // IDs.
         let mut pod = PodId(u32::MAX);
         for index in 0..self.dependencies.len() {
-            let Some(traffic) = &mut self.traffic else { return };
+            let Some(traffic) = &mut self.traffic.stated else { return };
             let service = ServiceId((self.model.traffic.servers.len() + index) as u16);
             let tracked = &mut self.dependencies[index];
             for (instance, instance_zone) in tracked.state.instances.iter().map(|instance| &instance.zone).enumerate() {
@@ -49,7 +49,7 @@ impl World {
 
     /// Reports changes in a dependency's state to the traffic simulation.
     pub(crate) fn sync_dependency_traffic(&mut self, now: SimTime, index: usize) {
-        let Some(traffic) = &mut self.traffic else { return };
+        let Some(traffic) = &mut self.traffic.stated else { return };
         let tracked = &mut self.dependencies[index];
         for placeholder in &mut tracked.traffic_servers {
             let instance_zone = tracked.state.instances[placeholder.instance].zone.as_ref();

@@ -9,6 +9,7 @@ use crate::engine::cluster::pod::Containers;
 use crate::engine::event::Calendar;
 use crate::engine::network::handlers::coredns::dns_settings;
 use crate::engine::traffic::dns_load::DnsReplica;
+use crate::engine::traffic::simulations::TrafficKind;
 use crate::engine::world::World;
 use crate::ids::PodId;
 use crate::record::{EventKind, Weight};
@@ -18,8 +19,8 @@ impl World {
     pub(super) fn sync_coredns_load(&mut self, now: SimTime, calendar: &mut Calendar) {
         let model = self.model.clone();
         let (coredns, period) = (&model.parameters.coredns, model.parameters.server.sync_period);
-        let total = self.traffic_state_mut().simulation.at(now).look_ups();
-        let dns_load = &mut self.traffic_state_mut().dns_load;
+        let total = self.traffic[TrafficKind::Stated].simulation.at(now).look_ups();
+        let dns_load = &mut self.traffic[TrafficKind::Stated].dns_load;
         dns_load.lookups_per_second =
             (total - std::mem::replace(&mut dns_load.total_lookups, total)) as f64 / period.as_secs_f64();
         let previous = std::mem::take(&mut dns_load.replicas);
@@ -38,7 +39,7 @@ impl World {
     fn enforce_coredns_memory_limit(&mut self, now: SimTime, pod: PodId, replica: DnsReplica, calendar: &mut Calendar) {
         let coredns = &self.model.parameters.coredns;
         if coredns.base_memory_mib + replica.backlog * coredns.query_memory_kib / 1024.0 <= coredns.memory_limit_mib {
-            self.traffic_state_mut().dns_load.replicas.insert(pod, replica);
+            self.traffic[TrafficKind::Stated].dns_load.replicas.insert(pod, replica);
             return;
         }
         let reason = (EventKind::DnsOutOfMemory, "its backlog of queries exceeded its memory limit");
@@ -47,7 +48,7 @@ impl World {
 
     fn expire_dns_records(&mut self, now: SimTime) {
         let lifetime = self.model.parameters.coredns.record_lifetime;
-        let dns_load = &mut self.traffic_state_mut().dns_load;
+        let dns_load = &mut self.traffic[TrafficKind::Stated].dns_load;
         let sum: f64 = dns_load.replicas.values().map(|replica| replica.expired_fraction(now, lifetime)).sum();
         let previous = std::mem::replace(&mut dns_load.expired_fraction, sum / dns_load.replicas.len().max(1) as f64);
         if previous == 0.0 && sum > 0.0 {

@@ -7,6 +7,7 @@ use crate::engine::network::vpc::Vpc;
 use crate::engine::network::zones::NetworkLocation;
 use crate::engine::network::zones::Zones;
 use crate::engine::traffic::fail_open::should_keep_unknown_nodes_as_targets;
+use crate::engine::traffic::simulations::TrafficKind;
 use crate::engine::world::World;
 use crate::fault::Target;
 use crate::ids::{Component, NodeId};
@@ -18,16 +19,20 @@ use sim_traffic::{BalancerId, Change, ServiceId};
 const EXCLUDE_FROM_LOAD_BALANCERS_LABEL: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
 
 impl World {
-    pub(super) fn sync_nodes_to_traffic(&mut self, now: SimTime) {
-        self.traffic_state_mut().keeps_unknown_nodes_as_targets =
-            should_keep_unknown_nodes_as_targets(&self.model, &self.cluster);
-        (0..self.cluster.node_count()).for_each(|node| self.sync_node_to_traffic(now, NodeId(node)));
+    pub(super) fn sync_nodes_to_traffic(&mut self, now: SimTime, kind: TrafficKind) {
+        let traffic = &mut self.traffic[kind];
+        traffic.keeps_unknown_nodes_as_targets = should_keep_unknown_nodes_as_targets(&traffic.model, &self.cluster);
+        (0..self.cluster.node_count()).for_each(|node| self.report_node(now, kind, NodeId(node)));
     }
 
-    /// Reports a node's state to the traffic simulation: whether the node is reachable, whether its kube-proxy gets
-    /// updates, and whether the node may be a load balancer target.
     pub(crate) fn sync_node_to_traffic(&mut self, now: SimTime, node: NodeId) {
-        let Some(traffic) = &self.traffic else { return };
+        self.traffic.kinds().for_each(|kind| self.report_node(now, kind, node));
+    }
+
+    /// Reports a node's state to a traffic simulation: whether the node is reachable, whether its kube-proxy gets
+    /// updates, and whether the node may be a load balancer target.
+    pub(super) fn report_node(&mut self, now: SimTime, kind: TrafficKind, node: NodeId) {
+        let traffic = &self.traffic[kind];
         let host = &self.cluster.nodes[node.index()];
         let is_healthy = host.ready() == Some(Ready::True)
             || traffic.keeps_unknown_nodes_as_targets && host.ready() == Some(Ready::Unknown);
@@ -40,9 +45,9 @@ impl World {
                 && !self.is_micro_vm(node)
                 && !self.is_excluded_from_load_balancers(node),
         };
-        let before = self.traffic_state_mut().report_node(now, node, state);
+        let before = self.traffic[kind].report_node(now, node, state);
         if before.is_none() {
-            self.sync_acl_of_new_node_to_traffic(now, node);
+            self.sync_acl_of_new_node_to_traffic(now, kind, node);
         }
         if state.reachable && before.is_some_and(|before| !before.reachable) {
             for pod in self.cluster.nodes[node.index()].pods().to_vec() {
@@ -58,11 +63,13 @@ impl World {
             || observed.is_some_and(|node| node.labels.contains_key(EXCLUDE_FROM_LOAD_BALANCERS_LABEL))
     }
 
-    /// Reports the state of zones, network links, DNS and load balancer controllers to the traffic simulation.
     pub(crate) fn sync_infrastructure_to_traffic(&mut self, now: SimTime) {
-        if self.traffic.is_none() {
-            return;
-        }
+        self.traffic.kinds().for_each(|kind| self.report_infrastructure(now, kind));
+    }
+
+    /// Reports the state of zones, network links, DNS and load balancer controllers to a traffic simulation.
+    pub(super) fn report_infrastructure(&mut self, now: SimTime, kind: TrafficKind) {
+        let traffic = &self.traffic[kind].model.traffic;
         let mut states = Vec::new();
         for zone in (0..self.model.cluster.zones.len() as u8).map(ZoneId) {
             states.push(Change::Zone { zone: sim_traffic::ZoneId(zone.0), dark: !self.zones.has_power(zone) });
@@ -77,10 +84,10 @@ impl World {
         states.push(Change::DnsErrors(self.dns_error_rate()));
         let (in_tree, out_of_tree) = (
             self.leader(Component::CloudControllerManager).is_some() && !self.faults.is_lb_controller_stopped(),
-            self.is_lb_controller_working(now),
+            self.is_lb_controller_working(now, kind),
         );
-        let lacks_addresses = self.traffic_state_mut().lacks_subnet_addresses;
-        for (balancer, config) in (0..).map(BalancerId).zip(self.model.traffic.distinct_load_balancers()) {
+        let lacks_addresses = self.traffic[kind].lacks_subnet_addresses;
+        for (balancer, config) in (0..).map(BalancerId).zip(traffic.distinct_load_balancers()) {
             states.push(Change::Controller {
                 balancer,
                 works: if config.kind.is_in_tree() { in_tree } else { out_of_tree },
@@ -88,14 +95,16 @@ impl World {
             states.push(Change::CanGrow(balancer, !(lacks_addresses && config.kind.grows_by_nodes())));
             states.push(Change::ChecksFail(balancer, self.faults.health_check_error_rate()));
         }
-        for (service, config) in (0..).map(ServiceId).zip(&self.model.traffic.servers) {
+        for (service, config) in (0..).map(ServiceId).zip(&traffic.servers) {
             let mut impairment = self.faults.workload_impairment(config.deployment);
-            if self.cluster.service_graph.lacks_quorum_or_primary(now, config.deployment) {
+            // For synthetic requests, the service graph alone decides this, and at the exact time.
+            if kind == TrafficKind::Stated && self.cluster.service_graph.lacks_quorum_or_primary(now, config.deployment)
+            {
                 impairment.errors = 1.0;
             }
             states.push(Change::ServiceImpaired(service, impairment));
         }
-        self.traffic_state_mut().report_infrastructure(now, states);
+        self.traffic[kind].report_infrastructure(now, states);
     }
 }
 

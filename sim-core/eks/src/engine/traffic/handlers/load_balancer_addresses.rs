@@ -1,6 +1,7 @@
 //! The free IP addresses that load balancers need in order to scale. An ALB or a Classic Load Balancer scales by adding
 //! load balancer nodes. These take their addresses from subnets that the cluster also uses.
 
+use crate::engine::traffic::simulations::TrafficKind;
 use crate::engine::world::World;
 use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
@@ -26,7 +27,7 @@ impl World {
             !usable().any(|(index, other)| other.zone == candidate.zone && has_addresses(index))
         });
         let full_subnet = full_subnet.map(|(_, subnet)| subnet.name.clone());
-        if std::mem::replace(&mut self.traffic_state_mut().lacks_subnet_addresses, full_subnet.is_some())
+        if std::mem::replace(&mut self.traffic[TrafficKind::Stated].lacks_subnet_addresses, full_subnet.is_some())
             == full_subnet.is_some()
         {
             return;

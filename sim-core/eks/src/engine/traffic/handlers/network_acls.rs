@@ -1,6 +1,7 @@
 //! Reports to the traffic simulation which nodes, load balancer nodes and databases are behind network ACLs.
 
 use crate::engine::network::vpc::SubnetRef;
+use crate::engine::traffic::simulations::TrafficKind;
 use crate::engine::world::World;
 use crate::ids::NodeId;
 use crate::objects::{DisruptionScope, InstanceZone};
@@ -11,7 +12,7 @@ use sim_traffic::internal::{DisruptedSubnet, SubnetMember};
 impl World {
     /// Reports the network ACLs of all hosts, after a fault has replaced or restored an ACL.
     pub(crate) fn sync_network_acls_to_traffic(&mut self, now: SimTime) {
-        if self.traffic.is_none() {
+        if !self.traffic.is_any() {
             return;
         }
         let mut members: Vec<(SubnetMember, Option<SubnetRef>)> = Vec::new();
@@ -29,24 +30,29 @@ impl World {
                 members.push((SubnetMember::Pod(server.id), subnet));
             }
         }
-        for (member, subnet) in members {
-            self.report_subnet_of(now, member, subnet);
+        for kind in self.traffic.kinds() {
+            members.iter().for_each(|(member, subnet)| self.report_subnet_of(now, kind, *member, *subnet));
         }
         self.sync_infrastructure_to_traffic(now);
     }
 
     /// Reports the network ACL of a node that is new to the traffic simulation.
-    pub(super) fn sync_acl_of_new_node_to_traffic(&mut self, now: SimTime, node: NodeId) {
+    pub(super) fn sync_acl_of_new_node_to_traffic(&mut self, now: SimTime, kind: TrafficKind, node: NodeId) {
         if self.vpc.has_acls() {
-            self.report_subnet_of(now, SubnetMember::Node(sim_traffic::NodeId(node.0)), self.subnet_of_node(node));
+            self.report_subnet_of(
+                now,
+                kind,
+                SubnetMember::Node(sim_traffic::NodeId(node.0)),
+                self.subnet_of_node(node),
+            );
         }
     }
 
-    fn report_subnet_of(&mut self, now: SimTime, member: SubnetMember, subnet: Option<SubnetRef>) {
+    fn report_subnet_of(&mut self, now: SimTime, kind: TrafficKind, member: SubnetMember, subnet: Option<SubnetRef>) {
         let disrupted = subnet.and_then(|subnet| {
             let allows_own_zone = self.vpc.acl_of(subnet)?.disruption.scope == DisruptionScope::AvailabilityZone;
             Some(DisruptedSubnet { index: subnet.index, allows_own_zone })
         });
-        self.traffic_state_mut().simulation.set_disrupted_subnet(now, member, disrupted);
+        self.traffic[kind].simulation.set_disrupted_subnet(now, member, disrupted);
     }
 }

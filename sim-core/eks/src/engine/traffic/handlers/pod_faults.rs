@@ -3,6 +3,7 @@
 use crate::cause::Cause;
 use crate::engine::event::Calendar;
 use crate::engine::faults::state::ActiveFault;
+use crate::engine::traffic::simulations::TrafficKind;
 use crate::engine::world::World;
 use crate::fault::{Effect, Target};
 use crate::ids::PodId;
@@ -14,18 +15,18 @@ use std::collections::BTreeMap;
 impl World {
     /// Updates a pod in the traffic simulation after a fault on the pod, its node or its volume has begun or ended.
     pub(crate) fn on_serving_pod_fault_changed(&mut self, now: SimTime, pod: PodId, cause: Cause) {
-        let Some(server) = self.traffic.as_ref().and_then(|traffic| Some(traffic.pods.get(&pod)?.server_index)) else {
-            return;
-        };
-        let active_cause = self.faults_on_pod(pod).last().and_then(|fault| fault.cause);
-        let exit_cause = &mut self.traffic_state_mut().last_pod_exit_causes[server];
-        *exit_cause = active_cause.or(exit_cause.filter(|exit_cause| Some(*exit_cause) != cause));
-        self.sync_pod_faults_to_traffic(now, pod);
+        for kind in self.traffic.kinds_with(pod) {
+            let active_cause = self.faults_on_pod(pod).last().and_then(|fault| fault.cause);
+            let server = self.traffic[kind].pods[&pod].server_index;
+            let exit_cause = &mut self.traffic[kind].last_pod_exit_causes[server];
+            *exit_cause = active_cause.or(exit_cause.filter(|exit_cause| Some(*exit_cause) != cause));
+            self.sync_pod_faults_to_traffic(now, kind, pod);
+        }
     }
 
     /// Reports the combined delay, packet loss and error rate of a pod's active faults to the traffic simulation.
-    pub(super) fn sync_pod_faults_to_traffic(&mut self, now: SimTime, pod: PodId) {
-        if !self.traffic_state_mut().pods.contains_key(&pod) {
+    pub(super) fn sync_pod_faults_to_traffic(&mut self, now: SimTime, kind: TrafficKind, pod: PodId) {
+        if !self.traffic[kind].pods.contains_key(&pod) {
             return;
         }
         let (delay_sum, success_rate) =
@@ -34,7 +35,7 @@ impl World {
                 _ => sum,
             });
         let (link, pod) = (self.pod_link_with_faults(pod), sim_traffic::PodId(pod.0));
-        let simulation = &mut self.traffic_state_mut().simulation;
+        let simulation = &mut self.traffic[kind].simulation;
         simulation.change(now, Change::PodLink { pod, delay: link.delay, loss: link.loss });
         simulation.change(now, Change::PodDelay(pod, delay_sum));
         simulation.change(now, Change::PodImpaired(pod, Impairment { errors: 1.0 - success_rate, ..Impairment::NONE }));
@@ -42,9 +43,9 @@ impl World {
 
     /// Returns the delay that faults add to the kubelet's probes, for each affected pod that serves requests. A delay
     /// of `None` means that the pod does not respond.
-    pub(super) fn probe_delays(&self, now: SimTime) -> BTreeMap<PodId, Option<SimDuration>> {
-        let affected = self.traffic.iter().filter(|_| self.faults.can_affect_pods());
-        let pods = affected.flat_map(|traffic| traffic.pods.keys().copied());
+    pub(super) fn probe_delays(&self, now: SimTime, kind: TrafficKind) -> BTreeMap<PodId, Option<SimDuration>> {
+        let affected = self.faults.can_affect_pods().then(|| &self.traffic[kind]);
+        let pods = affected.into_iter().flat_map(|traffic| traffic.pods.keys().copied());
         pods.filter(|pod| self.faults_on_pod(*pod).next().is_some())
             .map(|pod| (pod, self.draw_probe_network_delay(now, pod)))
             .collect()
@@ -57,7 +58,7 @@ impl World {
             _ => None,
         };
         for (workload, in_flight, cause) in self.faults.active().filter_map(limit).collect::<Vec<_>>() {
-            let Some(traffic) = &mut self.traffic else { return };
+            let Some(traffic) = &mut self.traffic.stated else { return };
             for pod in traffic.overloaded_pods(now, &self.cluster, workload, in_flight) {
                 let reason = "too many requests are in flight";
                 self.oom_kill_container(now, pod, cause, (EventKind::MemoryLimit, reason), calendar);

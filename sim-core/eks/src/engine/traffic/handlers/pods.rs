@@ -13,6 +13,7 @@ use crate::engine::event::{Calendar, Event};
 use crate::engine::kubelet::pod_startup::PodStartup;
 use crate::engine::metrics::failure_episodes::classify_pod_exit;
 use crate::engine::metrics::timeline::InvolvedObjects;
+use crate::engine::traffic::simulations::TrafficKind;
 use crate::engine::traffic::state::{ReadinessGate, ServingPod};
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId, WorkloadId};
@@ -23,21 +24,25 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 use sim_traffic::{Change, Endpoint, Process, ServiceId};
 
+/// A traffic simulation, and the index of a workload in its `traffic.servers`.
+type KindAndServer = (TrafficKind, usize);
+
 impl World {
     /// Reports a change in a pod's state to the traffic simulation, if the pod serves requests.
     #[inline]
     pub(crate) fn sync_pod_to_traffic(&mut self, now: SimTime, pod: PodId) {
-        let Some(traffic) = &self.traffic else { return };
-        let state = &self.cluster.pods[pod.index()];
-        if let (Some(server), Some(node)) = (traffic.server_index_of(state.deployment), state.node) {
-            self.sync_pod_process_to_traffic(now, pod, server, node);
+        for kind in self.traffic.kinds() {
+            let state = &self.cluster.pods[pod.index()];
+            if let (Some(server), Some(node)) = (self.traffic[kind].server_index_of(state.deployment), state.node) {
+                self.sync_pod_process_to_traffic(now, (kind, server), pod, node);
+            }
         }
     }
 
-    fn sync_pod_process_to_traffic(&mut self, now: SimTime, pod: PodId, server: usize, node: NodeId) {
+    fn sync_pod_process_to_traffic(&mut self, now: SimTime, (kind, server): KindAndServer, pod: PodId, node: NodeId) {
         let state = &self.cluster.pods[pod.index()];
         let (object, containers) = (state.object(), state.containers());
-        let entry = self.traffic_state_mut().pods.get(&pod).map(|entry| (entry.process, entry.endpoint));
+        let entry = self.traffic[kind].pods.get(&pod).map(|entry| (entry.process, entry.endpoint));
         let (before, endpoint) = entry.unwrap_or((Process::Gone, Endpoint::Absent));
         let process = match (object, containers) {
             (PodObjectState::Gone, _) | (_, Containers::Stopped) => Process::Gone,
@@ -49,30 +54,30 @@ impl World {
             _ => Process::Down,
         };
         if before == Process::Gone && process != Process::Gone {
-            self.add_pod_to_traffic(now, pod, server, node);
+            self.add_pod_to_traffic(now, (kind, server), pod, node);
         }
         if self.faults_on_pod(pod).next().is_some() {
-            self.sync_pod_faults_to_traffic(now, pod);
+            self.sync_pod_faults_to_traffic(now, kind, pod);
         }
         let [was_up, is_up] = [before, process].map(|process| matches!(process, Process::Serving | Process::Frozen));
         if is_up && !was_up {
             let startup = PodStartup { model: &self.model, key: self.key, pod: &self.cluster.pods[pod.index()] };
-            let traffic = self.traffic.as_mut().expect("the plan has traffic");
+            let traffic = &mut self.traffic[kind];
             traffic.start_probes(now, pod, startup);
             traffic.start_sidecar(now, pod);
         }
         let is_running = (object, containers) == (PodObjectState::Bound, Containers::Running);
         if was_up && !is_running {
             let (exit, cause) = (classify_pod_exit(&self.cluster, pod, node), self.pod_exit_cause(pod, node));
-            self.traffic_state_mut().last_pod_exit_causes[server] = cause;
-            self.metrics.service_pod_history.record_pod_exit(now, server, exit, cause);
+            self.traffic[kind].last_pod_exit_causes[server] = cause;
+            self.traffic[kind].pod_history.record_pod_exit(now, server, exit, cause);
         }
         // Two kinds of pod leave the EndpointSlice although their Ready condition does not change. One is a pod that
         // stops running while its readiness gate is closed. The other is a terminating pod that has exited.
         if endpoint == Endpoint::Gated && !is_running || endpoint == Endpoint::Terminating && process == Process::Gone {
-            self.traffic_state_mut().set_endpoint_state(now, pod, Endpoint::Absent);
+            self.traffic[kind].set_endpoint_state(now, pod, Endpoint::Absent);
         }
-        self.traffic_state_mut().set_process_state(now, pod, process);
+        self.traffic[kind].set_process_state(now, pod, process);
     }
 
     fn pod_exit_cause(&self, pod: PodId, node: NodeId) -> Cause {
@@ -84,10 +89,10 @@ impl World {
         }
     }
 
-    fn add_pod_to_traffic(&mut self, now: SimTime, pod: PodId, server: usize, node: NodeId) {
-        self.sync_node_to_traffic(now, node);
-        let Some(traffic) = &self.traffic else { return };
-        let mut gated = self.model.traffic.load_balancers.iter().filter(|balancer| balancer.readiness_gate);
+    fn add_pod_to_traffic(&mut self, now: SimTime, (kind, server): KindAndServer, pod: PodId, node: NodeId) {
+        self.report_node(now, kind, node);
+        let traffic = &self.traffic[kind];
+        let mut gated = traffic.model.traffic.load_balancers.iter().filter(|balancer| balancer.readiness_gate);
         let has_gate = gated.any(|balancer| traffic.frontends[server].contains(&balancer.server));
         let gate = if has_gate && !self.cluster.pods[pod.index()].is_ready() {
             ReadinessGate::Closed
@@ -98,55 +103,50 @@ impl World {
             pod: sim_traffic::PodId(pod.0),
             service: ServiceId(server as u16),
             node: sim_traffic::NodeId(node.0),
-            cpu_limit_milli: self.model.traffic.servers[server].cpu_limit_milli,
+            cpu_limit_milli: traffic.model.traffic.servers[server].cpu_limit_milli,
         };
-        self.traffic_state_mut().simulation.change(now, added);
-        self.traffic_state_mut().pods.insert(pod, ServingPod::new(server, node, gate));
+        self.traffic[kind].simulation.change(now, added);
+        self.traffic[kind].pods.insert(pod, ServingPod::new(server, node, gate));
     }
 
-    /// Reports a pod's endpoint state to the traffic simulation after the pod's EndpointSlice has been written.
+    /// Reports a pod's endpoint state to the traffic simulations after the pod's EndpointSlice has been written.
     pub(crate) fn sync_endpoint_to_traffic(&mut self, now: SimTime, pod: PodId) {
-        let Some(entry) = self.traffic.as_ref().and_then(|traffic| traffic.pods.get(&pod)) else { return };
-        let (state, server, node, before) =
-            (&self.cluster.pods[pod.index()], entry.server_index, entry.node, entry.endpoint);
-        let still_serves = before != Endpoint::Absent && entry.process != Process::Gone;
-        let endpoint = match state.object() {
-            _ if state.is_ready() && !state.is_left_out => Endpoint::Ready,
-            PodObjectState::Terminating if still_serves => Endpoint::Terminating,
-            _ => Endpoint::Absent,
-        };
-        self.traffic_state_mut().set_endpoint_state(now, pod, endpoint);
-        if before == Endpoint::Ready && endpoint != Endpoint::Ready {
-            let cause = self.request_failure_cause(server, Some(node));
-            self.record_serving_pod_event(
-                now,
-                server,
-                cause,
-                EventKind::TrafficEndpointRemoved,
-                "is no longer a ready endpoint",
-            );
-            self.record_stuck_connections(now, server, node, cause);
-            if let Some(traffic) = &mut self.traffic
-                && !traffic.pods.values().any(|other| (other.server_index, other.endpoint) == (server, Endpoint::Ready))
+        for kind in self.traffic.kinds_with(pod) {
+            let (state, traffic) = (&self.cluster.pods[pod.index()], &mut self.traffic[kind]);
+            let ServingPod { server_index: server, node, endpoint: before, process, .. } = traffic.pods[&pod];
+            let endpoint = match state.object() {
+                _ if state.is_ready() && !state.is_left_out => Endpoint::Ready,
+                PodObjectState::Terminating if before != Endpoint::Absent && process != Process::Gone => {
+                    Endpoint::Terminating
+                }
+                _ => Endpoint::Absent,
+            };
+            traffic.set_endpoint_state(now, pod, endpoint);
+            let is_removed = before == Endpoint::Ready && endpoint != Endpoint::Ready;
+            if is_removed
+                && !traffic.pods.values().any(|it| (it.server_index, it.endpoint) == (server, Endpoint::Ready))
             {
                 traffic.update_fail_open_targets(now, &self.cluster);
             }
-        } else if before != Endpoint::Ready && endpoint == Endpoint::Ready && now > SimTime::ZERO {
-            let cause = self.cluster.pods[pod.index()].story;
-            self.record_serving_pod_event(
-                now,
-                server,
-                cause,
-                EventKind::TrafficEndpointAdded,
-                "becomes a ready endpoint",
-            );
+            if kind == TrafficKind::Stated && is_removed {
+                let (cause, action) = (self.request_failure_cause(server, Some(node)), "is no longer a ready endpoint");
+                self.record_serving_pod_event(now, (kind, server), cause, EventKind::TrafficEndpointRemoved, action);
+                self.record_stuck_connections(now, server, node, cause);
+            } else if kind == TrafficKind::Stated
+                && endpoint == Endpoint::Ready
+                && before != endpoint
+                && now > SimTime::ZERO
+            {
+                let (cause, action) = (state.story, "becomes a ready endpoint");
+                self.record_serving_pod_event(now, (kind, server), cause, EventKind::TrafficEndpointAdded, action);
+            }
         }
     }
 
     /// Records a timeline event if gRPC clients stay connected to a pod on a failed node. They stay connected because
     /// removing an endpoint affects only new connections.
     fn record_stuck_connections(&mut self, now: SimTime, server: usize, node: NodeId, cause: Cause) {
-        let Some(traffic) = &self.traffic else { return };
+        let traffic = &self.traffic[TrafficKind::Stated];
         // Calls through a sidecar do not get stuck, because the sidecar closes the connection when the endpoint is
         // removed.
         let is_multiplexed = |frontend: &usize| {
@@ -158,64 +158,64 @@ impl World {
         if !self.cluster.nodes[node.index()].lives() && traffic.frontends[server].iter().any(is_multiplexed) {
             let limit = show_duration(self.model.parameters.app_client.dead_after);
             let action = format!("is down, but gRPC clients keep their connections to it open for {limit}");
-            self.record_serving_pod_event(now, server, cause, EventKind::TrafficConnectionKept, &action);
+            self.record_serving_pod_event(
+                now,
+                (TrafficKind::Stated, server),
+                cause,
+                EventKind::TrafficConnectionKept,
+                &action,
+            );
         }
     }
 
     /// Starts a pod's preStop hook at time `from`, and schedules SIGTERM for the end of the hook.
     pub(crate) fn run_pre_stop_hook(&mut self, from: SimTime, pod: PodId, calendar: &mut Calendar) {
         let delay = self.begin_proxy_shutdown(from, pod, calendar);
-        let Some(entry) = self.traffic.as_ref().and_then(|traffic| traffic.pods.get(&pod)) else { return };
         let state = &self.cluster.pods[pod.index()];
         let sigterm = from + self.model.pod_start(state.deployment).stop.pre_stop;
-        calendar.schedule(sigterm + delay, Event::Traffic(TrafficStep::Sigterm(pod, state.life())));
-        let settings = self.model.objects.traffic.servers.get(&self.model.traffic.servers[entry.server_index].name);
-        if let Some(step) = settings.and_then(|settings| settings.fails_health_check) {
-            let start = if step == TerminationStep::Sigterm { sigterm } else { from };
-            self.traffic_state_mut().simulation.fail_health_checks(sim_traffic::PodId(pod.0), start);
+        if self.traffic.kinds_with(pod).next().is_some() {
+            calendar.schedule(sigterm + delay, Event::Traffic(TrafficStep::Sigterm(pod, state.life())));
+        }
+        for kind in self.traffic.kinds_with(pod) {
+            let traffic = &mut self.traffic[kind];
+            let name = &traffic.model.traffic.servers[traffic.pods[&pod].server_index].name;
+            if let Some(step) = traffic.model.objects.traffic.servers.get(name).and_then(|it| it.fails_health_check) {
+                let start = if step == TerminationStep::Sigterm { sigterm } else { from };
+                traffic.simulation.fail_health_checks(sim_traffic::PodId(pod.0), start);
+            }
         }
     }
 
     pub(super) fn on_serving_pod_sigterm(&mut self, now: SimTime, pod: PodId, generation: u32) {
         let is_current = self.cluster.pods[pod.index()].life() == generation;
-        let entry =
-            self.traffic_state_mut().pods.get(&pod).filter(|entry| is_current && entry.process == Process::Serving);
-        let Some(server) = entry.map(|entry| entry.server_index) else { return };
-        let process = match self.model.traffic.servers[server].on_sigterm {
-            OnSigterm::Drain => Process::Closing,
-            OnSigterm::Exit => Process::Down,
-            OnSigterm::Ignore => return,
-        };
-        self.traffic_state_mut().set_process_state(now, pod, process);
-        let cause = self.traffic_state_mut().last_pod_exit_causes[server];
-        self.record_serving_pod_event(
-            now,
-            server,
-            cause,
-            EventKind::TrafficSigterm,
-            "receives SIGTERM and closes its port",
-        );
+        for kind in self.traffic.kinds_with(pod).filter(|_| is_current) {
+            let traffic = &mut self.traffic[kind];
+            let ServingPod { server_index: server, process, .. } = traffic.pods[&pod];
+            let process = match traffic.model.traffic.servers[server].on_sigterm {
+                OnSigterm::Drain if process == Process::Serving => Process::Closing,
+                OnSigterm::Exit if process == Process::Serving => Process::Down,
+                _ => continue,
+            };
+            traffic.set_process_state(now, pod, process);
+            if kind == TrafficKind::Stated {
+                let (cause, action) = (traffic.last_pod_exit_causes[server], "receives SIGTERM and closes its port");
+                self.record_serving_pod_event(now, (kind, server), cause, EventKind::TrafficSigterm, action);
+            }
+        }
     }
 
     /// Records a timeline event about a pod of the workload `server`. `action` completes the sentence "NAME pod ...".
     pub(super) fn record_serving_pod_event(
         &mut self,
         now: SimTime,
-        server: usize,
+        (kind, server): KindAndServer,
         cause: Cause,
-        kind: EventKind,
+        event: EventKind,
         action: &str,
     ) -> Cause {
-        let traffic = &self.model.traffic;
-        let text = || format!("{} pod {action}", traffic.servers[server].name);
-        let workload = WorkloadId(traffic.servers[server].deployment as u32);
-        self.metrics.timeline.record(
-            now,
-            Weight::Step,
-            cause,
-            kind,
-            InvolvedObjects::from(workload).with_dedup_key(server as u64),
-            text,
-        )
+        let config = &self.traffic[kind].model.traffic.servers[server];
+        let text = || format!("{} pod {action}", config.name);
+        let subject = InvolvedObjects::from(WorkloadId(config.deployment as u32)).with_dedup_key(server as u64);
+        self.metrics.timeline.record(now, Weight::Step, cause, event, subject, text)
     }
 }

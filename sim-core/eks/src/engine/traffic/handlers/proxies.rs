@@ -11,6 +11,8 @@ use crate::engine::cluster::pod::Containers;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::network::zones::NetworkLocation;
 use crate::engine::traffic::proxies::ProxyContainerKind;
+use crate::engine::traffic::simulations::TrafficKind;
+use crate::engine::traffic::state::ServingPod;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::record::{EventKind, Weight};
@@ -25,7 +27,12 @@ impl World {
     /// The kubelet stops ordinary containers in parallel, each after its own preStop hook. It stops native sidecars
     /// afterwards (`killContainersWithSyncResult` in kuberuntime_container.go).
     pub(super) fn begin_proxy_shutdown(&mut self, from: SimTime, pod: PodId, calendar: &mut Calendar) -> SimDuration {
-        match self.traffic.as_ref().and_then(|traffic| traffic.proxy_of_pod(pod)).map(|proxy| proxy.container_kind) {
+        match self
+            .traffic
+            .kinds()
+            .find_map(|kind| self.traffic[kind].proxy_of_pod(pod))
+            .map(|proxy| proxy.container_kind)
+        {
             Some(ProxyContainerKind::Gateway { shutdown_delay }) => return shutdown_delay,
             Some(ProxyContainerKind::ClassicSidecar { exits_after }) => {
                 calendar.schedule(from + exits_after, Event::SidecarExit(pod, self.cluster.pods[pod.index()].life()));
@@ -38,25 +45,29 @@ impl World {
     /// Stops a sidecar that has finished draining. This applies only to sidecars that run as ordinary containers.
     pub(crate) fn on_sidecar_exit(&mut self, now: SimTime, pod: PodId, generation: u32) {
         let is_current = self.cluster.pods[pod.index()].life() == generation;
-        let entry =
-            self.traffic_state_mut().pods.get(&pod).filter(|entry| is_current && entry.process != Process::Gone);
-        let Some((server, process)) = entry.map(|entry| (entry.server_index, entry.process)) else { return };
-        let traffic = self.traffic_state_mut();
-        traffic.simulation.set_sidecar(now, sim_traffic::PodId(pod.0), false);
-        traffic.last_change_at = now;
-        if process == Process::Serving {
-            let (cause, action) =
-                (traffic.last_pod_exit_causes[server], "loses its sidecar while the application is still serving");
-            self.record_serving_pod_event(now, server, cause, EventKind::TrafficSidecarExited, action);
+        for kind in self.traffic.kinds_with(pod).filter(|_| is_current) {
+            let traffic = &mut self.traffic[kind];
+            let ServingPod { server_index: server, process, .. } = traffic.pods[&pod];
+            if process == Process::Gone {
+                continue;
+            }
+            traffic.simulation.set_sidecar(now, sim_traffic::PodId(pod.0), false);
+            traffic.last_change_at = now;
+            if process == Process::Serving {
+                let (cause, action) =
+                    (traffic.last_pod_exit_causes[server], "loses its sidecar while the application is still serving");
+                self.record_serving_pod_event(now, (kind, server), cause, EventKind::TrafficSidecarExited, action);
+            }
         }
     }
 
     /// Freezes the endpoint list of each proxy that no longer receives endpoint updates. Unfreezes the list when the
     /// updates resume.
-    pub(super) fn update_proxy_watches(&mut self, now: SimTime) {
-        let Some(traffic) = self.traffic.as_ref().filter(|state| state.proxies.iter().any(Option::is_some)) else {
+    pub(super) fn update_proxy_watches(&mut self, now: SimTime, kind: TrafficKind) {
+        let traffic = &self.traffic[kind];
+        if traffic.proxies.iter().all(Option::is_none) {
             return;
-        };
+        }
         let mut control_plane_nodes: BTreeMap<WorkloadId, Vec<NodeId>> = BTreeMap::new();
         let mut changed = Vec::new();
         for (&pod, entry) in traffic.pods.iter().filter(|(_, entry)| entry.process != Process::Gone) {
@@ -74,7 +85,7 @@ impl World {
             }
         }
         for (pod, node, control_plane, frozen) in changed {
-            let traffic = self.traffic_state_mut();
+            let traffic = &mut self.traffic[kind];
             traffic.pods.entry(pod).and_modify(|entry| entry.endpoints_frozen = frozen);
             traffic.simulation.freeze_endpoints(now, sim_traffic::PodId(pod.0), frozen);
             if frozen && self.cluster.nodes[node.index()].lives() {

@@ -7,6 +7,7 @@
 
 use crate::engine::cluster::pod::{Containers, PodObjectState};
 use crate::engine::event::Calendar;
+use crate::engine::traffic::simulations::TrafficKind;
 use crate::engine::traffic::state::ReadinessGate;
 use crate::engine::world::World;
 use crate::ids::PodId;
@@ -17,36 +18,41 @@ use sim_traffic::Endpoint;
 impl World {
     /// Returns whether a running pod is held unready by a closed readiness gate or a failing readiness probe.
     pub(crate) fn is_held_unready(&self, pod: PodId) -> bool {
-        let Some(entry) = self.traffic.as_ref().and_then(|traffic| traffic.pods.get(&pod)) else {
-            return self.cpu.as_ref().is_some_and(|cpu| {
-                self.cluster.pods[pod.index()].node.is_some_and(|node| cpu.is_unready_from_starvation(pod, node))
-            });
+        let is_held = |kind| {
+            let (traffic, entry) = (&self.traffic[kind], &self.traffic[kind].pods[&pod]);
+            entry.readiness_gate != ReadinessGate::Open
+                || entry.readiness_prober.is_failing(traffic.model.traffic.servers[entry.server_index].readiness_probe)
         };
-        entry.readiness_gate != ReadinessGate::Open
-            || entry.readiness_prober.is_failing(self.model.traffic.servers[entry.server_index].readiness_probe)
+        // The probes of stated traffic already wait for CPU.
+        let cpu = self.cpu.as_ref().filter(|_| self.traffic.kinds_with(pod).all(|kind| kind != TrafficKind::Stated));
+        let node = self.cluster.pods[pod.index()].node;
+        self.traffic.kinds_with(pod).any(is_held)
+            || cpu.zip(node).is_some_and(|(cpu, node)| cpu.is_unready_from_starvation(pod, node))
     }
 
     /// Registers a pod as a load balancer target once its containers are ready, although its readiness gate is still
     /// closed.
     pub(crate) fn on_containers_ready(&mut self, now: SimTime, pod: PodId) {
         let poll_at = now + self.model.parameters.lb_controller.gate_period;
-        let entry = self.traffic.as_mut().and_then(|traffic| traffic.pods.get_mut(&pod));
-        if let Some(entry) =
-            entry.filter(|entry| entry.readiness_gate != ReadinessGate::Open && entry.endpoint == Endpoint::Absent)
-        {
-            entry.readiness_gate = ReadinessGate::NextPollAt(poll_at);
-            self.traffic_state_mut().set_endpoint_state(now, pod, Endpoint::Gated);
+        for kind in self.traffic.kinds() {
+            let entry = self.traffic[kind].pods.get_mut(&pod);
+            if let Some(entry) =
+                entry.filter(|entry| entry.readiness_gate != ReadinessGate::Open && entry.endpoint == Endpoint::Absent)
+            {
+                entry.readiness_gate = ReadinessGate::NextPollAt(poll_at);
+                self.traffic[kind].set_endpoint_state(now, pod, Endpoint::Gated);
+            }
         }
     }
 
-    pub(super) fn poll_readiness_gates(&mut self, now: SimTime, calendar: &mut Calendar) {
-        if !self.model.traffic.load_balancers.iter().any(|balancer| balancer.readiness_gate)
-            || !self.is_lb_controller_working(now)
+    pub(super) fn poll_readiness_gates(&mut self, now: SimTime, kind: TrafficKind, calendar: &mut Calendar) {
+        if !self.traffic[kind].model.traffic.load_balancers.iter().any(|balancer| balancer.readiness_gate)
+            || !self.is_lb_controller_working(now, kind)
         {
             return;
         }
         let next_poll = ReadinessGate::NextPollAt(now + self.model.parameters.lb_controller.gate_period);
-        let (traffic, mut opened) = (self.traffic_state_mut(), Vec::new());
+        let (traffic, mut opened) = (&mut self.traffic[kind], Vec::new());
         for (pod, entry) in &mut traffic.pods {
             if matches!(entry.readiness_gate, ReadinessGate::NextPollAt(due) if due <= now) {
                 let is_open = traffic.simulation.at(now).gate_is_open(sim_traffic::PodId(pod.0));
@@ -56,17 +62,23 @@ impl World {
         }
         for (pod, server) in opened {
             let cause = self.cluster.pods[pod.index()].story;
-            self.record_serving_pod_event(now, server, cause, EventKind::TrafficGateOpen, "passes its readiness gate");
+            self.record_serving_pod_event(
+                now,
+                (kind, server),
+                cause,
+                EventKind::TrafficGateOpen,
+                "passes its readiness gate",
+            );
             self.sync_pod(now, pod, calendar);
         }
     }
 
-    pub(super) fn probe_serving_pods(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let delays = self.probe_delays(now);
-        let Some(traffic) = self.traffic.as_deref_mut() else { return };
+    pub(super) fn probe_serving_pods(&mut self, now: SimTime, kind: TrafficKind, calendar: &mut Calendar) {
+        let delays = self.probe_delays(now, kind);
+        let traffic = &mut self.traffic[kind];
         let (mut to_restart, mut unready, mut to_report) = (Vec::new(), Vec::new(), Vec::new());
         for (&pod, entry) in &mut traffic.pods {
-            let (config, state) = (&self.model.traffic.servers[entry.server_index], &self.cluster.pods[pod.index()]);
+            let (config, state) = (&traffic.model.traffic.servers[entry.server_index], &self.cluster.pods[pod.index()]);
             if (state.object(), state.containers()) != (PodObjectState::Bound, Containers::Running) {
                 continue;
             }
@@ -82,8 +94,8 @@ impl World {
         }
         for server in unready {
             let (cause, action) = (self.faults.latest_cause, "fails its readiness probe (timeout) and becomes unready");
-            self.traffic_state_mut().last_pod_exit_causes[server] =
-                self.record_serving_pod_event(now, server, cause, EventKind::TrafficUnready, action);
+            self.traffic[kind].last_pod_exit_causes[server] =
+                self.record_serving_pod_event(now, (kind, server), cause, EventKind::TrafficUnready, action);
         }
         to_report.into_iter().for_each(|pod| self.sync_pod(now, pod, calendar));
         to_restart
@@ -91,7 +103,7 @@ impl World {
         for (pod, server) in to_restart {
             let (cause, action) = (self.faults.latest_cause, "fails its liveness probe (timeout) and is restarted");
             self.cluster.pods[pod.index()].story =
-                self.record_serving_pod_event(now, server, cause, EventKind::TrafficRestarted, action);
+                self.record_serving_pod_event(now, (kind, server), cause, EventKind::TrafficRestarted, action);
             self.restart_container(now, pod, calendar);
         }
     }

@@ -1,6 +1,7 @@
 //! Timeline events for load balancer changes and client-visible failures.
 
 use crate::cause::Cause;
+use crate::engine::traffic::simulations::TrafficKind;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
 use crate::quantity::show_duration;
@@ -10,11 +11,11 @@ use sim_traffic::{BalancerEvent, BalancerId, Cause as Failed, GroupHealth, Group
 
 impl World {
     /// Records timeline events for the load balancer changes since the last traffic sync.
-    pub(super) fn record_load_balancer_events(&mut self, now: SimTime) {
-        for (at, balancer_event) in self.traffic_state_mut().simulation.take_moments(now) {
+    pub(super) fn record_load_balancer_events(&mut self, now: SimTime, events: Vec<(SimTime, BalancerEvent)>) {
+        for (at, balancer_event) in events {
             // Timeline events must stay in time order, so this one may be recorded up to one sync period late.
             let at = at.max(self.metrics.timeline.newest_event_time());
-            self.traffic_state_mut().last_change_at = now;
+            self.traffic[TrafficKind::Stated].last_change_at = now;
             match balancer_event {
                 BalancerEvent::Target(group, target, event) => self.record_target_event(at, group, target, event),
                 BalancerEvent::Group(group, health) => self.record_target_group_health(at, group, health),
@@ -40,7 +41,7 @@ impl World {
         let (target_kind, node, target_cause) = match target {
             Target::Node(node) => ("node", Some(NodeId(node.0)), self.cluster.nodes[node.index()].story),
             Target::Pod(pod) => {
-                let node = self.traffic_state_mut().pods.get(&PodId(pod.0)).map(|entry| entry.node);
+                let node = self.traffic[TrafficKind::Stated].pods.get(&PodId(pod.0)).map(|entry| entry.node);
                 ("pod", node, self.cluster.pods[pod.index()].story)
             }
         };
@@ -105,7 +106,7 @@ impl World {
         let (model, latest_fault) = (self.model.clone(), self.faults.latest_cause);
         let quiet_time = model.parameters.app_client.quiet_time;
         for (index, source) in model.traffic.sources.iter().enumerate() {
-            let Some(traffic) = &mut self.traffic else { return };
+            let Some(traffic) = &mut self.traffic.stated else { return };
             let burst = &mut self.metrics.failure_bursts[index];
             let mut weight = if burst.is_burst_in_progress() { Weight::Step } else { Weight::Turn };
             for (failed, service) in burst.update_failure_counts(now, traffic.simulation.at(now).failures(index)) {
@@ -153,7 +154,7 @@ impl World {
                 let at = from.max(self.metrics.timeline.newest_event_time());
                 let event =
                     self.metrics.timeline.record(at, Weight::Turn, None, EventKind::TrafficSurge, index as u64, text);
-                for backend in self.traffic.iter().flat_map(|traffic| &traffic.backends[source.server]) {
+                for backend in self.traffic.stated.iter().flat_map(|traffic| &traffic.backends[source.server]) {
                     self.cluster.cpu_loads[self.model.traffic.servers[*backend].deployment].story = event;
                 }
                 self.faults.latest_cause = event;
@@ -168,7 +169,7 @@ impl World {
     pub(super) fn request_failure_cause(&self, server: usize, node: Option<NodeId>) -> Cause {
         let host = node.map(|node| &self.cluster.nodes[node.index()]);
         let node_cause = host.filter(|host| !host.lives() || !host.is_schedulable()).and_then(|host| host.story);
-        let traffic = self.traffic.as_ref()?;
+        let traffic = self.traffic.stated.as_ref()?;
         let pod_cause =
             traffic.backends[server].iter().filter_map(|backend| traffic.last_pod_exit_causes[*backend]).max();
         node_cause.or(pod_cause).or(self.faults.latest_cause)

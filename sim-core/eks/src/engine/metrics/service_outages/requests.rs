@@ -1,0 +1,278 @@
+//! Turns the failed requests of one traffic simulation into the outages and losses of services.
+//!
+//! The requests that a service receives from outside and from other workloads are judged apart, because a failure of
+//! its load balancer affects only the first. An ingress controller or gateway is charged only with the requests that
+//! fail at its own pods or load balancer.
+
+use super::conditions::{Conditions, OwnFailure};
+use super::failing_periods::{FailingWindow, failing_periods};
+use crate::model::Model;
+use crate::model::request_paths::RequestPaths;
+use crate::objects::{ServiceLimits, SyntheticTraffic};
+use crate::record::{NeedKind, RequestLoss, senders};
+use crate::spec::ServiceGraph;
+use sim_kernel::{SimDuration, SimTime};
+use sim_traffic::{Cause, Counts, Failure, Flow};
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+/// The requests of one traffic simulation, at the end of a run.
+pub(crate) struct SimulatedRequests<'a> {
+    /// The model whose traffic was simulated.
+    pub model: &'a Model,
+    pub is_synthetic: bool,
+    pub flows: &'a [Flow],
+    /// For each target group, the periods in which it had no healthy target.
+    pub without_target: &'a [Vec<Range<SimTime>>],
+}
+
+/// A period in which most of a service's requests failed for one reason.
+#[derive(Clone, Debug)]
+pub(super) struct RequestOutage {
+    pub service: usize,
+    pub period: Range<SimTime>,
+    pub failure: OwnFailure,
+    /// The other service at which the requests failed, and its role. `None` if they failed at the service itself.
+    pub origin: Option<(usize, NeedKind)>,
+}
+
+/// The outages and losses of all services, from all traffic simulations.
+#[derive(Default)]
+pub(super) struct RequestResults {
+    pub outages: Vec<RequestOutage>,
+    /// Each loss, with the index of its service.
+    pub losses: Vec<(usize, RequestLoss)>,
+}
+
+/// The requests that count together for one service.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Stream {
+    service: usize,
+    is_in_cluster: bool,
+    is_gateway: bool,
+}
+
+/// Reads the requests of one simulation.
+pub(super) struct RequestReader<'a> {
+    pub requests: &'a SimulatedRequests<'a>,
+    pub graph: &'a ServiceGraph,
+    pub conditions: &'a Conditions,
+    pub measured: Range<SimTime>,
+}
+
+impl RequestReader<'_> {
+    pub fn add_to(&self, results: &mut RequestResults) {
+        let SimulatedRequests { model, flows, is_synthetic, .. } = *self.requests;
+        let has_failures = |flow: &Flow| flow.windows.iter().any(|counts| !counts.losses.is_empty());
+        let has_failures: Vec<bool> = flows.iter().map(has_failures).collect();
+        if !has_failures.contains(&true) {
+            return;
+        }
+        let paths = RequestPaths::of(model, self.graph);
+        let names: Vec<String> = senders(&model.full_traffic()).collect();
+        let threshold = ServiceLimits::error_rate_of(model.objects.service_limits.as_ref());
+        let streams = self.streams(&paths).into_iter();
+        for (stream, members) in streams.filter(|(_, members)| members.iter().any(|flow| has_failures[*flow])) {
+            let (windows, degraded) = self.failing_windows(stream, &members, &paths);
+            if windows.is_empty() {
+                continue;
+            }
+            for period in failing_periods(&windows, threshold) {
+                self.add_outages(stream.service, &members, period, &paths, &mut results.outages);
+            }
+            let loss = RequestLoss {
+                service: self.graph.services()[stream.service].name.clone(),
+                senders: members.iter().map(|flow| names[*flow].clone()).collect(),
+                is_synthetic,
+                is_in_cluster: stream.is_in_cluster,
+                lost: windows.iter().map(|window| window.time_of(window.failed)).sum(),
+                degraded,
+            };
+            results.losses.push((stream.service, loss));
+        }
+    }
+
+    /// Returns the flows of each stream. The calls of synthetic requests are left out, because their number is unknown
+    /// while their sources pause.
+    fn streams(&self, paths: &RequestPaths<'_>) -> BTreeMap<Stream, Vec<usize>> {
+        let SimulatedRequests { model, flows, is_synthetic, .. } = *self.requests;
+        let mut streams: BTreeMap<Stream, Vec<usize>> = BTreeMap::new();
+        let mut add = |flow: usize, server: usize, is_in_cluster: bool, is_gateway: bool| {
+            for &service in paths.services_of(server).iter().filter(|it| !self.graph.services()[**it].is_dependency) {
+                let members = streams.entry(Stream { service, is_in_cluster, is_gateway }).or_default();
+                members.extend((members.last() != Some(&flow)).then_some(flow));
+            }
+        };
+        for (flow, source) in model.traffic.sources.iter().enumerate() {
+            let (path, is_in_cluster) = (paths.path_of(source), source.load_balancer.is_none());
+            path.gateways.iter().for_each(|server| add(flow, *server, is_in_cluster, true));
+            path.destinations.iter().for_each(|server| add(flow, *server, is_in_cluster, false));
+        }
+        for (flow, call) in flows.iter().enumerate().skip(model.traffic.sources.len()).filter(|_| !is_synthetic) {
+            add(flow, call.service.index(), true, paths.is_gateway(call.service.index()));
+        }
+        streams
+    }
+
+    /// Returns the windows in which requests of a stream failed, and the time for [`RequestLoss::degraded`].
+    fn failing_windows(
+        &self,
+        stream: Stream,
+        members: &[usize],
+        paths: &RequestPaths<'_>,
+    ) -> (Vec<FailingWindow>, SimDuration) {
+        let SimulatedRequests { model, flows, is_synthetic, .. } = *self.requests;
+        // A caller that cannot resolve a service's name is down itself, but that service still works.
+        let is_charged = |failure: Failure| match paths.services_of(failure.at.index()).contains(&stream.service) {
+            true => !(stream.is_in_cluster && failure.cause == Cause::Dns),
+            false => !stream.is_gateway,
+        };
+        let excuses_failed_zones = self.graph.services()[stream.service].has_default_limit;
+        let (mut windows, mut degraded, mut succeeded_before) = (Vec::new(), SimDuration::ZERO, 0.0);
+        let mut ignored_until = SimTime::ZERO;
+        for index in crate::engine::metrics::traffic::windows_overlapping(model, self.measured.start, self.measured.end)
+        {
+            let start = SimTime::ZERO + model.window() * index as u64;
+            let length = model.window().min(self.measured.end - start);
+            let counts = members.iter().filter_map(|flow| flows[*flow].windows.get(index));
+            let mut sent = counts.clone().map(|counts| counts.sent).sum::<u64>() as f64;
+            if is_synthetic {
+                sent = sent.max(members.len() as f64 * length.as_secs_f64() * SyntheticTraffic::requests_per_second());
+            }
+            let Some((window, in_failed_zone)) = sum_failures(counts, is_charged, start..start + length, sent) else {
+                (succeeded_before, ignored_until) = (succeeded_before + sent, SimTime::ZERO);
+                continue;
+            };
+            if is_synthetic && !self.has_started(window, paths) {
+                ignored_until = window.last + SyntheticTraffic::FIRST_REGISTRATION_MAX;
+            }
+            if window.first < ignored_until || window.last < self.measured.start {
+                succeeded_before += sent;
+                continue;
+            }
+            let counted = window.failed - if excuses_failed_zones { in_failed_zone } else { 0.0 };
+            if counted > ServiceLimits::DEGRADED_ERROR_RATE * window.sent_while_failing() && counted > 1.0 {
+                degraded += window.time_of(window.sent_while_failing());
+            }
+            windows.push(FailingWindow { succeeded_before: std::mem::take(&mut succeeded_before), ..window });
+        }
+        (windows, degraded)
+    }
+
+    /// Returns whether the service at which a window's requests failed had ever worked since it was last scaled to zero.
+    fn has_started(&self, window: FailingWindow, paths: &RequestPaths<'_>) -> bool {
+        let services = paths.services_of(window.failure.at.index()).iter();
+        let members = services.flat_map(|service| &self.graph.services()[*service].members);
+        [window.first, window.last].iter().all(|at| members.clone().any(|it| self.conditions.has_started(*at, *it)))
+    }
+
+    /// Adds the outages of one failing period. A new outage starts when the reason changes.
+    fn add_outages(
+        &self,
+        service: usize,
+        members: &[usize],
+        period: &[FailingWindow],
+        paths: &RequestPaths<'_>,
+        outages: &mut Vec<RequestOutage>,
+    ) {
+        for (index, window) in period.iter().enumerate() {
+            let is_unfinished = window.successes_around_failures()[1] < 1.0 && self.is_last_to_send(members, window);
+            let last = if is_unfinished { self.measured.end } else { window.last };
+            let span = window.first.max(self.measured.start)..period.get(index + 1).map_or(last, |next| next.first);
+            let origin = self.origin_of(service, window.failure, paths);
+            let mut add = |period: Range<SimTime>, failure| match outages.last_mut() {
+                _ if period.is_empty() => {}
+                Some(it)
+                    if (it.service, it.period.end, it.failure, it.origin)
+                        == (service, period.start, failure, origin) =>
+                {
+                    it.period.end = period.end;
+                }
+                _ => outages.push(RequestOutage { service, period, failure, origin }),
+            };
+            let (mut from, failure) = (span.start, own_failure(window.failure.cause));
+            for without in self.periods_without_target(members, window.failure, paths) {
+                let overlap = without.start.max(from)..without.end.min(span.end);
+                if !overlap.is_empty() {
+                    add(from..overlap.start, failure);
+                    from = overlap.end;
+                    add(overlap, OwnFailure::NoHealthyTarget);
+                }
+            }
+            add(from..span.end, failure);
+        }
+    }
+
+    /// Returns whether a stream still receives requests at the end of the run, and none of them came after `window`.
+    fn is_last_to_send(&self, members: &[usize], window: &FailingWindow) -> bool {
+        let SimulatedRequests { model, flows, is_synthetic, .. } = *self.requests;
+        let next = (window.start.as_nanos() / model.window().as_nanos()) as usize + 1;
+        let later = members.iter().flat_map(|flow| flows[*flow].windows.iter().skip(next));
+        let silence = self.measured.end.saturating_since(window.start + window.length);
+        match is_synthetic {
+            true => silence == SimDuration::ZERO,
+            false => later.map(|counts| counts.sent).sum::<u64>() == 0 && silence <= window.time_of(5.0),
+        }
+    }
+
+    fn origin_of(&self, service: usize, failure: Failure, paths: &RequestPaths<'_>) -> Option<(usize, NeedKind)> {
+        let dns = self.graph.cluster_dns().filter(|_| failure.cause == Cause::Dns);
+        let (services, kind) = match dns {
+            Some(dns) => (self.graph.services_of(dns), NeedKind::Dns),
+            None if paths.is_gateway(failure.at.index()) => (paths.services_of(failure.at.index()), NeedKind::Proxy),
+            None => (paths.services_of(failure.at.index()), NeedKind::Call),
+        };
+        services.first().filter(|_| !services.contains(&service)).map(|origin| (*origin, kind))
+    }
+
+    /// Returns the periods in which the load balancer of a stream had no healthy target, if that can explain `failure`.
+    fn periods_without_target(
+        &self,
+        members: &[usize],
+        failure: Failure,
+        paths: &RequestPaths<'_>,
+    ) -> &[Range<SimTime>] {
+        use Cause::*;
+        let reached_no_pod = matches!(
+            failure.cause,
+            NoTarget | NoEndpoint | PodGone | PortClosed | NodeUnreachable | ZoneDark | BalancerUnreachable
+        );
+        let mut sources = members.iter().filter_map(|flow| self.requests.model.traffic.sources.get(*flow));
+        let failed = sources.find(|source| paths.services_of(source.server) == paths.services_of(failure.at.index()));
+        let group = failed.and_then(|source| source.load_balancer).filter(|_| reached_no_pod);
+        group.map_or(&[], |group| &self.requests.without_target[group])
+    }
+}
+
+/// Sums the failures of one window for which `is_charged` holds. Also returns how many of them went to a load
+/// balancer's address in a failed zone. Returns `None` if there are no such failures.
+fn sum_failures<'c>(
+    counts: impl Iterator<Item = &'c Counts> + Clone,
+    is_charged: impl Fn(Failure) -> bool + Copy,
+    window: Range<SimTime>,
+    sent: f64,
+) -> Option<(FailingWindow, f64)> {
+    let losses = counts.flat_map(|counts| &counts.losses).filter(move |loss| is_charged(loss.failure));
+    let in_failed_zone = losses.clone().filter(|loss| loss.failure.cause == Cause::BalancerUnreachable);
+    let failing = FailingWindow {
+        failure: losses
+            .clone()
+            .max_by_key(|loss| (loss.failure.cause != Cause::BalancerUnreachable, loss.count))?
+            .failure,
+        start: window.start,
+        length: window.end - window.start,
+        succeeded_before: 0.0,
+        sent,
+        failed: losses.clone().map(|loss| loss.count).sum::<u64>() as f64,
+        first: losses.clone().map(|loss| loss.first).min()?,
+        last: losses.map(|loss| loss.last).max()?,
+    };
+    Some((failing, in_failed_zone.map(|loss| loss.count).sum::<u64>() as f64))
+}
+
+fn own_failure(cause: Cause) -> OwnFailure {
+    match cause {
+        Cause::QueueFull | Cause::Queueing | Cause::Throttled | Cause::BalancerOverloaded => OwnFailure::Overloaded,
+        _ => OwnFailure::RequestsFail,
+    }
+}

@@ -1,0 +1,36 @@
+//! Synthetic requests, which show whether a public service without stated traffic can be reached.
+//!
+//! They are stored apart from the plan's traffic and run in a simulation of their own, so they take no capacity from
+//! that traffic and appear in none of its metrics. To read them, swap them in with [`Model::with_synthetic_traffic`].
+
+use super::Model;
+use crate::objects::SyntheticTraffic;
+use std::mem::swap;
+
+impl Model {
+    /// Returns a copy of the model whose traffic is the synthetic traffic, or `None` if there is none. The indices in
+    /// [`crate::record::Details::synthetic_failures`] refer to that copy.
+    pub fn with_synthetic_traffic(&self) -> Option<Model> {
+        self.objects.synthetic_traffic.as_ref()?;
+        let mut model = Model::new(self.plan.clone(), self.objects.clone());
+        model.objects.synthetic_traffic.take()?.swap_with(&mut model);
+        Some(model)
+    }
+
+    /// Returns whether stated or synthetic requests can reach a workload.
+    pub fn receives_requests(&self, workload: usize) -> bool {
+        let synthetic = self.objects.synthetic_traffic.iter().flat_map(|synthetic| &synthetic.traffic.servers);
+        self.traffic.servers.iter().chain(synthetic).any(|server| server.deployment == workload)
+    }
+}
+
+impl SyntheticTraffic {
+    /// Exchanges these settings with all the traffic settings of `model`.
+    #[doc(hidden)]
+    pub fn swap_with(&mut self, model: &mut Model) {
+        swap(&mut self.traffic, &mut model.plan.traffic);
+        swap(&mut self.settings, &mut model.objects.traffic);
+        swap(&mut self.services, &mut model.objects.services);
+        swap(&mut self.dependency_calls, &mut model.objects.dependency_calls);
+    }
+}
