@@ -109,7 +109,9 @@ fn accepted_weakness_hides_no_other_cause_of_the_same_outage() {
     dir.write("cluster.toml", &format!("{web}{backends}[service_limits]\nother = \"none\"\n"));
     let (_, result) = audit(&dir, "-f cluster.toml --replications 2");
     let findings = result["audit"]["findings"].as_array().expect("a list");
-    assert_eq!(findings.len(), findings_of(&result).len(), "one entry for each service and set of incidents");
+    let distinct: BTreeSet<String> =
+        findings.iter().map(|it| format!("{}{}", it["service"], it["incidents"])).collect();
+    assert_eq!(findings.len(), distinct.len(), "one entry for each service and set of incidents");
     let in_outage = findings.iter().find(|it| it["incidents"][0] == "zone-outage").expect("a finding");
     let names = [&in_outage["weakness"], &in_outage["other_causes"][0]["weakness"]].map(ToString::to_string).concat();
     assert!(names.contains("default/cart") && names.contains("default/stock"), "{in_outage}");

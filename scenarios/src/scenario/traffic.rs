@@ -67,7 +67,10 @@ pub(super) fn resolve(file: &Fields, folder: &Path, plan: &mut Model, errors: &m
         synthetic::resolve(file, &directory, plan, errors);
     }
     if source_tables.is_empty() && !file.is_invalid("traffic") || errors.is_empty() {
-        servers::check_deployments_without_traffic(file, plan, errors);
+        // After another error, it is unknown which workloads would get synthetic requests.
+        if errors.is_empty() || !synthetic::has_entry_points(file) {
+            servers::check_deployments_without_traffic(file, plan, errors);
+        }
         check_traffic_objectives(file, plan, errors);
     }
     if plan.has_traffic() && errors.is_empty() {

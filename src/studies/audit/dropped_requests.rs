@@ -55,7 +55,7 @@ pub(super) fn impacts(
             harm: Harm::LostRequests,
             downtime_s: 0.0,
             is_unfinished: false,
-            is_plain: false,
+            shows_without_requests: false,
             root: service.clone(),
             explanation: cause.text.clone(),
             cause,

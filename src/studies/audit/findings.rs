@@ -125,8 +125,9 @@ pub(super) fn smallest(survey: &Survey) -> Vec<Finding> {
         // Lost requests have other causes than those in normal operation, so only an outage can make them redundant.
         let harm = if impact.harm == Harm::LostRequests { Harm::Outage } else { impact.harm };
         let smaller = incidents.filter_map(|it| alone.get(&(&it.name[..], &impact.service[..], harm)));
-        !smaller.flatten().any(|smaller| makes_redundant(survey, smaller, finding))
-            && !(impact.harm == Harm::LostRequests && findings.iter().any(|other| is_overload_in(other, finding)))
+        let is_redundant = smaller.flatten().any(|smaller| makes_redundant(survey, smaller, finding))
+            || impact.harm == Harm::LostRequests && findings.iter().any(|other| is_overload_in(other, finding));
+        !is_redundant
     };
     findings.iter().filter(is_smallest).cloned().collect()
 }

@@ -61,10 +61,8 @@ pub(super) fn search(
             if round == 0 && survey.findings.iter().filter(|it| it.run.sets == run.sets).all(is_addressed) {
                 continue;
             }
-            // The search is faster without synthetic requests. The audit that confirms its changes has them.
-            let is_plain = survey.findings.iter().filter(|it| it.run.sets == run.sets).all(|it| it.impact.is_plain);
-            let mut incident = run.sets.clone();
-            incident.extend((round == 0 && is_plain).then(|| "synthetic_requests=false".to_owned()));
+            let incident =
+                if round == 0 { incident_to_search(survey, &run, &changes, simulator) } else { run.sets.clone() };
             let load = |sets: &[String]| simulator.source.model_variation(SCENARIO, &[sets, &incident].concat()).ok();
             let placements = (run.replication + 1).max(SEARCH_PLACEMENTS_MIN).min(simulator.placements);
             let earlier = changes.sets();
@@ -97,6 +95,21 @@ pub(super) fn search(
         (fixes.after, fixes.remaining) = (Some(after), remaining);
     }
     Ok(fixes)
+}
+
+/// Returns the `--set` arguments of a run's incident. They turn synthetic requests off if no finding and no setting
+/// needs them, which makes the search faster. The audit that confirms the changes always has them.
+fn incident_to_search(
+    survey: &Survey,
+    run: &PlannedRun,
+    changes: &AccumulatedChanges,
+    simulator: &Simulator<'_>,
+) -> Vec<String> {
+    let without = [&run.sets[..], &["synthetic_requests=false".to_owned()]].concat();
+    let is_enough = survey.cluster.model.objects.synthetic_traffic.is_some()
+        && survey.findings.iter().filter(|it| it.run.sets == run.sets).all(|it| it.impact.shows_without_requests)
+        && simulator.source.model_variation(SCENARIO, &[changes.sets(), without.clone()].concat()).is_ok();
+    if is_enough { without } else { run.sets.clone() }
 }
 
 /// Searches for the changes that keep rollouts and drains from dropping requests. One search covers the rollouts of all

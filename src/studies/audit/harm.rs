@@ -42,7 +42,7 @@ pub(super) struct Impact {
     pub downtime_s: f64,
     pub is_unfinished: bool,
     /// Whether the harm shows without synthetic requests too.
-    pub is_plain: bool,
+    pub shows_without_requests: bool,
     /// The service in which the failure originates. It can be the same as `service`.
     pub root: String,
     pub cause: RootCause,
@@ -207,7 +207,7 @@ fn outage_impact(model: &Model, graph: &ServiceGraph, outage: &OutageDiagnosis<'
         harm: Harm::Outage,
         downtime_s: outage.downtime.down.as_secs_f64(),
         is_unfinished: outage.downtime.is_down_at_end,
-        is_plain: exceeds_limit_without_requests(model, outage.downtime),
+        shows_without_requests: exceeds_limit_without_requests(model, outage.downtime),
         root: root.clone(),
         cause,
         explanation: outage.explanation.clone(),
@@ -260,8 +260,17 @@ fn operation_impacts(
         let mut cause = part.map_or_else(unknown, RootCause::of);
         cause.source = cause.source.or_else(|| source_of(model, &service, workload));
         let explanation = cause.text.clone();
-        let (root, is_plain) = (service.clone(), true);
-        Impact { root, service, harm, downtime_s: 0.0, is_unfinished: false, is_plain, cause, explanation }
+        let (root, shows_without_requests) = (service.clone(), true);
+        Impact {
+            root,
+            service,
+            harm,
+            downtime_s: 0.0,
+            is_unfinished: false,
+            shows_without_requests,
+            cause,
+            explanation,
+        }
     };
     let Some(main) = diagnosis.main_cause() else { return vec![impact(None)] };
     let others = diagnosis.causes().into_iter().filter(|it| harm == Harm::LostRequests && it.cause != main.cause);

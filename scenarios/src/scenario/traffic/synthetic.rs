@@ -29,11 +29,13 @@ const CLIENTS: u32 = 25;
 /// The most calls that one request may cause. With more, the requests make no calls, so that they stay light.
 const CALLS_PER_REQUEST_MAX: f64 = 100.0;
 
+pub(super) fn has_entry_points(file: &Fields) -> bool {
+    ["routes", "load_balancers", "unknown_entries"].iter().any(|list| !tables(file, list).is_empty())
+}
+
 /// Stores the synthetic traffic in a model whose service map and stated traffic are complete.
 pub(super) fn resolve(file: &Fields, directory: &TargetDirectory, model: &mut Model, errors: &Errors) {
-    let has_entry_points =
-        ["routes", "load_balancers", "unknown_entries"].iter().any(|it| !tables(file, it).is_empty());
-    if file.flag(KEY) == Some(&false) || !has_entry_points && file.table("service_limits").is_none() {
+    if file.flag(KEY) == Some(&false) || !has_entry_points(file) && file.table("service_limits").is_none() {
         return;
     }
     let graph = ServiceGraph::of(model);
