@@ -133,7 +133,9 @@ mod tests {
 
     #[test]
     fn outage_continues_through_a_window_below_the_threshold() {
-        let fails = |request: u64| if (1000..1050).contains(&request) { request % 3 > 0 } else { request % 5 > 0 };
+        let fails = |request: u64| {
+            if (1000..1050).contains(&request) { !request.is_multiple_of(3) } else { !request.is_multiple_of(5) }
+        };
         assert_eq!(periods(fails), [(0, 600)]);
     }
 
