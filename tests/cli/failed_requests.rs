@@ -88,3 +88,13 @@ fn audit_finds_the_fix_of_a_cluster_whose_settings_need_synthetic_requests() {
     assert_eq!(weaknesses(&result), ["single-replica:default/cart"]);
     assert_eq!(result["audit"]["weaknesses"][0]["is_fixed"], true);
 }
+
+#[test]
+fn missed_objective_leads_the_headline_although_a_partial_loss_leaves_the_limits_open() {
+    let dir = TestDir::new();
+    dir.write("cluster.toml", &format!("{NODES}{}", service("web", PRE_STOP, "alb")));
+    let fault = "--fault http.fault,abort=50%,deployment=web,duration=5m";
+    let (code, out, _) = dir.run(&format!("run incidents/audit -f cluster.toml {fault} --traffic web=2/s --brief"));
+    let headline = out.split("\n\n").next().unwrap_or_default();
+    assert!(code == 99 && headline.contains("of requests succeed") && !headline.contains("too few"), "{out}");
+}

@@ -122,6 +122,11 @@ fn describe_outages(report: &Report) -> Option<String> {
     let verdict = crate::verdict(report);
     let judgement = verdict.objectives.iter().find(|it| it.objective.measure == sim_eks::record::SERVICES_OVER_LIMIT);
     let has_outage = limits.services.iter().any(|service| !service.is_brief());
+    // A partial loss of requests is no outage, and matters less than a missed objective.
+    let only_loses_requests = limits.services.iter().all(|it| it.is_brief() || it.losing_requests_s.is_some());
+    if only_loses_requests && verdict.outcome() == Some(VerdictStatus::Missed) {
+        return None;
+    }
     let unmet = judgement.and_then(|judgement| headline::describe_unmet_limit(report, judgement));
     unmet.or_else(|| has_outage.then(|| headline::limits::describe_met_limits(limits)))
 }
