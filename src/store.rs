@@ -178,8 +178,8 @@ impl Store {
     /// Returns the runs of one model and seed.
     pub(crate) fn runs_of(&self, model: &Model, seed: u64) -> StoredRuns<'_> {
         let key = match model.collection {
-            Collection::Everything => format!("{}-{seed}", model.hash()),
-            partial => format!("{}-{seed}-{partial:?}", model.hash()),
+            Collection::Everything => format!("{}-{seed}", model.cache_key()),
+            partial => format!("{}-{seed}-{partial:?}", model.cache_key()),
         };
         StoredRuns { store: self, key }
     }

@@ -269,6 +269,7 @@ impl Importer {
         notes_table.set_table_list("notes", Line { file: 1, number: 1 }, note_tables);
         let tables = user_input::merge_files(&tables, &notes_table.into());
         Ok(Imported {
+            memo: Default::default(),
             unused_files,
             notes,
             objects: self.object_counts,

@@ -5,6 +5,7 @@ use crate::problem::InputError;
 use crate::resource_ids::ResourceIds;
 use crate::scenario::terraform_addresses::TerraformAddresses;
 use crate::scenario::tree::{Item, Line};
+use sim_eks::internal::Memo;
 use sim_eks::plan::Note;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -27,6 +28,8 @@ pub struct Imported {
     pub(crate) addresses: TerraformAddresses,
     pub(crate) resource_ids: ResourceIds,
     pub(crate) references: References,
+    /// The cache that all models of this input share.
+    pub(crate) memo: Memo,
 }
 
 /// The path and contents of an eksctl file.
@@ -51,6 +54,7 @@ impl Imported {
             addresses: TerraformAddresses::default(),
             resource_ids: ResourceIds::default(),
             references: References::default(),
+            memo: Memo::default(),
         }
     }
 

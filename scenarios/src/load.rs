@@ -235,6 +235,7 @@ fn collect_overrides<'a>(request: &Request<'a>, extras: Extras<'a>, is_experimen
             files: imported.files(),
             tables: imported.tables(),
             addresses: imported.addresses(),
+            memo: &imported.memo,
         }),
     }
 }

@@ -40,6 +40,7 @@ pub(crate) mod own_cluster;
 pub(crate) mod parameter_values;
 mod pod_lifecycle;
 mod prices;
+mod resolved_cluster;
 mod scheduling;
 mod scoring_strategy;
 pub(crate) mod set_overrides;
@@ -66,7 +67,9 @@ use crate::pod_trace::{self, Window};
 use crate::problem::{InputError, InputErrors, quoted, truncated_input};
 use fields::{Errors, Fields, FlattenedEntry};
 use node_group_discovery::GroupTags;
+use resolved_cluster::{ResolvedCluster, UnresolvedCluster};
 use set_overrides::KeyOverride;
+use sim_eks::internal::Memo;
 use sim_eks::objects::ScoringStrategy;
 use sim_eks::plan::{
     Change, Client, Cluster, Creation, CreationOptions, Modes, Note, NoteKind, PlannedWorkload, PodTrace, Step, Support,
@@ -221,6 +224,8 @@ pub(crate) struct ImportedTables<'a> {
     pub files: &'a [PathBuf],
     pub tables: &'a Item,
     pub addresses: &'a TerraformAddresses,
+    /// The cache that all models of these tables share.
+    pub memo: &'a Memo,
 }
 
 /// A cluster and its settings, read from an eksctl file or from a scenario's `[cluster]` table.
@@ -378,11 +383,18 @@ fn resolve(
     workload::add_scenario_daemon_sets(file, &mut cluster, duration, errors);
     network::apply_network_table(file, &mut clients, &mut cluster, &mut notes, errors);
     let autoscaler_kind = autoscaler::effective_kind(file, &options, overrides.eksctl_path.is_some());
-    node_pools::resolve(file, autoscaler_kind, &mut cluster, &mut notes, errors);
-    network::complete_after_node_pools(file, overrides.eksctl_path.is_some(), &mut cluster, &mut notes, errors);
-    let nodes = observed_nodes::resolve(file, overrides.node_group_size_source(file), &mut cluster, &mut notes, errors);
-    prices::apply(&mut cluster, &mut notes);
-    cluster.settle_max_pods(&settings.parameters.vpc_cni);
+    let unresolved = UnresolvedCluster {
+        cluster,
+        notes,
+        file: UnresolvedCluster::fields_of(file),
+        scenario_file: source.file.clone(),
+        autoscaler_kind: autoscaler_kind.map(str::to_owned),
+        is_from_eksctl: overrides.eksctl_path.is_some(),
+        size_source: overrides.node_group_size_source(file),
+        vpc_cni: settings.parameters.vpc_cni.clone(),
+    };
+    let ResolvedCluster { mut cluster, observed_nodes: nodes, mut notes } =
+        unresolved.resolve(overrides.imported.map(|imported| imported.memo), errors);
     let creation = plan_cluster_creation(file, &mut cluster, &options, &mut clients, errors);
     let assumed_clients = match source.is_in_library() && overrides.replaces_cluster {
         true => own_cluster::clients::locate_assumed_clients(file, &mut clients, &mut cluster.network, &mut notes),
@@ -453,6 +465,7 @@ fn resolve(
         modes: Modes::default(),
     };
     let mut model = Model::from(plan);
+    overrides.imported.into_iter().for_each(|imported| model.share_memo(imported.memo));
     (model.objects.nodes, model.objects.node_autoscaling.second) = (nodes, second);
     model.objects.assumed_clients = assumed_clients;
     model.objects.every_zone = marked_steps.every_zone;

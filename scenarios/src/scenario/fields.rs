@@ -141,7 +141,7 @@ fn base_name(file: &Path) -> String {
 }
 
 /// A validated TOML value, converted to the type that the scenario format declares for the key.
-#[derive(Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Value {
     Text(String),
     Count(u64),
@@ -154,7 +154,7 @@ pub(crate) enum Value {
 }
 
 /// A string and its source position.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub(crate) struct LocatedText {
     pub line: Line,
     pub text: String,
@@ -162,7 +162,7 @@ pub(crate) struct LocatedText {
 
 /// A scalar value from a table with free-form keys, such as `parameters` or `labels`. Nested tables are flattened into
 /// dotted paths.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub(crate) struct FlattenedEntry {
     pub line: Line,
     /// The value's key within the table. The keys of nested tables are joined by dots.
@@ -172,7 +172,7 @@ pub(crate) struct FlattenedEntry {
 }
 
 /// The valid fields of one table.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Fields {
     /// The source line of the table.
     pub line: Line,
@@ -185,9 +185,9 @@ pub(crate) struct Fields {
     defaulted_keys: Vec<&'static str>,
     /// Keys that have an invalid value, or are required but missing.
     invalid_keys: Vec<&'static str>,
-    /// The keys that the user wrote under their alias instead of their main name. Error messages show the alias for
-    /// these keys.
-    aliased_keys: Vec<Key>,
+    /// The keys that the user wrote under their alias instead of their main name, each with that alias. Error messages
+    /// show the alias for these keys.
+    aliased_keys: Vec<(&'static str, &'static str)>,
 }
 
 macro_rules! getter {
@@ -250,6 +250,19 @@ impl Fields {
         self.value(key).is_some() && !self.defaulted_keys.contains(&key) || self.invalid_keys.contains(&key)
     }
 
+    /// Returns a copy with only some keys. The others appear to be absent.
+    pub fn only(&self, keys: &[&str]) -> Fields {
+        let kept = |list: &[&'static str]| list.iter().copied().filter(|key| keys.contains(key)).collect();
+        Fields {
+            path: self.path.clone(),
+            values: self.values.iter().filter(|(key, ..)| keys.contains(key)).cloned().collect(),
+            defaulted_keys: kept(&self.defaulted_keys),
+            invalid_keys: kept(&self.invalid_keys),
+            aliased_keys: self.aliased_keys.iter().filter(|(key, _)| keys.contains(key)).copied().collect(),
+            ..*self
+        }
+    }
+
     /// Whether the key is invalid, or required but missing. In both cases, an error has already been reported.
     pub fn is_invalid(&self, key: &str) -> bool {
         self.invalid_keys.contains(&key)
@@ -262,12 +275,7 @@ impl Fields {
 
     /// Returns the full path of a key for error messages, using the name or alias that the user wrote.
     pub fn key_path(&self, key: &str) -> String {
-        let key = self
-            .aliased_keys
-            .iter()
-            .find(|aliased| aliased.name == key)
-            .and_then(|aliased| aliased.alias)
-            .unwrap_or(key);
+        let key = self.aliased_keys.iter().find(|(name, _)| *name == key).map(|(_, alias)| *alias).unwrap_or(key);
         if self.path.is_empty() { key.to_owned() } else { format!("{}.{key}", self.path) }
     }
 
@@ -316,7 +324,7 @@ fn validate_table_with_extra_keys(
                 errors.add(entry.line, field, problem);
                 continue;
             }
-            fields.aliased_keys.push(*key);
+            fields.aliased_keys.extend(key.alias.map(|alias| (key.name, alias)));
         }
         match read_value(&entry.item, key, &field, errors) {
             Some(value) => fields.values.push((key.name, entry.line, value)),

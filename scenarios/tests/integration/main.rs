@@ -46,6 +46,7 @@ mod service_backends;
 mod service_graph;
 mod service_graph_vs_requests;
 mod set_flag;
+mod shared_models;
 mod shared_start;
 mod stress;
 mod temp_csv_file;

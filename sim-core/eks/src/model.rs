@@ -8,6 +8,7 @@ mod calls;
 mod cpu;
 mod dependencies;
 mod every_zone_faults;
+pub(crate) mod memo;
 mod monitored_services;
 mod node_labels;
 mod observed_nodes;
@@ -15,6 +16,7 @@ mod proxies;
 pub(crate) mod request_paths;
 mod synthetic_traffic;
 mod topology;
+mod without_offerings;
 mod workload_queries;
 
 use crate::metric_collection::Collection;
@@ -22,6 +24,7 @@ use crate::objects::{LabelIndex, Objects, Workload};
 use crate::plan::traffic::LoadBalancer;
 use crate::plan::{Note, NoteKind, Plan};
 use crate::spec::Spec;
+use memo::Memo;
 use serde_json::Value;
 use sim_kernel::{Digest, SimTime};
 use std::collections::BTreeMap;
@@ -43,24 +46,47 @@ pub struct Model {
     pub variant_objects: Vec<Objects>,
     /// The results that each run collects. Only studies set this field, and scenario files cannot.
     pub collection: Collection,
+    /// What runs have compiled from this model, or from a model that it was derived from.
+    pub(crate) memo: Memo,
 }
 
 impl Model {
     /// Creates a model from a plan and its Kubernetes objects. The plan's variants get no objects.
     pub fn new(plan: Plan, objects: Objects) -> Model {
-        Model { plan, objects, variant_objects: Vec::new(), collection: Collection::Everything }
+        Model { plan, objects, variant_objects: Vec::new(), collection: Collection::Everything, memo: Memo::default() }
+    }
+
+    /// Returns the cache of what is computed from this model and from related ones. Not part of the API.
+    #[doc(hidden)]
+    pub fn memo(&self) -> &Memo {
+        &self.memo
+    }
+
+    /// Lets the model reuse what was computed for other models with the same cache. Not part of the API.
+    #[doc(hidden)]
+    pub fn share_memo(&mut self, memo: &Memo) {
+        self.memo = memo.clone();
     }
 
     /// Returns the models of the plan's variants, in order.
     pub fn variant_models(&self) -> impl Iterator<Item = Model> {
         let objects = self.variant_objects.iter().cloned().chain(std::iter::repeat_with(Objects::default));
-        self.plan.variants.iter().zip(objects).map(|(variant, objects)| Model::new(self.plan.variant(variant), objects))
+        self.plan.variants.iter().zip(objects).map(|(variant, objects)| Model {
+            memo: self.memo.clone(),
+            ..Model::new(self.plan.variant(variant), objects)
+        })
     }
 
     /// Returns a model with the same objects and another plan.
     pub fn with_plan(&self, plan: Plan) -> Model {
         let variant_objects = self.variant_objects.iter().take(plan.variants.len()).cloned().collect();
-        Model { plan, objects: self.objects.clone(), variant_objects, collection: self.collection }
+        Model {
+            plan,
+            objects: self.objects.clone(),
+            variant_objects,
+            collection: self.collection,
+            memo: self.memo.clone(),
+        }
     }
 
     /// Returns the model without its variants.

@@ -3,7 +3,9 @@
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimDuration;
 use std::fmt;
+use std::hash::{Hash, Hasher};
 use std::str::FromStr;
+use std::sync::Arc;
 
 /// Bytes per gigabyte, the unit of etcd's quota and database size.
 pub(crate) const BYTES_PER_GB: f64 = 1e9;
@@ -351,12 +353,20 @@ keyword_enum! {
 }
 
 /// A price in US dollars, by region.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Price {
     /// The price in any region that has no entry in `regions`.
     everywhere: Option<f64>,
-    regions: Vec<(String, f64)>,
+    /// Shared between clones, because a model with NodePools has thousands of prices.
+    regions: Arc<[(String, f64)]>,
+}
+
+impl PartialEq for Price {
+    fn eq(&self, other: &Price) -> bool {
+        self.everywhere == other.everywhere
+            && (Arc::ptr_eq(&self.regions, &other.regions) || self.regions == other.regions)
+    }
 }
 
 impl Price {
@@ -384,6 +394,18 @@ impl Price {
         self.known(region).or_else(assumed)
     }
 
+    /// Returns a value whose hash covers every price.
+    pub(crate) fn hashable(&self) -> impl Hash {
+        struct Bits<'a>(&'a Price);
+        impl Hash for Bits<'_> {
+            fn hash<H: Hasher>(&self, hasher: &mut H) {
+                (self.0.everywhere.map(f64::to_bits), self.0.regions.len()).hash(hasher);
+                self.0.regions.iter().for_each(|(region, usd)| (region, usd.to_bits()).hash(hasher));
+            }
+        }
+        Bits(self)
+    }
+
     /// Returns the highest price of any region.
     pub fn highest(&self) -> Option<f64> {
         self.regions.iter().map(|(_, price)| *price).chain(self.everywhere).reduce(f64::max)
@@ -396,20 +418,20 @@ impl FromStr for Price {
     fn from_str(text: &str) -> Result<Self, String> {
         let invalid = || "US dollars, such as 0.05, or by region: us-east-1 0.05, ap-northeast-2 0.06".to_owned();
         let dollars = |text: &str| text.parse::<f64>().ok().filter(|usd| usd.is_finite() && *usd >= 0.0);
-        let mut price = Price::default();
+        let (mut price, mut regions) = (Price::default(), Vec::<(String, f64)>::new());
         if text.trim() == Self::UNKNOWN_KEYWORD {
             return Ok(price);
         }
         for part in text.split(',') {
             match part.split_whitespace().collect::<Vec<_>>()[..] {
                 [usd] if price.everywhere.is_none() => price.everywhere = Some(dollars(usd).ok_or_else(invalid)?),
-                [region, usd] if price.regions.iter().all(|(known, _)| known != region) => {
-                    price.regions.push((region.to_owned(), dollars(usd).ok_or_else(invalid)?));
+                [region, usd] if regions.iter().all(|(known, _)| known != region) => {
+                    regions.push((region.to_owned(), dollars(usd).ok_or_else(invalid)?));
                 }
                 _ => return Err(invalid()),
             }
         }
-        Ok(price)
+        Ok(Price { regions: regions.into(), ..price })
     }
 }
 

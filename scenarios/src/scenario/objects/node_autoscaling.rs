@@ -83,7 +83,8 @@ pub(super) fn resolve(file: &Fields, _workloads: &[WorkloadTable<'_>], model: &m
         if settings.label_choices.len() == 1 {
             group.labels.extend(settings.label_choices.remove(0));
         }
-        group.offerings = vec![std::mem::take(&mut group.offerings); settings.label_choices.len().max(1)].concat();
+        let count = group.offerings.len();
+        (1..settings.label_choices.len()).for_each(|_| group.offerings.extend_from_within(..count));
         if settings != NodePoolSettings::default() {
             model.objects.node_autoscaling.pools.insert(name.clone(), settings);
         }

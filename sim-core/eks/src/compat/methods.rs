@@ -4,7 +4,23 @@ use crate::api_op::WorkKind;
 use crate::engine::api_server::requests::Request;
 use crate::engine::cluster::pod::{Pod, PodChange};
 use crate::engine::fargate::launcher::Fargate;
+use crate::engine::node_autoscaling::karpenter::state::Karpenter;
+use crate::ids::OfferingId;
 use crate::plan::ZoneId;
+use sim_kernel::SimTime;
+
+impl Karpenter {
+    /// Marks an offering as unavailable in a zone until `until`.
+    pub fn is_refused(&mut self, offering: OfferingId, zone: ZoneId, until: SimTime) {
+        self.refused_offerings.push((offering, zone, until));
+    }
+
+    /// Returns whether Karpenter may try to launch an offering in a zone: the offering is not marked as unavailable
+    /// there.
+    pub fn may_ask(&self, now: SimTime, offering: OfferingId, zone: ZoneId) -> bool {
+        !self.refused_offerings.iter().any(|&(refused, at, until)| (refused, at) == (offering, zone) && now < until)
+    }
+}
 
 impl Request {
     /// Returns the kind of etcd operation that the request is currently performing.

@@ -6,7 +6,7 @@ use crate::engine::clients::runaway_client::Runaway;
 use crate::engine::kubelet::image_store::PullSettings;
 use crate::engine::kubelet::registry_rate_limits::RegistryLimits;
 use crate::engine::network::vpc_cni::PoolSettings;
-use crate::ids::{MemberId, WorkloadId};
+use crate::ids::{MemberId, OfferingId, WorkloadId};
 use crate::parameters::{ImageParameters, Parameters, declaration, tier_settings};
 use crate::plan::{Plan, StorageChange};
 use crate::quantity::{BYTES_PER_MIB, Tier};
@@ -95,10 +95,10 @@ pub(crate) fn parameters_for_api_server(plan: &Plan, spec: ApiServerSpec) -> Par
     parameters
 }
 
-/// Returns the VPC CNI settings for each offering, followed by one entry per Fargate profile.
-pub(crate) fn address_pool_settings(plan: &Plan) -> Vec<PoolSettings> {
-    let offerings = plan.cluster.offerings().map(|(_, offering)| PoolSettings::of(offering, &plan.parameters.vpc_cni));
-    offerings.chain(plan.cluster.fargate_profiles.iter().map(|_| FARGATE_POOL_SETTINGS)).collect()
+/// Returns the VPC CNI settings for the nodes of an offering or of a Fargate profile.
+pub(crate) fn address_pool_settings(plan: &Plan, offering: OfferingId) -> PoolSettings {
+    let offering = plan.cluster.find_offering(offering);
+    offering.map_or(FARGATE_POOL_SETTINGS, |offering| PoolSettings::of(offering, &plan.parameters.vpc_cni))
 }
 
 /// The address pool settings of a Fargate node. Fargate runs no VPC CNI: each micro-VM shares its IP address with its

@@ -98,7 +98,7 @@ impl World {
         let distances = network::state::measured_zone_latencies(&model, key);
         let api = ApiLayer::new(&model, placement);
         let addresses = Addresses::of(api.nlb.zones());
-        let mut karpenter = Karpenter::new(&model, key);
+        let mut karpenter = Karpenter::new(key);
         let mut network = Network::new(&model, &vpc, &placement.api_servers, addresses, &externals, key);
         let mut world = World {
             zones: Zones::new(model.cluster.zones.len(), &client_latencies, &distances, &parameters.network, key),
@@ -125,7 +125,7 @@ impl World {
             dependencies: dependencies::state::create_dependencies(&model, key),
             creation: creation_tasks(&model),
             faults: Faults::new(&model),
-            bill: new_bill(&model),
+            bill: Bill::of_run(&model),
             baseline_usage: None,
             metrics: Metrics::with_collection(&model, model.collection),
             vpc,
@@ -254,14 +254,6 @@ impl World {
             _ => self.on_controller_or_kubelet_response(now, op, outcome, cause, calendar),
         }
     }
-}
-
-/// Creates the cost accounting of a run. Billing starts after the warm-up.
-fn new_bill(plan: &Plan) -> Bill {
-    let (cluster, cost) = (&plan.cluster, &plan.parameters.cost);
-    let begins = SimTime::ZERO + plan.warm_up;
-    Bill::new(cluster.offerings().count(), cluster.zones.len(), begins, cost.instance_minimum)
-        .with_fargate(cluster.fargate_profiles.len(), cost.fargate_minimum)
 }
 
 /// Returns the creation tasks, if the run creates the cluster.

@@ -51,9 +51,8 @@ impl Model {
     /// the kubelet, AWS or Karpenter.
     pub(crate) fn new_node_label(&self, offering: OfferingId, zone: ZoneId, key: &str) -> Option<Cow<'_, str>> {
         let cluster = &self.plan.cluster;
-        let id = GroupId(cluster.group_of(offering) as u16);
-        let group = &cluster.node_groups[id.index()];
-        let index = offering.index() - cluster.first_offering(id.index()).index();
+        let (group, index) = cluster.locate_offering(offering)?;
+        let (id, group) = (GroupId(group as u16), &cluster.node_groups[group]);
         let (offering, zone, canonical) =
             (&group.offerings[index], &cluster.zones[zone.index()].name, canonical_label(key));
         let choices = self.pool_settings(id).map_or(&[][..], |settings| &settings.label_choices);

@@ -13,8 +13,14 @@ impl Model {
     pub fn with_synthetic_traffic(&self) -> Option<Model> {
         self.objects.synthetic_traffic.as_ref()?;
         let mut model = Model::new(self.plan.clone(), self.objects.clone());
-        model.objects.synthetic_traffic.take()?.swap_with(&mut model);
-        Some(model)
+        model.share_memo(&self.memo);
+        model.into_synthetic_traffic()
+    }
+
+    /// Like [`Model::with_synthetic_traffic`], but changes this model instead of a copy.
+    pub(crate) fn into_synthetic_traffic(mut self) -> Option<Model> {
+        self.objects.synthetic_traffic.take()?.swap_with(&mut self);
+        Some(self)
     }
 
     /// Returns whether stated or synthetic requests can reach a workload.

@@ -135,14 +135,30 @@ impl Cluster {
 
     /// Looks up a node group's offering by its ID.
     pub fn offering(&self, id: OfferingId) -> &Offering {
-        let (_, offering) = self.offerings().nth(id.index()).expect("the offering belongs to a node group");
-        offering
+        self.find_offering(id).expect("the offering belongs to a node group")
+    }
+
+    /// Looks up an offering by its ID. Returns `None` for the placeholder ID of a Fargate profile.
+    pub(crate) fn find_offering(&self, id: OfferingId) -> Option<&Offering> {
+        let (group, index) = self.locate_offering(id)?;
+        Some(&self.node_groups[group].offerings[index])
+    }
+
+    /// Returns the index of an offering's node group, and the offering's position in that group.
+    pub(crate) fn locate_offering(&self, id: OfferingId) -> Option<(usize, usize)> {
+        let mut index = id.index();
+        for (group, NodeGroup { offerings, .. }) in self.node_groups.iter().enumerate() {
+            match index.checked_sub(offerings.len()) {
+                Some(rest) => index = rest,
+                None => return Some((group, index)),
+            }
+        }
+        None
     }
 
     /// Returns the index of an offering's node group.
     pub fn group_of(&self, id: OfferingId) -> usize {
-        let groups = (0..self.node_groups.len()).rev();
-        { groups }.find(|group| self.first_offering(*group) <= id).unwrap_or(0)
+        self.locate_offering(id).map_or(self.node_groups.len().saturating_sub(1), |(group, _)| group)
     }
 
     /// Returns the ID of a node group's first offering. `class` is an index into the list of node groups followed by

@@ -51,7 +51,7 @@ impl Run {
 /// Whether a node's pods exceed its allocatable resources or its pod limit.
 fn exceeds_node_capacity(world: &World, node: NodeId) -> bool {
     let state = &world.cluster.nodes[node.index()];
-    let Some((_, offering)) = world.model.cluster.offerings().nth(state.offering.index()) else {
+    let Some(offering) = world.model.cluster.find_offering(state.offering) else {
         return state.pods().len() > 1; // a Fargate micro-VM is sized for its single pod
     };
     let mut used = [0; 4];

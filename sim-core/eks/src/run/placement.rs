@@ -1,6 +1,8 @@
-//! Lists the serving pods of a run with their current nodes and zones.
+//! Lists the serving pods of a run with their current nodes and zones, and its instances.
 
 use super::Run;
+use crate::engine::cluster::node::Instance;
+use crate::ids::NodeId;
 use crate::plan::ZoneId;
 
 /// A serving pod of a Deployment or StatefulSet, and its node.
@@ -35,4 +37,13 @@ pub fn serving_pods(run: &Run) -> Vec<ServingPod> {
             })
         })
         .collect()
+}
+
+/// Returns the index of the node group or NodePool of each instance that exists now, and whether it is a Spot Instance.
+pub fn instances(run: &Run) -> impl Iterator<Item = (usize, bool)> {
+    let world = run.world();
+    let nodes = (0..).map(NodeId).zip(&world.cluster.nodes);
+    nodes
+        .filter(|(id, node)| node.instance() != Instance::Terminated && !world.cluster.is_micro_vm(*id))
+        .map(|(_, node)| (node.group.index(), world.model.cluster.offering(node.offering).spot))
 }

@@ -68,7 +68,8 @@ impl Ec2Capacity<'_> {
             return (outage.cause, "response from the EC2 API");
         }
         let mut offerings = self.model.cluster.node_groups[group.index()].offerings.iter();
-        if let Some(quota) = offerings.find_map(|offering| self.vcpu_quota_exceeded_by(offering)) {
+        let has_quota = self.faults.active().any(|fault| matches!(fault.target, Target::VcpuQuota { .. }));
+        if has_quota && let Some(quota) = offerings.find_map(|offering| self.vcpu_quota_exceeded_by(offering)) {
             return (quota.cause, "vCPU quota left");
         }
         let shortage = self

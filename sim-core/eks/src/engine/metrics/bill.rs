@@ -4,7 +4,7 @@
 //! or the number of simultaneous changes.
 
 use crate::ids::{NodeId, OfferingId};
-use crate::plan::ZoneId;
+use crate::plan::{Plan, ZoneId};
 use sim_kernel::{SimDuration, SimTime};
 
 /// Nanoseconds per hour.
@@ -83,6 +83,13 @@ pub struct OfferingUsage {
     pub memory_mib: Meter,
 }
 
+impl OfferingUsage {
+    fn none(counted_from: SimTime) -> Self {
+        let meter = Meter::new(counted_from);
+        OfferingUsage { rented: meter, public: meter, milli_cpu: meter, memory_mib: meter }
+    }
+}
+
 /// A billed instance.
 #[derive(Clone, Copy, Debug)]
 struct BilledInstance {
@@ -113,8 +120,10 @@ pub struct Bill {
     /// The billing periods of the control plane. A new period begins at each price change.
     pub control_plane: Vec<ControlPlanePricePeriod>,
     /// The usage of each offering of the node groups, followed by the usage of each Fargate profile. An offering is an
-    /// instance type with its purchase option (On-Demand or Spot).
+    /// instance type with its purchase option (On-Demand or Spot). The bill of a run lists only those that were used.
     pub offerings: Vec<OfferingUsage>,
+    /// The ID of each entry of `offerings`, in ascending order.
+    offering_ids: Vec<OfferingId>,
     /// The number of running instances in each zone, accumulated over time.
     pub zones: Vec<Meter>,
     /// The total size of the persistent volumes, in GiB.
@@ -130,7 +139,7 @@ pub struct Bill {
     counted_from: SimTime,
     /// The minimum billed time of an instance.
     min_billed_time: SimDuration,
-    /// The index of the first Fargate profile in `offerings`, and the minimum billed time of a Fargate pod.
+    /// The offering ID of the first Fargate profile, and the minimum billed time of a Fargate pod.
     fargate_billing: (usize, SimDuration),
     instances: Vec<Option<BilledInstance>>,
 }
@@ -139,10 +148,10 @@ impl Bill {
     /// Creates an empty bill for the given numbers of offerings and zones.
     pub fn new(offerings: usize, zones: usize, counted_from: SimTime, minimum: SimDuration) -> Self {
         let meter = Meter::new(counted_from);
-        let instances = OfferingUsage { rented: meter, public: meter, milli_cpu: meter, memory_mib: meter };
         Bill {
             control_plane: Vec::new(),
-            offerings: vec![instances; offerings],
+            offerings: vec![OfferingUsage::none(counted_from); offerings],
+            offering_ids: (0..offerings as u32).map(OfferingId).collect(),
             zones: vec![meter; zones],
             claimed_gib: meter,
             gateways: meter,
@@ -159,10 +168,35 @@ impl Bill {
     /// are billed per second, for at least the duration `minimum`.
     pub fn with_fargate(mut self, profiles: usize, minimum: SimDuration) -> Self {
         self.fargate_billing = (self.offerings.len(), minimum);
-        let meter = Meter::new(self.counted_from);
-        let instances = OfferingUsage { rented: meter, public: meter, milli_cpu: meter, memory_mib: meter };
-        self.offerings.resize(self.offerings.len() + profiles, instances);
+        for id in self.offerings.len()..self.offerings.len() + profiles {
+            self.usage_mut(OfferingId(id as u32));
+        }
         self
+    }
+
+    /// Creates the bill of a run, which starts after the warm-up. NodePools have thousands of offerings, so each gets its
+    /// entry only when it is first used.
+    pub(crate) fn of_run(plan: &Plan) -> Self {
+        let (cluster, cost) = (&plan.cluster, &plan.parameters.cost);
+        let first_profile = cluster.first_offering(cluster.node_groups.len()).index();
+        let empty = Bill::new(0, cluster.zones.len(), SimTime::ZERO + plan.warm_up, cost.instance_minimum);
+        Bill { fargate_billing: (first_profile, cost.fargate_minimum), ..empty }
+    }
+
+    /// Returns the listed usage of the `count` offerings that begin with `first`, each with its position among them.
+    pub(super) fn usage_from(&self, first: OfferingId, count: usize) -> impl Iterator<Item = (usize, &OfferingUsage)> {
+        let start = self.offering_ids.partition_point(|id| *id < first);
+        let positions = self.offering_ids[start..].iter().map(move |id| id.index() - first.index());
+        positions.take_while(move |position| *position < count).zip(self.offerings.iter().skip(start))
+    }
+
+    fn usage_mut(&mut self, offering: OfferingId) -> &mut OfferingUsage {
+        let index = self.offering_ids.binary_search(&offering).unwrap_or_else(|index| {
+            self.offering_ids.insert(index, offering);
+            self.offerings.insert(index, OfferingUsage::none(self.counted_from));
+            index
+        });
+        &mut self.offerings[index]
     }
 
     /// Returns the baseline bill, which covers the time from the end of the warm-up to `now`. If the warm-up has not
@@ -221,7 +255,7 @@ impl Bill {
             is_nat_cross_zone: None,
         });
         self.zones[zone.index()].add(now, 1);
-        let instances = &mut self.offerings[offering.index()];
+        let instances = self.usage_mut(offering);
         instances.rented.add(now, 1);
         instances.public.add(now, u64::from(is_public));
     }
@@ -252,19 +286,19 @@ impl Bill {
         self.gets_out(now, node, None);
         let Some(instance) = self.instances.get_mut(node.index()).and_then(Option::take) else { return };
         self.zones[instance.zone.index()].take(now, 1);
-        let instances = &mut self.offerings[instance.offering.index()];
+        let Bill { fargate_billing: (first_profile, fargate_minimum), min_billed_time, counted_from, .. } = *self;
+        let instances = self.usage_mut(instance.offering);
         instances.rented.take(now, 1);
         instances.public.take(now, u64::from(instance.has_public_ip));
         instances.milli_cpu.take(now, instance.requested_milli_cpu);
         instances.memory_mib.take(now, instance.requested_memory_mib);
-        let (first_profile, fargate_minimum) = self.fargate_billing;
         let is_fargate = instance.offering.index() >= first_profile;
         let billed_time = match is_fargate {
             true => round_up_to_seconds(now.saturating_since(instance.launched_at).max(fargate_minimum)),
-            false => self.min_billed_time,
+            false => min_billed_time,
         };
         let unbilled_nanos =
-            u128::from((instance.launched_at + billed_time).saturating_since(now.max(self.counted_from)).as_nanos());
+            u128::from((instance.launched_at + billed_time).saturating_since(now.max(counted_from)).as_nanos());
         instances.rented.integral += unbilled_nanos;
         if is_fargate {
             instances.milli_cpu.integral += unbilled_nanos * u128::from(instance.requested_milli_cpu);
@@ -277,7 +311,8 @@ impl Bill {
         let Some(instance) = self.instances.get_mut(node.index()).and_then(Option::as_mut) else { return };
         instance.requested_milli_cpu += milli_cpu;
         instance.requested_memory_mib += memory_mib;
-        let instances = &mut self.offerings[instance.offering.index()];
+        let offering = instance.offering;
+        let instances = self.usage_mut(offering);
         instances.milli_cpu.add(now, milli_cpu);
         instances.memory_mib.add(now, memory_mib);
     }
@@ -287,7 +322,8 @@ impl Bill {
         let Some(instance) = self.instances.get_mut(node.index()).and_then(Option::as_mut) else { return };
         instance.requested_milli_cpu -= milli_cpu;
         instance.requested_memory_mib -= memory_mib;
-        let instances = &mut self.offerings[instance.offering.index()];
+        let offering = instance.offering;
+        let instances = self.usage_mut(offering);
         instances.milli_cpu.take(now, milli_cpu);
         instances.memory_mib.take(now, memory_mib);
     }

@@ -153,14 +153,14 @@ pub fn bill_lines(bill: &Bill, plan: &Plan, end: SimTime) -> Vec<BillLine> {
 fn bill_lines_for_period(bill: &Bill, plan: &Plan, end: SimTime, hours: f64) -> Vec<BillLine> {
     let mut costs = BillLineBuilder { plan, region: &plan.cluster.region, end, hours, lines: Vec::new() };
     costs.add_control_plane_lines(bill);
-    let mut instances = bill.offerings.iter();
-    for group in &plan.cluster.node_groups {
-        costs.add_node_group_lines(instances.by_ref().take(group.offerings.len()), group);
+    let cluster = &plan.cluster;
+    for (index, group) in cluster.node_groups.iter().enumerate() {
+        costs.add_node_group_lines(bill.usage_from(cluster.first_offering(index), group.offerings.len()), group);
     }
     costs.add_persistent_volume_line(bill);
-    let profiles = instances;
-    for (usage, profile) in profiles.zip(&plan.cluster.fargate_profiles) {
-        costs.add_fargate_profile_lines(usage, &profile.name);
+    let first_profile = cluster.first_offering(cluster.node_groups.len());
+    for (profile, usage) in bill.usage_from(first_profile, cluster.fargate_profiles.len()) {
+        costs.add_fargate_profile_lines(usage, &cluster.fargate_profiles[profile].name);
     }
     costs.add_network_lines(bill);
     costs.lines.retain(|line| line.quantity > 0.0);
@@ -251,15 +251,19 @@ impl BillLineBuilder<'_> {
         }
     }
 
-    /// Adds the bill lines of a node group. `instances` yields the usage of each of the group's offerings, in order.
-    fn add_node_group_lines<'a>(&mut self, instances: impl Iterator<Item = &'a OfferingUsage>, group: &NodeGroup) {
+    /// Adds the bill lines of a node group. `instances` yields the usage of offerings, each with its position in the group.
+    fn add_node_group_lines<'a>(
+        &mut self,
+        instances: impl Iterator<Item = (usize, &'a OfferingUsage)>,
+        group: &NodeGroup,
+    ) {
         let cost = &self.plan.parameters.cost;
         let name = |description: &str| format!("{description} in node group {}", group.name);
         let (mut hours, mut public) = (0.0, 0.0);
-        for (instances, offering) in instances.zip(&group.offerings) {
-            let instance_hours = instances.rented.hours(self.end);
+        for (position, instances) in instances {
+            let (offering, instance_hours) = (&group.offerings[position], instances.rented.hours(self.end));
             if instance_hours == 0.0 {
-                continue; // A NodePool has hundreds of unused offerings.
+                continue;
             }
             let (price, source) = match offering.spot {
                 true => self.add_spot_line(offering, instance_hours, name(&offering.instance_type)),

@@ -41,10 +41,10 @@ pub enum AddressLimit {
 /// placed on nodes once, with a fixed seed.
 pub fn pods_without_address_at_start(model: &Model) -> BTreeMap<AddressLimit, u32> {
     let cluster = ClusterState::example_steady_state(model);
-    let (settings, mut pods) = (address_pool_settings(model), BTreeMap::new());
+    let mut pods = BTreeMap::new();
     for id in cluster.pods.iter().filter(|pod| cluster.lacks_initial_address(model, pod)).filter_map(|pod| pod.node) {
         let node = &cluster.nodes[id.index()];
-        let (group, settings) = (node.group.index(), &settings[node.offering.index()]);
+        let (group, settings) = (node.group.index(), address_pool_settings(model, node.offering));
         let (max_pods, addresses) = (settings.max_pods, settings.max_addresses());
         let limit = match cluster.ip_address_pools[id.index()].used() == addresses {
             true => AddressLimit::Node { group, max_pods, addresses },
@@ -92,10 +92,13 @@ impl ClusterState {
     /// Assigns IP addresses to the nodes and pods that exist at the start of the run. A pod that gets no address is put
     /// back into ContainerCreating.
     pub(crate) fn assign_initial_addresses(&mut self, model: &Model, subnets: &mut Interfaces) {
-        let (settings, was_seen_running) = (address_pool_settings(model), self.pods_started_in_dump(model));
+        let was_seen_running = self.pods_started_in_dump(model);
         let pool_of = |cluster: &Self, node: NodeId| {
             let node = &cluster.nodes[node.index()];
-            (subnet_index_in_zone(&model.cluster, node.group.index(), node.zone), &settings[node.offering.index()])
+            (
+                subnet_index_in_zone(&model.cluster, node.group.index(), node.zone),
+                address_pool_settings(model, node.offering),
+            )
         };
         let mut nodes: Vec<NodeId> = (0..self.node_count()).map(NodeId).collect();
         nodes.iter().for_each(|node| subnets.charge(pool_of(self, *node).0, 1));
@@ -112,20 +115,21 @@ impl ClusterState {
             let is_unlimited = settings.custom_networking || is_subnet_size_assumed(model, subnet);
             let is_guaranteed = |pod: &PodId| is_unlimited || was_seen_running[pod.index()];
             let guaranteed = &pods[..pods.partition_point(is_guaranteed)];
-            self.assign_guaranteed_addresses(node, guaranteed, settings, |count| subnets.charge(subnet, count));
+            self.assign_guaranteed_addresses(node, guaranteed, &settings, |count| subnets.charge(subnet, count));
             pods.retain(|pod| self.pods[pod.index()].eni.is_none() && !was_seen_running[pod.index()]);
             remaining_pods.extend(pods.into_iter().map(|pod| (pod, node)));
         }
         for &node in &nodes {
             let (subnet, settings) = pool_of(self, node);
-            self.ip_address_pools[node.index()].grow_to_targets(settings, &mut |count| subnets.take_all(subnet, count));
+            self.ip_address_pools[node.index()]
+                .grow_to_targets(&settings, &mut |count| subnets.take_all(subnet, count));
         }
         remaining_pods.sort_unstable();
         for (pod, node) in remaining_pods {
             let (subnet, settings) = pool_of(self, node);
             let pool = &mut self.ip_address_pools[node.index()];
-            let eni = pool.assign(SimTime::ZERO, settings);
-            pool.grow_to_targets(settings, &mut |count| subnets.take_all(subnet, count));
+            let eni = pool.assign(SimTime::ZERO, &settings);
+            pool.grow_to_targets(&settings, &mut |count| subnets.take_all(subnet, count));
             match eni {
                 Some(_) => self.pods[pod.index()].eni = eni,
                 None => self.reset_to_container_creating(pod),

@@ -9,9 +9,8 @@ use crate::engine::network::coredns::CoreDns;
 use crate::engine::network::interfaces::Interfaces;
 use crate::engine::network::regions::Distances;
 use crate::engine::network::vpc::{DnsView, SiteId, Vpc};
-use crate::engine::network::vpc_cni::PoolSettings;
 use crate::engine::network::zones::{Legs, Origin};
-use crate::engine::settings::{address_pool_settings, find_coredns_workload, registry_limits};
+use crate::engine::settings::{find_coredns_workload, registry_limits};
 use crate::parameters::Parameters;
 use crate::plan::{Plan, ZoneId};
 use sim_kernel::{Distribution, RunKey};
@@ -30,8 +29,6 @@ pub(crate) struct Network {
     pub registry_rate_limiters: RegistryRateLimiters,
     /// The EC2 API rate limits of the nodes' account.
     pub ec2_api: Ec2Api,
-    /// The VPC CNI's address pool settings for each offering (instance type of a node group).
-    pub(super) address_pool_settings: Vec<PoolSettings>,
     /// For each subnet, the timeline event that explains why the VPC CNI fails to allocate addresses there.
     pub(super) allocation_failure_causes: Vec<Cause>,
     /// The timeline event of the last VPC change. Blocked connections cite this event as their cause.
@@ -60,7 +57,6 @@ impl Network {
             coredns: CoreDns::new(find_coredns_workload(plan)),
             registry_rate_limiters: RegistryRateLimiters::new(&registry_limits(plan)),
             ec2_api: Ec2Api::new(parameters.vpc_cni.ec2_rate, parameters.vpc_cni.ec2_burst),
-            address_pool_settings: address_pool_settings(plan),
             allocation_failure_causes: vec![None; plan.cluster.network.subnets.len()],
             vpc_change_cause: None,
             unreachable_endpoint_causes: Vec::new(),

@@ -17,6 +17,10 @@ use crate::spec::Spec;
 use sim_kernel::internal::SortedMap;
 use sim_kernel::{SimDuration, SimTime};
 
+/// The number of groups of equivalent pods that are found by scanning. The pods of one node rarely form more, and a map
+/// would cost more than it saves.
+const SCANNED_GROUPS_MAX: usize = 32;
+
 /// The cluster state and the model, with the queries that both autoscalers use.
 #[derive(Clone, Copy)]
 pub(crate) struct ClusterView<'a> {
@@ -43,20 +47,26 @@ impl<'a> ClusterView<'a> {
 
     /// Groups the pods that are equivalent for scheduling. The groups are in the order of their first pod.
     pub(crate) fn group_equivalent_pods(self, pods: impl IntoIterator<Item = PodId>) -> Vec<EquivalentPods> {
-        let (mut groups, mut positions) = (Vec::new(), SortedMap::new());
-        for id in pods {
-            let (pod, volume_zone) = (PodKey::of(&self.cluster.pods[id.index()]), self.cluster.volumes.zone_of(id));
-            let is_equivalent = |last: &EquivalentPods| (last.key, last.volume_zone) == (pod, volume_zone);
-            let position = match groups.last().is_some_and(is_equivalent) {
-                true => groups.len() - 1,
-                false => *positions.entry((pod, volume_zone)).or_insert(groups.len()),
+        let (mut groups, mut positions) = (Vec::<EquivalentPods>::new(), SortedMap::new());
+        for pod in pods.into_iter().map(|pod| self.single_pod(pod)) {
+            let is_equivalent = |group: &EquivalentPods| (group.key, group.volume_zone) == (pod.key, pod.volume_zone);
+            let position = match groups.iter().take(SCANNED_GROUPS_MAX).position(is_equivalent) {
+                Some(position) => position,
+                None if groups.len() < SCANNED_GROUPS_MAX => groups.len(),
+                None => *positions.entry((pod.key, pod.volume_zone)).or_insert(groups.len()),
             };
-            if position == groups.len() {
-                groups.push(EquivalentPods { key: pod, volume_zone, count: 0 });
+            match groups.get_mut(position) {
+                Some(group) => group.count += 1,
+                None => groups.push(pod),
             }
-            groups[position].count += 1;
         }
         groups
+    }
+
+    /// Returns the group that has only this pod.
+    pub(super) fn single_pod(self, pod: PodId) -> EquivalentPods {
+        let key = PodKey::of(&self.cluster.pods[pod.index()]);
+        EquivalentPods { key, volume_zone: self.cluster.volumes.zone_of(pod), count: 1 }
     }
 
     /// Returns all nodes that were ever launched.

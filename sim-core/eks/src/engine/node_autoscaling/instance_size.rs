@@ -21,13 +21,13 @@ impl InstanceSize {
         InstanceSize { vcpus: offering.vcpu(), memory_mib, gpus: u64::from(offering.gpus), nodes: 1 }
     }
 
-    pub(super) fn is_within(self, limits: InstanceSize) -> bool {
-        self.max(limits) == limits
+    /// Returns the amount of each resource.
+    pub(super) fn amounts(self) -> [u64; 4] {
+        [self.vcpus, self.memory_mib, self.gpus, self.nodes]
     }
 
-    /// Returns the maximum of each resource.
-    pub(super) fn max(self, other: InstanceSize) -> Self {
-        self.combine_per_resource(other, u64::max)
+    pub(super) fn from_amounts([vcpus, memory_mib, gpus, nodes]: [u64; 4]) -> Self {
+        InstanceSize { vcpus, memory_mib, gpus, nodes }
     }
 
     fn combine_per_resource(self, other: InstanceSize, operation: impl Fn(u64, u64) -> u64) -> Self {

@@ -9,8 +9,9 @@
 //!
 //! | file | contents |
 //! | --- | --- |
-//! | `state` | the provisioning batch, unavailable offerings, and the nodes being launched or removed |
+//! | `state`, `unavailable_options` | the provisioning batch, the nodes being launched or removed, and what EC2 refused |
 //! | `node_pool`, `node_claim` | the instance types and zones that a NodePool can launch, and the choice among them |
+//! | `node_pools`, `option_set` | the launch options that suit each kind of pod, as sets that all runs share |
 //! | `scheduling` | the simulation that places pods on nodes and NodeClaims |
 //! | `provisioning` | the provisioning decision |
 //! | `disruption`, `consolidation` | the disruption decisions, and the scoring of consolidation |
@@ -34,8 +35,11 @@ mod initial_nodes;
 mod lifecycle;
 mod node_claim;
 mod node_pool;
+mod node_pools;
+mod option_set;
 mod provisioning;
 mod removal_simulator;
 mod scheduling;
 mod startup_taints;
 pub(crate) mod state;
+mod unavailable_options;

@@ -3,15 +3,17 @@
 //! Scheduling, preemption, both node autoscalers and the `check` command share this one implementation.
 //!
 //! - `node_classes` groups nodes with equal labels and taints into classes, and evaluates node constraints once per
-//!   class.
+//!   class. `used_classes` counts the nodes of each class.
 //! - `pod_templates` compiles each pod template, and `selector_counts` counts the pods that match each selector.
+//! - `compiled_model` shares the classes and templates between runs.
 //! - `filters` has the filter plugins, and `scores` has the score plugins.
 //! - `search` runs the plugins to choose a node, and `node_blocks` lets the search skip ranges of full nodes.
 //! - `taints` tracks the taints that are added during a run.
 //! - `simulation` adds hypothetical pods and nodes for the autoscalers, and `first_fit` finds nodes for those pods.
 //! - `relaxation` lists a pod's requirements and preferences in the order in which Karpenter drops them.
 //! - `deciding_filter` finds the filter that keeps a pod unschedulable.
-//! - `empty_nodes` computes whether a pod fits on any empty node, for the `check` command.
+//! - `empty_nodes` computes whether a pod fits on any empty node, for the `check` command. `largest_nodes` has
+//!   the nodes that are worth trying.
 //! - `packing` places pods on hypothetical nodes, for the `size` command.
 //!
 //! Not modelled: the ImageLocality score, dynamic resource allocation, and pods that tolerate a cordoned node.
@@ -19,10 +21,12 @@
 // `admits` holds compatibility methods. It is declared here because those methods need this module's private items.
 #[path = "../../compat/admits.rs"]
 mod admits;
+mod compiled_model;
 mod deciding_filter;
 mod empty_nodes;
 mod filters;
 mod first_fit;
+mod largest_nodes;
 mod node_blocks;
 mod node_classes;
 mod packing;
@@ -33,6 +37,7 @@ mod search;
 mod selector_counts;
 mod simulation;
 mod taints;
+mod used_classes;
 
 use super::preemption::ResourceAmounts;
 use super::queue::UnschedulableReasons;
@@ -46,20 +51,24 @@ use crate::quantity::Resources;
 use crate::record::Balance;
 use crate::spec::Spec;
 pub use admits::Admits;
+pub(super) use compiled_model::CompiledModel;
 pub use empty_nodes::Obstacle;
 pub(crate) use empty_nodes::{EmptyNode, TotalRequests};
 pub(crate) use first_fit::{FirstFitCursor, NodeList, RejectionScope};
+pub(crate) use largest_nodes::LargestNodes;
 use node_classes::NodeClasses;
 pub use node_classes::is_tolerated;
 pub use packing::Packing;
-use pod_templates::{CompiledTemplate, CompiledWorkloads};
+use pod_templates::CompiledTemplate;
 pub(crate) use pod_templates::{SpreadConstraint, TopologyKey};
 pub(crate) use relaxation::{NodeRequirements, PodRequirements, TopologyRule};
 use search::SearchState;
 use selector_counts::SelectorCounts;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use taints::SystemTaints;
 pub use taints::disk_pressure;
+use used_classes::UsedClasses;
 
 /// The scheduler's key for identical pods: a workload and a revision of its pod template.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -91,6 +100,16 @@ struct NodeInfo {
     taints: SystemTaints,
 }
 
+/// See [`Placement::new_nodes_id`].
+#[derive(Debug)]
+pub(crate) struct NewNodesId(Arc<NodeClasses>);
+
+impl PartialEq for NewNodesId {
+    fn eq(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+}
+
 /// The result of a search for a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SearchResult {
@@ -113,7 +132,8 @@ pub struct Placement {
     /// The free amount of each extra resource, such as a host port or volume attachments. Indexed by node and then by
     /// position in [`NodeClasses::extra_resources`].
     free_extra_resources: Vec<i64>,
-    classes: NodeClasses,
+    classes: Arc<NodeClasses>,
+    used_classes: UsedClasses,
     /// The compiled pod templates. The first revision of each workload is at the workload's index, and later revisions
     /// follow.
     templates: Vec<CompiledTemplate>,
@@ -124,6 +144,8 @@ pub struct Placement {
     /// The workload under which the pods of each DaemonSet run.
     daemon_set_ids: Vec<WorkloadId>,
     selector_counts: Vec<SelectorCounts>,
+    /// For each node, the indices of the `selector_counts` whose count on the node is not zero.
+    selectors_by_node: Vec<Vec<u32>>,
     /// The taints added to each node during the run.
     added_taints: BTreeMap<usize, Vec<Taint>>,
     /// Unschedulable nodes whose [`SystemTaints`] may be out of date.
@@ -147,18 +169,20 @@ impl Placement {
 
     /// Creates a cache without nodes, for the workloads of a model.
     pub(crate) fn from_model(model: &Model) -> Self {
-        let CompiledWorkloads { templates, selector_counts: groups, classes } = pod_templates::compile(model);
+        let CompiledModel { templates, selector_counts, classes, .. } = &*CompiledModel::of(model);
         Placement {
             nodes: Vec::new(),
             capacity: Vec::new(),
             free_extra_resources: Vec::new(),
-            classes,
+            classes: Arc::clone(classes),
+            used_classes: UsedClasses::none_of(classes.count),
             newest_revisions: vec![0; templates.len()],
-            templates,
+            templates: templates.clone(),
             later_revision_templates: BTreeMap::new(),
             first_daemon_set: model.deployments.len(),
             daemon_set_ids: (model.deployments.len() as u32..model.workload_count() as u32).map(WorkloadId).collect(),
-            selector_counts: groups,
+            selector_counts: selector_counts.clone(),
+            selectors_by_node: Vec::new(),
             added_taints: BTreeMap::new(),
             nodes_with_stale_taints: Vec::new(),
             observed_node_indices: BTreeMap::new(),
@@ -168,6 +192,12 @@ impl Placement {
             bound_pods: 0,
             removed_pods: 0,
         }
+    }
+
+    /// Returns a value that is equal for two caches only if their new nodes are the same in every respect: labels,
+    /// prices, free resources, and the pods that they allow.
+    pub(crate) fn new_nodes_id(&self) -> NewNodesId {
+        NewNodesId(Arc::clone(&self.classes))
     }
 
     /// Lets the pods of each DaemonSet run under the workload in `ids`, which gets the DaemonSet's pod template.
@@ -217,6 +247,7 @@ impl Placement {
             taints: SystemTaints::UNRESOLVED,
         });
         self.capacity.push(capacity);
+        self.selectors_by_node.resize_with(self.nodes.len().max(self.selectors_by_node.len()), Vec::new);
         self.free_extra_resources.extend_from_slice(self.classes.extra_capacity(class));
     }
 
@@ -236,9 +267,11 @@ impl Placement {
         if std::mem::replace(&mut info.has_node_object, exists) == exists {
             return false;
         }
-        let used_class = self.classes.update_node_count(info.class, exists);
+        let used_class = self.used_classes.update_node_count(info.class, exists);
         if info.free != self.capacity[node.index()] {
-            self.selector_counts.iter_mut().for_each(|group| group.set_node_included(node.index(), used_class, exists));
+            for &selector in &self.selectors_by_node[node.index()] {
+                self.selector_counts[selector as usize].set_node_included(node.index(), used_class, exists);
+            }
         }
         true
     }
@@ -338,11 +371,22 @@ impl Placement {
     fn update_selector_counts(&mut self, template: usize, node: NodeId, with_terminating: bool, pods: i32) {
         self.search.clear_failed_searches();
         let info = &self.nodes[node.index()];
-        let used_class = self.classes.used_class_index(info.class).filter(|_| info.has_node_object);
-        for &group in &self.templates[template].matching_selectors {
-            let group = &mut self.selector_counts[group];
-            if group.includes_terminating == with_terminating {
-                group.add(node.index(), self.nodes.len(), used_class, pods);
+        let used_class = self.used_classes.index_of(info.class).filter(|_| info.has_node_object);
+        for &selector in &self.templates[template].matching_selectors {
+            let group = &mut self.selector_counts[selector];
+            if group.includes_terminating != with_terminating {
+                continue;
+            }
+            let (before, listed) = (group.on_node(node.index()), &mut self.selectors_by_node[node.index()]);
+            group.add(node.index(), self.nodes.len(), used_class, pods);
+            match (before, group.on_node(node.index())) {
+                (0, 0) => {}
+                (0, _) => listed.push(selector as u32),
+                (_, 0) => {
+                    let position = listed.iter().rposition(|other| *other == selector as u32);
+                    listed.swap_remove(position.expect("a selector with pods on the node is listed"));
+                }
+                _ => {}
             }
         }
     }
@@ -376,7 +420,7 @@ impl Placement {
     /// Returns the number of pods bound so far, of pods removed so far, and of current Nodes. Callers compare two
     /// results to detect a change in the cluster.
     pub fn turns(&self) -> [u64; 3] {
-        [self.bound_pods, self.removed_pods, self.classes.node_count() as u64]
+        [self.bound_pods, self.removed_pods, self.used_classes.node_count() as u64]
     }
 
     /// Returns the resource requests of a workload's pod.

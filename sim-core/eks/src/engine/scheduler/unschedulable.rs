@@ -2,7 +2,7 @@
 
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::PodObjectState;
-use crate::engine::scheduler::framework::{EmptyNode, Obstacle, Placement, PodKey};
+use crate::engine::scheduler::framework::{CompiledModel, EmptyNode, LargestNodes, Obstacle, Placement, PodKey};
 use crate::ids::{NodeId, WorkloadId};
 use crate::model::Model;
 use std::collections::BTreeMap;
@@ -31,8 +31,11 @@ pub fn fits_no_node(model: &Model) -> Vec<Unschedulable> {
 /// Returns, for each workload, the indices of the node groups and NodePools whose empty nodes can run the workload's
 /// pods.
 pub fn fitting_groups(model: &Model) -> Vec<Vec<usize>> {
-    let groups = NodeGroupTemplates::from_model(model);
-    (0..model.deployments.len()).map(|workload| groups.groups_that_fit(workload).collect()).collect()
+    let compute = || {
+        let groups = NodeGroupTemplates::from_model(model);
+        (0..model.deployments.len()).map(|workload| groups.groups_that_fit(workload).collect()).collect()
+    };
+    CompiledModel::of(model).fitting_groups.get_or_init(compute).clone()
 }
 
 /// Returns the workloads for which the Cluster Autoscaler cannot scale up from zero nodes because of node-template
@@ -85,7 +88,7 @@ pub fn unschedulable_at_start(model: &Model) -> Vec<Unschedulable> {
     unschedulable
 }
 
-/// An empty node for each kind of node that a node group has or can launch. These nodes are used to check where pods
+/// An empty node for each node that a node group has, and for the largest that it can launch. These nodes are used to check where pods
 /// could fit.
 pub(crate) struct NodeGroupTemplates {
     pub(super) placement: Placement,
@@ -103,17 +106,14 @@ impl NodeGroupTemplates {
             placement.initialize_last_node_from_dump(index, node.allocatable);
             nodes[group.index()].push(placement.empty_copy_of(NodeId(placement.nodes() as u32 - 1)));
         }
+        let largest = LargestNodes::of(model, &placement);
         for (index, (group, nodes)) in cluster.node_groups.iter().zip(&mut nodes).enumerate() {
+            let Some((offering, zone)) = group.offerings.first().zip(group.zones.first()) else { continue };
             // The counts appear in `0/N nodes are available` messages. The first new node stands for all of the group's
             // nodes that are not in the cluster dump.
-            let mut count = (group.desired.max(1) as usize).saturating_sub(nodes.len());
-            for (id, offering) in cluster.offering_ids(index).zip(&group.offerings) {
-                for zone in &group.zones {
-                    let mut node = placement.empty_new_node(id, offering, *zone);
-                    node.represented_nodes = std::mem::take(&mut count);
-                    nodes.push(node);
-                }
-            }
+            let first = placement.empty_new_node(cluster.first_offering(index), offering, *zone);
+            nodes.push(first.representing((group.desired.max(1) as usize).saturating_sub(nodes.len())));
+            nodes.extend(largest.by_group[index].iter().map(|node| node.clone().representing(0)));
         }
         NodeGroupTemplates { placement, nodes_by_group: nodes }
     }

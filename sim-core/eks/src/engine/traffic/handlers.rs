@@ -55,8 +55,10 @@ impl World {
             Box::new(TrafficState::new(kind, model, simulation))
         };
         self.traffic.stated = self.model.has_traffic().then(|| new_state(TrafficKind::Stated, self.model.clone()));
-        self.traffic.synthetic =
-            self.model.with_synthetic_traffic().map(|model| new_state(TrafficKind::Synthetic, Arc::new(model)));
+        let copy = self.model.objects.synthetic_traffic.is_some().then(|| self.model.without_further_offerings());
+        self.traffic.synthetic = copy
+            .and_then(Model::into_synthetic_traffic)
+            .map(|model| new_state(TrafficKind::Synthetic, Arc::new(model)));
         if !self.traffic.is_any() {
             return;
         }

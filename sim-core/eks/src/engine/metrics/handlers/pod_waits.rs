@@ -8,6 +8,7 @@ use crate::engine::metrics::pod_waits::WaitingPod;
 use crate::engine::metrics::pod_waits::waiting_pod;
 use crate::engine::node_autoscaling::autoscaler::Scaler;
 use crate::engine::node_autoscaling::cluster_autoscaler::node_groups::max_size;
+use crate::engine::scheduler::framework::LargestNodes;
 use crate::engine::scheduler::framework::PodKey;
 use crate::engine::world::World;
 use crate::ids::{GroupId, NodeId, PodId, WorkloadId};
@@ -183,13 +184,11 @@ impl World {
 
     fn node_groups_fitting_workload(&self, workload: WorkloadId) -> Vec<(usize, ZoneId)> {
         let (cluster, placement) = (&self.model.cluster, &self.cluster.placement);
-        let mut fitting = Vec::new();
+        let (largest, mut fitting) = (LargestNodes::of(&self.model, placement), Vec::new());
         for (index, group) in cluster.node_groups.iter().enumerate() {
             for &zone in &group.zones {
-                let fits = cluster.offering_ids(index).zip(&group.offerings).any(|(id, offering)| {
-                    placement.is_possible_on_new(workload, id, zone)
-                        && placement.fits_any_empty_node(workload, &[placement.empty_new_node(id, offering, zone)])
-                });
+                let fits = placement
+                    .fits_any_empty_node(workload, largest.by_group[index].iter().filter(|it| it.zone == zone));
                 fitting.extend(fits.then_some((index, zone)));
             }
         }

@@ -24,6 +24,7 @@ use crate::engine::network::state::Network;
 use crate::engine::network::vpc::SiteId;
 use crate::engine::network::vpc_cni::subnet_index_in_zone;
 use crate::engine::network::vpc_cni::{AddressPool, PoolChange, PoolSettings};
+use crate::engine::settings::address_pool_settings;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
 use crate::model::Model;
@@ -272,7 +273,7 @@ impl World {
 
 impl Ipam<'_> {
     fn pool_settings_of(&self, node: NodeId) -> PoolSettings {
-        self.network.address_pool_settings[self.cluster.nodes[node.index()].offering.index()]
+        address_pool_settings(self.model, self.cluster.nodes[node.index()].offering)
     }
 
     fn subnet_of(&self, node: NodeId) -> usize {

@@ -91,7 +91,7 @@ impl<'a, 'c> RemovalSimulator<'a, 'c> {
             self.snapshot.placement_mut().simulate_eviction(key, node);
         }
         pods.iter().all(|&pod| {
-            let mut pending = self.snapshot.view().group_equivalent_pods([pod])[0];
+            let mut pending = self.snapshot.view().single_pod(pod);
             self.snapshot
                 .schedule(&mut pending, &self.destinations, |destination| self.pod_moves.push((pod, destination)));
             pending.count == 0

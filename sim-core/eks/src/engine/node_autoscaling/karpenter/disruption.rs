@@ -183,7 +183,7 @@ impl Karpenter {
             let costs = evicted.map(|(id, pod)| {
                 eviction_cost_with_deletion_cost(priority_of(pod), view.disruption_rules_of(id).deletion_cost)
             });
-            NodeCosts::with_eviction_costs(self.price_of(node.offering), costs.sum())
+            NodeCosts::with_eviction_costs(self.pools.price_of(node.offering), costs.sum())
         };
         let nodes = view.node_pool_nodes().filter(|(id, _)| self.is_underutilization_candidate(view, controllers, *id));
         let candidates = nodes.map(|(id, node)| Candidate { node: id, group: node.group, stakes: costs_of(node) });
@@ -356,35 +356,42 @@ impl Karpenter {
             && are_pods_evictable(view, controllers, self.disruption_search_time, node)
     }
 
-    /// Returns how many more nodes of a NodePool may be disrupted under the NodePool's disruption budgets. Nodes that
-    /// have never been Ready are not counted.
-    fn allowed_disruptions(&self, view: ClusterView<'_>, group: GroupId, reason: DisruptionReason) -> usize {
+    /// Returns how many nodes of a NodePool with `nodes` nodes its disruption budgets allow to be unavailable.
+    fn disruption_budget(
+        &self,
+        view: ClusterView<'_>,
+        group: GroupId,
+        nodes: usize,
+        reason: DisruptionReason,
+    ) -> usize {
         let Some(pool) = view.node_pool(group) else { return 0 };
-        let is_counted = |node: &Node| node.group == group && node.has_been_ready() && !node.has_startup_taints;
-        let initialized = || view.node_pool_nodes().filter(|(_, node)| is_counted(node));
-        let is_disrupting = |id: NodeId| self.is_leaving(id) || self.gives_way(id);
-        // A node that is only cordoned does not count against the budget (upstream: `BuildDisruptionBudgetMapping`).
-        let is_ready = |id: NodeId, node: &Node| {
-            node.ready() == Some(Ready::True) && view.node_from_dump(id).is_none_or(|observed| !observed.not_ready)
-        };
-        let unavailable = initialized().filter(|(id, node)| !is_ready(*id, node) || is_disrupting(*id));
-        let nodes = initialized().count() as f64;
         // Round up, but do not let a floating-point error turn 10 % of 70 nodes into 8.
-        let nodes_for = |fraction: f64| (fraction * nodes - 1e-9).ceil() as usize;
+        let nodes_for = |fraction: f64| (fraction * nodes as f64 - 1e-9).ceil() as usize;
         let listed = view.model.pool_settings(group).into_iter().flat_map(|settings| &settings.budgets);
         let listed = listed.filter(|budget| budget.is_active_for(reason, self.disruption_search_time));
         let allowed = listed.map(|budget| match budget.nodes {
             Amount::Pods(count) => count as usize,
             Amount::Share(fraction) => nodes_for(fraction),
         });
-        allowed.fold(nodes_for(pool.budget), usize::min).saturating_sub(unavailable.count())
+        allowed.fold(nodes_for(pool.budget), usize::min)
     }
 
-    /// Returns how many more nodes may be disrupted for `reason`, indexed by node group.
+    /// Returns how many more nodes may be disrupted for `reason`, indexed by node group. Nodes that have never been
+    /// Ready are not counted.
     pub(super) fn remaining_disruption_budgets(&self, view: ClusterView<'_>, reason: DisruptionReason) -> Vec<usize> {
-        (0..view.cluster.node_groups.len() as u16)
-            .map(|group| self.allowed_disruptions(view, GroupId(group), reason))
-            .collect()
+        let mut counts = vec![(0, 0); view.cluster.node_groups.len()];
+        for (id, node) in view.node_pool_nodes().filter(|(_, node)| node.has_been_ready() && !node.has_startup_taints) {
+            // A node that is only cordoned does not count against the budget (upstream: `BuildDisruptionBudgetMapping`).
+            let is_ready =
+                node.ready() == Some(Ready::True) && view.node_from_dump(id).is_none_or(|observed| !observed.not_ready);
+            let (initialized, unavailable) = &mut counts[node.group.index()];
+            *initialized += 1;
+            *unavailable += usize::from(!is_ready || self.is_leaving(id) || self.gives_way(id));
+        }
+        let remaining = |(group, (initialized, unavailable))| {
+            self.disruption_budget(view, GroupId(group), initialized, reason).saturating_sub(unavailable)
+        };
+        (0..).zip(counts).map(remaining).collect()
     }
 
     /// Returns `nodes` in order, without the nodes that would exceed their NodePool's disruption budget.
@@ -394,8 +401,9 @@ impl Karpenter {
         reason: DisruptionReason,
         nodes: impl IntoIterator<Item = NodeId>,
     ) -> Vec<NodeId> {
-        let mut remaining = self.remaining_disruption_budgets(view, reason);
+        let mut remaining = None;
         let is_allowed = |node: &NodeId| {
+            let remaining = remaining.get_or_insert_with(|| self.remaining_disruption_budgets(view, reason));
             let remaining = &mut remaining[view.cluster.nodes[node.index()].group.index()];
             let is_allowed = *remaining > 0;
             *remaining -= usize::from(is_allowed);

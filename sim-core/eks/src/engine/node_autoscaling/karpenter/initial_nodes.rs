@@ -5,14 +5,15 @@ use crate::engine::cluster::initial_state::CanJoinFn;
 use crate::engine::cluster::node::Launch;
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::engine::node_autoscaling::karpenter::node_claim::NodeClaim;
-use crate::engine::node_autoscaling::karpenter::node_pool::{LaunchOption, NodePool};
+use crate::engine::node_autoscaling::karpenter::node_pool::NodePool;
+use crate::engine::node_autoscaling::karpenter::node_pools::NodePools;
+use crate::engine::node_autoscaling::karpenter::option_set::OptionSet;
 use crate::engine::node_autoscaling::karpenter::provisioning::ProvisioningPlan;
 use crate::engine::node_autoscaling::karpenter::scheduling::{PodGroupAssignment, PodSource};
 use crate::engine::node_autoscaling::karpenter::startup_taints;
 use crate::engine::node_autoscaling::karpenter::state::Karpenter;
 use crate::engine::node_autoscaling::simulation::{ClusterSnapshot, EquivalentPods};
 use crate::model::Model;
-use crate::plan::ZoneId;
 use sim_kernel::StreamId;
 
 const INITIAL_TOPOLOGY_DOMAIN_STREAM: StreamId = StreamId::new("karpenter/initial-topology-domain");
@@ -20,7 +21,7 @@ const INITIAL_TOPOLOGY_DOMAIN_STREAM: StreamId = StreamId::new("karpenter/initia
 impl Karpenter {
     /// Loads the NodePools from the model, and adds nodes until each static NodePool has its `replicas`.
     pub(crate) fn load_node_pools(&mut self, model: &Model, cluster: &mut ClusterState, can_join: &impl CanJoinFn) {
-        self.pools = NodePool::all_by_weight(ClusterView::new(model, cluster), &self.prices).into();
+        self.pools = NodePools::of(ClusterView::new(model, cluster));
         for group in self.pools.iter().map(|pool| pool.group) {
             for _ in cluster.node_groups[group.index()].has()..model.static_pool_size(group).unwrap_or(0) {
                 self.add_initial_node(model, cluster, self.claim_for_static_pool(group), can_join);
@@ -76,23 +77,18 @@ impl Karpenter {
         (!self.pools.is_empty()).then(|| {
             let pods = pending.into_iter().map(|pods| PodGroupAssignment::new(PodSource::Pending, pods)).collect();
             let draw = self.key.draw(INITIAL_TOPOLOGY_DOMAIN_STREAM, 0, u64::from(cluster.node_count()));
-            let is_available = usable_launch_option_filter(model, cluster, can_join);
-            self.plan_nodes_for(&mut ClusterSnapshot::new(model, cluster), pods, draw, is_available)
+            let usable: Vec<_> = self.pools.iter().map(|pool| usable_options(model, cluster, pool, can_join)).collect();
+            let usable_in = |pool: &NodePool| usable[self.pools.index_of(pool.group)].clone();
+            self.plan_nodes_for(&mut ClusterSnapshot::new(model, cluster), pods, draw, &usable_in)
         })
     }
 
     fn add_initial_node(&self, model: &Model, cluster: &mut ClusterState, claim: NodeClaim, can_join: &impl CanJoinFn) {
         let (pool, max_types) = (&self.pools[claim.pool], model.parameters.karpenter.types_per_call as usize);
         let launch = 3 << 48 | u64::from(cluster.node_count());
-        if let Some(option) = claim
-            .create_fleet_options(
-                pool,
-                usable_launch_option_filter(model, cluster, can_join),
-                max_types,
-                (self.key, launch),
-            )
-            .first()
-        {
+        let usable = usable_options(model, cluster, pool, can_join);
+        if let Some(option) = claim.create_fleet_options(pool, &usable, max_types, (self.key, launch)).first() {
+            let option = &pool.launch_options[*option];
             let launch = Launch { group: pool.group, offering: option.offering, zone: option.zone };
             if let Some(node) = cluster.add_initial_node(model, launch, None, can_join) {
                 startup_taints::add_to_node(model, cluster, node);
@@ -102,18 +98,13 @@ impl Karpenter {
     }
 }
 
-/// Returns a predicate that says whether a node launched from a [`LaunchOption`] gets an IP address and can join
-/// the cluster.
-fn usable_launch_option_filter<C: CanJoinFn>(
-    model: &Model,
-    cluster: &ClusterState,
-    can_join: &C,
-) -> impl Fn(&LaunchOption) -> bool + use<C> {
-    let is_usable = |group, zone| can_join(group, zone) && cluster.has_address_for_initial_node(model, group, zone);
-    let zones = || (0..model.cluster.zones.len() as u8).map(ZoneId);
-    let groups = model.cluster.node_groups.iter().enumerate();
-    let table: Vec<Vec<bool>> = groups
-        .map(|(index, group)| zones().map(|zone| group.zones.contains(&zone) && is_usable(index, zone)).collect())
-        .collect();
-    move |option| table[option.group.index()][option.zone.index()]
+/// Returns the launch options of a NodePool whose nodes get an IP address and can join the cluster.
+fn usable_options(model: &Model, cluster: &ClusterState, pool: &NodePool, can_join: &impl CanJoinFn) -> OptionSet {
+    let (group, mut options) = (pool.group.index(), pool.no_options());
+    for &zone in &model.cluster.node_groups[group].zones {
+        if can_join(group, zone) && cluster.has_address_for_initial_node(model, group, zone) {
+            options.union_with(&pool.options_by_zone[zone.index()]);
+        }
+    }
+    options
 }

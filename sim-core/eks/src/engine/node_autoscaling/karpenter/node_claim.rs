@@ -7,6 +7,7 @@
 //! Left out: reserved capacity, and EC2's preference for Spot pools with more spare capacity over cheaper pools.
 
 use crate::engine::node_autoscaling::karpenter::node_pool::{LaunchOption, NodePool};
+use crate::engine::node_autoscaling::karpenter::option_set::OptionSet;
 use crate::parameters::KarpenterParameters;
 use sim_kernel::{RunKey, StreamId};
 
@@ -18,8 +19,8 @@ const SPOT_ZONE_ORDER_STREAM: StreamId = StreamId::new("karpenter/spot-zone");
 pub(super) struct NodeClaim {
     /// The index of the NodePool.
     pub(super) pool: usize,
-    /// The launch options that fit the pods, as indices into [`NodePool::launch_options`], cheapest first.
-    pub(super) options: Vec<u32>,
+    /// The launch options that fit the pods.
+    pub(super) options: OptionSet,
     /// The `minValues` of each NodePool requirement. The `BestEffort` policy may have lowered these numbers.
     pub(super) min_values: Vec<u32>,
 }
@@ -35,47 +36,53 @@ pub(super) struct ReplacedNode {
 }
 
 impl NodeClaim {
-    /// Returns a NodeClaim that allows every instance type, capacity type and zone of a NodePool.
-    pub(super) fn unconstrained(pools: &[NodePool], pool: usize) -> Self {
+    /// Returns a NodeClaim that allows `options`, which are those of the NodePool at index `pool`.
+    pub(super) fn new(pools: &[NodePool], pool: usize, options: OptionSet) -> Self {
         let min_values = pools[pool].min_values.iter().map(|requirement| requirement.min).collect();
-        NodeClaim { pool, options: (0..pools[pool].launch_options.len() as u32).collect(), min_values }
+        NodeClaim { pool, options, min_values }
     }
 
     /// Returns the NodeClaim's launch options, cheapest first.
-    pub(super) fn options<'a>(&self, pool: &'a NodePool) -> impl Iterator<Item = &'a LaunchOption> + Clone {
-        self.options.iter().map(|option| &pool.launch_options[*option as usize])
+    pub(super) fn options<'a>(&self, pool: &'a NodePool) -> impl Iterator<Item = &'a LaunchOption> {
+        self.options.ones().map(|option| &pool.launch_options[option])
     }
 
-    pub(super) fn retain_options(&mut self, pool: &NodePool, mut keep: impl FnMut(&LaunchOption) -> bool) {
-        self.options.retain(|option| keep(&pool.launch_options[*option as usize]));
+    /// Returns whether the NodeClaim allows any of `options`.
+    pub(super) fn allows_any(&self, options: &[usize]) -> bool {
+        options.iter().any(|option| self.options.contains(*option))
     }
 
-    /// Keeps only the launch options for which `is_preferred` is true. Keeps all options if none is preferred.
-    fn prefer_options(&mut self, pool: &NodePool, is_preferred: impl Fn(&LaunchOption) -> bool) {
-        if self.options(pool).any(&is_preferred) {
-            self.retain_options(pool, is_preferred);
+    /// Keeps only the launch options that are `preferred`. Keeps all options if none is preferred.
+    fn prefer_options(&mut self, preferred: &OptionSet) {
+        if !self.options.is_disjoint(preferred) {
+            self.options.intersect_with(preferred);
         }
     }
 
     /// Keeps the launch options of the `limit` cheapest instance types, and returns the number of instance types that
     /// remain.
     fn truncate_instance_types(&mut self, pool: &NodePool, limit: usize) -> usize {
-        let mut types = Vec::new();
-        self.retain_options(pool, |option| {
-            if types.len() < limit && !types.contains(&option.instance_type_id) {
-                types.push(option.instance_type_id);
+        let (mut kept, mut types) = (pool.no_options(), 0);
+        for option in self.options.ones() {
+            if types == limit {
+                break;
             }
-            types.contains(&option.instance_type_id)
-        });
-        types.len()
+            if !kept.contains(option) {
+                let instance_type = pool.launch_options[option].instance_type_id as usize;
+                kept.extend(pool.options_by_instance_type[instance_type].iter().copied());
+                types += 1;
+            }
+        }
+        self.options.intersect_with(&kept);
+        types
     }
 
     /// Returns whether at least one launch option remains and the remaining options satisfy `minValues`.
     fn is_satisfiable(&self, pool: &NodePool) -> bool {
         let mut requirements = pool.min_values.iter().zip(&self.min_values);
-        !self.options.is_empty()
+        !self.options.is_clear()
             && requirements.all(|(values, &min)| {
-                values.options_with_distinct_values(self.options.iter().copied(), min).len() == min as usize
+                values.options_with_distinct_values(self.options.ones(), min).len() == min as usize
             })
     }
 
@@ -91,8 +98,7 @@ impl NodeClaim {
         replaced: &[ReplacedNode],
         parameters: &KarpenterParameters,
     ) -> Option<Self> {
-        let is_spot_to_spot =
-            replaced.iter().all(|node| node.is_spot) && self.options(pool).any(|option| option.is_spot);
+        let is_spot_to_spot = replaced.iter().all(|node| node.is_spot) && !self.options.is_disjoint(&pool.spot_options);
         if is_spot_to_spot && !parameters.spot_to_spot {
             return None;
         }
@@ -101,8 +107,8 @@ impl NodeClaim {
         let could_stay = replaced.iter().filter(|node| node.may_match_replacement_type);
         let total = replaced.iter().map(|node| node.usd_per_hour).sum();
         let price = could_stay.map(|node| node.usd_per_hour).fold(total, f64::min);
-        self.prefer_options(pool, |option| option.is_spot);
-        self.retain_options(pool, |option| option.usd_per_hour < price);
+        self.prefer_options(&pool.spot_options);
+        self.options.remove_range(pool.launch_options.partition_point(|option| option.usd_per_hour < price)..);
         if is_spot_to_spot && replaced.len() == 1 {
             let flexibility = parameters.spot_flexibility as usize;
             if self.clone().truncate_instance_types(pool, flexibility) < flexibility {
@@ -110,7 +116,7 @@ impl NodeClaim {
             }
             // Keep only the cheapest instance types. If EC2 launched a more expensive type, the new node would be
             // consolidated again. Keep more types if `minValues` requires them.
-            let mut candidates = (flexibility..=self.options.len()).map(|types| {
+            let mut candidates = (flexibility..=self.options.count_ones(..)).map(|types| {
                 let mut truncated = self.clone();
                 truncated.truncate_instance_types(pool, types);
                 truncated
@@ -120,7 +126,7 @@ impl NodeClaim {
         self.is_satisfiable(pool).then_some(self)
     }
 
-    /// Returns the launch options for the `CreateFleet` request, in the order in which EC2 tries them. All options have
+    /// Returns the indices of the launch options for the `CreateFleet` request, in the order in which EC2 tries them. All options have
     /// the same capacity type. The list is empty if too few options are available for `minValues`.
     ///
     /// EC2 does not balance launches across zones. An On-Demand price is the same in all zones, so the zones are tried
@@ -129,29 +135,34 @@ impl NodeClaim {
     pub(super) fn create_fleet_options(
         mut self,
         pool: &NodePool,
-        is_available: impl Fn(&LaunchOption) -> bool,
+        available: &OptionSet,
         max_types: usize,
         (key, launch): (RunKey, u64),
-    ) -> Vec<&LaunchOption> {
-        self.retain_options(pool, is_available);
+    ) -> Vec<usize> {
+        self.options.intersect_with(available);
         if self.min_values.is_empty() {
-            self.prefer_options(pool, |option| !option.is_metal_or_accelerated);
+            self.prefer_options(&pool.ordinary_options);
         }
         // `SpotOfferingFilter`: Spot must not cost more than the cheapest On-Demand option.
-        let on_demand = self.options(pool).find(|option| !option.is_spot).map(|option| option.usd_per_hour);
-        self.retain_options(pool, |option| {
-            !option.is_spot || on_demand.is_none_or(|price| option.usd_per_hour <= price)
-        });
+        if let Some(on_demand) = self.options.difference(&pool.spot_options).next() {
+            let price = pool.launch_options[on_demand].usd_per_hour;
+            let mut too_expensive = pool.spot_options.clone();
+            too_expensive.remove_range(..pool.launch_options.partition_point(|option| option.usd_per_hour <= price));
+            self.options.difference_with(&too_expensive);
+        }
         self.truncate_instance_types(pool, max_types);
         if !self.is_satisfiable(pool) {
             return Vec::new();
         }
-        self.prefer_options(pool, |option| option.is_spot);
-        let mut request: Vec<&LaunchOption> = self.options(pool).collect();
-        for zones in request.chunk_by_mut(|a, b| a.offering == b.offering) {
-            let (stream, entity) =
-                if zones[0].is_spot { (SPOT_ZONE_ORDER_STREAM, 0) } else { (ON_DEMAND_ZONE_ORDER_STREAM, launch) };
-            zones.sort_by_key(|option| key.draw(stream, entity, u64::from(option.zone.0)).next_u64());
+        self.prefer_options(&pool.spot_options);
+        let (mut request, options): (Vec<usize>, _) = (self.options.ones().collect(), &pool.launch_options);
+        let is_spot = options[request[0]].is_spot;
+        let (stream, entity) =
+            if is_spot { (SPOT_ZONE_ORDER_STREAM, 0) } else { (ON_DEMAND_ZONE_ORDER_STREAM, launch) };
+        let zone_ranks: Vec<u64> =
+            (0..pool.options_by_zone.len() as u64).map(|zone| key.draw(stream, entity, zone).next_u64()).collect();
+        for zones in request.chunk_by_mut(|a, b| options[*a].offering == options[*b].offering) {
+            zones.sort_by_key(|option| zone_ranks[options[*option].zone.index()]);
         }
         request
     }

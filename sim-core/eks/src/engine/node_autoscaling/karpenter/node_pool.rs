@@ -2,13 +2,15 @@
 
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::engine::node_autoscaling::instance_size::InstanceSize;
-use crate::engine::scheduler::framework::EmptyNode;
+use crate::engine::node_autoscaling::karpenter::option_set::{AmountIndex, OptionSet, partition, set_of};
+use crate::engine::scheduler::framework::{EmptyNode, NodeRequirements, Placement, TotalRequests};
 use crate::ids::{GroupId, OfferingId};
 use crate::model::Model;
 use crate::objects::ZONE_LABEL;
 use crate::plan::{Offering, TaintEffect, ZoneId};
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::internal::{SortedMap, SortedSet};
 use std::borrow::Cow;
+use std::sync::OnceLock;
 
 /// The label keys for which the simulation ignores `minValues`. For these keys, upstream counts every zone and capacity
 /// type that an instance type offers, even those that a pod's constraints exclude. Adding pods to a NodeClaim therefore
@@ -18,16 +20,13 @@ const KEYS_EXEMPT_FROM_MIN_VALUES: [&str; 2] = [ZONE_LABEL, "karpenter.sh/capaci
 /// One way to launch a node: a combination of instance type, capacity type and zone.
 #[derive(Clone, Debug)]
 pub(super) struct LaunchOption {
-    pub(super) group: GroupId,
     pub(super) offering: OfferingId,
     pub(super) zone: ZoneId,
     /// The node as the scheduler would see it after launch, with only DaemonSet pods.
     pub(super) empty_node: EmptyNode,
-    pub(super) size: InstanceSize,
+    size: InstanceSize,
     pub(super) usd_per_hour: f64,
     pub(super) is_spot: bool,
-    /// Whether the type is bare metal or has accelerators.
-    pub(super) is_metal_or_accelerated: bool,
     /// A number that identifies the instance type within the NodePool.
     pub(super) instance_type_id: u32,
 }
@@ -41,7 +40,7 @@ pub(super) struct MinValues {
 }
 
 /// A NodePool, like upstream's `NodeClaimTemplate`.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub(super) struct NodePool {
     pub(super) group: GroupId,
     /// The launch options, cheapest first. Options that differ only in their zone are adjacent.
@@ -53,40 +52,56 @@ pub(super) struct NodePool {
     pub(super) has_prefer_no_schedule_taint: bool,
     /// Whether the NodePool has a fixed number of nodes. A static NodePool launches no nodes for pending pods.
     pub(super) is_static: bool,
-    pub(super) limits: InstanceSize,
+    limits: InstanceSize,
+    pub(super) spot_options: OptionSet,
+    /// The options whose type is neither bare metal nor accelerated.
+    pub(super) ordinary_options: OptionSet,
+    pub(super) options_by_zone: Vec<OptionSet>,
+    /// The options, indexed by topology key and then by domain.
+    pub(super) options_by_domain: Vec<Vec<OptionSet>>,
+    /// The options, indexed by [`LaunchOption::instance_type_id`].
+    pub(super) options_by_instance_type: Vec<Vec<usize>>,
+    instance_type_ids: SortedMap<String, u32>,
+    /// One option for each distinct set of labels that pods refer to.
+    distinct_options: Vec<usize>,
+    /// The free amount of each resource that pods request. Like `sizes`, it is built on first use, because many
+    /// NodePools never get a pod.
+    free_amounts: OnceLock<Vec<AmountIndex>>,
+    /// Each amount of the options' sizes.
+    sizes: OnceLock<[AmountIndex; 4]>,
 }
 
 impl NodePool {
-    /// Returns all NodePools in the order in which Karpenter tries them: by descending weight, then by descending name
-    /// (`OrderByWeight`). `prices` is indexed by offering.
-    pub(super) fn all_by_weight(view: ClusterView<'_>, prices: &[f64]) -> Vec<NodePool> {
-        let groups = (0..).map(GroupId).zip(&view.model.cluster.node_groups);
-        let mut pools: Vec<_> =
-            groups.filter_map(|(id, group)| Some(((group.pool.as_ref()?.weight, &group.name), id))).collect();
-        pools.compact_sort_by(|a, b| b.0.cmp(&a.0));
-        pools.into_iter().map(|(_, group)| NodePool::new(view, group, prices)).collect()
-    }
-
-    fn new(view: ClusterView<'_>, group: GroupId, prices: &[f64]) -> NodePool {
+    /// Builds a NodePool. `prices` is indexed by offering.
+    pub(super) fn new(view: ClusterView<'_>, group: GroupId, prices: &[f64]) -> NodePool {
         let (model, placement) = (view.model, &view.cluster.placement);
+        let (config, first) = (&model.cluster.node_groups[group.index()], model.cluster.first_offering(group.index()));
         // A NodePool that is not Ready launches nothing and adds no topology domains (`Provisioner.NewScheduler`).
-        let options = if model.pool_lacks_subnets(group) { Vec::new() } else { launch_options(view, group, prices) };
-        let mut domains: Vec<Vec<bool>> =
-            placement.domains_per_topology_key().map(|count| vec![false; count]).collect();
-        for (key, domains) in domains.iter_mut().enumerate() {
-            let used = options.iter().filter_map(|option| placement.domain_of_new_node(key, &option.empty_node));
-            used.for_each(|domain| domains[domain] = true);
+        let offerings = if model.pool_lacks_subnets(group) { &[][..] } else { &config.offerings };
+        let mut types = StringInterner::default();
+        let options = launch_options(placement, (first, offerings), &config.zones, prices, &mut types);
+        let position = |option: &LaunchOption| option.offering.index() - first.index();
+        let is_ordinary: Vec<bool> = offerings.iter().map(|offering| !is_metal_or_accelerated(offering)).collect();
+        let mut by_type = vec![Vec::new(); types.0.len()];
+        let (mut classes, mut distinct_options) = (SortedSet::new(), Vec::new());
+        for (index, option) in options.iter().enumerate() {
+            by_type[option.instance_type_id as usize].push(index);
+            distinct_options.extend(classes.insert(option.empty_node.class()).then_some(index));
         }
+        let by_domain: Vec<Vec<OptionSet>> = (placement.domains_per_topology_key().enumerate())
+            .map(|(key, count)| partition(&options, count, |it| placement.domain_of_new_node(key, &it.empty_node)))
+            .collect();
         let settings = model.pool_settings(group);
         let min_values = settings.into_iter().flat_map(|settings| &settings.min_values);
         let min_values = min_values.filter(|(key, _)| !KEYS_EXEMPT_FROM_MIN_VALUES.contains(&key.as_str()));
-        let taints = &model.cluster.node_groups[group.index()].taints;
         NodePool {
             group,
             min_values: min_values.map(|(key, min)| MinValues::new(model, &options, key, *min)).collect(),
-            launch_options: options,
-            topology_domains: domains,
-            has_prefer_no_schedule_taint: taints.iter().any(|taint| taint.effect == TaintEffect::PreferNoSchedule),
+            topology_domains: by_domain.iter().map(|sets| sets.iter().map(|set| !set.is_clear()).collect()).collect(),
+            has_prefer_no_schedule_taint: config
+                .taints
+                .iter()
+                .any(|taint| taint.effect == TaintEffect::PreferNoSchedule),
             is_static: model.static_pool_size(group).is_some(),
             limits: InstanceSize {
                 vcpus: view.node_pool(group).and_then(|pool| pool.cpu_limit).unwrap_or(u64::MAX),
@@ -94,7 +109,86 @@ impl NodePool {
                 gpus: settings.and_then(|settings| settings.gpu_limit).unwrap_or(u64::MAX),
                 nodes: settings.and_then(|settings| settings.node_limit).unwrap_or(u64::MAX),
             },
+            spot_options: set_of(&options, |option| option.is_spot),
+            ordinary_options: set_of(&options, |option| is_ordinary[position(option)]),
+            options_by_zone: partition(&options, model.cluster.zones.len(), |option| Some(option.zone.index())),
+            options_by_domain: by_domain,
+            options_by_instance_type: by_type,
+            instance_type_ids: types.0.into_iter().map(|(name, id)| (name.into_owned(), id)).collect(),
+            distinct_options,
+            free_amounts: OnceLock::new(),
+            sizes: OnceLock::new(),
+            launch_options: options,
         }
+    }
+
+    pub(super) fn no_options(&self) -> OptionSet {
+        OptionSet::with_capacity(self.launch_options.len())
+    }
+
+    pub(super) fn all_options(&self) -> OptionSet {
+        let mut options = self.no_options();
+        options.insert_range(..);
+        options
+    }
+
+    pub(super) fn options_of_instance_type(&self, name: &str) -> &[usize] {
+        self.instance_type_ids.get(name).map_or(&[], |id| &self.options_by_instance_type[*id as usize])
+    }
+
+    /// Returns the options whose labels and taints meet a pod's requirements, or `None` if there are none.
+    pub(super) fn options_meeting(&self, placement: &Placement, requirements: NodeRequirements) -> Option<OptionSet> {
+        let meets = |option: &LaunchOption| placement.new_node_meets_requirements(requirements, &option.empty_node);
+        let has_any = self.distinct_options.iter().any(|option| meets(&self.launch_options[*option]));
+        has_any.then(|| set_of(&self.launch_options, meets))
+    }
+
+    /// Keeps the options whose new node has the resources for `requests`.
+    pub(super) fn retain_fitting(&self, options: &mut OptionSet, requests: &TotalRequests) {
+        let Some(first) = self.launch_options.first() else { return };
+        let free_amounts = self.free_amounts.get_or_init(|| {
+            let resources = 0..first.empty_node.resource_count();
+            resources.map(|resource| self.index_by(&|option| option.empty_node.free_amount(resource))).collect()
+        });
+        for (resource, amount) in requests.amounts() {
+            options.intersect_with(free_amounts[resource].at_least(amount));
+        }
+    }
+
+    /// Keeps the options that can be added to the NodePool's `usage` without exceeding its limits.
+    pub(super) fn retain_within_limits(&self, options: &mut OptionSet, usage: InstanceSize) {
+        for (resource, limit) in self.limited_resources() {
+            match limit.checked_sub(usage.amounts()[resource]) {
+                Some(left) => {
+                    let too_much = i64::try_from(left + 1).unwrap_or(i64::MAX);
+                    options.difference_with(self.sizes()[resource].at_least(too_much));
+                }
+                None => options.clear(),
+            }
+        }
+    }
+
+    /// Returns the largest amount among `options` of each resource that has a limit, and zero for the others.
+    pub(super) fn largest_limited_size(&self, options: &OptionSet) -> InstanceSize {
+        let mut largest = [0; 4];
+        for (resource, _) in self.limited_resources() {
+            largest[resource] = self.sizes()[resource].max_among(options).unwrap_or(0) as u64;
+        }
+        InstanceSize::from_amounts(largest)
+    }
+
+    /// Returns the resources that have a limit, as indices into [`InstanceSize::amounts`], each with its limit.
+    fn limited_resources(&self) -> impl Iterator<Item = (usize, u64)> {
+        self.limits.amounts().into_iter().enumerate().filter(|(_, limit)| *limit != u64::MAX)
+    }
+
+    fn sizes(&self) -> &[AmountIndex; 4] {
+        let index = |resource: usize| self.index_by(&|option| option.size.amounts()[resource] as i64);
+        self.sizes.get_or_init(|| std::array::from_fn(index))
+    }
+
+    fn index_by(&self, amount_of: &dyn Fn(&LaunchOption) -> i64) -> AmountIndex {
+        AmountIndex::new(&self.launch_options.iter().map(amount_of).collect::<Vec<_>>())
     }
 }
 
@@ -110,14 +204,14 @@ impl MinValues {
 
     /// Returns one of the launch options in `options` for each distinct value of the label. Returns at most `limit`
     /// options.
-    pub(super) fn options_with_distinct_values(&self, options: impl Iterator<Item = u32>, limit: u32) -> Vec<u32> {
-        let mut found: Vec<u32> = Vec::new();
+    pub(super) fn options_with_distinct_values(&self, options: impl Iterator<Item = usize>, limit: u32) -> Vec<usize> {
+        let mut found: Vec<usize> = Vec::new();
         for option in options {
             if found.len() >= limit as usize {
                 break;
             }
-            let value = self.label_value_by_option[option as usize];
-            if value.is_some() && found.iter().all(|other| self.label_value_by_option[*other as usize] != value) {
+            let value = self.label_value_by_option[option];
+            if value.is_some() && found.iter().all(|other| self.label_value_by_option[*other] != value) {
                 found.push(option);
             }
         }
@@ -125,25 +219,26 @@ impl MinValues {
     }
 }
 
-fn launch_options(view: ClusterView<'_>, group: GroupId, prices: &[f64]) -> Vec<LaunchOption> {
-    let cluster = &view.model.cluster;
-    let config = &cluster.node_groups[group.index()];
-    let mut offerings: Vec<(OfferingId, &Offering)> =
-        cluster.offering_ids(group.index()).zip(&config.offerings).collect();
+/// Returns the launch options of `offerings`, whose IDs begin with `first`, cheapest first.
+fn launch_options<'a>(
+    placement: &Placement,
+    (first, offerings): (OfferingId, &'a [Offering]),
+    zones: &[ZoneId],
+    prices: &[f64],
+    types: &mut StringInterner<'a>,
+) -> Vec<LaunchOption> {
+    let mut offerings: Vec<(OfferingId, &Offering)> = (first.0..).map(OfferingId).zip(offerings).collect();
     offerings.sort_by(|(a, _), (b, _)| prices[a.index()].total_cmp(&prices[b.index()]));
-    let (mut types, mut options) = (StringInterner::default(), Vec::new());
+    let mut options = Vec::with_capacity(offerings.len() * zones.len());
     for (id, offering) in offerings {
-        let instance_type = types.intern(offering.instance_type.as_str().into());
-        let (size, is_exotic) = (InstanceSize::of(offering), is_metal_or_accelerated(offering));
-        options.extend(config.zones.iter().map(|&zone| LaunchOption {
-            group,
+        let (instance_type, size) = (types.intern(offering.instance_type.as_str().into()), InstanceSize::of(offering));
+        options.extend(zones.iter().map(|&zone| LaunchOption {
             offering: id,
             zone,
-            empty_node: view.cluster.placement.empty_new_node(id, offering, zone),
+            empty_node: placement.empty_new_node(id, offering, zone),
             size,
             usd_per_hour: prices[id.index()],
             is_spot: offering.spot,
-            is_metal_or_accelerated: is_exotic,
             instance_type_id: instance_type,
         }));
     }

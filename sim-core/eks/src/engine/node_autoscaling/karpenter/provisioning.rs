@@ -9,9 +9,8 @@ use crate::engine::controllers::state::Controllers;
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::engine::node_autoscaling::instance_size::InstanceSize;
 use crate::engine::node_autoscaling::karpenter::node_claim::NodeClaim;
-use crate::engine::node_autoscaling::karpenter::node_pool::{LaunchOption, NodePool};
 use crate::engine::node_autoscaling::karpenter::scheduling::{
-    NodeState, PodGroupAssignment, PodSource, Scheduler, SchedulingCapacity,
+    AvailableOptionsFn, NodeState, PodGroupAssignment, PodSource, Scheduler, SchedulingCapacity,
 };
 use crate::engine::node_autoscaling::karpenter::state::Karpenter;
 use crate::engine::node_autoscaling::simulation::{ClusterSnapshot, EquivalentPods};
@@ -19,6 +18,7 @@ use crate::engine::scheduler::framework::NodeList;
 use crate::ids::{GroupId, NodeId, PodId, WorkloadId};
 use crate::plan::ZoneId;
 use sim_kernel::{Draw, SimDuration, SimTime, StreamId};
+use std::cell::OnceCell;
 
 const TOPOLOGY_DOMAIN_STREAM: StreamId = StreamId::new("karpenter/topology-domain");
 
@@ -85,8 +85,8 @@ impl Karpenter {
             pending.into_iter().map(|pods| PodGroupAssignment::new(PodSource::Pending, pods)).collect();
         pods.extend(reschedulable_pods(view, controllers, now, &self.going(), PodSource::DeletingNode));
         let avoided_zone = self.avoided_zone(view);
-        self.plan_nodes_for(snapshot, pods, self.domain_tie_breaker(now), |option| {
-            self.is_launch_option_available(avoided_zone, now, option)
+        self.plan_nodes_for(snapshot, pods, self.domain_tie_breaker(now), &|pool| {
+            self.available_options(pool, avoided_zone, now)
         })
     }
 
@@ -96,11 +96,11 @@ impl Karpenter {
         snapshot: &mut ClusterSnapshot<'_>,
         mut pods: Vec<PodGroupAssignment>,
         draw: Draw,
-        is_available: impl Fn(&LaunchOption) -> bool,
+        available_options: &AvailableOptionsFn<'_>,
     ) -> ProvisioningPlan {
         pods.extend(self.placeholder_pods(snapshot.view()));
         let claims = snapshot.simulate_and_revert(|snapshot| {
-            let capacity = self.prepare_scheduling_capacity(snapshot, is_available);
+            let capacity = self.prepare_scheduling_capacity(snapshot, available_options);
             Scheduler::new(snapshot.placement_mut(), &capacity, capacity.pool_usage.clone(), draw)
                 .solve(&mut pods, usize::MAX)
         });
@@ -109,11 +109,11 @@ impl Karpenter {
 
     /// Returns the nodes and NodePools that a scheduling simulation can use. Also prepares the forked snapshot: removes
     /// the nodes that are being deleted, and marks in-flight nodes as Ready.
-    pub(super) fn prepare_scheduling_capacity(
-        &self,
+    pub(super) fn prepare_scheduling_capacity<'a>(
+        &'a self,
         snapshot: &mut ClusterSnapshot<'_>,
-        is_available: impl Fn(&LaunchOption) -> bool,
-    ) -> SchedulingCapacity<'_> {
+        find_available_options: &'a AvailableOptionsFn<'a>,
+    ) -> SchedulingCapacity<'a> {
         let mut is_deleting = vec![false; snapshot.view().cluster.nodes.len()];
         for node in self.going() {
             is_deleting[node.index()] = true;
@@ -125,7 +125,7 @@ impl Karpenter {
         let mut usage = vec![InstanceSize::default(); self.pools.len()];
         let mut in_flight: Vec<(NodeId, Vec<WorkloadId>)> = Vec::new();
         for (id, node) in view.node_pool_nodes().filter(|(id, _)| !is_deleting[id.index()]) {
-            let pool = self.pool_index_of(node.group);
+            let pool = self.pools.index_of(node.group);
             usage[pool] = usage[pool] + view.instance_size_of(node);
             if !is_initialized(node) && !node.takes_no_pods() && !node.is_deleted() {
                 states[id.index()] = NodeState::InFlight;
@@ -139,39 +139,20 @@ impl Karpenter {
         for (node, workloads) in in_flight {
             snapshot.placement_mut().simulate_node_ready(node, |daemon_set| !workloads.contains(&daemon_set));
         }
-        let available = |pool: &NodePool| {
-            let options = (0..).zip(&pool.launch_options).filter(|(_, option)| !pool.is_static && is_available(option));
-            options.map(|(index, _)| index).collect()
-        };
         SchedulingCapacity {
             pools: &self.pools,
             nodes,
             node_states: states,
-            available_options: self.pools.iter().map(available).collect(),
+            find_available_options,
+            available_options: vec![OnceCell::new(); self.pools.len()],
             pool_usage: usage,
             relaxes_min_values: snapshot.model().objects.node_autoscaling.karpenter.relaxes_min_values,
         }
     }
 
-    /// Returns the index of a NodePool.
-    pub(super) fn pool_index_of(&self, group: GroupId) -> usize {
-        self.pools.iter().position(|pool| pool.group == group).expect("the group is a NodePool")
-    }
-
     /// Returns the random number generator that breaks ties between topology domains.
     pub(super) fn domain_tie_breaker(&self, now: SimTime) -> Draw {
         self.key.draw(TOPOLOGY_DOMAIN_STREAM, 0, now.as_nanos())
-    }
-
-    /// Returns whether a launch option can be used. Its offering must not be marked as unavailable, and its zone must
-    /// not be `avoided_zone`.
-    pub(super) fn is_launch_option_available(
-        &self,
-        avoided_zone: Option<ZoneId>,
-        now: SimTime,
-        option: &LaunchOption,
-    ) -> bool {
-        avoided_zone != Some(option.zone) && self.may_ask(now, option.offering, option.zone)
     }
 
     /// Returns the zone that Karpenter avoids because of a zonal shift.
@@ -181,7 +162,8 @@ impl Karpenter {
 
     /// Returns a NodeClaim for a static NodePool. The NodeClaim allows all offerings and zones of the NodePool.
     pub(super) fn claim_for_static_pool(&self, group: GroupId) -> NodeClaim {
-        NodeClaim::unconstrained(&self.pools, self.pool_index_of(group))
+        let pool = self.pools.index_of(group);
+        NodeClaim::new(&self.pools, pool, self.pools[pool].all_options())
     }
 }
 

@@ -42,10 +42,9 @@ impl Karpenter {
     ) -> T {
         let mut moved = reschedulable_pods(snapshot.view(), controllers, now, &self.going(), PodSource::DeletingNode);
         let avoided_zone = self.avoided_zone(snapshot.view());
+        let available_options = |pool: &_| self.available_options(pool, avoided_zone, now);
         snapshot.simulate_and_revert(|snapshot| {
-            let capacity = self.prepare_scheduling_capacity(snapshot, |option| {
-                self.is_launch_option_available(avoided_zone, now, option)
-            });
+            let capacity = self.prepare_scheduling_capacity(snapshot, &available_options);
             let scheduler = Scheduler::new(
                 snapshot.placement_mut(),
                 &capacity,
@@ -103,9 +102,8 @@ impl RemovalSimulator<'_, '_> {
             (Some(None), None) => true,
             (Some(Some(recomputed)), Some(claim)) if recomputed.pool == claim.pool => {
                 let pool = &self.capacity.pools[claim.pool];
-                let mut fits = vec![false; pool.launch_options.len()];
-                recomputed.options(pool).for_each(|option| fits[option.instance_type_id as usize] = true);
-                claim.options(pool).all(|option| fits[option.instance_type_id as usize])
+                let options_of = |instance_type: u32| &pool.options_by_instance_type[instance_type as usize];
+                claim.options(pool).all(|option| recomputed.allows_any(options_of(option.instance_type_id)))
             }
             _ => false,
         }
@@ -124,7 +122,7 @@ impl RemovalSimulator<'_, '_> {
         pods.extend(self.karpenter.placeholder_pods(view));
         let mut usage = self.capacity.pool_usage.clone();
         for node in nodes.iter().map(|node| &view.cluster.nodes[node.index()]) {
-            let pool = self.karpenter.pool_index_of(node.group);
+            let pool = self.karpenter.pools.index_of(node.group);
             usage[pool] = usage[pool] - view.instance_size_of(node);
         }
         let claims = self.snapshot.simulate_and_revert(|snapshot| {
@@ -146,12 +144,11 @@ impl RemovalSimulator<'_, '_> {
         let describe = |node: &NodeId| {
             let id = view.cluster.nodes[node.index()].offering;
             let offering = cluster.offering(id);
-            let mut options = claim.options(pool);
             ReplacedNode {
-                usd_per_hour: self.karpenter.price_of(id),
+                usd_per_hour: self.capacity.pools.price_of(id),
                 is_spot: offering.spot,
                 may_match_replacement_type: nodes.len() > 1
-                    && options.any(|option| cluster.offering(option.offering).instance_type == offering.instance_type),
+                    && claim.allows_any(pool.options_of_instance_type(&offering.instance_type)),
             }
         };
         let replaced: Vec<ReplacedNode> = nodes.iter().map(describe).collect();

@@ -14,11 +14,14 @@ mod topology;
 use crate::engine::node_autoscaling::instance_size::InstanceSize;
 use crate::engine::node_autoscaling::karpenter::node_claim::NodeClaim;
 use crate::engine::node_autoscaling::karpenter::node_pool::NodePool;
+use crate::engine::node_autoscaling::karpenter::node_pools::NodePools;
+use crate::engine::node_autoscaling::karpenter::option_set::OptionSet;
 use crate::engine::node_autoscaling::simulation::EquivalentPods;
 use crate::engine::scheduler::framework::{FirstFitCursor, NodeList, Placement, PodRequirements, RejectionScope};
 use crate::ids::NodeId;
 use open_claim::{IncomingPod, OpenClaim};
 use sim_kernel::Draw;
+use std::cell::OnceCell;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use topology::Topology;
@@ -64,17 +67,19 @@ pub(super) enum NodeState {
     RecentlyChanged,
 }
 
+/// A function that returns the launch options of a NodePool that can be used now.
+pub(super) type AvailableOptionsFn<'a> = dyn Fn(&NodePool) -> OptionSet + 'a;
+
 /// The nodes and NodePools that a scheduling simulation can use.
-#[derive(Clone, Debug)]
 pub(super) struct SchedulingCapacity<'a> {
-    pub(super) pools: &'a [NodePool],
+    pub(super) pools: &'a NodePools,
     /// The initialized nodes, then those in flight.
     pub(super) nodes: NodeList,
     /// The state of each node, indexed by node ID.
     pub(super) node_states: Vec<NodeState>,
-    /// The indices of each NodePool's launch options that are not marked as unavailable. The list of a static NodePool
-    /// is empty.
-    pub(super) available_options: Vec<Vec<u32>>,
+    pub(super) find_available_options: &'a AvailableOptionsFn<'a>,
+    /// The result of `find_available_options` for each NodePool that a pod has tried.
+    pub(super) available_options: Vec<OnceCell<OptionSet>>,
     /// The total size of each NodePool's nodes.
     pub(super) pool_usage: Vec<InstanceSize>,
     /// Whether `MIN_VALUES_POLICY` is `BestEffort`.
@@ -95,15 +100,25 @@ pub(super) struct Scheduler<'a> {
 /// The state of the search for a node for a group of equivalent pods. It tracks the nodes and NodeClaims that have not
 /// rejected the pods yet. The pods get one such search with all of their scheduling preferences, and another after each
 /// preference that is dropped.
+#[derive(Default)]
 struct PlacementAttempt {
-    requirements: PodRequirements,
     node_cursor: FirstFitCursor,
     /// The NodeClaims to try, as (pod count, index), with the fewest pods first. A pod count can be stale, and is
     /// updated when its entry is popped.
     claims: BinaryHeap<Reverse<(u32, usize)>>,
     queued_claim_count: usize,
-    /// For each NodePool, whether none of its launch options fits the pods, regardless of topology constraints.
-    is_pool_ruled_out: Vec<bool>,
+    /// The NodePools in which no launch option fits the pods, regardless of topology constraints.
+    ruled_out_pools: Vec<usize>,
+}
+
+impl PlacementAttempt {
+    /// Starts the search for another group of pods, and keeps the allocated memory.
+    fn restart(&mut self) {
+        self.node_cursor.restart();
+        self.claims.clear();
+        self.queued_claim_count = 0;
+        self.ruled_out_pools.clear();
+    }
 }
 
 impl<'a> Scheduler<'a> {
@@ -134,14 +149,18 @@ impl<'a> Scheduler<'a> {
         });
         // Retry the unplaced pods as long as other pods are being placed. An unplaced pod may have affinity to a pod
         // that is placed later.
-        let mut has_progressed = true;
+        let (mut has_progressed, mut attempts) = (true, Vec::new());
         while std::mem::take(&mut has_progressed) {
             for pods in pods.iter_mut().filter(|pods| pods.unscheduled.count > 0) {
                 if pods.source == PodSource::Pending && self.placement.is_ignored_by_karpenter(pods.unscheduled.key) {
                     continue;
                 }
-                let mut attempts = self.attempts_for(&pods.unscheduled);
-                while pods.unscheduled.count > 0 && attempts.iter_mut().any(|attempt| self.try_place_pod(pods, attempt))
+                let steps = self.placement.relaxation_steps(pods.unscheduled.key);
+                let steps = &steps[..steps.len() - usize::from(!self.capacity.pools.has_prefer_no_schedule_taint())];
+                attempts.resize_with(steps.len().max(attempts.len()), PlacementAttempt::default);
+                attempts.iter_mut().for_each(PlacementAttempt::restart);
+                while pods.unscheduled.count > 0
+                    && steps.iter().zip(&mut attempts).any(|(step, attempt)| self.try_place_pod(pods, step, attempt))
                 {
                     pods.unscheduled.count -= 1;
                     has_progressed = true;
@@ -154,25 +173,17 @@ impl<'a> Scheduler<'a> {
         Some(self.claims.into_iter().map(|claim| claim.finish(self.capacity.pools)).collect())
     }
 
-    fn attempts_for(&self, pods: &EquivalentPods) -> Vec<PlacementAttempt> {
-        let pools = self.capacity.pools;
-        let has_soft_tainted_pool = pools.iter().any(|pool| pool.has_prefer_no_schedule_taint && !pool.is_static);
-        let attempt = |requirements| PlacementAttempt {
-            requirements,
-            node_cursor: FirstFitCursor::default(),
-            claims: BinaryHeap::new(),
-            queued_claim_count: 0,
-            is_pool_ruled_out: vec![false; pools.len()],
-        };
-        self.placement.relaxation_steps(pods.key, has_soft_tainted_pool).into_iter().map(attempt).collect()
-    }
-
-    /// Tries to place one pod under the requirements of `attempt`. Returns whether the pod was placed.
-    fn try_place_pod(&mut self, pods: &mut PodGroupAssignment, attempt: &mut PlacementAttempt) -> bool {
+    /// Tries to place one pod under `requirements`. Returns whether the pod was placed.
+    fn try_place_pod(
+        &mut self,
+        pods: &mut PodGroupAssignment,
+        requirements: &PodRequirements,
+        attempt: &mut PlacementAttempt,
+    ) -> bool {
         let EquivalentPods { key, volume_zone, .. } = pods.unscheduled;
-        let constraints =
-            self.topology.constraints_for_pod(self.placement, self.capacity.pools, key, &attempt.requirements);
-        let pod = IncomingPod { key, volume_zone, requirements: attempt.requirements.node, constraints };
+        let constraints = self.topology.constraints_for_pod(self.placement, self.capacity.pools, key, requirements);
+        let pools = self.capacity.pools.matching(self.placement, requirements.node);
+        let pod = IncomingPod { key, volume_zone, requirements: requirements.node, pools, constraints };
         if let Some(node) = self.find_existing_node(&pod, pods.source, &mut attempt.node_cursor) {
             self.placement.simulate_binding(key, node);
             pods.nodes.push(node);
@@ -186,21 +197,26 @@ impl<'a> Scheduler<'a> {
         true
     }
 
-    fn find_existing_node(&self, pod: &IncomingPod, source: PodSource, cursor: &mut FirstFitCursor) -> Option<NodeId> {
-        self.capacity.nodes.find(cursor, |node| {
+    fn find_existing_node(
+        &self,
+        pod: &IncomingPod<'_>,
+        source: PodSource,
+        cursor: &mut FirstFitCursor,
+    ) -> Option<NodeId> {
+        let check_node = self.placement.node_check(pod.key, pod.volume_zone);
+        self.capacity.nodes.find(cursor, self.placement.class_filter(pod.requirements), |node| {
             let state = self.capacity.node_states[node.index()];
             if state == NodeState::RecentlyChanged && source == PodSource::DisruptionCandidate {
                 return Err(RejectionScope::ThisNode);
             }
-            let is_starting = state == NodeState::InFlight;
-            self.placement.check_node(pod.key, pod.volume_zone, pod.requirements, node, is_starting)?;
+            check_node(node, state == NodeState::InFlight)?;
             pod.constraints.check_node(self.placement, node)
         })
     }
 
     /// Adds a pod to a NodeClaim that this simulation has already created. Among the NodeClaims that fit the pod, picks
     /// the one with the fewest pods.
-    fn add_to_open_claim(&mut self, pod: &IncomingPod, attempt: &mut PlacementAttempt) -> Option<usize> {
+    fn add_to_open_claim(&mut self, pod: &IncomingPod<'_>, attempt: &mut PlacementAttempt) -> Option<usize> {
         let new_claims = std::mem::replace(&mut attempt.queued_claim_count, self.claims.len())..self.claims.len();
         attempt.claims.extend(new_claims.map(|index| Reverse((self.claims[index].pod_count(), index))));
         let (mut found, mut still_eligible) = (None, Vec::new());
@@ -213,11 +229,13 @@ impl<'a> Scheduler<'a> {
                 continue;
             }
             match claim.try_add_pod(self.placement, self.capacity.pools, pod, &mut self.tie_breaker) {
-                Ok(()) => found = Some(index),
-                Err(RejectionScope::NodesWithSameLabels) => {}
-                Err(RejectionScope::ThisNode) => continue,
+                Ok(()) => {
+                    found = Some(index);
+                    attempt.claims.push(Reverse((claim.pod_count(), index)));
+                }
+                Err(RejectionScope::NodesWithSameLabels) => still_eligible.push(Reverse((pods, index))),
+                Err(RejectionScope::ThisNode) => {}
             }
-            still_eligible.push(Reverse((claim.pod_count(), index)));
         }
         attempt.claims.extend(still_eligible);
         found
@@ -225,26 +243,28 @@ impl<'a> Scheduler<'a> {
 
     /// Creates a NodeClaim for a pod. Uses the first NodePool that can launch a suitable node without exceeding the
     /// NodePool's limits.
-    fn add_to_new_claim(&mut self, pod: &IncomingPod, attempt: &mut PlacementAttempt) -> Option<usize> {
-        let SchedulingCapacity { pools, available_options: available, relaxes_min_values, .. } = self.capacity;
-        for (index, pool) in pools.iter().enumerate() {
-            if attempt.is_pool_ruled_out[index] || !pod.constraints.allows_any_domain_of(&pool.topology_domains) {
+    fn add_to_new_claim(&mut self, pod: &IncomingPod<'_>, attempt: &mut PlacementAttempt) -> Option<usize> {
+        let SchedulingCapacity { pools, find_available_options, available_options, relaxes_min_values, .. } =
+            self.capacity;
+        for &(index, _) in &pod.pools.options {
+            let (pool, usage) = (&pools[index], &mut self.pool_usage[index]);
+            if attempt.ruled_out_pools.contains(&index) || !pod.constraints.allows_any_domain_of(&pool.topology_domains)
+            {
                 continue;
             }
-            let usage = &mut self.pool_usage[index];
-            let is_within_limits =
-                |option: &u32| (*usage + pool.launch_options[*option as usize].size).is_within(pool.limits);
-            let options = available[index].iter().copied().filter(is_within_limits).collect();
+            let mut options = available_options[index].get_or_init(|| find_available_options(pool)).clone();
+            pool.retain_within_limits(&mut options, *usage);
             let mut claim = OpenClaim::new(pools, index, options, *relaxes_min_values);
             match claim.try_add_pod(self.placement, pools, pod, &mut self.tie_breaker) {
                 Ok(()) => {
                     // EC2 has not chosen an instance type yet, so the largest possible type counts toward the
                     // NodePool's limits (upstream: `subtractMax`).
-                    *usage = *usage + claim.largest_size(pool);
+                    *usage = *usage + claim.largest_limited_size(pool);
                     self.claims.push(claim);
                     return Some(self.claims.len() - 1);
                 }
-                Err(misfit) => attempt.is_pool_ruled_out[index] = misfit == RejectionScope::ThisNode,
+                Err(RejectionScope::ThisNode) => attempt.ruled_out_pools.push(index),
+                Err(RejectionScope::NodesWithSameLabels) => {}
             }
         }
         None

@@ -8,8 +8,10 @@ use crate::engine::node_autoscaling::karpenter::consolidation::{
 };
 use crate::engine::node_autoscaling::karpenter::node_claim::NodeClaim;
 use crate::engine::node_autoscaling::karpenter::node_pool::NodePool;
+use crate::engine::node_autoscaling::karpenter::node_pools::NodePools;
+use crate::engine::node_autoscaling::karpenter::option_set::OptionSet;
+use crate::engine::node_autoscaling::karpenter::unavailable_options::UnavailableOptions;
 use crate::ids::{NodeId, OfferingId};
-use crate::model::Model;
 use crate::parameters::KarpenterParameters;
 use crate::plan::ZoneId;
 use sim_kernel::{RunKey, SimDuration, SimTime};
@@ -53,9 +55,9 @@ pub struct Karpenter {
     pub homeless: u32,
     /// Whether another provisioning run is scheduled for the pods that are still unschedulable.
     pub looks_again: bool,
-    /// The unavailable offerings cache. For each offering, lists the zones where it is unavailable and when each entry
-    /// expires.
-    unavailable_offerings: Vec<Vec<(ZoneId, SimTime)>>,
+    pub(super) unavailable_options: UnavailableOptions,
+    /// The state of the compatibility methods `is_refused` and `may_ask`. It is empty in a run.
+    pub(crate) refused_offerings: Vec<(OfferingId, ZoneId, SimTime)>,
     /// The launched nodes that have not registered yet, with their launch times.
     pub launched: Vec<(SimTime, NodeId)>,
     /// Always `None`. The field exists only for API compatibility.
@@ -63,7 +65,7 @@ pub struct Karpenter {
     /// The consolidation command that is waiting for validation.
     pub(super) pending_consolidation: Option<ConsolidationCommand>,
     /// The NodePools, in the order in which they are tried.
-    pub(super) pools: Arc<[NodePool]>,
+    pub(super) pools: Arc<NodePools>,
     pub(super) key: RunKey,
     /// The nodes whose pods changed less than `consolidateAfter` ago.
     pub(super) recently_changed_nodes: Vec<NodeId>,
@@ -87,7 +89,7 @@ pub struct Karpenter {
     pub restless: Vec<NodeId>,
     /// The consolidations that the `Balanced` policy rejected.
     pub refused: RejectedConsolidations,
-    /// The price in US dollars per hour, indexed by offering.
+    /// Always empty. The field exists only for API compatibility.
     pub prices: Vec<f64>,
     /// The number of placeholder pods of each capacity buffer.
     pub buffers: Vec<u32>,
@@ -115,15 +117,9 @@ pub struct Karpenter {
 }
 
 impl Karpenter {
-    /// Creates the initial state, with the prices of a model's offerings.
-    pub(crate) fn new(model: &Model, key: RunKey) -> Self {
-        let offerings = model.cluster.node_groups.iter().flat_map(|group| &group.offerings);
-        Karpenter { prices: offerings.map(|offering| model.price_of(offering)).collect(), key, ..Karpenter::default() }
-    }
-
-    /// Returns the price of an offering in US dollars per hour.
-    pub(super) fn price_of(&self, offering: OfferingId) -> f64 {
-        self.prices[offering.index()]
+    /// Creates the initial state, without NodePools.
+    pub(crate) fn new(key: RunKey) -> Self {
+        Karpenter { key, ..Karpenter::default() }
     }
 
     /// Records that an unschedulable pod joined the provisioning batch at `now`. Returns whether this starts a new
@@ -197,29 +193,25 @@ impl Karpenter {
         self.forced_terminations.iter().find(|(forced, _)| *forced == node).map(|(_, ends_at)| *ends_at)
     }
 
-    /// Marks an offering as unavailable in a zone until `until`.
-    pub fn is_refused(&mut self, offering: OfferingId, zone: ZoneId, until: SimTime) {
-        if self.unavailable_offerings.len() <= offering.index() {
-            self.unavailable_offerings.resize(offering.index() + 1, Vec::new());
-        }
-        self.unavailable_offerings[offering.index()].push((zone, until));
-    }
-
     /// Marks the Spot offerings of an instance type as unavailable in a zone, in all NodePools.
-    pub(super) fn mark_spot_unavailable(&mut self, model: &Model, instance_type: &str, zone: ZoneId, until: SimTime) {
-        let offerings = model.cluster.node_groups.iter().flat_map(|group| &group.offerings);
-        for (id, offering) in (0..).map(OfferingId).zip(offerings) {
-            if offering.spot && offering.instance_type == instance_type {
-                self.is_refused(id, zone, until);
-            }
+    pub(super) fn mark_spot_unavailable(&mut self, instance_type: &str, zone: ZoneId, until: SimTime) {
+        for pool in self.pools.iter() {
+            let mut options = pool.no_options();
+            options.extend(pool.options_of_instance_type(instance_type).iter().copied());
+            options.intersect_with(&pool.spot_options);
+            options.intersect_with(&pool.options_by_zone[zone.index()]);
+            self.unavailable_options.mark(pool.group, options, until);
         }
     }
 
-    /// Returns whether Karpenter may try to launch an offering in a zone: the offering is not marked as unavailable
-    /// there.
-    pub fn may_ask(&self, now: SimTime, offering: OfferingId, zone: ZoneId) -> bool {
-        let mut entries = self.unavailable_offerings.get(offering.index()).into_iter().flatten();
-        !entries.any(|&(at, until)| at == zone && now < until)
+    /// Returns the launch options of a NodePool that are neither marked as unavailable nor in `avoided_zone`.
+    pub(super) fn available_options(&self, pool: &NodePool, avoided_zone: Option<ZoneId>, now: SimTime) -> OptionSet {
+        let mut options = pool.all_options();
+        if let Some(zone) = avoided_zone {
+            options.difference_with(&pool.options_by_zone[zone.index()]);
+        }
+        self.unavailable_options.exclude_from(&mut options, pool, now);
+        options
     }
 
     /// Sets the expiration time of a node.
@@ -275,7 +267,8 @@ impl Karpenter {
 
     /// Drops the expired entries of the unavailable offerings cache.
     pub fn forgets(&mut self, now: SimTime) {
-        self.unavailable_offerings.iter_mut().for_each(|entries| entries.retain(|(_, until)| now < *until));
+        self.unavailable_options.drop_expired(now);
+        self.refused_offerings.retain(|(.., until)| now < *until);
     }
 }
 

@@ -29,9 +29,9 @@ pub enum Obstacle {
 #[derive(Clone, Debug)]
 pub(crate) struct EmptyNode {
     /// The number of nodes that this entry counts as in a `0/N nodes are available` message.
-    pub(in crate::engine::scheduler) represented_nodes: usize,
+    represented_nodes: usize,
     pub(super) class: u32,
-    pub(in crate::engine::scheduler) zone: ZoneId,
+    pub(crate) zone: ZoneId,
     pub(in crate::engine::scheduler) free: ResourceAmounts,
     free_extras: Vec<i64>,
 }
@@ -45,7 +45,35 @@ pub(crate) struct TotalRequests {
     extras: Vec<(usize, i64)>,
 }
 
+impl TotalRequests {
+    /// Returns each requested resource with its amount. The resources are numbered as in [`EmptyNode::free_amount`].
+    pub(crate) fn amounts(&self) -> impl Iterator<Item = (usize, i64)> {
+        let extras = self.extras.iter().map(|(extra, amount)| (self.basic.len() + extra, *amount));
+        self.basic.into_iter().enumerate().filter(|(_, amount)| *amount != 0).chain(extras)
+    }
+}
+
 impl EmptyNode {
+    /// Sets the number of nodes that this entry counts as in a `0/N nodes are available` message.
+    pub(in crate::engine::scheduler) fn representing(self, nodes: usize) -> EmptyNode {
+        EmptyNode { represented_nodes: nodes, ..self }
+    }
+
+    /// Returns a number that is equal for the nodes with the same labels and taints.
+    pub(crate) fn class(&self) -> u32 {
+        self.class
+    }
+
+    /// Returns the number of resources that pods request.
+    pub(crate) fn resource_count(&self) -> usize {
+        self.free.len() + self.free_extras.len()
+    }
+
+    /// Returns the free amount of a resource. CPU, memory, GPUs and pods come first, and then the extra resources.
+    pub(crate) fn free_amount(&self, resource: usize) -> i64 {
+        self.free.get(resource).copied().unwrap_or_else(|| self.free_extras[resource - self.free.len()])
+    }
+
     /// Returns whether the node has the resources for the pods.
     #[inline]
     pub(crate) fn has_capacity_for(&self, requests: &TotalRequests) -> bool {
@@ -123,10 +151,14 @@ impl Placement {
     }
 
     /// Returns whether a pod fits any of the nodes. Pod affinity and topology spread are ignored.
-    pub(crate) fn fits_any_empty_node(&self, workload: WorkloadId, nodes: &[EmptyNode]) -> bool {
+    pub(crate) fn fits_any_empty_node<'n>(
+        &self,
+        workload: WorkloadId,
+        nodes: impl IntoIterator<Item = &'n EmptyNode>,
+    ) -> bool {
         let template = self.template_without_topology_rules(workload);
         let filters = Filters::new(self, &template, None);
-        nodes.iter().any(|node| filters.check(&node.as_candidate()).is_ok())
+        nodes.into_iter().any(|node| filters.check(&node.as_candidate()).is_ok())
     }
 
     /// Returns whether required anti-affinity keeps the pods of a workload on separate nodes.

@@ -321,8 +321,8 @@ impl Placement {
     /// Returns the number of nodes whose labels and taints allow a workload's pods.
     pub(crate) fn eligible_node_count(&self, workload: WorkloadId) -> u32 {
         let template = &self.templates[workload.index()];
-        self.classes
-            .used_classes
+        self.used_classes
+            .list
             .iter()
             .filter(|used_class| self.class_allows(template, used_class.class as u32))
             .map(|used_class| used_class.node_count)
@@ -368,8 +368,8 @@ impl Placement {
     fn term_counts_in_classes(&self, term: &TopologyTerm, is_eligible: impl Fn(usize) -> bool) -> DomainCounts<'_> {
         let group = &self.selector_counts[term.selector];
         let used_classes = self
-            .classes
             .used_classes
+            .list
             .iter()
             .enumerate()
             .filter(|(_, used_class)| used_class.node_count > 0 && is_eligible(used_class.class));

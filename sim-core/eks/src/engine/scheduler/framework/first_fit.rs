@@ -34,6 +34,13 @@ pub(crate) struct FirstFitCursor {
     has_found_node: bool,
 }
 
+impl FirstFitCursor {
+    pub(crate) fn restart(&mut self) {
+        self.rejected_per_class.clear();
+        self.has_found_node = false;
+    }
+}
+
 impl NodeList {
     pub(crate) fn new(placement: &Placement, nodes: impl IntoIterator<Item = NodeId>) -> Self {
         let mut list = NodeList::default();
@@ -50,15 +57,18 @@ impl NodeList {
         self.len += 1;
     }
 
-    /// Returns the first node that `check` accepts. Skips the nodes that `cursor` records as rejected.
+    /// Returns the first node that `check` accepts. Skips the nodes that `cursor` records as rejected, and the classes
+    /// whose labels and taints `allows_class` rejects.
     pub(crate) fn find(
         &self,
         cursor: &mut FirstFitCursor,
+        allows_class: impl Fn(usize) -> bool,
         check: impl Fn(NodeId) -> Result<(), RejectionScope>,
     ) -> Option<NodeId> {
         cursor.rejected_per_class.resize(self.nodes_by_class.len(), 0);
         let mut first: Option<(u32, NodeId)> = None;
-        for ((_, nodes), rejected) in self.nodes_by_class.iter().zip(&mut cursor.rejected_per_class) {
+        let classes = self.nodes_by_class.iter().zip(&mut cursor.rejected_per_class);
+        for ((_, nodes), rejected) in classes.filter(|((class, _), _)| allows_class(*class as usize)) {
             while let Some(&entry) = nodes.get(*rejected).filter(|entry| first.is_none_or(|first| **entry < first)) {
                 match check(entry.1) {
                     Ok(()) => first = Some(entry),
@@ -89,13 +99,15 @@ impl Placement {
             let candidate = self.candidate_node(node.index());
             filters.check(&candidate).map_err(|rejection| filters.rejection_scope(&candidate, rejection))
         };
-        nodes.find(cursor, check).or_else(|| {
+        let matches = &self.classes.constraint_results[filters.template.constraints_index].by_class[..];
+        let allows_class = |class: usize| matches[class].matches_affinity && matches[class].tolerates_taints;
+        nodes.find(cursor, allows_class, check).or_else(|| {
             // The pods placed so far may have raised the global minimum of a hostname spread constraint. A node that
             // was rejected earlier may then fit, so search again from the start.
             let may_fit_earlier_node = cursor.has_found_node && filters.template.spreads_over_hosts();
             may_fit_earlier_node.then(|| {
-                *cursor = FirstFitCursor::default();
-                nodes.find(cursor, check)
+                cursor.restart();
+                nodes.find(cursor, allows_class, check)
             })?
         })
     }

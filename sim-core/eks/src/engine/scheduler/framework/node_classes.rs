@@ -1,13 +1,16 @@
 //! Classes of nodes with equal labels and taints, so that node affinity and tolerations are evaluated once per class.
 //!
-//! The new nodes of one offering in one zone form a class. Nodes from a cluster dump share a class if they have the
-//! same taints and agree in every label that a pod refers to. The Cluster Autoscaler builds a template node from the
-//! tags of a node group. Each such template has its own class, which contains no real nodes.
+//! The new nodes of one offering in one zone form a class. Offerings of a NodePool share their classes if they agree in
+//! every label that a pod refers to, and so do nodes from a cluster dump that have the same taints. The Cluster
+//! Autoscaler builds a template node from the tags of a node group. Each such template has its own class, which
+//! contains no real nodes.
 
+use crate::engine::scheduler::preemption::ResourceAmounts;
 use crate::ids::OfferingId;
 use crate::model::Model;
 use crate::objects::{self, HOSTNAME_LABEL, ZONE_LABEL, canonical_label};
 use crate::plan::{NodeRequirement, OS_LABEL, Taint, TaintEffect, Toleration, ZoneId};
+use sim_kernel::internal::SortedMap;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,17 +36,31 @@ pub(super) enum ExtraResource {
 
 /// The constraints of a pod that depend only on a node's labels and taints.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct NodeConstraints<'a> {
-    pub(super) selector: &'a BTreeMap<String, String>,
+pub(super) struct NodeConstraints {
+    pub(super) selector: BTreeMap<String, String>,
     /// Requirements that must all hold.
-    pub(super) required: &'a [NodeRequirement],
+    pub(super) required: Vec<NodeRequirement>,
     /// The node selector terms. If there are any, at least one must match.
-    pub(super) selector_terms: &'a [Vec<NodeRequirement>],
-    pub(super) preferred: Vec<(u32, &'a [NodeRequirement])>,
+    pub(super) selector_terms: Vec<Vec<NodeRequirement>>,
+    pub(super) preferred: Vec<(u32, Vec<NodeRequirement>)>,
     pub(super) tolerations: Vec<Toleration>,
 }
 
-impl NodeConstraints<'_> {
+/// Everything that the pods of a model ask about nodes.
+#[derive(Debug, PartialEq)]
+pub(super) struct NodeQuery {
+    pub(super) constraints: Vec<NodeConstraints>,
+    /// The topology keys other than the hostname.
+    pub(super) topology_keys: Vec<String>,
+    pub(super) extras: Vec<ExtraResource>,
+    /// The index into `constraints` and the requests of each DaemonSet. They decide what is free on a new node.
+    pub(super) daemon_sets: Vec<(usize, ResourceAmounts, ExtraRequests)>,
+}
+
+/// The requested amounts of extra resources, each with its index in [`NodeQuery::extras`].
+pub(super) type ExtraRequests = Vec<(usize, i64)>;
+
+impl NodeConstraints {
     fn required_label_keys(&self) -> impl Iterator<Item = &str> {
         let requirements = self.required.iter().chain(self.selector_terms.iter().flatten());
         self.selector.keys().chain(requirements.map(|requirement| &requirement.key)).map(String::as_str)
@@ -51,7 +68,7 @@ impl NodeConstraints<'_> {
 
     fn label_keys(&self) -> impl Iterator<Item = &str> {
         self.required_label_keys()
-            .chain(self.preferred.iter().flat_map(|(_, term)| *term).map(|requirement| requirement.key.as_str()))
+            .chain(self.preferred.iter().flat_map(|(_, term)| term).map(|requirement| requirement.key.as_str()))
     }
 
     /// Returns which `values` of the topology label `key` the pod allows. Only the pod's requirements on that label are
@@ -64,7 +81,7 @@ impl NodeConstraints<'_> {
         };
         let is_required = |value: &str| {
             self.selector.iter().all(|(key, selected)| !is_on_key(key) || selected == value)
-                && allows(self.required, value)
+                && allows(&self.required, value)
                 && (self.selector_terms.len() != 1 || allows(&self.selector_terms[0], value))
         };
         let is_preferred =
@@ -89,7 +106,7 @@ impl NodeConstraints<'_> {
         NodeClassMatch {
             matches_affinity: os_fits
                 && self.selector.iter().all(|(key, value)| label(key) == Some(value))
-                && all_met(self.required)
+                && all_met(&self.required)
                 && (self.selector_terms.is_empty()
                     || self.selector_terms.iter().any(|term| !term.is_empty() && all_met(term))),
             tolerates_taints: !class.is_fargate && untolerated().count() == soft,
@@ -142,32 +159,23 @@ pub(super) struct TopologyDomains {
     pub(super) by_zone: Option<Vec<u32>>,
 }
 
-/// A class of equivalent nodes that has had at least one node in this run, with its current node count. Pods are
-/// counted only for such classes. This saves time, because a NodePool has thousands of classes of which no node is ever
-/// launched.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct UsedNodeClass {
-    pub(super) class: usize,
-    pub(super) node_count: u32,
-}
-
 /// All node classes. A class is a set of nodes with equal labels and taints.
 #[derive(Clone, Debug)]
 pub(super) struct NodeClasses {
+    pub(super) count: usize,
     pub(super) zone_count: usize,
+    /// For each offering, the class of its new nodes in the first zone. The classes of the other zones follow it.
+    first_classes: Vec<u32>,
     pub(super) constraint_results: Vec<ConstraintResults>,
     /// The domains of each topology key.
     pub(super) topology_domains: Vec<TopologyDomains>,
     pub(super) extra_resources: Vec<ExtraResource>,
-    pub(super) used_classes: Vec<UsedNodeClass>,
     /// A node's capacity of each extra resource, indexed by node class and then by position in `extra_resources`.
     extra_capacity: Vec<i64>,
     /// The class of each node from the cluster dump.
     observed_node_classes: Vec<Option<u32>>,
     /// For each node group, the class of the template node that the Cluster Autoscaler builds from the group's tags.
     pub(super) tag_template_classes: Vec<Option<u32>>,
-    /// For each class, its index in `used_classes`. `None` if the class has never had a node.
-    used_class_index: Vec<Option<u32>>,
 }
 
 /// The properties that all nodes of a class have in common.
@@ -187,19 +195,13 @@ impl NodeClassSpec<'_> {
 }
 
 impl NodeClasses {
-    pub(super) fn new(
-        model: &Model,
-        constraints: &[NodeConstraints<'_>],
-        topology_keys: &[&str],
-        extras: Vec<ExtraResource>,
-    ) -> Self {
-        let keys = constraints.iter().flat_map(NodeConstraints::label_keys).chain(topology_keys.iter().copied());
-        let builder = NodeClassSpecBuilder { model, label_keys: keys.chain([OS_LABEL]).collect(), extras: &extras };
+    pub(super) fn new(model: &Model, query: &NodeQuery) -> Self {
+        let NodeQuery { constraints, topology_keys, extras, .. } = query;
+        let keys = constraints.iter().flat_map(NodeConstraints::label_keys);
+        let keys = keys.chain(topology_keys.iter().map(String::as_str)).chain([OS_LABEL]);
+        let builder = NodeClassSpecBuilder { model, label_keys: keys.collect(), extras };
         let zones = model.cluster.zones.len();
-        let offerings = (0..model.cluster.offering_count() as u32).map(OfferingId);
-        let new_nodes = offerings.flat_map(|offering| (0..zones as u8).map(move |zone| (offering, ZoneId(zone))));
-        let mut classes: Vec<NodeClassSpec<'_>> =
-            new_nodes.map(|(offering, zone)| builder.build(offering, zone, None)).collect();
+        let (mut classes, first_classes) = builder.build_for_new_nodes();
         let mut known = BTreeMap::new();
         let mut class_of = |node| {
             let (_, offering, zone) = model.locate_observed_node(node)?;
@@ -219,26 +221,26 @@ impl NodeClasses {
         let tag_templates = (0..model.cluster.node_groups.len()).map(template_class).collect();
         let (topologies, values): (Vec<_>, Vec<_>) =
             topology_keys.iter().map(|key| topology_domains(key, &classes, zones)).unzip();
-        let profile = |constraints: &NodeConstraints<'_>| {
+        let profile = |constraints: &NodeConstraints| {
             let domains =
                 topology_keys.iter().zip(&values).map(|(key, values)| constraints.allowed_domains(key, values));
             profile(constraints, &classes, domains.collect())
         };
         NodeClasses {
+            count: classes.len(),
             zone_count: zones,
+            first_classes,
             constraint_results: constraints.iter().map(profile).collect(),
             topology_domains: topologies,
-            used_classes: Vec::new(),
             extra_capacity: classes.iter().flat_map(|class| class.extra_capacity.iter().copied()).collect(),
             observed_node_classes: observed,
             tag_template_classes: tag_templates,
-            used_class_index: vec![None; classes.len()],
-            extra_resources: extras,
+            extra_resources: extras.clone(),
         }
     }
 
     pub(super) fn class_of_new_node(&self, offering: OfferingId, zone: ZoneId) -> u32 {
-        offering.0 * self.zone_count as u32 + u32::from(zone.0)
+        self.first_classes[offering.index()] + u32::from(zone.0)
     }
 
     pub(super) fn class_of_observed_node(&self, observed: usize) -> Option<u32> {
@@ -247,28 +249,6 @@ impl NodeClasses {
 
     pub(super) fn extra_capacity(&self, class: u32) -> &[i64] {
         &self.extra_capacity[class as usize * self.extra_resources.len()..][..self.extra_resources.len()]
-    }
-
-    #[inline]
-    pub(super) fn used_class_index(&self, class: u32) -> Option<usize> {
-        self.used_class_index[class as usize].map(|used_class| used_class as usize)
-    }
-
-    /// Updates the node count of a class after a Node was created or deleted. Returns the index of the class in
-    /// `used_classes`.
-    pub(super) fn update_node_count(&mut self, class: u32, exists: bool) -> usize {
-        let used_class = *self.used_class_index[class as usize].get_or_insert_with(|| {
-            self.used_classes.push(UsedNodeClass { class: class as usize, node_count: 0 });
-            self.used_classes.len() as u32 - 1
-        }) as usize;
-        let nodes = &mut self.used_classes[used_class].node_count;
-        *nodes = if exists { *nodes + 1 } else { *nodes - 1 };
-        used_class
-    }
-
-    /// Returns the number of Node objects.
-    pub(super) fn node_count(&self) -> usize {
-        self.used_classes.iter().map(|used_class| used_class.node_count as usize).sum()
     }
 }
 
@@ -280,16 +260,42 @@ struct NodeClassSpecBuilder<'a> {
 }
 
 impl<'a> NodeClassSpecBuilder<'a> {
+    /// Returns the classes of all new nodes, and [`NodeClasses::first_classes`].
+    fn build_for_new_nodes(&self) -> (Vec<NodeClassSpec<'a>>, Vec<u32>) {
+        let (cluster, mut classes, mut first_classes) = (&self.model.cluster, Vec::new(), Vec::new());
+        let mut add_classes = |offering| {
+            let first = classes.len() as u32;
+            classes.extend((0..cluster.zones.len() as u8).map(|zone| self.build(offering, ZoneId(zone), None)));
+            first
+        };
+        for (index, group) in cluster.node_groups.iter().enumerate() {
+            let mut known = SortedMap::new();
+            for offering in cluster.offering_ids(index) {
+                first_classes.push(if group.pool.is_some() {
+                    // A label depends on the offering or on the zone, so offerings that agree in one zone agree in all.
+                    let NodeClassSpec { labels, extra_capacity, .. } = self.build(offering, ZoneId(0), None);
+                    *known.entry((labels, extra_capacity)).or_insert_with(|| add_classes(offering))
+                } else {
+                    add_classes(offering)
+                });
+            }
+        }
+        let fargate_profiles = first_classes.len() as u32..cluster.offering_count() as u32;
+        first_classes.extend(fargate_profiles.map(OfferingId).map(add_classes));
+        (classes, first_classes)
+    }
+
     fn build(&self, offering: OfferingId, zone: ZoneId, observed: Option<&'a objects::Node>) -> NodeClassSpec<'a> {
         let cluster = &self.model.cluster;
-        let is_fargate = offering >= cluster.first_offering(cluster.node_groups.len());
+        let group = cluster.locate_offering(offering).map(|(group, _)| &cluster.node_groups[group]);
+        let is_fargate = group.is_none();
         let label = |key: &str| match (key, observed) {
             (_, Some(node)) if node.labels.contains_key(key) => Some(node.labels[key].as_str().into()),
             (HOSTNAME_LABEL | NODE_NAME_FIELD, _) => Some(observed.map_or("", |node| &node.name).into()),
             _ if is_fargate => self.fargate_label(zone, key),
             _ => self.model.new_node_label(offering, zone, key),
         };
-        let group_taints = if is_fargate { &[][..] } else { &cluster.node_groups[cluster.group_of(offering)].taints };
+        let group_taints = group.map_or(&[][..], |group| &group.taints);
         let capacity = |extra: &ExtraResource| match extra {
             _ if is_fargate => UNLIMITED,
             ExtraResource::HostPort(_) => 1,
@@ -350,7 +356,7 @@ impl<'a> NodeClassSpecBuilder<'a> {
 }
 
 fn profile(
-    constraints: &NodeConstraints<'_>,
+    constraints: &NodeConstraints,
     classes: &[NodeClassSpec<'_>],
     domains: Vec<AllowedDomains>,
 ) -> ConstraintResults {

@@ -1,14 +1,14 @@
 //! Compiles pod templates for fast filtering. Each label selector is resolved to the workloads that it matches, and
 //! each topology key is replaced by an index.
 
-use super::node_classes::{ExtraResource, NodeClasses, NodeConstraints};
+use super::node_classes::{ExtraResource, NodeConstraints, NodeQuery};
 use super::relaxation::{KarpenterConstraints, TopologyRule};
 use super::selector_counts::SelectorCounts;
 use super::taints::{SystemTaints, daemon_set_tolerations};
 use crate::engine::scheduler::preemption::ResourceAmounts;
 use crate::model::Model;
 use crate::objects::{HOSTNAME_LABEL, LabelIndex, PodSelector, TopologySpread, ZONE_LABEL};
-use crate::plan::{Operator, WorkloadKind};
+use crate::plan::{NodeRequirement, Operator, WorkloadKind};
 use crate::spec::{PodMatcher, Spec, SpreadSpec, WorkloadSpec};
 use sim_kernel::internal::CompactSort;
 use std::cmp::Reverse;
@@ -31,7 +31,7 @@ const REQUIRED_AFFINITY_WEIGHT: i32 = 1;
 pub(crate) enum TopologyKey {
     /// The hostname label, for which each node is its own domain.
     Hostname,
-    /// Any other label, given as an index into [`NodeClasses::topology_domains`].
+    /// Any other label, given as an index into `NodeClasses::topology_domains`.
     Label(usize),
 }
 
@@ -63,9 +63,9 @@ pub(super) struct CompiledTemplate {
     /// The CPU and memory requests that the score plugins use. A container without requests counts as
     /// [`DEFAULT_REQUESTS`].
     pub(super) requests_for_score: [i64; 2],
-    /// The requested amounts of [`NodeClasses::extra_resources`].
+    /// The requested amounts of `NodeClasses::extra_resources`.
     pub(super) extra_requests: Vec<(usize, i64)>,
-    /// An index into [`NodeClasses::constraint_results`].
+    /// An index into `NodeClasses::constraint_results`.
     pub(super) constraints_index: usize,
     pub(super) tolerated_system_taints: SystemTaints,
     /// The number of tolerations without `tolerationSeconds`. These come first in the list of tolerations.
@@ -124,19 +124,16 @@ impl CompiledTemplate {
                 });
             }
         }
+        if !next.karpenter_constraints.steps.is_empty() {
+            next.list_relaxation_steps();
+        }
         next
     }
 }
 
-/// The result of [`compile`]: the first revision of every workload's template, and the selector counts and node classes
-/// that the templates refer to.
-pub(super) struct CompiledWorkloads {
-    pub(super) templates: Vec<CompiledTemplate>,
-    pub(super) selector_counts: Vec<SelectorCounts>,
-    pub(super) classes: NodeClasses,
-}
-
-pub(super) fn compile(model: &Model) -> CompiledWorkloads {
+/// Returns the first revision of every workload's template, the selector counts that the templates refer to, and what
+/// the templates ask about nodes.
+pub(super) fn compile(model: &Model) -> (Vec<CompiledTemplate>, Vec<SelectorCounts>, NodeQuery) {
     let spec = Spec::of(model);
     let mut compiler = TemplateCompiler {
         spec,
@@ -165,8 +162,17 @@ pub(super) fn compile(model: &Model) -> CompiledWorkloads {
         }
     }
     compiler.add_symmetric_terms();
-    let classes = NodeClasses::new(model, &compiler.constraints, &compiler.topology_keys, compiler.extras);
-    CompiledWorkloads { templates: compiler.templates, selector_counts: compiler.selector_counts, classes }
+    if has_node_pools {
+        compiler.templates.iter_mut().for_each(CompiledTemplate::list_relaxation_steps);
+    }
+    let daemon_sets = compiler.templates[model.deployments.len()..].iter();
+    let query = NodeQuery {
+        constraints: compiler.constraints,
+        topology_keys: compiler.topology_keys.into_iter().map(str::to_owned).collect(),
+        extras: compiler.extras,
+        daemon_sets: daemon_sets.map(|set| (set.constraints_index, set.requests, set.extra_requests.clone())).collect(),
+    };
+    (compiler.templates, compiler.selector_counts, query)
 }
 
 /// The workloads that a selector matches.
@@ -212,7 +218,7 @@ struct TemplateCompiler<'a> {
     selector_indices: BTreeMap<(SelectedWorkloads, bool), usize>,
     /// The workloads that have each distinct affinity term.
     workloads_by_term: BTreeMap<(SelectedWorkloads, TopologyKey, AffinityEffect), Vec<usize>>,
-    constraints: Vec<NodeConstraints<'a>>,
+    constraints: Vec<NodeConstraints>,
     topology_keys: Vec<&'a str>,
     extras: Vec<ExtraResource>,
 }
@@ -254,10 +260,10 @@ impl<'a> TemplateCompiler<'a> {
         tolerations.extend(workload.timed_tolerations().iter().map(|timed| timed.toleration.clone()));
         compiled.tolerated_system_taints = SystemTaints::tolerated_by(&tolerations, compiled.is_best_effort());
         let constraints = NodeConstraints {
-            selector: workload.node_selector(),
-            required: workload.node_requirements(),
-            selector_terms: workload.node_selector_terms(),
-            preferred: workload.preferred_node_affinity_terms().collect(),
+            selector: workload.node_selector().clone(),
+            required: workload.node_requirements().to_vec(),
+            selector_terms: workload.node_selector_terms().to_vec(),
+            preferred: workload.preferred_node_affinity_terms().map(|(weight, term)| (weight, term.to_vec())).collect(),
             tolerations,
         };
         compiled.constraints_index = intern(&mut self.constraints, constraints);
@@ -376,18 +382,18 @@ impl<'a> TemplateCompiler<'a> {
         let all = self.constraints[self.templates[workload].constraints_index].clone();
         let mut preferred = all.preferred.clone();
         preferred.compact_sort_by_key(|(weight, _)| Reverse(*weight));
-        let first_terms = [all.selector_terms.first().map(Vec::as_slice), preferred.first().map(|(_, term)| *term)];
-        preferences.avoids_node_pools = (first_terms.into_iter().flatten().flatten().chain(all.required))
+        let first_terms = [all.selector_terms.first(), preferred.first().map(|(_, term)| term)];
+        preferences.avoids_node_pools = (first_terms.into_iter().flatten().flatten().chain(&all.required))
             .any(|rule| rule.key == "karpenter.sh/nodepool" && rule.operator == Operator::DoesNotExist);
         if !respects_preferences {
             preferred.clear();
         }
-        let mut profile = |terms, dropped: usize| {
-            let preferred = preferred.get(dropped).copied().into_iter().collect();
-            intern(&mut self.constraints, NodeConstraints { selector_terms: terms, preferred, ..all.clone() })
+        let mut profile = |terms: &[Vec<NodeRequirement>], dropped: usize| {
+            let preferred = preferred.get(dropped).cloned().into_iter().collect();
+            intern(&mut self.constraints, NodeConstraints { selector_terms: terms.to_vec(), preferred, ..all.clone() })
         };
         let required: Vec<_> = if all.selector_terms.is_empty() {
-            vec![all.selector_terms]
+            vec![&all.selector_terms[..]]
         } else {
             all.selector_terms.chunks(1).collect()
         };

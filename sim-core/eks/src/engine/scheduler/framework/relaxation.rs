@@ -7,13 +7,15 @@
 //! Source: `kubernetes-sigs/karpenter pkg/controllers/provisioning/scheduling/preferences.go` and
 //! `pkg/scheduling/requirements.go`.
 
-use super::filters::{DomainCounts, Filters};
+use super::filters::DomainCounts;
 use super::first_fit::RejectionScope;
 use super::node_classes::{AllowedDomains, NO_DOMAIN};
-use super::pod_templates::{SpreadConstraint, TopologyTerm};
+use super::pod_templates::{CompiledTemplate, SpreadConstraint, TopologyTerm};
 use super::{EmptyNode, Placement, PodKey};
+use crate::engine::scheduler::preemption::covers;
 use crate::ids::NodeId;
 use crate::plan::ZoneId;
+use std::sync::Arc;
 
 /// The parts of a pod template that only Karpenter needs. They are empty in a cluster without Karpenter.
 #[derive(Clone, Debug, Default)]
@@ -40,6 +42,8 @@ pub(super) struct KarpenterConstraints {
     /// Whether the pod asks for a node without the `karpenter.sh/nodepool` label. Only the first required node affinity
     /// term and the preferred term of the highest weight count.
     pub(super) avoids_node_pools: bool,
+    /// The result of [`CompiledTemplate::list_relaxation_steps`].
+    pub(super) steps: Arc<[PodRequirements]>,
 }
 
 /// A rule about the pods in a node's topology domain.
@@ -75,6 +79,13 @@ pub(crate) struct NodeRequirements {
     tolerates_soft_taints: bool,
 }
 
+impl NodeRequirements {
+    /// Returns a number below [`Placement::node_requirements_count`] that identifies these requirements.
+    pub(crate) fn index(self) -> usize {
+        2 * self.constraints_index + usize::from(self.tolerates_soft_taints)
+    }
+}
+
 /// A pod's node and topology requirements at one step of Karpenter's preference relaxation.
 #[derive(Clone, Debug)]
 pub(crate) struct PodRequirements {
@@ -82,12 +93,11 @@ pub(crate) struct PodRequirements {
     pub(crate) topology: Vec<TopologyRule>,
 }
 
-impl Placement {
-    /// Returns a pod's requirements at each step of Karpenter's `Preferences.Relax`, strictest first. If a NodePool has
-    /// a `PreferNoSchedule` taint, a final step makes the pod tolerate such taints.
-    pub(crate) fn relaxation_steps(&self, pod: PodKey, has_soft_tainted_pool: bool) -> Vec<PodRequirements> {
-        let template = self.template(pod);
-        let preferences = &template.karpenter_constraints;
+impl CompiledTemplate {
+    /// Lists the pod's requirements at each step of Karpenter's `Preferences.Relax`, strictest first. The final step
+    /// makes the pod tolerate `PreferNoSchedule` taints. Call this once the template is complete.
+    pub(super) fn list_relaxation_steps(&mut self) {
+        let (template, preferences) = (&*self, &self.karpenter_constraints);
         let required: Vec<TopologyRule> = (template.hard_spread.iter().copied().map(TopologyRule::Spread))
             .chain(preferences.required_rules.iter().copied())
             .chain(template.existing_anti_affinity.iter().copied().map(TopologyRule::AntiAffinity))
@@ -119,11 +129,22 @@ impl Placement {
             spreads.swap_remove(0);
             steps.push(step(profile, &[], &spreads));
         }
-        if has_soft_tainted_pool {
-            let node = NodeRequirements { constraints_index: profile, tolerates_soft_taints: true };
-            steps.push(PodRequirements { node, topology: required });
-        }
-        steps
+        let node = NodeRequirements { constraints_index: profile, tolerates_soft_taints: true };
+        steps.push(PodRequirements { node, topology: required });
+        self.karpenter_constraints.steps = steps.into();
+    }
+}
+
+impl Placement {
+    /// Returns a pod's requirements at each step of Karpenter's preference relaxation. The last step applies only if a
+    /// NodePool has a `PreferNoSchedule` taint.
+    pub(crate) fn relaxation_steps(&self, pod: PodKey) -> Arc<[PodRequirements]> {
+        Arc::clone(&self.template(pod).karpenter_constraints.steps)
+    }
+
+    /// Returns the number of distinct [`NodeRequirements`] that pods can have.
+    pub(crate) fn node_requirements_count(&self) -> usize {
+        2 * self.classes.constraint_results.len()
     }
 
     /// Returns whether Karpenter launches no node for a pending pod, because the pod asks for a node outside the
@@ -133,42 +154,48 @@ impl Placement {
         self.template(pod).karpenter_constraints.avoids_node_pools
     }
 
-    /// Checks whether a pod fits a node in the cache, ignoring topology spread and pod affinity. If `is_starting` is
-    /// true, the taints added during the run are ignored too, because Karpenter expects them to be removed.
-    pub(crate) fn check_node(
+    /// Returns a check of whether a pod fits a node in the cache. The check ignores topology spread, pod affinity, and
+    /// what [`Placement::class_filter`] covers. If its second argument is true, the node is starting, and the taints
+    /// added during the run are ignored too, because Karpenter expects them to be removed.
+    pub(crate) fn node_check(
         &self,
         pod: PodKey,
         volume_zone: Option<ZoneId>,
-        requirements: NodeRequirements,
-        node: NodeId,
-        is_starting: bool,
-    ) -> Result<(), RejectionScope> {
-        let (template, candidate) = (self.template(pod), self.candidate_node(node.index()));
-        if !self.class_meets_requirements(requirements, candidate.class)
-            || volume_zone.is_some_and(|zone| zone != candidate.zone)
-        {
-            return Err(RejectionScope::NodesWithSameLabels);
+    ) -> impl Fn(NodeId, bool) -> Result<(), RejectionScope> {
+        let template = self.template(pod);
+        move |node, is_starting| {
+            let info = &self.nodes[node.index()];
+            if volume_zone.is_some_and(|zone| zone != info.zone) {
+                return Err(RejectionScope::NodesWithSameLabels);
+            }
+            let has_extra =
+                |(extra, amount): &(usize, i64)| self.candidate_node(node.index()).free_extras[*extra] >= *amount;
+            let fits = covers(info.free, template.requests)
+                && info.has_node_object
+                && info.taints.without(template.tolerated_system_taints).is_empty()
+                && (is_starting || !self.has_untolerated_taint(template, node.index()))
+                && template.extra_requests.iter().all(has_extra);
+            if fits { Ok(()) } else { Err(RejectionScope::ThisNode) }
         }
-        let is_tolerated = candidate.taints.without(template.tolerated_system_taints).is_empty()
-            && (is_starting || !self.has_untolerated_taint(template, node.index()));
-        let fits = || Filters::without_topology(self, template).check_resources(&candidate).is_ok();
-        if self.has_node_object(node) && is_tolerated && fits() { Ok(()) } else { Err(RejectionScope::ThisNode) }
     }
 
     /// Returns whether the labels and taints of a new node meet the requirements.
     #[inline]
     pub(crate) fn new_node_meets_requirements(&self, requirements: NodeRequirements, node: &EmptyNode) -> bool {
-        self.class_meets_requirements(requirements, node.class as usize)
+        self.class_filter(requirements)(node.class as usize)
     }
 
+    /// Returns a check of whether the labels and taints of a node class meet the requirements.
     #[inline]
-    fn class_meets_requirements(&self, requirements: NodeRequirements, class: usize) -> bool {
+    pub(crate) fn class_filter(&self, requirements: NodeRequirements) -> impl Fn(usize) -> bool {
         let profile = &self.classes.constraint_results[requirements.constraints_index];
-        let fit = profile.by_class[class];
-        fit.matches_affinity
-            && fit.tolerates_taints
-            && (fit.preferred_weight > 0 || !profile.has_preferred_terms)
-            && (fit.untolerated_soft_taints == 0 || requirements.tolerates_soft_taints)
+        move |class| {
+            let fit = profile.by_class[class];
+            fit.matches_affinity
+                && fit.tolerates_taints
+                && (fit.preferred_weight > 0 || !profile.has_preferred_terms)
+                && (fit.untolerated_soft_taints == 0 || requirements.tolerates_soft_taints)
+        }
     }
 
     /// Returns whether a pod tolerates all taints of a new node.

@@ -29,7 +29,7 @@ const FIXED_POINT_ONE: i64 = 1 << FIXED_POINT_BITS;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ScoredNode {
     pub(super) node: u32,
-    /// The index in `NodeClasses::used_classes` of the node's class, which is the set of nodes with the same labels and
+    /// The index in `UsedClasses::list` of the node's class, which is the set of nodes with the same labels and
     /// taints.
     used_class: u32,
     pub(super) total_score: i32,
@@ -132,7 +132,7 @@ impl Placement {
     fn score_spread(&self, template: &CompiledTemplate, nodes: &mut [ScoredNode]) {
         // A node that lacks a topology key scores 0, unless the pod uses the default spread constraints.
         let required = if template.has_default_spread { &[][..] } else { &template.soft_spread };
-        if self.classes.used_classes.iter().all(|used_class| self.has_topology_keys(required, used_class.class)) {
+        if self.used_classes.list.iter().all(|used_class| self.has_topology_keys(required, used_class.class)) {
             return self.score_spread_on_labeled_nodes(template, required, nodes);
         }
         nodes.sort_by_key(|node| !self.has_topology_keys(required, self.class_of_scored_node(node)));
@@ -148,14 +148,14 @@ impl Placement {
     ) {
         // This is upstream's `scoreForCount` in fixed-point arithmetic. A constraint whose key is not the hostname adds
         // the same amount to all nodes with the same labels, so that amount is computed once per node class.
-        let mut by_used_class = vec![FIXED_POINT_ONE / 2; self.classes.used_classes.len()];
+        let mut by_used_class = vec![FIXED_POINT_ONE / 2; self.used_classes.list.len()];
         let mut over_hosts = Vec::new();
         for spread in &template.soft_spread {
             let counts = self.spread_counts(template, spread, required);
             // The weight grows with the number of domains (`topologyNormalizingWeight`).
             let weight = (libm::log(self.count_domains(&counts, nodes) as f64 + 2.0) * FIXED_POINT_ONE as f64) as i64;
             let offset = i64::from(spread.max_skew - 1) * FIXED_POINT_ONE;
-            for (sum, used_class) in by_used_class.iter_mut().zip(&self.classes.used_classes) {
+            for (sum, used_class) in by_used_class.iter_mut().zip(&self.used_classes.list) {
                 *sum += counts
                     .in_domain_of(None, used_class.class)
                     .map_or(0, |pods| i64::from(pods.max(0)) * weight + offset);
@@ -225,6 +225,6 @@ impl Placement {
     }
 
     fn class_of_scored_node(&self, node: &ScoredNode) -> usize {
-        self.classes.used_classes[node.used_class as usize].class
+        self.used_classes.list[node.used_class as usize].class
     }
 }

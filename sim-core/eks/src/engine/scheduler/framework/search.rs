@@ -145,7 +145,7 @@ impl SearchState {
                 // Push the local `scored` value. Reading it back from `cached` just after the write would stall the
                 // processor for longer than the filters take.
                 let info = &placement.nodes[index];
-                let used_class = placement.classes.used_class_index(info.class).expect("the class of a Node is in use");
+                let used_class = placement.used_classes.index_of(info.class).expect("the class of a Node is in use");
                 let scored = ScoredNode::new(index, used_class, resource_score(placement, index, filters.template));
                 *cached = CachedResult { epoch: self.signature_epoch, result: Ok(scored) };
                 if passes() {
@@ -180,7 +180,8 @@ impl Placement {
         volume_zone: Option<ZoneId>,
         tie_breaker: u64,
     ) -> SearchResult {
-        let max_feasible = feasible_nodes_to_find(self.classes.node_count(), self.search.percentage_of_nodes_to_score);
+        let max_feasible =
+            feasible_nodes_to_find(self.used_classes.node_count(), self.search.percentage_of_nodes_to_score);
         self.select_among_feasible(max_feasible, pod, volume_zone, tie_breaker)
     }
 

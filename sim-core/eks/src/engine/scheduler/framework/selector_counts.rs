@@ -11,7 +11,7 @@ pub(super) struct SelectorCounts {
     pub(super) is_per_revision: bool,
     /// The pod count of each node. Missing entries are zero, so a selector that matches no pod takes no memory.
     by_node: Vec<i16>,
-    /// The pod count of each class of equivalent nodes, in the order of `NodeClasses::used_classes`. Pods on deleted
+    /// The pod count of each class of equivalent nodes, in the order of `UsedClasses::list`. Pods on deleted
     /// Nodes are excluded.
     by_used_class: Vec<i32>,
 }

@@ -26,7 +26,7 @@ impl World {
         let state = &self.cluster.nodes[node.index()];
         let (instance_type, cause) = (&self.model.cluster.offering(state.offering).instance_type, state.story);
         let until = now + self.model.parameters.karpenter.unavailable_time;
-        self.karpenter.mark_spot_unavailable(&self.model, instance_type, state.zone, until);
+        self.karpenter.mark_spot_unavailable(instance_type, state.zone, until);
         self.drain_karpenter_node(now, node, (EventKind::KarpenterInterrupted, cause), calendar);
         self.trigger_provisioning(now, calendar);
     }

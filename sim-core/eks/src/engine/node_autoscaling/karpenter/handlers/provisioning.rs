@@ -122,17 +122,23 @@ impl World {
         let (pools, avoided_zone) = (self.karpenter.pools.clone(), self.karpenter.avoided_zone(self.cluster_view()));
         let (pool, parameters) = (&pools[claim.pool], &self.model.parameters.karpenter);
         let mut zones = self.model.cluster.node_groups[pool.group.index()].zones.clone();
-        zones.retain(|zone| claim.options(pool).any(|option| option.zone == *zone));
-        let is_available = |option: &_| self.karpenter.is_launch_option_available(avoided_zone, now, option);
+        zones.retain(|zone| !claim.options.is_disjoint(&pool.options_by_zone[zone.index()]));
+        let available = self.karpenter.available_options(pool, avoided_zone, now);
         let until = now + parameters.unavailable_time;
-        for option in
-            claim.create_fleet_options(pool, is_available, parameters.types_per_call as usize, (self.key, entity))
+        let (mut refused, mut accepted) = (pool.no_options(), None);
+        for index in
+            claim.create_fleet_options(pool, &available, parameters.types_per_call as usize, (self.key, entity))
         {
-            let launch = Launch { group: pool.group, offering: option.offering, zone: option.zone };
-            if !self.ec2_capacity().is_offering_unavailable(launch.group, launch.zone, launch.offering) {
-                return CreateFleetResult::Launched(self.launch_karpenter_instance(now, launch, cause, calendar));
+            let option = &pool.launch_options[index];
+            if !self.ec2_capacity().is_offering_unavailable(pool.group, option.zone, option.offering) {
+                accepted = Some(Launch { group: pool.group, offering: option.offering, zone: option.zone });
+                break;
             }
-            self.karpenter.is_refused(launch.offering, launch.zone, until);
+            refused.insert(index);
+        }
+        self.karpenter.unavailable_options.mark(pool.group, refused, until);
+        if let Some(launch) = accepted {
+            return CreateFleetResult::Launched(self.launch_karpenter_instance(now, launch, cause, calendar));
         }
         self.record_insufficient_capacity(now, pool.group, &zones, cause);
         CreateFleetResult::InsufficientCapacity

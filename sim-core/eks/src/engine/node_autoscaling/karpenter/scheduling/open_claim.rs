@@ -7,17 +7,19 @@ use super::topology::TopologyConstraints;
 use crate::engine::node_autoscaling::instance_size::InstanceSize;
 use crate::engine::node_autoscaling::karpenter::node_claim::NodeClaim;
 use crate::engine::node_autoscaling::karpenter::node_pool::NodePool;
-use crate::engine::scheduler::framework::{
-    EmptyNode, NodeRequirements, Placement, PodKey, RejectionScope, TotalRequests,
-};
+use crate::engine::node_autoscaling::karpenter::node_pools::PoolMatches;
+use crate::engine::node_autoscaling::karpenter::option_set::OptionSet;
+use crate::engine::scheduler::framework::{NodeRequirements, Placement, PodKey, RejectionScope, TotalRequests};
 use crate::plan::ZoneId;
 use sim_kernel::Draw;
 
 /// A pod to be placed, with the requirements that remain after any of its preferences have been dropped.
-pub(super) struct IncomingPod {
+pub(super) struct IncomingPod<'a> {
     pub(super) key: PodKey,
     pub(super) volume_zone: Option<ZoneId>,
     pub(super) requirements: NodeRequirements,
+    /// The launch options that meet `requirements`.
+    pub(super) pools: &'a PoolMatches,
     pub(super) constraints: TopologyConstraints,
 }
 
@@ -30,7 +32,7 @@ pub(super) struct OpenClaim {
     /// A few large launch options that fit all pods and together satisfy `minValues`. They are a shortcut: if they
     /// still fit after a pod is added, the NodeClaim is still valid, and its thousands of other options need not be
     /// checked.
-    sufficient_options: Vec<u32>,
+    sufficient_options: Vec<usize>,
     /// The node requirements and the volume zone of the most recently added pod. All remaining launch options satisfy
     /// both.
     last_pod_requirements: Option<(NodeRequirements, Option<ZoneId>)>,
@@ -45,10 +47,9 @@ pub(super) struct OpenClaim {
 }
 
 impl OpenClaim {
-    pub(super) fn new(pools: &[NodePool], pool: usize, options: Vec<u32>, relaxes_min_values: bool) -> Self {
-        let min_values = pools[pool].min_values.iter().map(|requirement| requirement.min).collect();
+    pub(super) fn new(pools: &[NodePool], pool: usize, options: OptionSet, relaxes_min_values: bool) -> Self {
         OpenClaim {
-            claim: NodeClaim { pool, options, min_values },
+            claim: NodeClaim::new(pools, pool, options),
             sufficient_options: Vec::new(),
             last_pod_requirements: None,
             allowed_domains: pools[pool].topology_domains.clone(),
@@ -67,14 +68,14 @@ impl OpenClaim {
         &self.allowed_domains
     }
 
-    /// Returns the largest amount of each resource among the NodeClaim's launch options.
-    pub(super) fn largest_size(&self, pool: &NodePool) -> InstanceSize {
-        self.claim.options(pool).fold(InstanceSize::default(), |largest, option| largest.max(option.size))
+    /// Returns the largest amount of each limited resource among the NodeClaim's launch options.
+    pub(super) fn largest_limited_size(&self, pool: &NodePool) -> InstanceSize {
+        pool.largest_limited_size(&self.claim.options)
     }
 
     /// Returns the final NodeClaim, with only the launch options that fit all pods.
     pub(super) fn finish(mut self, pools: &[NodePool]) -> NodeClaim {
-        self.claim.retain_options(&pools[self.claim.pool], |option| option.empty_node.has_capacity_for(&self.requests));
+        pools[self.claim.pool].retain_fitting(&mut self.claim.options, &self.requests);
         self.claim
     }
 
@@ -84,7 +85,7 @@ impl OpenClaim {
         &mut self,
         placement: &Placement,
         pools: &[NodePool],
-        pod: &IncomingPod,
+        pod: &IncomingPod<'_>,
         draw: &mut Draw,
     ) -> Result<(), RejectionScope> {
         if !pod
@@ -99,7 +100,7 @@ impl OpenClaim {
             return Err(RejectionScope::NodesWithSameLabels);
         }
         let pool = &pools[self.claim.pool];
-        let node_of = |option: &u32| &pool.launch_options[*option as usize].empty_node;
+        let node_of = |option: &usize| &pool.launch_options[*option].empty_node;
         let requests = placement.requests_plus_pod(&self.requests, pod.key);
         let matches_last_pod = self.last_pod_requirements == Some((pod.requirements, pod.volume_zone));
         let has_fixed_domains = pod
@@ -134,17 +135,18 @@ impl OpenClaim {
         &mut self,
         placement: &Placement,
         pool: &NodePool,
-        pod: &IncomingPod,
+        pod: &IncomingPod<'_>,
         requests: &TotalRequests,
         draw: &mut Draw,
     ) -> Result<(), RejectionScope> {
+        let matching = pod.pools.options_of(self.claim.pool).ok_or(RejectionScope::ThisNode)?;
         let mut claim = self.claim.clone();
-        claim.retain_options(pool, |option| {
-            pod.volume_zone.is_none_or(|zone| zone == option.zone)
-                && placement.new_node_meets_requirements(pod.requirements, &option.empty_node)
-                && option.empty_node.has_capacity_for(requests)
-        });
-        if claim.options.is_empty() {
+        claim.options.intersect_with(matching);
+        if let Some(zone) = pod.volume_zone {
+            claim.options.intersect_with(&pool.options_by_zone[zone.index()]);
+        }
+        pool.retain_fitting(&mut claim.options, requests);
+        if claim.options.is_clear() {
             return Err(RejectionScope::ThisNode);
         }
         let mut domains = self.domains_for(placement, pod);
@@ -156,23 +158,16 @@ impl OpenClaim {
             for (is_allowed, rank) in domains[label.topology_key].iter_mut().zip(&label.domain_ranks) {
                 *is_allowed &= rank.is_some() && *rank == lowest;
             }
-            claim.retain_options(pool, |option| {
-                is_in_allowed_domain(placement, &option.empty_node, label.topology_key, &domains)
-            });
+            retain_in_domains(&mut claim.options, pool, label.topology_key, &domains);
         }
         for label in pod.constraints.domain_rules.iter().filter(|label| label.needs_one_domain) {
             // Upstream picks any of the tied domains, and retries the pod until it picks a domain that has an offering.
             // Choosing among the domains with an offering has the same effect.
-            let mut tied = vec![false; label.domain_ranks.len()];
-            let offered = claim
-                .options(pool)
-                .filter_map(|option| placement.domain_of_new_node(label.topology_key, &option.empty_node));
-            offered.for_each(|domain| tied[domain] = true);
+            let by_domain = pool.options_by_domain[label.topology_key].iter();
+            let tied: Vec<bool> = by_domain.map(|options| !options.is_disjoint(&claim.options)).collect();
             domains[label.topology_key] =
                 choose_random_domain(&tied, draw).ok_or(RejectionScope::NodesWithSameLabels)?;
-            claim.retain_options(pool, |option| {
-                is_in_allowed_domain(placement, &option.empty_node, label.topology_key, &domains)
-            });
+            retain_in_domains(&mut claim.options, pool, label.topology_key, &domains);
         }
         let misfit = if pod.constraints.domain_rules.is_empty() {
             RejectionScope::ThisNode
@@ -189,7 +184,7 @@ impl OpenClaim {
 
     /// Returns the NodeClaim's topology domains that are compatible with a pod's node affinity and with the zone of its
     /// volume.
-    fn domains_for(&self, placement: &Placement, pod: &IncomingPod) -> Vec<Vec<bool>> {
+    fn domains_for(&self, placement: &Placement, pod: &IncomingPod<'_>) -> Vec<Vec<bool>> {
         let mut domains = self.allowed_domains.clone();
         for (key, (domains, allowed)) in domains.iter_mut().zip(placement.allowed_domains(pod.requirements)).enumerate()
         {
@@ -206,8 +201,13 @@ fn allows_single_domain(domains: &[bool]) -> bool {
     domains.iter().filter(|is_allowed| **is_allowed).count() == 1
 }
 
-fn is_in_allowed_domain(placement: &Placement, node: &EmptyNode, key: usize, domains: &[Vec<bool>]) -> bool {
-    placement.domain_of_new_node(key, node).is_some_and(|domain| domains[key][domain])
+/// Keeps the options that are in one of the allowed `domains` of the topology key `key`.
+fn retain_in_domains(options: &mut OptionSet, pool: &NodePool, key: usize, domains: &[Vec<bool>]) {
+    let mut allowed = pool.no_options();
+    for (in_domain, _) in pool.options_by_domain[key].iter().zip(&domains[key]).filter(|(_, is_allowed)| **is_allowed) {
+        allowed.union_with(in_domain);
+    }
+    options.intersect_with(&allowed);
 }
 
 /// Picks one of the allowed domains at random, and returns a mask in which only that domain is allowed.
@@ -219,10 +219,10 @@ fn choose_random_domain(domains: &[bool], draw: &mut Draw) -> Option<Vec<bool>> 
 
 /// Selects a few of the claim's most expensive launch options that together satisfy `minValues`. Returns `None` if the
 /// claim has too few options. If `may_lower_min_values` is set, lowers the claim's `minValues` instead of failing.
-fn select_sufficient_options(claim: &mut NodeClaim, pool: &NodePool, may_lower_min_values: bool) -> Option<Vec<u32>> {
-    let mut large_options = vec![*claim.options.last()?];
+fn select_sufficient_options(claim: &mut NodeClaim, pool: &NodePool, may_lower_min_values: bool) -> Option<Vec<usize>> {
+    let mut large_options = vec![claim.options.maximum()?];
     for (requirement, min) in pool.min_values.iter().zip(&mut claim.min_values) {
-        let distinct = requirement.options_with_distinct_values(claim.options.iter().rev().copied(), *min);
+        let distinct = requirement.options_with_distinct_values(claim.options.ones().rev(), *min);
         if distinct.len() < *min as usize && !may_lower_min_values {
             return None;
         }

@@ -10,7 +10,7 @@
 //!
 //! Source: `kubernetes-sigs/karpenter pkg/controllers/provisioning/scheduling/topology.go` and `topologygroup.go`.
 
-use crate::engine::node_autoscaling::karpenter::node_pool::NodePool;
+use crate::engine::node_autoscaling::karpenter::node_pools::NodePools;
 use crate::engine::scheduler::framework::{
     Placement, PodKey, PodRequirements, RejectionScope, SpreadConstraint, TopologyKey, TopologyRule,
 };
@@ -107,7 +107,7 @@ impl Topology {
     pub(super) fn constraints_for_pod(
         &self,
         placement: &Placement,
-        pools: &[NodePool],
+        pools: &NodePools,
         pod: PodKey,
         requirements: &PodRequirements,
     ) -> TopologyConstraints {
@@ -120,17 +120,14 @@ impl Topology {
                 continue;
             };
             let mut pods = placement.matching_pods_by_domain(pod, rule);
-            let honors_taints = matches!(rule, TopologyRule::Spread(spread) if spread.honors_taints);
-            let is_tolerated = |pool: &NodePool| {
-                pool.launch_options
-                    .first()
-                    .is_some_and(|option| placement.tolerates_new_node(requirements.node, &option.empty_node))
-            };
-            for pool in pools.iter().filter(|pool| !pool.is_static && (!honors_taints || is_tolerated(pool))) {
-                for (pods, _) in pods.iter_mut().zip(&pool.topology_domains[key]).filter(|(_, is_in_pool)| **is_in_pool)
-                {
-                    pods.get_or_insert(0);
+            let pool_domains = match rule {
+                TopologyRule::Spread(spread) if spread.honors_taints => {
+                    &pools.matching(placement, requirements.node).tolerated_domains[key]
                 }
+                _ => pools.topology_domains(key),
+            };
+            for (pods, _) in pods.iter_mut().zip(pool_domains).filter(|(_, is_in_pool)| **is_in_pool) {
+                pods.get_or_insert(0);
             }
             let claimed = self.claim_pod_counts.get(&rule.term().selector).map_or(&[][..], |claimed| &claimed[key]);
             for (pods, claimed) in pods.iter_mut().zip(claimed) {
