@@ -19,7 +19,15 @@ use clap::Parser;
 use exit::{Completion, Failure};
 use std::process::ExitCode;
 
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+/// The size in KiB from which a freed block goes back to the operating system at once. mimalloc would keep the buffers
+/// of a report's charts for a second, which adds a quarter to the peak memory.
+const RETURNED_BLOCK_KIB_MIN: std::ffi::c_long = 1024;
+
 fn main() -> ExitCode {
+    mimalloc::option_set(mimalloc::sys::mi_option_arena_purge_immediate_size, RETURNED_BLOCK_KIB_MIN);
     let mut arguments = Arguments::parse();
     terminal::set_color_mode(arguments.color);
     let checked = arguments.command.validate_output_options();
