@@ -130,9 +130,9 @@ fn format_brief(view: &View, out: Option<&Path>) -> String {
     view.to_brief(summary_style(), out.map(|out| out.join("report.html")).as_deref())
 }
 
-/// Formats the short summary of a report that is not complete yet.
-pub fn format_preview(report: &Report) -> String {
-    reports::internal::brief_without_footer(&report.view(), summary_style())
+/// Formats the short summary of a result that is not complete yet.
+pub fn format_preview(view: &View) -> String {
+    reports::internal::brief_without_footer(view, summary_style())
 }
 
 fn summary_style() -> Style {

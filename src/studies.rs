@@ -33,6 +33,8 @@ pub use advice::{
     Advice, Advisor, Assessment, Recommendation, Remedy, advice_of, follow_up_report, remedies_for, runs_of_advice,
 };
 pub use audit::{Audit, AuditReport};
+#[doc(hidden)]
+pub use audit::{AuditObserver, AuditPhase};
 pub use availability::{Availability, INCIDENTS, Incident, incidents_with_objects};
 pub use benchmark::Benchmark;
 pub use calibrate::Calibration;

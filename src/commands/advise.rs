@@ -33,7 +33,7 @@ pub fn advise(arguments: &Advise) -> Result<Completion, Failure> {
     let fit = loader.fit_check_for(&model)?;
     let load_variation = |sets: &[String]| loader.load_variation(sets).ok();
     let (advisor, mut advice) = (Advisor::new(model, &load_variation), None);
-    let search = |options: &RunOptions<'_>| {
+    let mut search = |options: &RunOptions<'_>| {
         let found = advisor.advise(options)?;
         let result = result_with_sensitivity(&found, &loader, &arguments.scenario, options);
         // Only the patches need the advice, which holds the records of its runs.
@@ -45,7 +45,7 @@ pub fn advise(arguments: &Advise) -> Result<Completion, Failure> {
         &fit,
         StoppingRule::default(),
         |options| advisor.work(options),
-        search,
+        |options, _| search(options),
     )?;
     // With `--shard`, the command only simulates the unchanged cluster, so there is no advice to write as patches.
     if let Some((patcher, advice)) = patcher.zip(advice) {

@@ -6,8 +6,11 @@ use super::patch::PatchWriter;
 use super::run::format_run_command;
 use crate::arguments::{self, Inputs};
 use crate::exit::{Completion, Failure};
-use ekssim::studies::{Audit, StudyDefinition};
+use crate::progress_bar::ProgressDisplay;
+use crate::{output, terminal};
+use ekssim::studies::{Audit, AuditObserver, AuditPhase, StudyDefinition, StudyResult};
 use ekssim::{RunOptions, StoppingRule};
+use sim_eks::quantity::counted;
 
 /// Audits the user's cluster, and prints its weaknesses.
 ///
@@ -46,7 +49,14 @@ pub fn audit(arguments: &arguments::Audit) -> Result<Completion, Failure> {
         &loader.load_fit_check(),
         StoppingRule::default(),
         |options| if is_sharded { audit.work(options) } else { audit.identity(options) },
-        |options: &RunOptions<'_>| Ok(report.insert(audit.run(options)?).result.clone()),
+        |options, display| {
+            let on_phase = |phase| show_phase(display, phase);
+            let on_findings =
+                |findings: &StudyResult| display.show_findings(|| output::format_preview(&findings.view()));
+            let has_preview = common.printing.is_brief() && terminal::stdout_is_terminal();
+            let observer = AuditObserver { on_phase: &on_phase, on_findings: has_preview.then_some(&on_findings) };
+            Ok(report.insert(audit.run_observed(options, observer)?).result.clone())
+        },
     )?;
     if let Some((patcher, report)) = patcher.zip(report) {
         let pairs = if arguments.fail_on_pairs { " --fail-on-pairs" } else { "" };
@@ -54,6 +64,20 @@ pub fn audit(arguments: &arguments::Audit) -> Result<Completion, Failure> {
         patcher.write(&loader, (&report.changes, &report.changed_model), &verify, common)?;
     }
     Ok(completion)
+}
+
+fn show_phase(display: &ProgressDisplay, phase: AuditPhase) {
+    let name = match phase {
+        AuditPhase::PlacingPods => "Placing pods".to_owned(),
+        AuditPhase::Simulating { done, planned } => {
+            return display.show_phase("Simulating incidents", Some((done, planned)));
+        }
+        AuditPhase::SearchingFixes { number, count } => format!("Searching for fixes, incident {number} of {count}"),
+        AuditPhase::SearchingDropFixes => "Searching for fixes to dropped requests".to_owned(),
+        AuditPhase::ConfirmingFixes { changes } => format!("Auditing again with {}", counted(changes, "change")),
+        _ => return,
+    };
+    display.show_phase(&name, None);
 }
 
 /// Returns the command that runs an incident, given as `--set` arguments, on the user's inputs.

@@ -37,7 +37,7 @@ pub(super) fn execute_study(
         fit,
         StoppingRule::default(),
         |options| definition.work(options),
-        |options| definition.answer(options),
+        |options, _| definition.answer(options),
     )
 }
 
@@ -49,7 +49,8 @@ pub(super) fn execute_variant_study(
     models: &[Arc<Model>],
     compute_result: impl FnOnce(&RunOptions<'_>) -> Result<StudyResult, StudyError>,
 ) -> Result<Completion, Failure> {
-    execute_custom_study(common, fit, default_rule, |options| PlannedRuns::of_models(models, options), compute_result)
+    let plan_runs = |options: &RunOptions<'_>| PlannedRuns::of_models(models, options);
+    execute_custom_study(common, fit, default_rule, plan_runs, |options, _| compute_result(options))
 }
 
 /// Executes a study that is defined by two closures: `plan_runs` lists its runs, and `compute_result` computes its
@@ -59,7 +60,7 @@ pub(super) fn execute_custom_study(
     fit: &FitCheck,
     default_rule: StoppingRule,
     plan_runs: impl FnOnce(&RunOptions<'_>) -> PlannedRuns,
-    compute_result: impl FnOnce(&RunOptions<'_>) -> Result<StudyResult, StudyError>,
+    compute_result: impl FnOnce(&RunOptions<'_>, &ProgressDisplay) -> Result<StudyResult, StudyError>,
 ) -> Result<Completion, Failure> {
     let signals = Signals::install_handlers()?;
     let execution = Execution::new(common, &signals, default_rule, plan_runs)?;
@@ -67,11 +68,13 @@ pub(super) fn execute_custom_study(
         return execution.run_shard(shard);
     }
     common.out.as_deref().map(output::check_out_dir).transpose()?;
-    let result = execution.run_all(Duration::ZERO, |options| fit.add_to(compute_result(options)?, options))?;
+    let result = execution
+        .run_all(Duration::ZERO, |options| fit.add_to(compute_result(options, &execution.progress)?, options))?;
     let result = StudyResult { command: shell::reproduction_command(&execution.result_arguments()), ..result };
     let digest =
         sim_kernel::Digest::of_bytes(format!("{} {}", execution.study_hash, result.command).as_bytes()).to_string();
     let out = common.out.clone().unwrap_or_else(|| format!("ekssim-out/{}-{}", result.study, &digest[..6]).into());
+    execution.progress.clear();
     output::print_and_write(&result, common.printing, Some(&out), common.quiet, &signals)
 }
 

@@ -57,7 +57,7 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     let threads = execution.run_options.threads_for(&Arc::new(model.plan.clone()));
     let has_preview = common.printing.is_brief() && terminal::stdout_is_terminal();
     let preview = |report: &Report, next_step| {
-        let text = || if has_preview { output::format_preview(report) } else { String::new() };
+        let text = || if has_preview { output::format_preview(&report.view()) } else { String::new() };
         execution.progress.show_preview(next_step, text);
     };
     let mut report = execution.run_all(JOURNAL_DELAY, |options| {

@@ -11,7 +11,7 @@
 //!
 //! `schedule`, `node_batches` and `follow_up` choose the runs, `survey` simulates them, `harm` reads one run,
 //! and `findings` reduces the runs to findings. `dropped_requests` adds those that do not decide. `weaknesses` groups and ranks those, `fixes` searches for changes,
-//! and `location`, `wording` and `result` write the output.
+//! and `location`, `wording` and `result` write the output. `progress` reports the phases.
 
 mod dropped_requests;
 mod findings;
@@ -20,21 +20,25 @@ mod follow_up;
 mod harm;
 mod location;
 mod node_batches;
+mod progress;
 mod result;
 mod schedule;
 mod survey;
 mod weaknesses;
 mod wording;
 
-use super::cluster_incidents::SCENARIO;
+pub use progress::{AuditObserver, AuditPhase};
+
+use super::cluster_incidents::{InstancesInUse, SCENARIO, draw_placements};
 use super::{Recommendation, Runner, Source, StudyDefinition, StudyResult};
 use crate::trial::Task;
 use crate::{PlannedRuns, RunOptions, StoppingRule};
+use progress::Progress;
 use scenarios::InputErrors;
 use sim_eks::Model;
 use sim_study::StudyError;
 use std::sync::Arc;
-use survey::{Cluster, Progress, Survey};
+use survey::{Cluster, Survey};
 
 /// An audit of a cluster.
 pub struct Audit<'a> {
@@ -106,37 +110,64 @@ impl<'a> Audit<'a> {
     /// # Errors
     /// Fails in the same cases as [`crate::study`].
     pub fn run(&self, options: &RunOptions<'_>) -> Result<AuditReport, StudyError> {
-        let progress = Progress::new(options.progress);
+        self.run_observed(options, AuditObserver { on_phase: &|_| {}, on_findings: None })
+    }
+
+    /// Like [`Audit::run`], and reports each phase. Not part of the API.
+    #[doc(hidden)]
+    pub fn run_observed(
+        &self,
+        options: &RunOptions<'_>,
+        observer: AuditObserver<'_>,
+    ) -> Result<AuditReport, StudyError> {
+        (observer.on_phase)(AuditPhase::PlacingPods);
+        let progress = Progress::new(options.progress, observer.on_phase);
         let count_run = |_, _| progress.add_unplanned_run();
         let counting = RunOptions { progress: &count_run, ..*options };
-        let placements = match options.runs {
-            StoppingRule::Exactly(count) => count,
-            _ => StoppingRule::FIRST,
-        };
         let simulator = survey::Simulator {
             source: self.source,
             runner: &Runner::new(&counting)?,
             progress: &progress,
-            placements,
+            reports_runs: true,
+            placements: placement_count(options),
             placements_max: Task::new(&self.cluster.model, options).max_runs(),
             is_exhaustive: self.is_exhaustive,
         };
         let survey = Survey::run(&self.cluster, &simulator)?;
         let weaknesses = weaknesses::group(&survey, self.fails_on_pairs);
+        let no_fixes = fixes::Fixes { remaining: weaknesses.clone(), is_skipped: true, ..fixes::Fixes::default() };
+        if let Some(on_findings) = observer.on_findings.filter(|_| self.searches_fixes) {
+            on_findings(&result::build(self, &survey, &weaknesses, (&no_fixes, Vec::new()), options));
+        }
         let fixes = match self.searches_fixes {
             true => fixes::search(&survey, &weaknesses, &simulator, self.fails_on_pairs)?,
-            false => fixes::Fixes { remaining: weaknesses.clone(), is_skipped: true, ..fixes::Fixes::default() },
+            false => no_fixes,
         };
-        let result = result::build(self, &survey, &weaknesses, &fixes, options)?;
+        let replays = result::record_replays(self, &survey, &weaknesses, options)?;
+        let result = result::build(self, &survey, &weaknesses, (&fixes, replays), options);
         let changed_model = Arc::clone(&fixes.after.as_ref().unwrap_or(&survey).cluster.model);
         Ok(AuditReport { result, changes: fixes.changes, changed_model })
+    }
+}
+
+/// Returns the number of placements that an audit starts with.
+fn placement_count(options: &RunOptions<'_>) -> u32 {
+    match options.runs {
+        StoppingRule::Exactly(count) => count,
+        _ => StoppingRule::FIRST,
     }
 }
 
 impl StudyDefinition for Audit<'_> {
     /// Returns the first runs of each incident and pair. The other runs depend on the placements and on the findings.
     fn work(&self, options: &RunOptions<'_>) -> PlannedRuns {
-        let cases = self.cluster.cases.iter().filter(|case| !case.needs_target());
+        let draw = |runner| draw_placements(&self.cluster.model, placement_count(options), &runner);
+        // If the placements cannot be drawn, the runs fail in the same way and report it.
+        let placements = Runner::new(options).and_then(draw).ok().filter(|_| !self.is_exhaustive);
+        let in_use = placements.as_deref().map(InstancesInUse::of);
+        let cases = self.cluster.cases.iter().filter(|case| {
+            !case.needs_target() && in_use.as_ref().is_none_or(|in_use| case.can_affect(case.first.scope, in_use))
+        });
         let models = cases.filter_map(|case| self.source.model_variation(SCENARIO, &case.sets()).ok());
         let task = |model| Task::new(&Arc::new(model), options).with_exact_runs(schedule::FIRST_PLACEMENTS);
         PlannedRuns::of_independent_tasks(models.map(task).collect())

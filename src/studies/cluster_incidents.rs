@@ -9,7 +9,7 @@ mod exposure;
 mod placements;
 
 pub(crate) use exposure::{Exposure, FailureDomain};
-pub(crate) use placements::{Placement, draw_placements};
+pub(crate) use placements::{InstancesInUse, Placement, draw_placements};
 
 use scenarios::is_application;
 use sim_eks::Model;

@@ -55,6 +55,45 @@ fn weakness_has_its_source_and_a_fix_that_a_new_audit_confirms() {
     assert_eq!((code, findings_of(&fixed).len()), (0, result["remaining"].as_array().expect("a list").len()));
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn terminal_shows_the_findings_before_the_search_and_counts_the_runs_of_the_result() {
+    let dir = with_one_public_replica();
+    let screen = crate::short_summary::terminal_output(&dir, 100, "audit -f cluster.toml --out out --color never");
+    let phases = ["Placing pods", "Simulating incidents", "single-replica", "Searching for fixes", "Auditing again"];
+    let positions = phases.map(|text| screen.find(text).unwrap_or_else(|| panic!("no {text} in {screen}")));
+    assert!(positions.is_sorted(), "{screen}");
+
+    let result: Value = serde_json::from_str(&dir.read("out/result.json")).expect("JSON");
+    let (_, last_count) = screen.rsplit_once("Simulating incidents: ").expect("the phase counts runs");
+    let (count, _) = last_count.split_once('/').expect("a count and a total");
+    assert!(result["answer"].to_string().contains(&format!("took {count} runs")), "{count}: {}", result["answer"]);
+}
+
+#[test]
+fn node_pool_without_nodes_gets_no_runs_and_changes_no_finding() {
+    let dir = TestDir::new();
+    let pool = |name: &str, capacity_type: &str| {
+        format!(
+            "[[node_pools]]\nname = '{name}'\nlabels = {{ team = '{name}' }}\n\
+             requirements = ['karpenter.sh/capacity-type in {capacity_type}']\n"
+        )
+    };
+    let cluster = ONE_PUBLIC_REPLICA.replace("replicas = 1\n", "replicas = 1\nnode_selector = { team = 'used' }\n");
+    let pools = pool("used", "on-demand") + &pool("empty", "spot");
+    dir.write("cluster.toml", &format!("autoscaler = {{ kind = 'karpenter' }}\n{cluster}{pools}"));
+    let (_, result) = audit(&dir, "-f cluster.toml --no-fixes --replications 3");
+    let incidents = result["audit"]["incidents"].as_array().expect("a list of incidents").iter();
+    let skipped: Vec<&Value> = incidents.filter(|it| it["runs"] == 0).map(|it| &it["name"]).collect();
+    assert_eq!(skipped, ["node-upgrade:empty", "spot-wave", "group-loss:empty"]);
+    assert!(result["notes"].to_string().contains("groups without nodes: empty."), "{}", result["notes"]);
+
+    let (_, exhaustive) = audit(&dir, "-f cluster.toml --no-fixes --replications 3 --exhaustive");
+    assert!(findings_of(&result).iter().any(|(_, incidents)| incidents.contains("node-upgrade:used")), "{result}");
+    assert_eq!(findings_of(&result), findings_of(&exhaustive));
+    assert!(exhaustive["audit"]["incidents"].as_array().expect("a list").iter().all(|it| it["runs"] != 0));
+}
+
 #[test]
 fn sarif_has_the_path_and_line_of_a_manifest_among_files_of_the_same_name() {
     let dir = TestDir::new();

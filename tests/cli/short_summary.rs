@@ -30,13 +30,19 @@ fn assert_fits_one_screen(text: &str, columns: usize) {
     assert!(text.contains("More: --verbose") && !text.contains("Assumed: "), "{text}");
 }
 
-/// Runs a command in a pseudo-terminal, using `script` from util-linux, and returns its stdout.
+/// Runs a command in a pseudo-terminal, and returns its stdout.
 #[cfg(target_os = "linux")]
 fn run_in_terminal(dir: &TestDir, columns: usize, arguments: &str) -> String {
-    let line = format!("stty rows 25 cols {columns}; \"$EKSSIM\" {arguments} --color never 2>/dev/null");
+    terminal_output(dir, columns, &format!("{arguments} --color never 2>/dev/null"))
+}
+
+/// Runs a command in a pseudo-terminal, using `script` from util-linux, and returns all that it writes there.
+#[cfg(target_os = "linux")]
+pub(crate) fn terminal_output(dir: &TestDir, columns: usize, arguments: &str) -> String {
+    let line = format!("stty rows 25 cols {columns}; \"$EKSSIM\" {arguments}");
     let mut script = std::process::Command::new("script");
     script.args(["--quiet", "--command", &line, "/dev/null"]).current_dir(dir.path());
-    script.env("EKSSIM", env!("CARGO_BIN_EXE_ekssim")).env("SHELL", "/bin/sh");
+    script.env("EKSSIM", env!("CARGO_BIN_EXE_ekssim")).env("SHELL", "/bin/sh").env("TERM", "xterm");
     String::from_utf8(script.output().expect("script is installed").stdout).expect("UTF-8").replace('\r', "")
 }
 

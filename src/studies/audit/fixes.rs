@@ -5,6 +5,7 @@
 use super::dropped_requests::{self, FIXABLE_CAUSES};
 use super::findings::Finding;
 use super::harm::Impact;
+use super::progress::AuditPhase;
 use super::schedule::PlannedRun;
 use super::survey::{Cluster, Simulator, Survey};
 use super::weaknesses::{self, Weakness};
@@ -51,7 +52,10 @@ pub(super) fn search(
     let is_exempt = |cause: Cause, object: &str| is_accepted(cause, object, weaknesses, &before.cluster);
     for round in 0..ROUNDS_MAX {
         let survey = fixes.after.as_ref().unwrap_or(before);
-        for run in runs_to_fix(survey, &fixes.remaining, fails_on_pairs) {
+        let runs = runs_to_fix(survey, &fixes.remaining, fails_on_pairs);
+        let count = runs.len();
+        for (number, run) in (1..).zip(runs) {
+            (simulator.progress.on_phase)(AuditPhase::SearchingFixes { number, count });
             // A fix to a workload usually covers its other failures too. If it does not, the next round handles them.
             let changed: SortedSet<String> = changes.recommendations().into_iter().flat_map(|it| it.objects).collect();
             let is_addressed = |finding: &Finding| {
@@ -75,7 +79,8 @@ pub(super) fn search(
         }
         let sets = Some(changes.sets()).filter(|sets| *sets != survey.cluster.changes);
         let Some(cluster) = sets.and_then(|sets| Cluster::load(&simulator.source, sets).ok()) else { break };
-        let after = Survey::run(&cluster, simulator)?;
+        (simulator.progress.on_phase)(AuditPhase::ConfirmingFixes { changes: changes.recommendations().len() });
+        let after = Survey::run(&cluster, &Simulator { reports_runs: false, ..*simulator })?;
         let remaining = weaknesses::group(&after, fails_on_pairs);
         let removes = |is_counted: fn(&Weakness) -> bool| {
             fixes.remaining.iter().any(|it| is_counted(it) && is_removed(it, survey, &after))
@@ -126,6 +131,7 @@ fn search_dropped_requests(
         by_case.entry(finding.run.case).or_default().push(finding);
     }
     for (case, findings) in by_case.iter() {
+        (simulator.progress.on_phase)(AuditPhase::SearchingDropFixes);
         let (case, cluster) = (&survey.cluster.cases[*case], &survey.cluster);
         let roots = || findings.iter().map(|finding| &finding.impact.root);
         let rollouts = (case.first.scope == Scope::Rollout).then(|| dropped_requests::rollouts_of(roots(), cluster));

@@ -23,13 +23,29 @@ use std::sync::Arc;
 /// The number of weaknesses whose worst run the page can replay.
 const REPLAYED_WEAKNESSES_MAX: usize = 3;
 
+/// Records the worst run of each of the first weaknesses.
+pub(super) fn record_replays(
+    audit: &Audit<'_>,
+    survey: &Survey,
+    weaknesses: &[Weakness],
+    options: &RunOptions<'_>,
+) -> Result<Vec<Option<serde_json::Value>>, StudyError> {
+    let record = |weakness: &Weakness| {
+        let run = &weakness.main().run;
+        let Ok(mut model) = survey.cluster.with_incident(&audit.source, &run.sets) else { return Ok(None) };
+        run.zone.into_iter().for_each(|zone| model.move_faults_to(zone));
+        record_for_audit(&Arc::new(model), options.seed, run.replication, options).map(Some)
+    };
+    weaknesses.iter().take(REPLAYED_WEAKNESSES_MAX).map(record).collect()
+}
+
 pub(super) fn build(
     audit: &Audit<'_>,
     survey: &Survey,
     weaknesses: &[Weakness],
-    fixes: &Fixes,
+    (fixes, replays): (&Fixes, Vec<Option<serde_json::Value>>),
     options: &RunOptions<'_>,
-) -> Result<StudyResult, StudyError> {
+) -> StudyResult {
     let mut data = AuditData {
         services: services(survey),
         incidents: incidents(survey),
@@ -38,13 +54,7 @@ pub(super) fn build(
         within_limit: outages_within_limit(survey),
         not_covered: wording::not_covered(survey),
     };
-    for (weakness, described) in weaknesses.iter().zip(&mut data.weaknesses).take(REPLAYED_WEAKNESSES_MAX) {
-        let run = &weakness.main().run;
-        if let Ok(mut model) = survey.cluster.with_incident(&audit.source, &run.sets) {
-            run.zone.into_iter().for_each(|zone| model.move_faults_to(zone));
-            described.replay = Some(record_for_audit(&Arc::new(model), options.seed, run.replication, options)?);
-        }
-    }
+    data.weaknesses.iter_mut().zip(replays).for_each(|(described, replay)| described.replay = replay);
     let verdict = verdict(survey, weaknesses, audit.fails_on_pairs);
     let mut result = StudyResult {
         title: "What can take each service down".to_owned(),
@@ -64,6 +74,10 @@ pub(super) fn build(
     result.sentences.extend(fix_sentences(weaknesses, &data, fixes));
     result.sentences.extend(caveats(survey, weaknesses, audit.fails_on_pairs));
     result.notes.push(format!("Not covered: {}.", data.not_covered.join("; ")));
+    if !survey.empty_groups.is_empty() {
+        let groups = list(&survey.empty_groups);
+        result.notes.push(format!("No upgrade or failure is simulated for groups without nodes: {groups}."));
+    }
     let changes = fixes.changes.iter().map(|it| json!({ "name": it.name, "set": it.sets, "drawback": it.drawback }));
     let remaining = describe_findings(audit, &fixes.remaining, fixes.after.as_ref().unwrap_or(survey));
     let remaining =
@@ -74,7 +88,7 @@ pub(super) fn build(
     // Drop the warnings about single replicas, because the findings already cover them.
     let mut plan = survey.cluster.model.plan.clone();
     plan.notes.retain(|note| note.field != "deployments" || !note.place.is_empty());
-    Ok(result.with_warnings(&[&plan]))
+    result.with_warnings(&[&plan])
 }
 
 /// Returns the audit's verdict. It can be inconclusive because a finding is too rare to confirm, a run left a limit

@@ -3,11 +3,12 @@
 //! Each case is simulated with a few pod placements, to find the problems that do not depend on placement. A service is
 //! *at risk* in a run that removes its last pod, quorum or primary. More placements are added until each vulnerable
 //! service has been at risk in two runs, and each zone has had such a run. Of the nodes whose loss puts no service at
-//! risk, one per node group is tested at random.
+//! risk, one per node group is tested at random. An incident that acts on no node in any placement, such as the upgrade of
+//! an empty NodePool, gets no runs.
 
 use super::survey::Cluster;
 use crate::studies::cluster_incidents::{
-    Incident, Kind, Placement, Scope, groups_with_nodes, node_failure_in, node_failure_of, rollout_of,
+    Incident, InstancesInUse, Kind, Placement, Scope, groups_with_nodes, node_failure_in, node_failure_of, rollout_of,
     running_workloads,
 };
 use scenarios::is_application;
@@ -76,6 +77,17 @@ impl Case {
         matches!(self.first.scope, Scope::Node | Scope::Rollout)
     }
 
+    /// Returns whether the case can have an effect on the nodes of `scope`, which is false if there are none.
+    pub fn can_affect(&self, scope: Scope, in_use: &InstancesInUse) -> bool {
+        let has_nodes = match scope {
+            Scope::NodeGroup(group) | Scope::Drain(group) => in_use.has_group(group),
+            Scope::Spot => in_use.has_spot,
+            Scope::Cluster | Scope::Node | Scope::Zone | Scope::NatGateway | Scope::Rollout => true,
+        };
+        // The peak load starts with other nodes than the placements have.
+        has_nodes || self.incidents().any(Incident::is_peak_load)
+    }
+
     pub fn sets(&self) -> Vec<String> {
         self.incidents().flat_map(|incident| incident.sets.clone()).collect()
     }
@@ -113,8 +125,10 @@ impl Schedule {
         let lacks_new_nodes = cluster.cases[index].second.as_ref().is_some_and(|second| !second.is_peak_load());
         let is_large = cluster.node_count() >= LARGE_CLUSTER_NODES_MIN;
         let first_placements = if lacks_new_nodes && is_large { 1 } else { FIRST_PLACEMENTS };
+        let in_use = InstancesInUse::of(placements);
+        let can_affect = |scope| is_exhaustive || cluster.cases[index].can_affect(scope, &in_use);
         for (replication, placement) in (0..).zip(placements) {
-            for (run, is_targeted) in possible_runs(cluster, index, replication, placement) {
+            for (run, is_targeted) in possible_runs(cluster, index, (replication, placement), &can_affect) {
                 for (service, _) in &run.at_risk {
                     schedule.exposure.entry(*service).or_default().insert(replication);
                 }
@@ -136,7 +150,12 @@ impl Schedule {
 
 /// Returns the possible runs of a case in one placement. Each has a flag that is true if the run targets the node of
 /// specific services.
-fn possible_runs(cluster: &Cluster, index: usize, replication: u32, placement: &Placement) -> Vec<(PlannedRun, bool)> {
+fn possible_runs(
+    cluster: &Cluster,
+    index: usize,
+    (replication, placement): (u32, &Placement),
+    can_affect: &dyn Fn(Scope) -> bool,
+) -> Vec<(PlannedRun, bool)> {
     let (case, model) = (&cluster.cases[index], &*cluster.model);
     let run = |sets, zone, at_risk| PlannedRun { case: index, sets, zone, replication, at_risk };
     let at_risk_from = |is_lost: &dyn Fn(&ServingPod) -> bool| -> Vec<(usize, usize)> {
@@ -146,6 +165,7 @@ fn possible_runs(cluster: &Cluster, index: usize, replication: u32, placement: &
     let whole = |at_risk| vec![(run(case.sets(), None, at_risk), false)];
     let in_zone = |zone: &ZoneId| (run(case.sets(), Some(*zone), at_risk_from(&|pod| pod.zone == *zone)), false);
     match case.first.scope {
+        scope if !can_affect(scope) => Vec::new(),
         Scope::Cluster => whole(Vec::new()),
         Scope::Zone => cluster.zones.iter().map(in_zone).collect(),
         Scope::NatGateway => {
@@ -166,7 +186,8 @@ fn possible_runs(cluster: &Cluster, index: usize, replication: u32, placement: &
                 (run(sets, None, at_risk.iter().map(|(service, pod)| (*service, pod.workload)).collect()), true)
             });
             let on_fargate = (!model.cluster.fargate_profiles.is_empty()).then_some(None);
-            let groups = groups_with_nodes(model).map(|(_, group)| Some(group)).chain(on_fargate);
+            let groups = groups_with_nodes(model).filter(|(group, _)| can_affect(Scope::NodeGroup(*group)));
+            let groups = groups.map(|(_, group)| Some(group)).chain(on_fargate);
             let random = groups.map(|group| (run(case.sets_with(node_failure_in(group)), None, Vec::new()), false));
             targeted.chain(random).collect()
         }

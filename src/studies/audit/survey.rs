@@ -2,11 +2,13 @@
 
 use super::findings::{self, Finding};
 use super::harm::Outcome;
+use super::progress::{AuditPhase, Progress};
 use super::schedule::{Case, FIRST_PLACEMENTS, PlannedRun, Schedule};
 use super::{dropped_requests, follow_up, node_batches};
 use crate::run_source::with_metric_collection;
 use crate::studies::cluster_incidents::{
-    Kind, SCENARIO, Scope, ZONE_OUTAGE, draw_placements, incidents_of, rollout_of, running_workloads,
+    InstancesInUse, Kind, SCENARIO, Scope, ZONE_OUTAGE, draw_placements, groups_with_nodes, incidents_of, rollout_of,
+    running_workloads,
 };
 use crate::studies::{Runner, Source};
 use crate::trial::{Task, default_test_count};
@@ -18,8 +20,7 @@ use sim_eks::spec::{GraphService, ServiceGraph};
 use sim_eks::{Model, ModelRun};
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::{RunCache, StudyError, recorded};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, PoisonError};
 
 /// One version of the cluster, with its incidents.
 #[derive(Clone)]
@@ -33,18 +34,14 @@ pub(super) struct Cluster {
     pub zones: Vec<ZoneId>,
 }
 
-/// Counts runs for the progress bar. Their total grows as the audit learns what to simulate.
-pub(super) struct Progress<'a> {
-    report: &'a (dyn Fn(u32, u32) + Sync),
-    finished: AtomicU32,
-    expected: AtomicU32,
-}
-
 /// The inputs and settings that all runs of one audit share.
+#[derive(Clone, Copy)]
 pub(super) struct Simulator<'a> {
     pub source: Source<'a>,
     pub runner: &'a Runner<'a>,
     pub progress: &'a Progress<'a>,
+    /// Whether the runs are those that the result counts, and so make up [`AuditPhase::Simulating`].
+    pub reports_runs: bool,
     /// The initial number of pod placements to sample.
     pub placements: u32,
     /// The number of placements after which `ekssim run` stops with an inconclusive verdict.
@@ -72,6 +69,8 @@ pub(super) struct Survey {
     pub drawn_placements: u32,
     /// The number of initial pod placements. A finding that occurs in all of them is confirmed without further runs.
     pub first_placements: u32,
+    /// The node groups and NodePools whose incidents were not simulated, because they have no nodes.
+    pub empty_groups: Vec<String>,
 }
 
 /// The results of runs that have the same `--set` arguments.
@@ -107,24 +106,14 @@ impl Cluster {
     }
 }
 
-impl<'a> Progress<'a> {
-    pub fn new(report: &'a (dyn Fn(u32, u32) + Sync)) -> Self {
-        Progress { report, finished: AtomicU32::new(0), expected: AtomicU32::new(0) }
-    }
-
-    pub fn add_unplanned_run(&self) {
-        self.expected.fetch_add(1, Relaxed);
-        self.finish_run();
-    }
-
-    fn finish_run(&self) {
-        (self.report)(self.finished.fetch_add(1, Relaxed) + 1, self.expected.load(Relaxed));
-    }
-}
-
 impl Simulator<'_> {
     /// Simulates runs that have the same `sets`. Returns the problem instead if the cluster rejects those settings.
-    fn simulate(&self, cluster: &Cluster, runs: &[&PlannedRun]) -> Result<Result<Batch, String>, StudyError> {
+    fn simulate(
+        &self,
+        cluster: &Cluster,
+        runs: &[&PlannedRun],
+        on_run: &dyn Fn(),
+    ) -> Result<Result<Batch, String>, StudyError> {
         let options = self.runner.options;
         let model = match cluster.with_incident(&self.source, &runs[0].sets) {
             Ok(model) => Arc::new(model),
@@ -132,14 +121,16 @@ impl Simulator<'_> {
         };
         let collection = Task::new(&model, options).metric_collection;
         let mut model = with_metric_collection(model, collection);
-        let mut outcomes = Vec::new();
+        let (mut outcomes, mut stored_by_zone) = (Vec::new(), SortedMap::new());
         for run in runs {
             run.zone.into_iter().for_each(|zone| Arc::make_mut(&mut model).move_faults_to(zone));
-            let stored = options.finished.map(|store| store.runs_of(&model, options.seed));
+            let find_stored = || options.finished.map(|store| store.runs_of(&model, options.seed));
+            let stored = stored_by_zone.entry(run.zone).or_insert_with(find_stored);
             let cache = stored.as_ref().map(|stored| stored as &dyn RunCache<DetailedRecord>);
             let record = recorded::<ModelRun>((&model, options.seed), run.replication, cache, options.stop)?;
             outcomes.push(Outcome::of(&model, &cluster.graph, &record));
             self.progress.finish_run();
+            on_run();
         }
         Ok(Ok(Batch { outcomes, test_count: default_test_count(&model) }))
     }
@@ -148,6 +139,10 @@ impl Simulator<'_> {
 impl Survey {
     /// Simulates every incident and every pair.
     pub fn run(cluster: &Cluster, simulator: &Simulator<'_>) -> Result<Survey, StudyError> {
+        let placements = draw_placements(&cluster.model, simulator.placements, simulator.runner)?;
+        let in_use = InstancesInUse::of(&placements);
+        let empty = groups_with_nodes(&cluster.model)
+            .filter(|(index, _)| !simulator.is_exhaustive && !in_use.has_group(*index));
         let mut survey = Survey {
             cluster: cluster.clone(),
             runs: Vec::new(),
@@ -159,8 +154,8 @@ impl Survey {
             exposure: SortedMap::new(),
             drawn_placements: simulator.placements,
             first_placements: FIRST_PLACEMENTS.min(simulator.placements),
+            empty_groups: empty.map(|(_, group)| group.name.clone()).collect(),
         };
-        let placements = draw_placements(&cluster.model, simulator.placements, simulator.runner)?;
         let mut planned = Vec::new();
         for index in 0..cluster.cases.len() {
             let schedule = Schedule::of(cluster, index, &placements, simulator.is_exhaustive);
@@ -230,11 +225,21 @@ impl Survey {
     }
 
     fn simulate(&mut self, planned: &[PlannedRun], simulator: &Simulator<'_>) -> Result<(), StudyError> {
-        simulator.progress.expected.fetch_add(planned.len() as u32, Relaxed);
+        simulator.progress.expect_runs(planned.len() as u32);
+        let (done, total) = (Mutex::new(self.runs.len() as u32), (self.runs.len() + planned.len()) as u32);
+        let on_run = || {
+            // The lock keeps the reports in order.
+            let mut done = done.lock().unwrap_or_else(PoisonError::into_inner);
+            *done += 1;
+            if simulator.reports_runs {
+                (simulator.progress.on_phase)(AuditPhase::Simulating { done: *done, planned: total });
+            }
+        };
         let mut by_sets: SortedMap<&[String], Vec<&PlannedRun>> = SortedMap::new();
         planned.iter().for_each(|run| by_sets.entry(&run.sets).or_default().push(run));
         let batches: Vec<Vec<&PlannedRun>> = by_sets.into_values().collect();
-        let results = simulator.runner.parallel_map(&batches, |runs| simulator.simulate(&self.cluster, runs))?;
+        let results =
+            simulator.runner.parallel_map(&batches, |runs| simulator.simulate(&self.cluster, runs, &on_run))?;
         let first_new = self.runs.len();
         for (runs, result) in batches.into_iter().zip(results) {
             match result {

@@ -4,10 +4,11 @@
 //! simulates incidents in those where a service could go down. A diff checks whether its first few are typical.
 
 use crate::studies::Runner;
-use sim_eks::internal::{ServingPod, node_with_most_pods, serving_pods};
+use sim_eks::internal::{ServingPod, instances, node_with_most_pods, serving_pods};
 use sim_eks::objects::Availability;
 use sim_eks::spec::{GraphService, QuorumSpec, Spec};
 use sim_eks::{Model, Run};
+use sim_kernel::internal::SortedSet;
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::{ReplicableModel, StudyError};
 use std::sync::Arc;
@@ -19,6 +20,28 @@ const INCIDENT_DELAY: SimDuration = SimDuration::from_mins(1);
 pub(crate) struct Placement {
     pods_by_workload: Vec<Vec<ServingPod>>,
     needs: Arc<[AvailabilityRequirements]>,
+    /// The node groups and NodePools that have an instance.
+    groups_with_instances: SortedSet<usize>,
+    has_spot_instances: bool,
+}
+
+/// The kinds of instance that exist in at least one placement. An incident that acts on any other kind has no effect.
+pub(crate) struct InstancesInUse {
+    groups: SortedSet<usize>,
+    pub has_spot: bool,
+}
+
+impl InstancesInUse {
+    pub fn of(placements: &[Placement]) -> InstancesInUse {
+        InstancesInUse {
+            groups: placements.iter().flat_map(|it| it.groups_with_instances.iter().copied()).collect(),
+            has_spot: placements.iter().any(|it| it.has_spot_instances),
+        }
+    }
+
+    pub fn has_group(&self, group: usize) -> bool {
+        self.groups.contains(&group)
+    }
 }
 
 /// A workload's requirements for being available, in addition to having one serving pod.
@@ -52,7 +75,12 @@ pub(crate) fn draw_placements(
         for pod in serving_pods(&run).into_iter().filter(|pod| pod.workload < needs.len()) {
             pods_by_workload[pod.workload].push(pod);
         }
-        Ok(Placement { pods_by_workload, needs: Arc::clone(&needs) })
+        Ok(Placement {
+            pods_by_workload,
+            needs: Arc::clone(&needs),
+            groups_with_instances: instances(&run).map(|(group, _)| group).collect(),
+            has_spot_instances: instances(&run).any(|(_, is_spot)| is_spot),
+        })
     })
 }
 
