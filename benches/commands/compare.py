@@ -48,8 +48,14 @@ class Cost:
 
 def measure(program: Path, command: str, directory: Path) -> Cost:
     """Runs a command on one thread, and returns what the operating system accounts for it."""
-    with tempfile.TemporaryDirectory() as out, tempfile.TemporaryFile("w+") as errors:
-        options = [] if command.startswith("check ") else ["--threads", "1", "--out", f"{out}/result"]
+    with tempfile.TemporaryDirectory() as scratch:
+        return measure_into(program, command, directory, Path(scratch) / "result")
+
+
+def measure_into(program: Path, command: str, directory: Path, out: Path) -> Cost:
+    """Like `measure`, but keeps the command's files in `out`."""
+    with tempfile.TemporaryFile("w+") as errors:
+        options = [] if command.startswith("check ") else ["--threads", "1", "--out", str(out)]
         words = [str(program), *shlex.split(command), *options]
         process = subprocess.Popen(words, cwd=directory, stdout=subprocess.DEVNULL, stderr=errors)
         _, status, usage = os.wait4(process.pid, 0)

@@ -22,7 +22,12 @@ import inputs
 from compare import SUCCESS
 
 DEPLOYMENTS = (60, 90, 120, 150, 180, 220, 260, 300, 350, 400)
-COMMANDS = ("run", "size", "advise")
+COMMANDS = {
+    "run": "run az-failure",
+    "audit": "audit --no-fixes --replications 6",
+    "size": "size az-failure",
+    "advise": "advise az-failure",
+}
 TERMINAL_ROWS_AND_COLUMNS = (50, 120)
 HEADLINE = re.compile(rb"(?:MET|MISSED|OPEN)  [^\r\n]*(?=[\r\n])")
 
@@ -47,7 +52,7 @@ def measure(program: Path, command: str, cluster: Path) -> Measurement:
     """Runs a command on one thread and on a terminal, and notes when its verdict first appears there."""
     reader, terminal = pty.openpty()
     fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack("HHHH", *TERMINAL_ROWS_AND_COLUMNS, 0, 0))
-    words = [str(program), command, "az-failure", "-f", str(cluster), "--threads", "1", "--color", "never"]
+    words = [str(program), *COMMANDS[command].split(), "-f", str(cluster), "--threads", "1", "--color", "never"]
     with tempfile.TemporaryDirectory() as directory:
         environment = {**os.environ, "TERM": "xterm"}
         process = subprocess.Popen(words, cwd=directory, stdout=terminal, stderr=terminal, env=environment)
@@ -109,7 +114,7 @@ def main() -> None:
                 old, new = (measure(program, command, cluster) for program in programs)
                 print(f"{command} {cluster.name}\n  old: {old}\n  new: {new}", file=sys.stderr, flush=True)
                 pairs.append((old, new))
-            print(table_row(f"`{command} az-failure`", [(old.cpu_s, new.cpu_s) for old, new in pairs], pairs))
+            print(table_row(f"`{COMMANDS[command]}`", [(old.cpu_s, new.cpu_s) for old, new in pairs], pairs))
             if command == "run":
                 times = [(old.cpu_s_until_verdict, new.cpu_s_until_verdict) for old, new in pairs]
                 print(table_row("the same, until the verdict", times, pairs))
