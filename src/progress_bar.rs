@@ -73,8 +73,8 @@ impl ProgressDisplay {
         self.bar.force_draw();
     }
 
-    /// Names the current phase of a study. `runs` has the finished and the planned runs of the phase, if it counts them.
-    /// From now on, [`ProgressDisplay::update`] only refreshes the time.
+    /// Names the current phase of a study. `runs` has the finished and the planned runs of the phase, if it counts
+    /// them. From now on, [`ProgressDisplay::update`] only refreshes the time.
     pub fn show_phase(&self, name: &str, runs: Option<(u32, u32)>) {
         if !self.has_phases.swap(true, Relaxed) && self.is_visible {
             self.bar.set_draw_target(ProgressDrawTarget::stderr());

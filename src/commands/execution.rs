@@ -108,6 +108,10 @@ impl<'a> Execution<'a> {
             ..RunOptions::default()
         };
         let planned_runs = plan_runs(&options);
+        // Planning can simulate, and an interrupted plan must not be taken for that of another input.
+        if let Some(interruption) = signals.interruption() {
+            return Err(interruption);
+        }
         let hash = planned_runs.hash();
         if let Some(merged) = common.merged_shards.as_ref().filter(|merged| merged.header.study != hash) {
             let command = shell::reproduction_command(&merged.header.arguments);

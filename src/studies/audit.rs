@@ -163,7 +163,7 @@ impl StudyDefinition for Audit<'_> {
     fn work(&self, options: &RunOptions<'_>) -> PlannedRuns {
         let draw = |runner| draw_placements(&self.cluster.model, placement_count(options), &runner);
         // If the placements cannot be drawn, the runs fail in the same way and report it.
-        let placements = Runner::new(options).and_then(draw).ok().filter(|_| !self.is_exhaustive);
+        let placements = if self.is_exhaustive { None } else { Runner::new(options).and_then(draw).ok() };
         let in_use = placements.as_deref().map(InstancesInUse::of);
         let cases = self.cluster.cases.iter().filter(|case| {
             !case.needs_target() && in_use.as_ref().is_none_or(|in_use| case.can_affect(case.first.scope, in_use))

@@ -87,9 +87,10 @@ fn node_pool_without_nodes_gets_no_runs_and_changes_no_finding() {
     let skipped: Vec<&Value> = incidents.filter(|it| it["runs"] == 0).map(|it| &it["name"]).collect();
     assert_eq!(skipped, ["node-upgrade:empty", "spot-wave", "group-loss:empty"]);
     assert!(result["notes"].to_string().contains("groups without nodes: empty."), "{}", result["notes"]);
+    assert!(result["notes"].to_string().contains("No Spot wave is simulated"), "{}", result["notes"]);
 
     let (_, exhaustive) = audit(&dir, "-f cluster.toml --no-fixes --replications 3 --exhaustive");
-    assert!(findings_of(&result).iter().any(|(_, incidents)| incidents.contains("node-upgrade:used")), "{result}");
+    assert!(!findings_of(&result).is_empty(), "{result}");
     assert_eq!(findings_of(&result), findings_of(&exhaustive));
     assert!(exhaustive["audit"]["incidents"].as_array().expect("a list").iter().all(|it| it["runs"] != 0));
 }

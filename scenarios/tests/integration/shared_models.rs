@@ -1,8 +1,9 @@
 //! Tests that models of one input, which share their resolved cluster, node classes and pod templates, get the results
 //! of models that share nothing.
 
-use crate::manifest_helpers::run;
+use crate::manifest_helpers::{self, ZONE_OUTAGE, container, deployment, metric, nodes, run};
 use scenarios::{Extras, Filenames, Imported, Request};
+use serde_json::json;
 use sim_eks::Model;
 use std::sync::Arc;
 
@@ -34,10 +35,10 @@ const SETTINGS: [&str; 13] = [
     "deployments.web.replicas=30",
     "deployments.web.cpu=3",
     "deployments.web.zone_skew=1",
-    r#"deployments.web.node_selector={ "kubernetes.io/arch" = "arm64" }"#,
+    r#"deployments.web.node_selector={ "kubernetes.io/arch" = "amd64" }"#,
     "daemon_sets.agent.cpu=4",
     "node_pools.apps.cpu_limit=8",
-    "node_pools.apps.node_limit=1",
+    "node_pools.apps.node_limit=0",
     "node_pools.apps.max_pods=8",
     r#"node_pools.apps.requirements=["karpenter.k8s.aws/instance-family in r5"]"#,
     "cluster.region=us-east-2",
@@ -109,4 +110,18 @@ fn cache_key_covers_the_last_offering_of_a_node_pool() {
     let last = cheaper.cluster.node_groups[1].offerings.last_mut().expect("the NodePool has offerings");
     last.usd_per_hour = "eu-west-1 0.001".parse().expect("a price");
     assert_ne!(model.cache_key(), cheaper.cache_key());
+}
+
+#[test]
+fn karpenter_without_a_usable_node_pool_leaves_pods_pending() {
+    let requirement = json!({ "key": "node.kubernetes.io/instance-type", "operator": "In", "values": ["zz9.large"] });
+    let pool = json!({
+        "apiVersion": "karpenter.sh/v1", "kind": "NodePool", "metadata": { "name": "odd" },
+        "spec": { "template": { "spec": { "requirements": [requirement] } } },
+    });
+    let web = deployment("web", "web", 12, json!({ "containers": [container("web", "1")] }));
+    let model =
+        manifest_helpers::load(&[nodes("abc"), vec![pool, web]].concat(), &format!("duration = '15m'\n{ZONE_OUTAGE}"));
+    assert!(model.autoscaler.is_some());
+    assert!(metric(&run(&model, 0), "pods.pending.end") > 0.0);
 }

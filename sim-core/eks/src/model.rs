@@ -56,12 +56,6 @@ impl Model {
         Model { plan, objects, variant_objects: Vec::new(), collection: Collection::Everything, memo: Memo::default() }
     }
 
-    /// Returns the cache of what is computed from this model and from related ones. Not part of the API.
-    #[doc(hidden)]
-    pub fn memo(&self) -> &Memo {
-        &self.memo
-    }
-
     /// Lets the model reuse what was computed for other models with the same cache. Not part of the API.
     #[doc(hidden)]
     pub fn share_memo(&mut self, memo: &Memo) {

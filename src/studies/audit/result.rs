@@ -78,6 +78,9 @@ pub(super) fn build(
         let groups = list(&survey.empty_groups);
         result.notes.push(format!("No upgrade or failure is simulated for groups without nodes: {groups}."));
     }
+    if survey.skips_spot_wave {
+        result.notes.push("No Spot wave is simulated, because no node is a Spot instance.".to_owned());
+    }
     let changes = fixes.changes.iter().map(|it| json!({ "name": it.name, "set": it.sets, "drawback": it.drawback }));
     let remaining = describe_findings(audit, &fixes.remaining, fixes.after.as_ref().unwrap_or(survey));
     let remaining =

@@ -3,8 +3,8 @@
 //! Each case is simulated with a few pod placements, to find the problems that do not depend on placement. A service is
 //! *at risk* in a run that removes its last pod, quorum or primary. More placements are added until each vulnerable
 //! service has been at risk in two runs, and each zone has had such a run. Of the nodes whose loss puts no service at
-//! risk, one per node group is tested at random. An incident that acts on no node in any placement, such as the upgrade of
-//! an empty NodePool, gets no runs.
+//! risk, one per node group is tested at random. An incident that acts on no node in any placement, such as the upgrade
+//! of an empty NodePool, gets no runs.
 
 use super::survey::Cluster;
 use crate::studies::cluster_incidents::{

@@ -71,6 +71,8 @@ pub(super) struct Survey {
     pub first_placements: u32,
     /// The node groups and NodePools whose incidents were not simulated, because they have no nodes.
     pub empty_groups: Vec<String>,
+    /// Whether the Spot wave was not simulated, because no placement has a Spot instance.
+    pub skips_spot_wave: bool,
 }
 
 /// The results of runs that have the same `--set` arguments.
@@ -155,6 +157,9 @@ impl Survey {
             drawn_placements: simulator.placements,
             first_placements: FIRST_PLACEMENTS.min(simulator.placements),
             empty_groups: empty.map(|(_, group)| group.name.clone()).collect(),
+            skips_spot_wave: !simulator.is_exhaustive
+                && !in_use.has_spot
+                && cluster.cases.iter().any(|case| case.first.scope == Scope::Spot),
         };
         let mut planned = Vec::new();
         for index in 0..cluster.cases.len() {

@@ -80,6 +80,18 @@ fn bare_pods_of_a_failed_zone_are_not_replaced() {
     assert!(record.balances.iter().all(sim_eks::record::Balance::holds), "{:#?}", record.balances);
 }
 
+/// The default topology spread applies only to pods of a controller, so nothing counteracts `MostAllocated` here.
+#[test]
+fn bare_pods_have_no_default_topology_spread() {
+    let mut scenario = with_pod_trace(cluster_without_pods(6), 6, 1, 300, 200);
+    scenario.objects.scoring_strategy.is_most_allocated = true;
+    let finished = [0, 1, 2].map(|zone| {
+        let outage = scenario.clone().at(1, Change::ZonePowerLoss { zone: ZoneId(zone), lasts: None });
+        metric_value(&outage.with_duration_minutes(10).run_to_end(), "pods.finished")
+    });
+    assert!(finished.iter().any(|pods| *pods <= 1.0), "no zone has most of the pods: {finished:?}");
+}
+
 #[test]
 fn pod_trace_results_do_not_depend_on_the_order_of_simultaneous_events() {
     let scenario = with_pod_trace(cluster_without_pods(6), 400, 20, 20, 300).with_duration_minutes(5);

@@ -174,8 +174,8 @@ impl Bill {
         self
     }
 
-    /// Creates the bill of a run, which starts after the warm-up. NodePools have thousands of offerings, so each gets its
-    /// entry only when it is first used.
+    /// Creates the bill of a run, which starts after the warm-up. NodePools have thousands of offerings, so each gets
+    /// its entry only when it is first used.
     pub(crate) fn of_run(plan: &Plan) -> Self {
         let (cluster, cost) = (&plan.cluster, &plan.parameters.cost);
         let first_profile = cluster.first_offering(cluster.node_groups.len()).index();

@@ -251,7 +251,8 @@ impl BillLineBuilder<'_> {
         }
     }
 
-    /// Adds the bill lines of a node group. `instances` yields the usage of offerings, each with its position in the group.
+    /// Adds the bill lines of a node group. `instances` yields the usage of offerings, each with its position in the
+    /// group.
     fn add_node_group_lines<'a>(
         &mut self,
         instances: impl Iterator<Item = (usize, &'a OfferingUsage)>,

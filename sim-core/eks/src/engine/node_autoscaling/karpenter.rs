@@ -9,7 +9,7 @@
 //!
 //! | file | contents |
 //! | --- | --- |
-//! | `state`, `unavailable_options` | the provisioning batch, the nodes being launched or removed, and what EC2 refused |
+//! | `state`, `unavailable_options` | the batch, the nodes being launched or removed, and what EC2 refused |
 //! | `node_pool`, `node_claim` | the instance types and zones that a NodePool can launch, and the choice among them |
 //! | `node_pools`, `option_set` | the launch options that suit each kind of pod, as sets that all runs share |
 //! | `scheduling` | the simulation that places pods on nodes and NodeClaims |

@@ -88,8 +88,8 @@ pub fn unschedulable_at_start(model: &Model) -> Vec<Unschedulable> {
     unschedulable
 }
 
-/// An empty node for each node that a node group has, and for the largest that it can launch. These nodes are used to check where pods
-/// could fit.
+/// An empty node for each node that a node group has, and for the largest that it can launch. These nodes are used to
+/// check where pods could fit.
 pub(crate) struct NodeGroupTemplates {
     pub(super) placement: Placement,
     pub(super) nodes_by_group: Vec<Vec<EmptyNode>>,

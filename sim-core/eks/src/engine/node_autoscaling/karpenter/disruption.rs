@@ -381,7 +381,8 @@ impl Karpenter {
     pub(super) fn remaining_disruption_budgets(&self, view: ClusterView<'_>, reason: DisruptionReason) -> Vec<usize> {
         let mut counts = vec![(0, 0); view.cluster.node_groups.len()];
         for (id, node) in view.node_pool_nodes().filter(|(_, node)| node.has_been_ready() && !node.has_startup_taints) {
-            // A node that is only cordoned does not count against the budget (upstream: `BuildDisruptionBudgetMapping`).
+            // A node that is only cordoned does not count against the budget (upstream:
+            // `BuildDisruptionBudgetMapping`).
             let is_ready =
                 node.ready() == Some(Ready::True) && view.node_from_dump(id).is_none_or(|observed| !observed.not_ready);
             let (initialized, unavailable) = &mut counts[node.group.index()];

@@ -126,8 +126,8 @@ impl NodeClaim {
         self.is_satisfiable(pool).then_some(self)
     }
 
-    /// Returns the indices of the launch options for the `CreateFleet` request, in the order in which EC2 tries them. All options have
-    /// the same capacity type. The list is empty if too few options are available for `minValues`.
+    /// Returns the indices of the launch options for the `CreateFleet` request, in the order in which EC2 tries them.
+    /// All options have the same capacity type. The list is empty if too few options are available for `minValues`.
     ///
     /// EC2 does not balance launches across zones. An On-Demand price is the same in all zones, so the zones are tried
     /// in a new random order for each `launch`. Spot prices differ between zones, so the same zone stays the cheapest:

@@ -156,7 +156,9 @@ impl<'a> Scheduler<'a> {
                     continue;
                 }
                 let steps = self.placement.relaxation_steps(pods.unscheduled.key);
-                let steps = &steps[..steps.len() - usize::from(!self.capacity.pools.has_prefer_no_schedule_taint())];
+                // The last step tolerates PreferNoSchedule taints. Without a NodePool, there are no steps.
+                let unused = usize::from(!self.capacity.pools.has_prefer_no_schedule_taint());
+                let steps = &steps[..steps.len().saturating_sub(unused)];
                 attempts.resize_with(steps.len().max(attempts.len()), PlacementAttempt::default);
                 attempts.iter_mut().for_each(PlacementAttempt::restart);
                 while pods.unscheduled.count > 0

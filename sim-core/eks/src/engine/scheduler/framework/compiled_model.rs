@@ -8,7 +8,7 @@ use super::pod_templates::{self, CompiledTemplate};
 use super::selector_counts::SelectorCounts;
 use crate::model::Model;
 use crate::objects::Objects;
-use crate::plan::{Modes, Plan};
+use crate::plan::{Modes, Plan, PodTrace};
 use sim_kernel::SimDuration;
 use std::sync::{Arc, OnceLock};
 
@@ -50,7 +50,9 @@ fn has_same_nodes(a: &Model, b: &Model) -> bool {
 }
 
 fn has_same_workloads(a: &Model, b: &Model) -> bool {
+    let first_trace_template = |model: &Model| model.pod_trace.as_ref().map(|trace| trace.first_shape);
     a.autoscaler == b.autoscaler
+        && first_trace_template(a) == first_trace_template(b)
         && a.parameters == b.parameters
         && a.deployments == b.deployments
         && a.objects.workloads == b.objects.workloads
@@ -58,6 +60,7 @@ fn has_same_workloads(a: &Model, b: &Model) -> bool {
 
 /// Returns a model with only the parts that [`has_same_nodes`] and [`has_same_workloads`] compare.
 fn nodes_and_workloads_of(model: &Model) -> Model {
+    let without_rows = |trace: &PodTrace| PodTrace { file: String::new(), rows: Vec::new(), ..*trace };
     let plan = Plan {
         cluster: model.cluster.clone(),
         deployments: model.deployments.clone(),
@@ -70,7 +73,7 @@ fn nodes_and_workloads_of(model: &Model) -> Model {
         warm_up: SimDuration::ZERO,
         replications: 0,
         creation: None,
-        pod_trace: None,
+        pod_trace: model.pod_trace.as_ref().map(without_rows),
         churn: 0.0,
         clients: Vec::new(),
         workloads: Vec::new(),
