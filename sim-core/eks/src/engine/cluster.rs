@@ -341,6 +341,15 @@ impl ClusterState {
         state
     }
 
+    /// Stops counting an instance toward the size of its group, unless it is already not counted. The caller must then
+    /// cordon or terminate it.
+    pub(crate) fn stop_counting_instance(&mut self, node: NodeId) {
+        let node = &self.nodes[node.index()];
+        if node.counts_toward_group() {
+            self.node_groups[node.group.index()].leaves(node.zone);
+        }
+    }
+
     /// Returns the number of nodes ever created, which is also the id of the next node.
     pub fn node_count(&self) -> u32 {
         self.nodes.len() as u32

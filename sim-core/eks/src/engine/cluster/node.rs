@@ -343,6 +343,11 @@ impl Node {
         self.is_cordoned_for_scale_in
     }
 
+    /// Returns whether the instance counts toward the size of its group: it is neither terminated nor being removed.
+    pub(crate) fn counts_toward_group(&self) -> bool {
+        !self.is_cordoned() && self.instance() != Instance::Terminated
+    }
+
     /// Returns whether the node was removed by a scale-in: cordoned, drained and terminated.
     pub fn is_retired(&self) -> bool {
         self.is_cordoned_for_scale_in && self.instance == Instance::Terminated

@@ -226,11 +226,11 @@ impl World {
     /// Terminates an instance. The cloud controller manager deletes the Node object later, once the node is NotReady.
     pub(crate) fn terminate_instance(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let is_micro_vm = self.is_micro_vm(node);
-        let state = &mut self.cluster.nodes[node.index()];
-        let (group, zone, was_running) = (state.group, state.zone, state.lives());
-        if !is_micro_vm && !state.is_cordoned() {
-            self.cluster.node_groups[group.index()].leaves(zone);
+        if !is_micro_vm {
+            self.cluster.stop_counting_instance(node);
         }
+        let state = &mut self.cluster.nodes[node.index()];
+        let (group, was_running) = (state.group, state.lives());
         state.terminates();
         self.bill.returns(now, node);
         self.cluster.metrics.on_instance_terminated(node);
@@ -279,8 +279,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let index = node.index();
-        let (group, zone) = (self.cluster.nodes[index].group, self.cluster.zone_of(node));
-        self.cluster.node_groups[group.index()].leaves(zone);
+        self.cluster.stop_counting_instance(node);
         self.cluster.nodes[index].cordon();
         self.cluster.placement.set_open(node, false);
         self.schedule_drain_deadline(now + timeout, node, calendar);

@@ -208,10 +208,9 @@ impl World {
     /// Terminates an instance and decrements its group's desired size, so that the Auto Scaling group launches no
     /// replacement.
     pub(super) fn terminate_and_decrement_desired_size(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let (group, zone) = (self.cluster.nodes[node.index()].group, self.cluster.zone_of(node));
-        let state = &mut self.cluster.node_groups[group.index()];
+        let state = &mut self.cluster.node_groups[self.cluster.nodes[node.index()].group.index()];
         state.want(state.wanted() - 1);
-        state.leaves(zone);
+        self.cluster.stop_counting_instance(node);
         self.cluster.nodes[node.index()].cordon();
         self.terminate_instance(now, node, calendar);
     }

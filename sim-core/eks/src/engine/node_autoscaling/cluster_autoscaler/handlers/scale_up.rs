@@ -96,7 +96,9 @@ impl World {
         for node in long_unregistered_nodes(self.cluster_view(), now) {
             let group = self.cluster.nodes[node.index()].group;
             let state = &self.cluster.node_groups[group.index()];
-            if state.wanted() > min_size(self.cluster_view(), group.index()) {
+            // An earlier termination may have made the group scale in, and remove this instance itself.
+            let is_counted = self.cluster.nodes[node.index()].counts_toward_group();
+            if is_counted && state.wanted() > min_size(self.cluster_view(), group.index()) {
                 let (cause, name) = (state.story, &self.model.cluster.node_groups[group.index()].name);
                 let message = || {
                     format!(
