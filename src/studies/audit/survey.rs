@@ -102,6 +102,10 @@ impl Cluster {
         self.graph.services().iter().enumerate().filter(|(_, service)| service.is_judged)
     }
 
+    fn find_workload(&self, full_name: &str) -> Option<usize> {
+        (0..self.model.workload_count()).find(|workload| self.model.workload_full_name(*workload) == full_name)
+    }
+
     /// Loads this version of the cluster with the `--set` arguments of an incident.
     pub fn with_incident(&self, source: &Source<'_>, sets: &[String]) -> Result<Model, InputErrors> {
         source.model_variation(SCENARIO, &[&self.changes[..], sets].concat())
@@ -123,6 +127,8 @@ impl Simulator<'_> {
         };
         let collection = Task::new(&model, options).metric_collection;
         let mut model = with_metric_collection(model, collection);
+        // An incident can make the run longer, and so give it more Jobs of CronJobs and other workload indices.
+        let graph = ServiceGraph::of(&model);
         let (mut outcomes, mut stored_by_zone) = (Vec::new(), SortedMap::new());
         for run in runs {
             run.zone.into_iter().for_each(|zone| Arc::make_mut(&mut model).move_faults_to(zone));
@@ -130,7 +136,10 @@ impl Simulator<'_> {
             let stored = stored_by_zone.entry(run.zone).or_insert_with(find_stored);
             let cache = stored.as_ref().map(|stored| stored as &dyn RunCache<DetailedRecord>);
             let record = recorded::<ModelRun>((&model, options.seed), run.replication, cache, options.stop)?;
-            outcomes.push(Outcome::of(&model, &cluster.graph, &record));
+            let mut outcome = Outcome::of(&model, &graph, &record);
+            let unfinished = outcome.unfinished_rollouts.iter().map(|workload| model.workload_full_name(*workload));
+            outcome.unfinished_rollouts = unfinished.filter_map(|name| cluster.find_workload(&name)).collect();
+            outcomes.push(outcome);
             self.progress.finish_run();
             on_run();
         }
