@@ -7,7 +7,7 @@
 //!
 //! ```
 //! let report = ekssim::Simulation::new("steady-state").set("duration=5m").replications(1).run()?;
-//! assert_eq!(reports::verdict(&report).outcome(), Some(reports::VerdictStatus::Met));
+//! assert_eq!(report.outcome(), Some(reports::VerdictStatus::Met));
 //! # Ok::<(), ekssim::SimulationError>(())
 //! ```
 //!

@@ -74,8 +74,17 @@ pub fn print_report(
         text.push_str(&reports::where_the_files_are(out, files));
     }
     terminal::print(&text)?;
-    let missed = reports::verdict(report).missed;
-    Ok(if missed { Completion::ObjectiveMissed } else { Completion::Success })
+    Ok(completion_for(report.outcome(), output_options))
+}
+
+fn completion_for(verdict: Option<VerdictStatus>, output_options: OutputOptions) -> Completion {
+    match verdict {
+        Some(VerdictStatus::Missed) => Completion::ObjectiveMissed,
+        Some(VerdictStatus::Open | VerdictStatus::Unknown) if output_options.fail_on_open => {
+            Completion::ObjectiveMissed
+        }
+        _ => Completion::Success,
+    }
 }
 
 /// Prints a study's result, and then writes its files to `out`. The result is printed first, so the user still sees it
@@ -118,11 +127,9 @@ pub fn print_and_write_stored(
             terminal::print_stderr(reports::where_the_files_are(out, &files).trim_end());
         }
     }
-    Ok(if study_result.verdict == Some(VerdictStatus::Missed) {
-        Completion::ObjectiveMissed
-    } else {
-        Completion::Success
-    })
+    // A study without a verdict of its own, such as a sweep, can still begin with OPEN.
+    let stated = study_result.sentences.first().and_then(|first| first.outcome).filter(|it| *it == VerdictStatus::Open);
+    Ok(completion_for(study_result.verdict.or(stated), output_options))
 }
 
 /// Formats the short summary, with the path of the HTML report in `out`.

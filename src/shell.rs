@@ -16,7 +16,7 @@ pub fn current_command() -> String {
 /// The options that take a value and only control execution or output, so they do not affect the result.
 const EXECUTION_OPTIONS: [&str; 5] = ["--shard", "--out", "--threads", "--format", "--color"];
 /// The flags without a value that do not affect the result.
-const VERBOSITY_FLAGS: [&str; 7] = ["--quiet", "-q", "--verbose", "-v", "-qv", "-vq", "--brief"];
+const OUTPUT_FLAGS: [&str; 8] = ["--quiet", "-q", "--verbose", "-v", "-qv", "-vq", "--brief", "--fail-on-open"];
 
 /// The aliases of options, each with the option's canonical name.
 const OPTION_ALIASES: [(&str, &str); 3] =
@@ -26,7 +26,7 @@ const OPTION_ALIASES: [(&str, &str); 3] =
 /// names, so that using an alias changes no output.
 pub fn result_affecting_arguments() -> Vec<String> {
     let typed: Vec<String> = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
-    remove_options(&typed, &EXECUTION_OPTIONS, &VERBOSITY_FLAGS).into_iter().map(with_canonical_name).collect()
+    remove_options(&typed, &EXECUTION_OPTIONS, &OUTPUT_FLAGS).into_iter().map(with_canonical_name).collect()
 }
 
 fn with_canonical_name(word: String) -> String {
@@ -82,6 +82,6 @@ mod tests {
     #[test]
     fn execution_options_are_removed() {
         let words = ["size", "--out", "a", "b.toml", "--shard=3/4", "-q", "--nodes", "1..3"].map(str::to_owned);
-        assert_eq!(remove_options(&words, &EXECUTION_OPTIONS, &VERBOSITY_FLAGS), ["size", "b.toml", "--nodes", "1..3"]);
+        assert_eq!(remove_options(&words, &EXECUTION_OPTIONS, &OUTPUT_FLAGS), ["size", "b.toml", "--nodes", "1..3"]);
     }
 }

@@ -39,12 +39,17 @@ pub fn strip_control_characters(text: &str) -> String {
 
 /// Prints a failure to stderr, one line per error, with control characters removed.
 pub fn print_error(failure: &Failure) {
-    let lines = match failure {
-        Failure::Input(errors) => errors.0.iter().map(ToString::to_string).collect(),
-        other => vec![other.to_string()],
+    let one_line = |line: &str| elide_middle(&reports::harmless(line));
+    let input_error = |error: &scenarios::InputError| match error.field == scenarios::INVENTORY_FIELD {
+        true => error.to_string().lines().map(one_line).collect::<Vec<_>>().join("\n  "),
+        false => one_line(&error.to_string()),
     };
-    for line in lines.iter().map(|line| elide_middle(&reports::harmless(line))) {
-        print_stderr(&format!("\u{1b}[1m\u{1b}[31merror\u{1b}[0m: {line}"));
+    let errors = match failure {
+        Failure::Input(errors) => errors.0.iter().map(input_error).collect(),
+        other => vec![one_line(&other.to_string())],
+    };
+    for error in errors {
+        print_stderr(&format!("\u{1b}[1m\u{1b}[31merror\u{1b}[0m: {error}"));
     }
 }
 

@@ -15,11 +15,18 @@ pub use fix::set_flags;
 pub(crate) use zones::zone_scope_suffix;
 
 use crate::numbers::{format_compact_estimate, show};
+use crate::scope::Scope;
 use crate::{Judgement, Report, Sentence, VerdictStatus, summary, verdict, warnings};
 use sim_eks::record::SERVICES_OVER_LIMIT;
 use sim_study::{Estimate, Objective, Unit};
 
 impl Report {
+    /// Returns the overall verdict, or `None` without objectives. It is that of [`crate::verdict()`], except that MET
+    /// becomes OPEN if part of the input was not read, a fault had no effect, or the stated load was not delivered.
+    pub fn outcome(&self) -> Option<VerdictStatus> {
+        Scope::of_report(self).limit(verdict(self).outcome())
+    }
+
     /// Returns the headline of the run, the most important sentence first.
     ///
     /// | label | content |
@@ -99,6 +106,7 @@ impl Report {
         sentences.extend(self.sensitivity.iter().flat_map(|sensitivity| sensitivity.sentences()));
         sentences.extend(effects::effect_and_variant_sentences(self, &verdict));
         sentences.extend(similar_zones);
+        Scope::of_report(self).qualify_conclusion(verdict.outcome(), &mut sentences);
         sentences
     }
 }

@@ -27,6 +27,7 @@ mod network_paths;
 mod numbers;
 mod report;
 mod run_results;
+mod scope;
 pub mod sensitivity;
 mod study_result;
 mod summary;

@@ -111,7 +111,9 @@ impl Report {
         let variant_spec = self.plan.variants.iter().find(|variant| variant.name == name);
         let warnings =
             crate::RunWarning::of(variant_spec.map_or(&self.plan, |variant| &variant.plan), &findings, &records);
-        self.variant_warnings.extend(warnings.into_iter().map(|warning| warning.in_configuration(name)));
+        // A variant may exist to take the fault's target away.
+        let warnings = warnings.into_iter().filter(|warning| !warning.is_gap());
+        self.variant_warnings.extend(warnings.map(|warning| warning.in_configuration(name)));
         self.document.add_variant_results(name, findings, records, diagnoses);
     }
 

@@ -17,6 +17,9 @@ mod study;
 mod summary_focus;
 mod tables;
 
+pub(crate) use sentence_format::capitalized;
+pub(crate) use study::strip_verdict_prefix;
+
 pub(crate) use notes::importance_of;
 
 use crate::VerdictStatus;

@@ -1,9 +1,11 @@
 //! Warnings that could change a verdict. They come from the input files or from the simulation runs. Every output
 //! format shows them next to the verdict.
 
+mod gaps;
 mod relevance;
 mod run_warnings;
 
+pub(crate) use gaps::FAULT_WITHOUT_EFFECT_KIND;
 pub use run_warnings::RunWarning;
 
 use crate::fit::Fit;
@@ -13,6 +15,7 @@ use crate::{Report, Sentence, StudyResult, VerdictStatus};
 use serde_json::{Value, json};
 use sim_eks::Plan;
 use sim_eks::plan::{Note, NoteKind};
+use sim_eks::spec::Spec;
 use sim_kernel::internal::CompactSort;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -32,6 +35,8 @@ const LISTED_CONFIGURATIONS_LIMIT: usize = 3;
 const NO_WORKLOADS_FIELD: &str = "workloads";
 /// The `Note::field` value of the warnings about routes and calls that lead to no pod. The model leaves these out.
 const BROKEN_REFERENCE_FIELD: &str = "broken reference";
+/// The `Note::field` value of the warnings about service limits that contradict each other.
+const LIMITS_FIELD: &str = "service_limits";
 /// The `Note::field` value of the note saying that the scenario's example cluster or workloads were simulated instead
 /// of the user's. A study shows this note as a warning, because nothing else in a study report describes the cluster.
 const EXAMPLE_INPUT_FIELD: &str = "example";
@@ -63,6 +68,11 @@ pub(crate) fn uses_example_workloads(plan: &Plan) -> bool {
     warnings_of(plan).any(|note| note.field == NO_WORKLOADS_FIELD)
 }
 
+/// Returns whether the scenario's example cluster or pods ran instead of the user's.
+pub(crate) fn uses_examples(plan: &Plan) -> bool {
+    uses_example_workloads(plan) || plan.notes.iter().any(|note| note.field == EXAMPLE_INPUT_FIELD)
+}
+
 /// Returns the caveat to add to a MET verdict if routes or calls of the input lead to no pod.
 pub(crate) fn broken_reference_caveat(plan: &Plan, outcome: Option<VerdictStatus>) -> Option<String> {
     let count = warnings_of(plan).filter(|note| note.field == BROKEN_REFERENCE_FIELD).count();
@@ -72,7 +82,8 @@ pub(crate) fn broken_reference_caveat(plan: &Plan, outcome: Option<VerdictStatus
 
 /// Returns whether the warnings about `field` take priority over other notes when the short summary runs out of space.
 fn is_pinned(field: &str) -> bool {
-    field.starts_with(MEASUREMENT_FIELD_PREFIX) || field == BROKEN_REFERENCE_FIELD
+    [MEASUREMENT_FIELD_PREFIX, Spec::UNRENDERED_FIELD_PREFIX].iter().any(|prefix| field.starts_with(prefix))
+        || [BROKEN_REFERENCE_FIELD, LIMITS_FIELD].contains(&field)
 }
 
 /// Returns the sentence that says how many warnings are not shown. [`parse_omitted_warning_count`] parses the number
@@ -194,6 +205,14 @@ fn input_warning_sentences(warnings: &[InputWarning<'_>], plans: usize) -> Vec<S
     shown.chain(rest).map(|text| Label::Warning.sentence(text)).collect()
 }
 
+/// Removes the first gap if the objectives are met, because the first line then states it.
+fn without_stated_gap(mut warnings: Vec<RunWarning>, is_met: bool) -> Vec<RunWarning> {
+    if let Some(first) = warnings.iter().position(RunWarning::is_gap).filter(|_| is_met) {
+        warnings.remove(first);
+    }
+    warnings
+}
+
 /// Converts run warnings to sentences. Warnings of the same kind from several configurations share one sentence.
 fn run_warning_sentences(warnings: &[RunWarning]) -> Vec<Sentence> {
     let mut sentences = Vec::new();
@@ -236,6 +255,11 @@ impl Report {
         warnings
     }
 
+    fn run_warning_sentences(&self) -> Vec<Sentence> {
+        let is_met = crate::verdict(self).outcome() == Some(VerdictStatus::Met);
+        run_warning_sentences(&without_stated_gap(self.run_warnings(), is_met))
+    }
+
     /// Returns the texts of the warnings about broken references and about the fit to the user's measurements.
     pub(crate) fn pinned_warnings(&self) -> Vec<String> {
         let input_warnings =
@@ -249,35 +273,35 @@ impl Report {
         let (relevant, unrelated): (Vec<_>, Vec<_>) = distinct_warnings(&[&self.plan], false)
             .into_iter()
             .partition(|warning| relevance::is_relevant(warning.note, self));
-        ([run_warning_sentences(&self.run_warnings()), input_warning_sentences(&relevant, 1)].concat(), unrelated.len())
+        ([self.run_warning_sentences(), input_warning_sentences(&relevant, 1)].concat(), unrelated.len())
     }
 
     /// Returns the warnings that are shown next to a run's verdict. Input warnings are read only from the base plan,
     /// because its notes already include the notes of the variants.
     pub(crate) fn warning_sentences(&self) -> Vec<Sentence> {
-        [
-            run_warning_sentences(&self.run_warnings()),
-            input_warning_sentences(&distinct_warnings(&[&self.plan], false), 1),
-        ]
-        .concat()
+        [self.run_warning_sentences(), input_warning_sentences(&distinct_warnings(&[&self.plan], false), 1)].concat()
     }
 }
 
 impl StudyResult {
     /// Adds the warnings about the input of a study's plans. The first few warnings are appended to `sentences`. All
-    /// warnings are listed in `result.json`.
+    /// warnings are listed in `result.json`, and so is the scope. A MET becomes OPEN if part of the input is missing.
     #[must_use]
     pub fn with_warnings(mut self, plans: &[&Plan]) -> StudyResult {
+        self.extend_scope(|scope| scope.add_plans(plans));
         let warnings = distinct_warnings(plans, true);
         self.sentences.extend(input_warning_sentences(&warnings, plans.len()));
         self.add_json_warnings(warnings.iter().map(input_warning_json));
         self
     }
 
-    /// Adds the warnings from the runs on which a study's result is based.
+    /// Adds the warnings from the runs on which a study's result is based. A MET becomes OPEN if a fault had no effect,
+    /// or the stated load was not delivered.
     #[must_use]
     pub fn with_run_warnings(mut self, warnings: &[RunWarning]) -> StudyResult {
-        self.sentences.extend(run_warning_sentences(warnings));
+        let was_met = self.verdict == Some(VerdictStatus::Met);
+        self.extend_scope(|scope| scope.add_runs(warnings));
+        self.sentences.extend(run_warning_sentences(&without_stated_gap(warnings.to_vec(), was_met)));
         self.add_json_warnings(warnings.iter().map(run_warning_json));
         self
     }

@@ -23,6 +23,7 @@ mod node_groups;
 mod overrides;
 mod raw_node_group;
 mod rejected_settings;
+mod reservations;
 mod scheduler;
 mod schema_validation;
 mod security_groups;

@@ -15,8 +15,10 @@ mod experiment;
 mod fields;
 mod files;
 mod missing_workloads;
+mod mutating_policies;
 mod optional_settings;
 mod references;
+mod releases;
 mod summary;
 mod terraform;
 mod toml_writer;
@@ -93,7 +95,13 @@ fn import_with_diagnostics(
     let files = files::read(filenames.paths, filenames.recursive, &mut diagnostics, &mut import_item)?;
     let manifests = Manifests::new(diagnostics.manifests.take().unwrap_or_default());
     importer.diagnostics.merge(diagnostics);
-    Ok((importer.finish(files, filenames.variables)?, manifests))
+    let mut imported = importer.finish(files, filenames.variables)?;
+    if let Some(error) = &mut imported.missing_workloads_error
+        && let Some(inventory) = files::inventory_of_first_repository(filenames.paths)
+    {
+        *error = inventory;
+    }
+    Ok((imported, manifests))
 }
 
 /// Imports the user's files and merges them with a built-in architecture.
@@ -128,6 +136,7 @@ struct Importer {
     missing_workload_hint: Option<WorkloadHint>,
     resource_ids: ResourceIds,
     references: references::ReferenceIndex,
+    releases: releases::Releases,
     /// Whether the input is one side of a comparison. If so, broken routes are reported by the comparison, not by the
     /// importer.
     is_compared: bool,
@@ -174,9 +183,10 @@ impl Importer {
         }
         self.terraform.record_observed_object(&object);
         let kind = object.get("kind").and_then(|kind| kind.node.text()).unwrap_or("response of the AWS CLI").to_owned();
+        let is_release = self.releases.record_object(file, &object);
         if self.import_object(file, &object) {
             fields::report_ignored_fields(file, &object, &mut self.diagnostics);
-        } else {
+        } else if !is_release && !mutating_policies::warn(file, &object, &mut self.diagnostics) {
             fields::report_unsupported_object(file, &object, &mut self.diagnostics);
         }
         WorkloadHint::keep_strongest(&mut self.missing_workload_hint, file, &object);
@@ -200,9 +210,14 @@ impl Importer {
         self.object_counts
             .extend(Some(("Terraform file".to_owned(), terraform.document_count())).filter(|(_, count)| *count > 0));
         terraform.helm_charts().for_each(|chart| self.references.record_helm_chart(chart));
-        let (objects, addresses) = terraform.finish(&mut self.diagnostics);
+        let terraform::Translation { objects, addresses, references, releases, has_unknown_routes } =
+            terraform.finish(&mut self.diagnostics);
+        self.references.record_terraform(references, has_unknown_routes);
+        self.releases.extend(releases);
         for (file, object) in objects {
+            let is_release = self.releases.record_object(file, &object);
             match (self.import_object(file, &object), object.peek("kind")) {
+                (false, _) if is_release || mutating_policies::warn(file, &object, &mut self.diagnostics) => {}
                 (true, None) => {}
                 (true, Some(_)) => fields::report_ignored_fields(file, &object, &mut self.diagnostics),
                 (false, _) => fields::report_unsupported_object(file, &object, &mut self.diagnostics),
@@ -214,6 +229,7 @@ impl Importer {
 
     fn finish(mut self, files: Vec<PathBuf>, variables: Option<Variables>) -> Result<Imported, InputErrors> {
         let addresses = self.import_terraform();
+        self.releases.warn_of_unrendered(&mut self.diagnostics);
         let mut table = Table::new(Line { file: 1, number: 1 });
         let (databases, subnet_references) = self.cluster.finish(&mut table, &mut self.diagnostics);
         let (hosts, pod_sets) = self.workloads.finish(&mut table, &mut self.diagnostics);
@@ -255,7 +271,7 @@ impl Importer {
         let hint = self
             .missing_workload_hint
             .or(self.diagnostics.first_empty_file.map(WorkloadHint::of_empty_file))
-            .filter(|_| !missing_workloads::has_workloads(&tables));
+            .filter(|_| !crate::imported::has_workloads(&tables));
         if let Some(hint) = &hint {
             self.diagnostics
                 .warnings
@@ -306,6 +322,13 @@ fn merge_scenario_files(
             user_input::resolve_paths_and_take_eksctl_path(&mut scenario, path.parent().unwrap_or(Path::new("")))
         {
             cluster = Some(EksctlSource { text: eksctl::read_with_substitution(&named, variables)?, path: named });
+        }
+        for (key, [old, new]) in user_input::replaced_service_limits(&tables, &scenario) {
+            let name =
+                |item: &Item| files[item.line.file.max(1) as usize - 1].file_name().unwrap_or_default().display();
+            let [old_place, new_place] = [old, new].map(|item| format!("{}:{}", name(item), item.line.number));
+            let text = format!("{key} is set in {old_place} and in {new_place}, and the second applies");
+            diagnostics.warnings.push(Diagnostic { line: new.line, subject: "service_limits".to_owned(), text });
         }
         tables = user_input::merge_files(&tables, &scenario);
     }

@@ -107,6 +107,11 @@ impl Imported {
         self.eksctl_file.is_some() || self.tables.get("cluster").is_some()
     }
 
+    /// Returns whether the files define any workload. If not, a built-in scenario runs its example pods.
+    pub fn has_workloads(&self) -> bool {
+        has_workloads(&self.tables)
+    }
+
     /// Returns the error for input whose workloads are missing, for example if it has only Argo CD Applications.
     pub(crate) fn missing_workloads_error(&self) -> Option<&InputError> {
         self.missing_workloads_error.as_ref()
@@ -126,4 +131,8 @@ impl Imported {
     pub(crate) fn tables(&self) -> &Item {
         &self.tables
     }
+}
+
+pub(crate) fn has_workloads(tables: &Item) -> bool {
+    ["deployments", "jobs", "daemon_sets", "workload"].iter().any(|key| tables.get(key).is_some())
 }

@@ -81,6 +81,8 @@ pub use load::{
     load_creation_of, load_creation_with, load_model, load_model_at_rest, load_with, load_with_pods, load_with_trace,
     support_warning,
 };
+#[doc(hidden)]
+pub use problem::INVENTORY_FIELD;
 pub use problem::{InputError, InputErrors};
 pub use reference::{Page, reference};
 pub use scenario::{TraceRequest, share_default_warm_up};

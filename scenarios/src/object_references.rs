@@ -20,6 +20,8 @@ pub(crate) struct References {
     pub selecting_services: SortedSet<String>,
     /// The workloads that each Ingress, route or load balancer leads to.
     pub workloads_by_entry_point: SortedMap<String, SortedSet<String>>,
+    /// Whether a Terraform plan has routes that are unknown until apply.
+    pub has_unknown_routes: bool,
 }
 
 /// A reference from one object to another that it depends on.
@@ -54,6 +56,14 @@ pub(crate) enum ReferenceKind {
     Component,
     /// From a node group or a NodePool to its subnets.
     Subnets,
+    /// From the nodes of a subnet to its route table.
+    Route,
+    /// From the NAT gateways or public load balancers of a subnet to its route to the internet.
+    InternetRoute,
+    /// From one Terraform resource to another, by its ID.
+    Resource,
+    /// From a listener to the targets of a target group.
+    Targets,
 }
 
 /// The reason why a reference does not work, or may not work.
@@ -78,6 +88,14 @@ pub(crate) enum Problem {
     NoProbePort,
     /// A workload's selector does not match its own pod template.
     SelectorMismatch,
+    /// No route table in the input applies to a subnet.
+    UnknownRoute,
+    /// A public subnet has no route to an internet gateway.
+    NoInternetRoute,
+    /// Nothing is attached to a target group for instances.
+    NoTargets,
+    /// Nothing in the input fills a target group, but something else may.
+    UnknownTargets,
 }
 
 impl Reference {
@@ -114,6 +132,9 @@ impl Problem {
             Problem::NoNamedPort | Problem::UndeclaredPort => "has a targetPort that no container declares",
             Problem::NoProbePort => "names a port that its container does not declare",
             Problem::SelectorMismatch => "does not match its pod template",
+            Problem::UnknownRoute => "no longer has a known route table",
+            Problem::NoInternetRoute => "has no route to an internet gateway",
+            Problem::NoTargets | Problem::UnknownTargets => "has no targets in the input",
             Problem::NoSubnets => "has a node class that selects no subnet, so it launches no nodes",
             Problem::NoPublicAddress => {
                 "uses a public subnet that assigns no public IP addresses, so its nodes cannot join the cluster"

@@ -26,6 +26,9 @@ impl InputError {
     }
 }
 
+/// The `field` of the error that lists the sources of a repository. Its `problem` has several lines.
+pub const INVENTORY_FIELD: &str = "repository";
+
 impl fmt::Display for InputError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:", self.file.display())?;

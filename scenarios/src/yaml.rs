@@ -94,6 +94,11 @@ impl Node {
         }
     }
 
+    /// Returns the items of a list, or none for any other value, which is not rejected.
+    pub fn peek_items(&self) -> &[Node] {
+        if let Value::List(items) = &self.value { items } else { &[] }
+    }
+
     /// Returns the value for `key`, or `None` if the value is absent or null. Unlike [`Node::get`], does not mark the
     /// value as read.
     pub fn peek(&self, key: &str) -> Option<&Node> {

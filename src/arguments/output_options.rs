@@ -21,6 +21,11 @@ pub struct OutputOptions {
     #[arg(long)]
     #[arg(help_heading = help::OUTPUT)]
     pub brief: bool,
+
+    /// Also exit with code 99 if the verdict is OPEN or UNKNOWN
+    #[arg(long)]
+    #[arg(help_heading = help::OUTPUT)]
+    pub fail_on_open: bool,
 }
 
 impl OutputOptions {

@@ -20,6 +20,7 @@ mod follow_up;
 mod harm;
 mod location;
 mod node_batches;
+mod policies;
 mod progress;
 mod result;
 mod schedule;

@@ -58,7 +58,8 @@ impl PlanStudy for Availability {
             Runner::new(study)?.run_tasks(&self.tasks(models, study), read)?.into_iter().unzip();
         let names = self.incidents.iter().flat_map(|incident| incident.forms.iter().map(|_| &incident.name));
         let named = names.zip(warnings).flat_map(|(name, all)| all.into_iter().map(|it| it.in_configuration(name)));
-        let warnings: Vec<RunWarning> = named.filter(|warning| !warning.is_about_verdict()).collect();
+        let warnings: Vec<RunWarning> =
+            named.filter(|warning| !warning.is_about_verdict() && !warning.is_gap()).collect();
         let by_metric = downtime::causes(&self.incidents, variants.iter().map(Unavailability::by_metric));
         let baseline = models.first().filter(|_| self.is_by_service());
         let services = baseline.map(|model| services::worst_first(self, model, &variants)).unwrap_or_default();

@@ -100,7 +100,10 @@ impl<'s> Benchmark<'s> {
                 latency: Cell::measured(&trial.findings, latency_metric(&task.plan)),
                 monthly_cost: reports::price(&trial.findings),
             };
-            ((cells, remedies_for_misses(&trial)), RunWarning::of(&task.plan, &trial.findings, &trial.records))
+            // A suite asks every architecture the same questions, also one that has no target for a fault.
+            let mut warnings = RunWarning::of(&task.plan, &trial.findings, &trial.records);
+            warnings.retain(|warning| !warning.is_gap());
+            ((cells, remedies_for_misses(&trial)), warnings)
         };
         let (found, all_warnings): (Vec<_>, Vec<_>) =
             runner.run_tasks(&self.tasks(runner.options), read)?.into_iter().unzip();

@@ -20,6 +20,7 @@
 //! | `incident_comparison`, `runs` | the runs of an incident |
 //! | `screening` | the incidents that may end after a few replications |
 //! | `classification`, `statistics`, `limits`, `cost` | the tests for a regression and for a change in cost |
+//! | `transitions` | when applying the change fails, and how to apply it safely |
 //! | `acceptance`, `trade_offs` | the regressions that pass |
 //! | `attribution`, `delta_debugging` | the search for the responsible changes |
 //! | `removals` | the broken references and unchecked deletions |
@@ -48,6 +49,7 @@ mod screening;
 mod statistics;
 mod table_lines;
 mod trade_offs;
+mod transitions;
 
 pub(super) use acceptance::REGRESSION_PREFIX;
 pub use limits::{CostLimit, Limits};

@@ -5,6 +5,7 @@ mod references;
 mod screening;
 mod terraform_plans;
 mod trade_offs;
+mod transitions;
 
 use crate::output_formats::parse_and_validate_result;
 use crate::support::TestDir;

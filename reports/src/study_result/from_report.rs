@@ -28,7 +28,7 @@ impl Report {
             title: plan.title.clone(),
             command: results.command.clone(),
             seed: results.seed,
-            verdict: verdict.outcome(),
+            verdict: self.outcome(),
             sentences: self.headline(),
             named: named.map(|(name, value)| (name.to_owned(), value)).into(),
             heading: "objective".to_owned(),
@@ -51,6 +51,7 @@ impl Report {
             summary::recording_warnings(results).into_iter().map(|text| Label::Warning.sentence(text).told() + "."),
         );
         result.add_json_warnings_from_report(self);
+        crate::scope::Scope::of_report(self).store_in(&mut result);
         self.sensitivity.iter().for_each(|sensitivity| result.add_sensitivity_details(sensitivity));
         result
     }

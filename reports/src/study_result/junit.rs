@@ -63,11 +63,10 @@ impl StudyResult {
             rows.flat_map(|row| self.columns.iter().zip(&row.cells).map(move |(column, cell)| (row, column, cell)));
         let cases: Vec<TestCase> =
             cells.filter_map(|(row, column, cell)| self.junit_cell_case(row, column, cell)).collect();
-        if cases.is_empty() {
-            self.sentences.iter().take(1).map(|first| self.junit_overall_case(first)).collect()
-        } else {
-            cases
-        }
+        // Passing cases alone would hide that part of the question was not answered.
+        let needs_overall = cases.is_empty() || self.has_gaps() && self.verdict != Some(VerdictStatus::Missed);
+        let overall = self.sentences.first().filter(|_| needs_overall).map(|first| self.junit_overall_case(first));
+        overall.into_iter().chain(cases).collect()
     }
 
     /// Returns the test cases for `ekssim diff`: one for the whole change, then one for each row. Only a regression is

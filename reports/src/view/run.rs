@@ -3,6 +3,7 @@
 use super::summary_focus::{SummaryFocus, Topic};
 use super::{Importance, Note, View, ViewTable, headline_sentence, notes, tables};
 use crate::headline::clause;
+use crate::scope::Scope;
 use crate::sensitivity::Conclusion;
 use crate::study_result::label::Label;
 use crate::{Report, Verdict, VerdictStatus, summary, verdict, warnings};
@@ -17,9 +18,10 @@ impl Report {
     fn build_view(&self) -> View {
         let verdict = verdict(self);
         let focus = SummaryFocus::infer(self, &verdict);
+        let (scope, headline) = (Scope::of_report(self), headline_sentence::build_headline(self, &focus));
         View {
-            verdict: verdict.outcome(),
-            headline: headline_sentence::build_headline(self, &focus),
+            verdict: scope.limit(verdict.outcome()),
+            headline: scope.qualify(verdict.outcome(), &headline).unwrap_or(headline),
             tables: self.view_tables(&verdict, &focus),
             notes: self.view_notes(&focus),
         }

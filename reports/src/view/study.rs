@@ -48,7 +48,7 @@ impl StudyResult {
 
 /// Strips the leading verdict, such as `MET:`, from a study's first sentence, because the view shows the verdict
 /// separately. This is done on the text, because `result.json` stores the verdict as part of the sentence.
-fn strip_verdict_prefix(text: &str, verdict: Option<VerdictStatus>) -> &str {
+pub(crate) fn strip_verdict_prefix(text: &str, verdict: Option<VerdictStatus>) -> &str {
     let rest = verdict.and_then(|verdict| text.strip_prefix(&verdict.word().to_uppercase()));
     rest.map_or(text, |rest| rest.trim_start_matches([':', ',', ' ']))
 }

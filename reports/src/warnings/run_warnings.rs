@@ -42,7 +42,7 @@ const CONTROL_PLANE_UPDATE_METRIC: &str = "control_plane.update";
 #[non_exhaustive]
 pub struct RunWarning {
     /// The machine-readable kind: `cpu_overload`, `bandwidth`, `cpu_credits`, `cpu_shortage`, `met_on_average`,
-    /// `survivors`, `pods_only`, `unfinished_change` or `measured.fit`.
+    /// `survivors`, `pods_only`, `unfinished_change`, `fault_without_effect`, `undelivered_load` or `measured.fit`.
     pub kind: String,
     /// The warning, without a final period.
     pub text: String,
@@ -74,7 +74,9 @@ impl RunWarning {
             .chain(misses)
             .chain(failures)
             .chain(crate::cpu::cpu_and_bandwidth_warnings(plan, &cpu, verdict.missed));
-        found.map(|(kind, text)| RunWarning { kind: kind.to_owned(), text, configuration: None }).collect()
+        let mut warnings = RunWarning::of_gaps(plan, findings, records.iter().map(|record| &record.record));
+        warnings.extend(found.map(|(kind, text)| RunWarning { kind: kind.to_owned(), text, configuration: None }));
+        warnings
     }
 
     /// Returns whether the warning is a caveat on an objective's verdict, rather than a resource or measurement

@@ -57,6 +57,22 @@ pub fn instance_type_names() -> impl Iterator<Item = &'static str> {
     INSTANCE_TYPES.iter().map(|candidate| candidate.name)
 }
 
+/// What a kubelet keeps from its pods. `None` stands for the default of the EKS AMIs.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Reservations {
+    pub kube_milli_cpu: Option<u64>,
+    pub kube_memory_mib: Option<u64>,
+    pub system_milli_cpu: u64,
+    pub system_memory_mib: u64,
+    pub eviction_memory_mib: Option<u64>,
+}
+
+/// Returns whether a script or a configuration has a setting that [`Reservations`] describes.
+pub(crate) fn mentions_reservations(text: &str) -> bool {
+    let names = ["systemReserved", "system-reserved", "kubeReserved", "kube-reserved", "evictionHard", "eviction-hard"];
+    names.iter().any(|name| text.contains(name))
+}
+
 impl InstanceType {
     fn parse(line: &'static str) -> Option<Self> {
         let mut columns = line.split(' ');
@@ -115,11 +131,22 @@ impl InstanceType {
     /// second, 0.5 % of the third and fourth, and 0.25 % of all others, rounded down. Source: the kubelet configuration
     /// of the EKS AMIs (awslabs/amazon-eks-ami), documented.
     pub fn allocatable(&self, max_pods: u32) -> Resources {
+        self.allocatable_for(max_pods, Reservations::default())
+    }
+
+    /// Returns the allocatable resources of a node whose kubelet has its own reservations.
+    pub(crate) fn allocatable_with(&self, reserved: Reservations) -> Resources {
+        self.allocatable_for(self.max_pods, reserved)
+    }
+
+    fn allocatable_for(&self, max_pods: u32, reserved: Reservations) -> Resources {
         let milli_cpu = u64::from(self.vcpu) * 1000;
-        let memory_reserved = 255 + 11 * u64::from(max_pods) + 100;
+        let cpu = [reserved.kube_milli_cpu.unwrap_or(reserved_milli_cpu(milli_cpu)), reserved.system_milli_cpu];
+        let kube_memory = reserved.kube_memory_mib.unwrap_or(255 + 11 * u64::from(max_pods));
+        let memory = [kube_memory, reserved.system_memory_mib, reserved.eviction_memory_mib.unwrap_or(100)];
         Resources {
-            milli_cpu: milli_cpu.saturating_sub(reserved_milli_cpu(milli_cpu)),
-            memory_mib: self.memory_capacity_mib().saturating_sub(memory_reserved),
+            milli_cpu: cpu.into_iter().fold(milli_cpu, u64::saturating_sub),
+            memory_mib: memory.into_iter().fold(self.memory_capacity_mib(), u64::saturating_sub),
         }
     }
 

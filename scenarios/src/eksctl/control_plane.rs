@@ -1,9 +1,11 @@
-//! Reads the control plane settings that map to model parameters: the scaling tier and the upgrade policy.
+//! Reads the control plane settings that map to model parameters: the scaling tier, the upgrade policy and the
+//! sync period of the HorizontalPodAutoscaler.
 
 use super::findings::Findings;
 use super::vpc::nested_field;
 use crate::problem::did_you_mean;
 use crate::yaml::{Entry, Node, truncate_for_message};
+use sim_eks::Parameters;
 
 /// The control plane scaling tiers. Each entry holds the name in the EKS API (ControlPlaneScalingConfig) and the value
 /// of the model parameter `control_plane.tier`.
@@ -12,6 +14,10 @@ const SCALING_TIERS: [(&str, &str); 5] =
 
 /// Each upgrade policy, and whether it enables extended support. Source: eksctl-io/eksctl, `validateSupportType`.
 const SUPPORT_TYPES: [(&str, &str); 2] = [("STANDARD", "false"), ("EXTENDED", "true")];
+
+const HPA_SYNC_PERIOD: &str = "hpa.sync_period";
+const HPA_SYNC_PERIOD_PATH: [&str; 3] =
+    ["kubeControllerManagerConfig", "horizontalPodAutoscalerControllerConfig", "horizontalPodAutoscalerSyncPeriod"];
 
 /// Returns the path and value of each control plane parameter that the file sets.
 pub(super) fn read_parameters(root: &Node, findings: &mut Findings<'_>) -> Vec<(String, String)> {
@@ -27,7 +33,21 @@ pub(super) fn read_parameters(root: &Node, findings: &mut Findings<'_>) -> Vec<(
             enum_to_parameter_value(support, "upgradePolicy.supportType", &SUPPORT_TYPES, findings),
         ),
     ];
-    read.into_iter().filter_map(|(path, value)| Some((path.to_owned(), value?.to_owned()))).collect()
+    let all = read.into_iter().chain([(HPA_SYNC_PERIOD, hpa_sync_period(root, findings))]);
+    all.filter_map(|(path, value)| Some((path.to_owned(), value?.to_owned()))).collect()
+}
+
+fn hpa_sync_period<'n>(root: &'n Node, findings: &mut Findings<'_>) -> Option<&'n str> {
+    let [section, controller, key] = HPA_SYNC_PERIOD_PATH;
+    let entry = nested_field(root, section, controller)?.node.get(key)?;
+    let text = entry.node.text()?;
+    let invalid = |error: String| findings.add_error(entry.line, HPA_SYNC_PERIOD_PATH.join("."), error);
+    Parameters::default()
+        .set(HPA_SYNC_PERIOD, text)
+        .map_err(|error| error.to_string())
+        .map_err(invalid)
+        .ok()
+        .map(|_| text)
 }
 
 /// Converts the value of an enum field to the value of a model parameter, using the pairs in `mapping`. An unknown value

@@ -3,7 +3,7 @@
 
 use super::findings::Findings;
 use super::raw_node_group::RawNodeGroup;
-use crate::catalogue::{self, InstanceType};
+use crate::catalogue::{self, InstanceType, Reservations};
 use crate::problem::did_you_mean;
 use crate::yaml::{Entry, Node};
 use sim_eks::plan::{CapacityTypeMix, Offering};
@@ -32,15 +32,16 @@ impl InstanceSelection {
     /// Returns one offering for each combination of instance type and purchase option. On-Demand offerings come first,
     /// in file order. Spot offerings follow, sorted by ascending price. `max_pods` overrides each type's default pod
     /// limit.
-    pub fn offerings(&self, max_pods: Option<u32>) -> Vec<Offering> {
+    pub fn offerings(&self, max_pods: Option<u32>, reserved: Reservations) -> Vec<Offering> {
         let offerings_for = |spot: bool| {
             let mut types = self.types.clone();
             if spot {
                 types.compact_sort_by(|a, b| hourly_price(a).total_cmp(&hourly_price(b)));
             }
-            types
-                .into_iter()
-                .map(move |instance_type| instance_type.offering(max_pods.unwrap_or(instance_type.max_pods), spot))
+            types.into_iter().map(move |each| Offering {
+                allocatable: each.allocatable_with(reserved),
+                ..each.offering(max_pods.unwrap_or(each.max_pods), spot)
+            })
         };
         match self.purchase_option {
             PurchaseOption::OnDemand => offerings_for(false).collect(),

@@ -75,7 +75,7 @@ fn read_node_group(
     NodeGroup {
         name: group.get("name").and_then(|name| name.node.text()).unwrap_or_default().to_owned(),
         managed: group.managed,
-        offerings: selection.offerings(max_pods.configured),
+        offerings: selection.offerings(max_pods.configured, super::reservations::read(group, findings)),
         mix: selection.capacity_type_mix(),
         max_unavailable: max_unavailable(group, desired),
         min,

@@ -165,7 +165,10 @@ fn check_object(node: &Node, object: &str, path: &str, should_note_unused_fields
             findings.add_error(entry.line, path, unknown_field_message(&entry.key, object, fields));
             continue;
         };
-        if should_note_unused_fields && field.usage == FieldUsage::ValidatedOnly {
+        if let Some(risk) = risk_of_ignoring(&entry.key).filter(|_| should_note_unused_fields && !entry.node.is_null())
+        {
+            findings.add_warning(entry.line, path.as_str(), format!("is not simulated, although {risk}"));
+        } else if should_note_unused_fields && field.usage == FieldUsage::ValidatedOnly {
             findings.note_not_modelled(
                 entry.line,
                 path.as_str(),
@@ -189,12 +192,23 @@ fn check_object(node: &Node, object: &str, path: &str, should_note_unused_fields
     }
 }
 
+/// Explains how a field that is not simulated can take a service down.
+fn risk_of_ignoring(field: &str) -> Option<&'static str> {
+    Some(match field {
+        "maxInstanceLifetime" => "Auto Scaling then terminates old nodes without a drain",
+        "placement" => "a cluster placement group keeps all nodes in one zone",
+        "controlPlaneEgressMode" => "the control plane may then reach webhooks only through your routes",
+        _ => return None,
+    })
+}
+
 /// Explains why a validated field has no effect.
 fn unused_reason(field: &str) -> &'static str {
     match field {
         "karpenter" => {
             "its NodePools are not in this file, so it launches nodes only in scenarios that have an autoscaler"
         }
+        "kubeletExtraConfig" => "only maxPods, kubeReserved, systemReserved and evictionHard are simulated",
         "launchTemplate" => "its contents are not in the file",
         "addons" => "only `ekssim create` installs them, and only the VPC CNI settings affect a run",
         _ => "it has no effect on the simulation",

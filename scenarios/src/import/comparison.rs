@@ -21,6 +21,7 @@ mod inputs;
 mod scenario_trees;
 mod sides;
 mod transitions;
+mod undone_edits;
 mod unsimulated_changes;
 
 use super::terraform::{self, ResourceChange};
@@ -48,6 +49,7 @@ pub struct Comparison {
     unsimulated: Vec<UnsimulatedChange>,
     transitions: Vec<Transition>,
     broken_references: Vec<BrokenReference>,
+    undone_edits: Vec<String>,
     /// The broken references and removals that the user accepts, as sentences.
     accepted: Vec<String>,
     /// The names passed to `accept` that match no broken reference or removal.
@@ -112,8 +114,11 @@ impl Comparison {
         let [old, new] = &mut inputs;
         let resources = terraform::diff_resources(&mut old.terraform_documents, &mut new.terraform_documents);
         let sides = ComparisonInputs::new(common, inputs, &resources, shared.variables);
-        let [before, after] = sides.import()?;
-        let mut comparison = Comparison { before, after, ..Comparison::default() };
+        let [before, mut after] = sides.import()?;
+        let undone =
+            before.as_ref().zip(after.as_mut()).map(|(before, after)| undone_edits::find_and_revert(before, after));
+        let mut comparison =
+            Comparison { before, after, undone_edits: undone.unwrap_or_default(), ..Comparison::default() };
         match (&comparison.before, &comparison.after) {
             (Some(before), Some(after)) => {
                 let trees = ScenarioTrees::new(before, after);
@@ -150,7 +155,8 @@ impl Comparison {
         resources: &[ResourceChange],
         no_op_eksctl_edits: Vec<Edit>,
     ) {
-        let (transitions, mut unsimulated_changes) = transitions::find_transitions(self, sides, resources);
+        let (transitions, mut unsimulated_changes) =
+            transitions::find_transitions(self, sides, resources, !no_op_eksctl_edits.is_empty());
         self.transitions = transitions;
         unsimulated_changes.extend(unsimulated_changes::terraform_resource_changes(resources, self));
         unsimulated_changes.extend(unsimulated_changes::kubernetes_object_changes(sides));
@@ -209,6 +215,12 @@ impl Comparison {
     #[doc(hidden)]
     pub fn broken_references(&self) -> &[BrokenReference] {
         &self.broken_references
+    }
+
+    /// Describes the edits that an autoscaler undoes.
+    #[doc(hidden)]
+    pub fn undone_edits(&self) -> &[String] {
+        &self.undone_edits
     }
 
     /// Accepts the broken references and removals with these subjects. They are then listed only by

@@ -18,9 +18,7 @@ pub(super) use ignored_fields::report_ignored_fields;
 pub(super) use invalid_values::report_invalid_values;
 pub(crate) use trim::json_to_node;
 pub use trim::trim_object;
-pub(super) use unsupported_kinds::{
-    is_harmless_kind, is_passive_kind, manifest_render_command, report_unsupported_object,
-};
+pub(super) use unsupported_kinds::{is_harmless_kind, is_passive_kind, report_unsupported_object};
 
 use crate::diagnostics::Impact;
 use crate::yaml::Node;

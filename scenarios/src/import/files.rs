@@ -13,8 +13,11 @@ mod helm_output;
 mod json;
 mod object_sink;
 mod paths;
+mod repository;
 mod traces;
 mod yaml;
+
+pub(super) use repository::inventory_of_first_repository;
 
 use super::terraform;
 use crate::diagnostics::Diagnostics;
@@ -93,6 +96,11 @@ fn read_with_stdin(
         let mut objects = ObjectSink::new(file, &input.path, count, diagnostics, on_item);
         if let Err(error) = read_input(input, stdin, &mut bytes, &mut objects, &mut traces) {
             errors.push(error);
+        }
+        if objects.has_eksctl_config {
+            let problem =
+                "an eksctl ClusterConfig cannot be read from a list or a file this large; pass it as its own file";
+            errors.push(InputError::new(&input.path, 0, "", problem));
         }
         let is_empty = objects.total_object_count == count;
         count = objects.total_object_count;
@@ -204,7 +212,7 @@ fn read_text(path: &Path, text: String, objects: &mut ObjectSink<'_>) -> Result<
         FileFormat::Yaml => yaml::read(manifests.as_bytes(), objects).map_err(with_helm_hint)?,
         FileFormat::Json => {
             json::read(manifests.as_bytes(), objects).map_err(with_helm_hint)?;
-            if objects.has_eksctl_config {
+            if std::mem::take(&mut objects.has_eksctl_config) {
                 objects.emit(InputItem::Eksctl(manifests));
             }
         }

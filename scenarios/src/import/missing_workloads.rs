@@ -1,8 +1,9 @@
 //! Builds the error for input that has Kubernetes objects but no workload. Without this error, a built-in scenario
 //! would simulate its own example pods, and the user would think that the result describes their own workloads.
 
-use super::fields::{is_harmless_kind, manifest_render_command};
-use crate::scenario::tree::{Item, Line};
+use super::fields::is_harmless_kind;
+use super::releases;
+use crate::scenario::tree::Line;
 use crate::yaml::Node;
 
 /// The kinds that describe only the cluster. If the input has no other kinds, a built-in scenario runs its example pods
@@ -62,7 +63,7 @@ impl WorkloadHint {
         if CLUSTER_KINDS.contains(&kind) {
             return;
         }
-        let command = manifest_render_command(object);
+        let command = releases::render_command(object);
         let strength = match command {
             Some(_) => HintStrength::UnrenderedManifests,
             None if is_harmless_kind(object) => HintStrength::HarmlessObject,
@@ -110,9 +111,4 @@ impl WorkloadHint {
             ),
         }
     }
-}
-
-/// Whether the scenario tables define any pods.
-pub(super) fn has_workloads(tables: &Item) -> bool {
-    ["deployments", "jobs", "daemon_sets", "workload"].iter().any(|key| tables.get(key).is_some())
 }

@@ -12,6 +12,7 @@ mod reporting;
 mod services;
 
 use super::cluster::DependencyCandidates;
+use super::terraform::text_in;
 use super::workloads::{PodSet, WorkloadAddress};
 use crate::object_references::{Problem, Reference, ReferenceKind, References};
 use crate::scenario::table_builder::Table;
@@ -33,6 +34,10 @@ pub(super) struct ReferenceIndex {
     /// The names of add-ons and Helm charts.
     software: SortedSet<String>,
     eksctl_service_accounts: Vec<ObjectName>,
+    terraform_references: Vec<Reference>,
+    has_unknown_routes: bool,
+    /// The ARNs of the target groups that a TargetGroupBinding fills.
+    bound_target_groups: SortedSet<String>,
 }
 
 impl ReferenceIndex {
@@ -41,6 +46,11 @@ impl ReferenceIndex {
     pub fn record_object(&mut self, file: u32, object: &Node) {
         self.software.extend(components::software_in_aws_response(object));
         self.declarations.extend(Declaration::read(file, object));
+        self.bound_target_groups.extend(text_in(object, &["spec", "targetGroupARN"]).map(str::to_owned));
+    }
+
+    pub fn record_terraform(&mut self, references: Vec<Reference>, has_unknown_routes: bool) {
+        (self.terraform_references, self.has_unknown_routes) = (references, has_unknown_routes);
     }
 
     /// Records the add-ons and ServiceAccounts of an eksctl file. Syntax errors are left to the `eksctl` module.
@@ -76,6 +86,15 @@ impl ReferenceIndex {
         }
         for caller in pod_sets.iter().filter(|pods| pods.has_replicas) {
             caller.addresses.iter().for_each(|address| resolver.add_call(caller, address));
+        }
+        resolver.references.has_unknown_routes = self.has_unknown_routes;
+        for reference in &self.terraform_references {
+            let is_bound =
+                reference.kind == ReferenceKind::Targets && self.bound_target_groups.contains(&reference.key);
+            resolver
+                .references
+                .all
+                .push(Reference { problem: reference.problem.filter(|_| !is_bound), ..reference.clone() });
         }
         let entries = reporting::broken_entry_tables(&resolver.broken_routes, &resolver.services, &resolver.references);
         (resolver.references, entries)

@@ -32,13 +32,16 @@ mod output;
 mod parser;
 mod prior_state;
 mod references;
+mod resource_references;
 mod resources;
 mod routes;
 mod security_groups;
 mod unsupported_formats;
 mod user_data;
 
+use super::releases::Release;
 use crate::diagnostics::{Diagnostic, Diagnostics};
+use crate::object_references::Reference;
 use crate::scenario::terraform_addresses::TerraformAddresses;
 use crate::scenario::tree::Line;
 use crate::yaml::Node;
@@ -75,6 +78,17 @@ pub(super) struct DeclaredObject {
 /// A translated object, with the file number of its resource.
 pub(super) type TranslatedObject = (u32, Node);
 
+#[derive(Default)]
+pub(super) struct Translation {
+    pub objects: Vec<TranslatedObject>,
+    /// The Terraform addresses of the objects' synthetic line numbers.
+    pub addresses: TerraformAddresses,
+    pub references: Vec<Reference>,
+    pub releases: Vec<Release>,
+    /// Whether the routes are left out, because one of them is unknown until apply.
+    pub has_unknown_routes: bool,
+}
+
 impl TerraformImporter {
     pub fn add_document(&mut self, file: u32, document: PlanOrState) {
         self.documents.push((file, document));
@@ -107,7 +121,7 @@ impl TerraformImporter {
     /// Returns the translated objects of all resources, even if another input file describes the same object. The
     /// result is empty if no single EKS cluster can be selected.
     pub fn into_declared_objects(self) -> SortedMap<ObjectIdentity, DeclaredObject> {
-        let (objects, addresses) = self.translate(&mut Diagnostics::default());
+        let Translation { objects, addresses, .. } = self.translate(&mut Diagnostics::default());
         let declared = |(file, object): TranslatedObject| {
             let line = Line { file, ..Line::from(object.line) };
             Some((
@@ -118,13 +132,13 @@ impl TerraformImporter {
         objects.into_iter().filter_map(declared).collect()
     }
 
-    /// Returns the translated objects, and a map from their synthetic line numbers to Terraform resource addresses.
-    pub fn finish(mut self, diagnostics: &mut Diagnostics) -> (Vec<TranslatedObject>, TerraformAddresses) {
+    /// Translates the resources that no other input file describes.
+    pub fn finish(mut self, diagnostics: &mut Diagnostics) -> Translation {
         self.observed_objects.takes_precedence = true;
         self.translate(diagnostics)
     }
 
-    fn translate(self, diagnostics: &mut Diagnostics) -> (Vec<TranslatedObject>, TerraformAddresses) {
+    fn translate(self, diagnostics: &mut Diagnostics) -> Translation {
         let Some((first, _)) = self.documents.first() else { return Default::default() };
         let whole_file = Line { file: *first, number: 0 };
         let mut output = TranslationOutput::new(&self.observed_objects, diagnostics);
@@ -159,7 +173,15 @@ impl TerraformImporter {
             };
             remarks.push(Diagnostic { line: whole_file, subject: "resources".to_owned(), text: text.to_owned() });
         }
-        output.finish(is_compared)
+        let (has_unknown_routes, releases) = (output.has_unknown_routes, std::mem::take(&mut output.releases));
+        let (objects, addresses) = output.finish(is_compared);
+        Translation {
+            objects,
+            addresses,
+            references: resource_references::list(&inventory),
+            releases,
+            has_unknown_routes,
+        }
     }
 }
 

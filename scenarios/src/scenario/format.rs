@@ -200,6 +200,12 @@ const SCENARIO_KEYS: &[Key] = &[
         "Send light requests to each public service that has no traffic. Without them, its load balancers and proxies add no downtime.",
     ),
     key(
+        "rendered",
+        Texts,
+        Derived("none"),
+        "The releases, such as Flux Kustomizations, whose workloads are in the input although no label shows it, or that have none. Any other release without workloads keeps a verdict from being MET.",
+    ),
+    key(
         "exact",
         Flag,
         Default("false"),

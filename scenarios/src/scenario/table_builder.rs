@@ -17,8 +17,11 @@ impl Table {
         Table { line, entries: Vec::new() }
     }
 
-    /// Sets a key.
+    /// Sets a key. A key that is already set keeps its value, because TOML allows each key only once.
     pub fn set(&mut self, key: &str, line: Line, node: Node) -> &mut Self {
+        if self.has(key) {
+            return self;
+        }
         self.entries.push(Entry { key: key.to_owned(), line, item: Item { line, node } });
         self
     }

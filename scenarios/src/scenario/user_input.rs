@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 /// The top-level keys that the user's files may provide, in addition to [`KUBERNETES_OBJECT_KEYS`]. Only the scenario
 /// can set other keys.
-pub(crate) const USER_PROVIDED_KEYS: [&str; 25] = [
+pub(crate) const USER_PROVIDED_KEYS: [&str; 26] = [
     "cluster",
     "network",
     "workload",
@@ -35,6 +35,7 @@ pub(crate) const USER_PROVIDED_KEYS: [&str; 25] = [
     "mesh_policies",
     "unknown_entries",
     "measured",
+    "rendered",
 ];
 
 pub(crate) fn can_user_provide_key(key: &str) -> bool {
@@ -204,10 +205,35 @@ pub(crate) fn merge_files(first: &Item, second: &Item) -> Item {
             Some(existing) if matches!(existing.item.node, Node::List(_)) => {
                 existing.item = merge_by_name(&existing.item, &entry.item)
             }
+            // `true` only turns the limits on, and must not reset them.
+            Some(existing) if entry.key == "service_limits" && matches!(entry.item.node, Node::Flag(true)) => {
+                existing.item = if existing.item.entries().is_empty() { &entry.item } else { &existing.item }.clone()
+            }
             Some(existing) => existing.item = merge_files(&existing.item, &entry.item),
         }
     }
     Item { line: first.line, node: Node::Table(entries) }
+}
+
+/// Returns each downtime limit that `later` replaces with another value: its key, its old and its new value.
+pub(crate) fn replaced_service_limits<'i>(earlier: &'i Item, later: &'i Item) -> Vec<(String, [&'i Item; 2])> {
+    fn collect<'i>(path: String, [old, new]: [&'i Item; 2], found: &mut Vec<(String, [&'i Item; 2])>) {
+        match (&old.node, &new.node) {
+            (Node::Text(before), Node::Text(after)) if before != after => found.push((path, [old, new])),
+            (Node::Table(_), Node::Flag(false)) => found.push((path, [old, new])),
+            _ => {
+                let shared = new.entries().iter().filter(|entry| entry.key != "accepted");
+                for (entry, old) in shared.filter_map(|entry| Some((entry, old.get(&entry.key)?))) {
+                    collect(format!("{path}.{}", entry.key), [old, &entry.item], found);
+                }
+            }
+        }
+    }
+    let mut found = Vec::new();
+    if let (Some(old), Some(new)) = (earlier.get("service_limits"), later.get("service_limits")) {
+        collect("service_limits".to_owned(), [old, new], &mut found);
+    }
+    found
 }
 
 /// Resolves a scenario's CSV paths relative to `folder`. If the `cluster` key holds the path of an eksctl file, removes

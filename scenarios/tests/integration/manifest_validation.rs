@@ -187,7 +187,11 @@ fn input_with_only_unrendered_workloads_is_rejected() {
     let with_workload =
         notes_after_loading(&format!("{WEB_DEPLOYMENT}{}", object("argoproj.io/v1alpha1", "Application")), &[])
             .expect("valid");
-    assert!(with_workload.iter().any(|note| note.kind == NoteKind::Warning && note.field == "Application"));
+    assert!(
+        with_workload
+            .iter()
+            .any(|note| note.kind == NoteKind::Warning && note.field.starts_with("unrendered Application "))
+    );
 }
 
 #[test]

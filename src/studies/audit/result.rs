@@ -91,7 +91,8 @@ pub(super) fn build(
     // Drop the warnings about single replicas, because the findings already cover them.
     let mut plan = survey.cluster.model.plan.clone();
     plan.notes.retain(|note| note.field != "deployments" || !note.place.is_empty());
-    result.with_warnings(&[&plan])
+    let lacks_workloads = audit.source.extras.imported.is_some_and(|imported| !imported.has_workloads());
+    if lacks_workloads { result.with_missing_workloads() } else { result }.with_warnings(&[&plan])
 }
 
 /// Returns the audit's verdict. It can be inconclusive because a finding is too rare to confirm, a run left a limit
@@ -238,7 +239,10 @@ fn has_same_subject(one: &Weakness, other: &Weakness) -> bool {
 }
 
 fn caveats(survey: &Survey, weaknesses: &[Weakness], fails_on_pairs: bool) -> Vec<Sentence> {
-    let mut sentences = Vec::new();
+    let doubt =
+        |weakness: &Weakness| Some(format!("{} may not be real: {}", weakness.name, policy_doubt(weakness, survey)?));
+    let mut sentences =
+        Vec::from_iter(weaknesses.iter().filter(|it| it.decides).find_map(doubt).map(|it| Label::Caveat.sentence(it)));
     let is_unlisted = |finding: &&Finding| weaknesses.iter().all(|it| it.name != finding.impact.cause.name());
     let rare: Vec<&Finding> = rare_findings(survey, fails_on_pairs).filter(is_unlisted).collect();
     if let Some(first) = rare.first() {
@@ -269,6 +273,10 @@ fn caveats(survey: &Survey, weaknesses: &[Weakness], fails_on_pairs: bool) -> Ve
     sentences
 }
 
+fn policy_doubt<'s>(weakness: &Weakness, survey: &'s Survey) -> Option<&'s str> {
+    super::policies::doubt_about(&weakness.main().impact.cause, &survey.cluster.model)
+}
+
 fn columns() -> Vec<Column> {
     ["services", "harm", "source", "incident"].map(|name| Column::new(name, name)).into()
 }
@@ -282,6 +290,7 @@ fn row(weakness: &Weakness, described: &data::Weakness, survey: &Survey) -> Row 
     let more = if titles.len() > 1 { format!(" (+{})", titles.len() - 1) } else { String::new() };
     let source = described.source.as_deref().unwrap_or_default();
     let accepted = described.accepted.as_ref().map_or_else(String::new, |reason| format!(" Accepted: {reason}."));
+    let doubt = policy_doubt(weakness, survey).map_or_else(String::new, |text| format!(" But {text}."));
     let data::Weakness { effect, fix, command, .. } = described;
     Row {
         name: weakness.name.clone(),
@@ -293,7 +302,7 @@ fn row(weakness: &Weakness, described: &data::Weakness, survey: &Survey) -> Row 
             Cell::words(format!("{}{more}", incident.trim_start_matches("a ").trim_start_matches("an "))),
         ],
         why: Some(format!(
-            "{}. {effect}.{accepted} Fix: {fix}. Reproduce: {command}",
+            "{}. {effect}.{accepted}{doubt} Fix: {fix}. Reproduce: {command}",
             weakness.main().impact.explanation
         )),
         ..Row::default()

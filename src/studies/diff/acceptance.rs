@@ -34,7 +34,11 @@ impl Diff<'_> {
     }
 
     fn reason_for(&self, name: &str) -> Option<&String> {
-        self.at_rest.as_ref()?.service_limits()?.accepted.get(name)
+        // A change can have a transition although it leaves the cluster at rest as it is.
+        let of_transitions = self.incidents.iter().filter(|it| self.transition_of(it).is_some());
+        let of_transitions = of_transitions.filter_map(|it| it.newest_model()?.objects.service_limits.as_ref());
+        let mut limits = self.at_rest.iter().filter_map(|it| it.service_limits()).chain(of_transitions);
+        limits.find_map(|limits| limits.accepted.get(name))
     }
 
     pub(super) fn acceptance_notes(&self, rows: &[IncidentResult]) -> Vec<String> {

@@ -57,6 +57,8 @@ impl Diff<'_> {
             "change that is not simulated",
             "changes that are not simulated",
         );
+        let undone = self.comparison.undone_edits().to_vec();
+        texts.extend(truncate_and_note_remainder(undone, "edit that is undone", "edits that are undone"));
         texts.extend(rows.iter().filter_map(|row| row.trade_off.clone()));
         texts.extend(rows.iter().find_map(|row| row.preexisting_unavailability.as_ref()).map(|loss| {
             let (heading, value) = (&loss.metric_name, show_value(Unit::Share, loss.availability));

@@ -17,7 +17,7 @@ pub(super) enum MetricFinding {
     /// A small regression whose cause also brings a much larger gain.
     TradeOff,
     /// The metric is worse while a routine operation, such as a rolling update, applies the change. This is reported,
-    /// but is not a regression.
+    /// but is not a regression, because every service stays within its limit.
     DisruptedDuringUpdate,
     /// The metric is worse by a statistically significant amount, but by less than the regression threshold.
     SlightlyWorse,

@@ -5,18 +5,19 @@ use super::Diff;
 use super::classification::MetricFinding;
 use super::cost;
 use super::impairment::Impairment;
-use super::incidents::{Incident, IncidentKind, transition_model};
+use super::incidents::{Incident, IncidentKind};
 use super::metric::{Aggregation, Metric, ValueSource};
 use super::metric_selection::{metrics_to_compare, metrics_without_comparison};
-use super::runs::RunsByZone;
+use super::runs::{RunsByZone, is_suite_scenario};
 use super::screening::agrees;
 use super::statistics::{FALSE_POSITIVE_RATE, FalsePositiveRates};
 use super::table_lines::{ComparedMetric, TableLine, mean_cell};
 use super::trade_offs::GainsAndLosses;
+use super::transitions::{excuse_disruption_within_limits, show_exceeded_limit};
 use crate::studies::Runner;
 use crate::{RunOptions, StoppingRule};
 use reports::{Cell, RunWarning};
-use scenarios::{Transition, TransitionVariant};
+use scenarios::Transition;
 use sim_eks::{Model, Run};
 use sim_kernel::internal::CompactSort;
 use sim_study::{AnalysisSchedule, StudyError};
@@ -77,9 +78,6 @@ impl Diff<'_> {
             // If the change deletes the cluster, one run is enough, because only the cost is needed.
             _ if self.comparison.after().is_none() => AnalysisSchedule::once(1),
             StoppingRule::Exactly(runs) => AnalysisSchedule::once(runs),
-            _ if self.transition_of(incident).is_some_and(|transition| transition.is_routine) => {
-                AnalysisSchedule::once(first)
-            }
             StoppingRule::UntilDecided { limit } | StoppingRule::UntilPrecise { limit, .. } => {
                 AnalysisSchedule::up_to(limit.unwrap_or(DEFAULT_REPLICATIONS_MAX), first)
             }
@@ -125,6 +123,7 @@ impl Diff<'_> {
         runner: &Runner<'_>,
     ) -> Result<IncidentResult, StudyError> {
         let analyses = self.replications_per_interim_analysis(incident, runner.options);
+        let is_routine = self.transition_of(incident).is_some_and(|transition| transition.is_routine);
         // The checks for an early stop never report a regression, so they use none of the allowed false positive rate.
         let mut counts = screenings.iter().filter(|count| **count < analyses[0]).chain(&analyses).copied().peekable();
         let (replications, sides, mut compared, accepted_names) = loop {
@@ -134,6 +133,9 @@ impl Diff<'_> {
             let mut compared = self.compare_metrics(incident.kind, &sides, analyses.len());
             let accept = |it: &mut ComparedMetric| self.name_and_accept(incident, it.metric.subject(), &mut it.line);
             let accepted_names: Vec<String> = compared.iter_mut().filter_map(accept).collect();
+            if is_routine {
+                excuse_disruption_within_limits(&mut compared);
+            }
             let is_decided = match count < analyses[0] {
                 true => compared.iter().all(|each| agrees(each, self.limits.threshold)),
                 false => compared.iter().map(|each| each.line.finding).min() != Some(MetricFinding::Inconclusive),
@@ -144,6 +146,9 @@ impl Diff<'_> {
         };
         let gains_and_losses = GainsAndLosses::of(incident.kind, &sides, &compared);
         select_reported_metrics(&mut compared);
+        if is_routine {
+            show_exceeded_limit(&mut compared);
+        }
         if let Some(first) = compared.first_mut().filter(|first| first.line.finding == MetricFinding::Worse) {
             let [before, after] = sides.each_ref().map(|side| side.losses(&first.metric, usize::MAX).worst_zone);
             first.line.diagnosis = after.describe_cause(&first.metric, Some(before));
@@ -156,7 +161,7 @@ impl Diff<'_> {
             total_runs: sides[0].run_count() + sides[1].run_count() + attribution_runs,
             monthly_cost_usd: sides.each_ref().map(|side| reports::month(&side.0[0].findings)),
             is_cost_difference_noise: cost::differs_by_chance(&sides),
-            warnings: run_warnings_after_change(&sides),
+            warnings: run_warnings_after_change(incident.kind, &sides),
             preexisting_unavailability: has_no_earlier_fault
                 .then(|| find_preexisting_unavailability(&sides[0]))
                 .flatten(),
@@ -172,7 +177,12 @@ impl Diff<'_> {
     /// The allowed false positive rate is divided evenly among three groups: the metrics with an objective, those of the
     /// edited services, and all others. With an even split among the metrics, the many other services would make the
     /// tests of the first two groups too insensitive.
-    fn compare_metrics(&self, kind: IncidentKind, sides: &[RunsByZone; 2], analyses: usize) -> Vec<ComparedMetric> {
+    pub(super) fn compare_metrics(
+        &self,
+        kind: IncidentKind,
+        sides: &[RunsByZone; 2],
+        analyses: usize,
+    ) -> Vec<ComparedMetric> {
         let is_edited =
             |metric: &Metric| self.at_rest.as_ref().is_some_and(|it| it.edited_services.contains(metric.subject()));
         let metrics = metrics_to_compare(
@@ -228,46 +238,6 @@ impl Diff<'_> {
             monthly_cost_usd,
             ..IncidentResult::default()
         })
-    }
-
-    /// Completes the result of a transition, which is an operation that applies the change, such as a rolling update.
-    ///
-    /// The transition is named as the cause of each metric that differs. If the transition is routine, a regression is
-    /// downgraded to [`MetricFinding::DisruptedDuringUpdate`]. A harmful transition also gets advice, which includes
-    /// the simulated result of a safer alternative if there is one.
-    fn explain_transition(
-        &self,
-        transition: &Transition,
-        incident: &Incident,
-        result: &mut IncidentResult,
-        runner: &Runner<'_>,
-    ) -> Result<(), StudyError> {
-        for line in result.lines.iter_mut().filter(|line| line.finding != MetricFinding::Same) {
-            line.responsible_changes = vec![transition.cause.clone()];
-            match line.finding {
-                MetricFinding::Worse if transition.is_routine => line.finding = MetricFinding::DisruptedDuringUpdate,
-                MetricFinding::Inconclusive if transition.is_routine => {
-                    (line.finding, line.is_hidden_in_terminal) = (MetricFinding::Same, true)
-                }
-                _ => {}
-            }
-        }
-        let is_harmful =
-            [MetricFinding::Worse, MetricFinding::DisruptedDuringUpdate].contains(&result.most_severe_finding());
-        let Some(mut fix) = transition.advice.clone().filter(|_| is_harmful) else { return Ok(()) };
-        if let (Ok(before), true) = (&incident.models[0], transition.has_safer())
-            && let Ok(safer) = transition_model(transition, TransitionVariant::Safer, self.source)
-        {
-            let runs = |model| RunsByZone::run(model, result.replications, runner);
-            let sides = [runs(before)?, runs(&safer)?];
-            let compared = self.compare_metrics(incident.kind, &sides, 1);
-            let same =
-                compared.iter().map(|each| &each.line).find(|line| line.metric_name == result.lines[0].metric_name);
-            fix.extend(same.map(|line| format!(" (simulated {}: {})", line.metric_name, line.cells[1].text)));
-            result.total_runs += sides[1].run_count();
-        }
-        result.safer_update_advice = Some(fix);
-        Ok(())
     }
 }
 
@@ -328,12 +298,14 @@ fn find_preexisting_unavailability(before: &RunsByZone) -> Option<PreexistingUna
 
 /// Returns the warnings from the runs after the change, one of each kind. A warning about a verdict is omitted if the
 /// runs before the change have it too.
-fn run_warnings_after_change(sides: &[RunsByZone; 2]) -> Vec<RunWarning> {
+fn run_warnings_after_change(kind: IncidentKind, sides: &[RunsByZone; 2]) -> Vec<RunWarning> {
+    // Only a scenario that the user has chosen must have an effect.
+    let is_chosen = kind == IncidentKind::Fault && !is_suite_scenario(&sides[1].0[0].model);
     let [before, after] = sides.each_ref().map(|side| {
         side.0.iter().flat_map(|zone| RunWarning::of(&zone.model, &zone.findings, &zone.records)).collect::<Vec<_>>()
     });
     let mut kept: Vec<RunWarning> = Vec::new();
-    for warning in after {
+    for warning in after.into_iter().filter(|warning| is_chosen || !warning.is_gap()) {
         let is_among = |others: &[RunWarning]| others.iter().any(|other| other.kind == warning.kind);
         if !(is_among(&kept) || warning.is_about_verdict() && is_among(&before)) {
             kept.push(warning);

@@ -6,6 +6,7 @@ use super::DiffScenarios;
 use super::derived_incidents::ClusterAtRest;
 use super::pinned_scenario::{PinnedScenario, fingerprint, with_imported_files};
 use crate::studies::Source;
+use crate::studies::cluster_incidents::SCENARIO as AUDIT_SCENARIO;
 use scenarios::{Comparison, Imported, InputErrors, Suite, Transition, TransitionVariant};
 use sim_eks::Model;
 use sim_eks::plan::NodeGroup;
@@ -191,22 +192,26 @@ fn transition_incident(index: usize, transition: &Transition, source: Source<'_>
     let sides =
         [TransitionVariant::Unchanged, TransitionVariant::Planned].map(|variant| match transition.is_total_outage {
             true => Err(String::new()),
-            false => transition_model(transition, variant, source),
+            false => transition_model(transition, variant, &[], source),
         });
     Incident::new("transition", transition.title.clone(), IncidentKind::Transition(index), sides, None)
 }
 
 /// Loads the model of a transition, such as a node group update. `variant` selects whether the change is not applied,
-/// is applied as planned, or is applied in a safer way.
+/// is applied as planned, or is applied in a safer way. `sets` are additional `--set` arguments.
 pub(super) fn transition_model(
     transition: &Transition,
     variant: TransitionVariant,
+    sets: &[String],
     source: Source<'_>,
 ) -> ModelOrError {
-    model_or_first_error(
-        with_imported_files(source, &transition.imported)
-            .load_as_written(&transition.scenario, &transition.sets(variant)),
-    )
+    let source = with_imported_files(source, &transition.imported);
+    let with_limits = |mut model: Model| {
+        model.objects.service_limits = source.load_as_written(AUDIT_SCENARIO, &[])?.objects.service_limits;
+        Ok(model)
+    };
+    let sets = [&transition.sets(variant), sets].concat();
+    model_or_first_error(source.load_as_written(&transition.scenario, &sets).and_then(with_limits))
 }
 
 fn model_or_first_error(loaded: Result<Model, InputErrors>) -> ModelOrError {

@@ -49,9 +49,9 @@ impl Diff<'_> {
         let result = result.with_run_warnings(&warnings.collect::<Vec<RunWarning>>());
         // The model's warnings are about assumptions that apply both before and after the change. Such assumptions
         // affect only simulated results, so omit the warnings if nothing was simulated.
-        match self.model_with_preexisting_warnings().filter(|_| rows.iter().any(|row| row.total_runs > 0)) {
-            Some(model) => result.with_warnings(&[&model.plan]),
-            None => result,
+        match self.model_with_preexisting_warnings() {
+            Some(model) if rows.iter().any(|row| row.total_runs > 0) => result.with_warnings(&[&model.plan]),
+            model => result.with_scope(model.as_ref().map(|model| &model.plan)),
         }
     }
 
@@ -185,6 +185,7 @@ impl Diff<'_> {
             ("threshold", json!(self.limits.threshold)),
             ("cost", cost),
             ("changes", self.comparison.changes().iter().map(|change| change.summary.as_str()).collect()),
+            ("undone_edits", json!(self.comparison.undone_edits())),
             ("not_simulated", json!(self.unsimulated_changes())),
             ("broken_references", json!(self.broken_references())),
             ("deletions", self.deletions().map(describe_unsimulated).collect()),

@@ -6,18 +6,18 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 const ZONES: [&str; 3] = ["a", "b", "c"];
-const NODE_GROUP_ADDRESS: &str = "aws_eks_node_group.general";
+pub(super) const NODE_GROUP_ADDRESS: &str = "aws_eks_node_group.general";
 const WEB: &str = "[[deployments]]\nname = \"web\"\nreplicas = 6\ncpu = \"250m\"\n";
 const PLAN_OPTIONS: &str = "plan.json -f web.toml --traffic web=1/s";
 /// Options that select a Spot interruption scenario, which has no effect on a cluster without Spot Instances.
 const HARMLESS_SCENARIO_OPTIONS: &str = "--scenario suite-2/spot-wave --replications 1";
 
 /// The attributes of each Terraform resource, keyed by resource address.
-type Resources = BTreeMap<String, Value>;
+pub(super) type Resources = BTreeMap<String, Value>;
 
 /// Returns the resources of a cluster with a public API server endpoint. The three private subnets share `nat_gateways`
 /// NAT gateways.
-fn cluster_resources(nat_gateways: usize) -> Resources {
+pub(super) fn cluster_resources(nat_gateways: usize) -> Resources {
     let route = |key: &str, target: String| json!([{ "cidr_block": "0.0.0.0/0", key: target }]);
     let subnets = ZONES.map(|zone| format!("subnet-private-{zone}"));
     let vpc_config = json!([{ "vpc_id": "vpc-1", "subnet_ids": subnets, "endpoint_public_access": true, "endpoint_private_access": false }]);
@@ -60,7 +60,7 @@ fn cluster_resources(nat_gateways: usize) -> Resources {
 
 /// Writes a Terraform plan to `plan.json`, in the format of `terraform show -json`. The plan deletes and then recreates
 /// the resources whose addresses are in `replaced`.
-fn dir_with_terraform_plan(before: &Resources, after: &Resources, replaced: &[&str]) -> TestDir {
+pub(super) fn dir_with_terraform_plan(before: &Resources, after: &Resources, replaced: &[&str]) -> TestDir {
     let resource = |address: &str, key: &str, value: Value| {
         let (type_name, name) = address.split(['[']).next().unwrap().split_once('.').unwrap();
         json!({ "address": address, "mode": "managed", "type": type_name, "name": name, key: value })
@@ -175,4 +175,66 @@ fn creating_a_cluster_has_no_verdict_and_deleting_one_fails() {
         "{result}"
     );
     assert!(cost > 300.0 && result["cost"]["difference"] == -cost, "{result}");
+}
+
+/// Returns the broken references of a plan that applies `change` to `before`.
+fn broken_references(before: &Resources, change: impl FnOnce(&mut Resources)) -> String {
+    let mut after = before.clone();
+    change(&mut after);
+    let dir = dir_with_terraform_plan(before, &after, &[]);
+    run_diff(&dir, &format!("{PLAN_OPTIONS} {HARMLESS_SCENARIO_OPTIONS}"))["broken_references"].to_string()
+}
+
+#[test]
+fn what_was_known_and_is_only_assumed_afterwards_is_a_broken_reference() {
+    let before = cluster_resources(3);
+    let cases = [
+        (
+            "aws_route_table_association.private[0]",
+            "subnet-private-a no longer has a known route table, but node group",
+        ),
+        ("aws_route_table_association.public[1]", "subnet-public-b no longer has a known route table, but NAT gateway"),
+        ("aws_route_table.private[2]", "aws_route_table.private[2] no longer exists"),
+        ("aws_subnet.private[0]", "aws_subnet.private[0] no longer exists"),
+        (
+            "aws_internet_gateway.this",
+            "aws_internet_gateway.this no longer exists, but aws_route_table.public needs it",
+        ),
+    ];
+    for (address, expected) in cases {
+        let broken = broken_references(&before, |after| _ = after.remove(address));
+        assert!(broken.contains(expected), "{address}: {broken}");
+    }
+    let moved = |after: &mut Resources| {
+        after.get_mut("aws_route_table_association.private[0]").unwrap()["route_table_id"] = json!("rtb-b");
+    };
+    assert_eq!(broken_references(&before, moved), "[]");
+}
+
+#[test]
+fn listener_whose_target_group_loses_its_nodes_is_a_broken_reference() {
+    const GROUP: &str = "aws_autoscaling_group.edge";
+    const ATTACHMENT: &str = "aws_autoscaling_attachment.edge";
+    let arn = "arn:aws:elasticloadbalancing:eu-west-1:111122223333:targetgroup/edge/1";
+    let attachment = json!({ "id": "a-1", "autoscaling_group_name": "edge", "lb_target_group_arn": arn });
+    let mut inline = cluster_resources(3);
+    inline.insert(GROUP.to_owned(), json!({ "id": "edge", "desired_capacity": 2, "target_group_arns": [arn] }));
+    inline.insert("aws_lb_target_group.edge".to_owned(), json!({ "id": arn, "target_type": "instance" }));
+    inline.insert(
+        "aws_lb_listener.edge".to_owned(),
+        json!({ "id": "l-1", "default_action": [{ "target_group_arn": arn }] }),
+    );
+    let mut attached = inline.clone();
+    attached.insert(ATTACHMENT.to_owned(), attachment.clone());
+    let detach = |after: &mut Resources| after.get_mut(GROUP).unwrap()["target_group_arns"] = json!([]);
+
+    let expected = r#"["aws_lb_target_group.edge has no targets in the input, but aws_lb_listener.edge needs it"]"#;
+    assert_eq!(broken_references(&inline, detach), expected);
+    assert_eq!(
+        broken_references(&inline, |after| after.get_mut(GROUP).unwrap()["desired_capacity"] = json!(0)),
+        expected
+    );
+    assert_eq!(broken_references(&attached, |after| _ = after.remove(ATTACHMENT)), expected);
+    assert_eq!(broken_references(&attached, detach), "[]");
+    assert_eq!(broken_references(&inline, |after| after.retain(|address, _| !address.ends_with(".edge"))), "[]");
 }

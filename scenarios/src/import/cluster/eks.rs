@@ -3,10 +3,12 @@
 use super::fargate::Fargate;
 use super::vpc_cni::VpcCni;
 use super::{Object, coredns, format_taint};
-use crate::diagnostics::{Diagnostic, Diagnostics};
+use crate::diagnostics::{Diagnostic, Diagnostics, Impact};
+use crate::problem::quoted;
 use crate::scenario::format::scoring_strategy::{RESOURCE_WEIGHT_KEYS, STRATEGY_TYPES};
 use crate::scenario::table_builder::Table;
 use crate::scenario::tree::{Line, Node};
+use sim_eks::Parameters;
 use sim_eks::objects::ScoringStrategy;
 use sim_kernel::internal::{SortedMap, SortedSet};
 
@@ -185,7 +187,7 @@ fn read_cluster(cluster: Object<'_>, diagnostics: &mut Diagnostics) -> Described
         is_ipv6: cluster.text(&["kubernetesNetworkConfig", "ipFamily"]) == Some("ipv6"),
         zonal_shift: is_on("zonalShiftConfig"),
         auto_mode: is_on("computeConfig"),
-        model_parameters: control_plane_parameters(cluster),
+        model_parameters: control_plane_parameters(cluster, diagnostics),
         scoring_strategy: scoring_strategy_table(cluster, diagnostics),
     }
 }
@@ -220,14 +222,34 @@ fn scoring_strategy_table(cluster: Object<'_>, diagnostics: &mut Diagnostics) ->
 }
 
 /// Returns the control plane settings that map to model parameters.
-fn control_plane_parameters(cluster: Object<'_>) -> Vec<(String, String)> {
-    let tier = cluster.text(&["controlPlaneScalingConfig", "tier"]).and_then(|tier| tier.strip_prefix("tier-"));
+fn control_plane_parameters(cluster: Object<'_>, diagnostics: &mut Diagnostics) -> Vec<(String, String)> {
+    let mut warn = |subject: &str, text: String| {
+        diagnostics.warnings.push(Diagnostic { line: cluster.line(), subject: subject.to_owned(), text });
+    };
+    if cluster.text(&["resourcesVpcConfig", "controlPlaneEgressMode"]) == Some("CUSTOMER_ROUTED") {
+        let text =
+            "CUSTOMER_ROUTED is not simulated, although the control plane then reaches webhooks through your routes";
+        warn("controlPlaneEgressMode", text.to_owned());
+    }
+    let tier = cluster.text(&["controlPlaneScalingConfig", "tier"]).filter(|tier| *tier != "standard");
+    let tier = tier.map(|tier| tier.strip_prefix("tier-").unwrap_or(tier));
     let support = cluster.text(&["upgradePolicy", "supportType"]).filter(|support| *support == "STANDARD");
-    let known = [
-        ("control_plane.tier", tier.filter(|tier| ["xl", "2xl", "4xl", "8xl"].contains(tier))),
+    let controller = |name, key| cluster.get(&["kubeControllerManagerConfig", name, key]).and_then(|it| it.node.text());
+    let given = [
+        ("control_plane.tier", tier),
         ("control_plane.extended_support", support.map(|_| "false")),
+        ("hpa.sync_period", controller("horizontalPodAutoscalerControllerConfig", "horizontalPodAutoscalerSyncPeriod")),
+        ("controllers.terminated_pod_threshold", controller("podGcControllerConfig", "terminatedPodGcThreshold")),
     ];
-    known.into_iter().filter_map(|(path, value)| Some((path.to_owned(), value?.to_owned()))).collect()
+    let mut parameters = Vec::new();
+    for (path, value) in given.into_iter().filter_map(|(path, value)| Some((path, value?))) {
+        match Parameters::default().set(path, value) {
+            Ok(_) => parameters.push((path.to_owned(), value.to_owned())),
+            // EKS adds values, such as tiers, that this version does not know.
+            Err(_) => warn(path, format!("{} is not known, so the default is simulated instead", quoted(value))),
+        }
+    }
+    parameters
 }
 
 fn read_node_group(group: Object<'_>, diagnostics: &mut Diagnostics) -> DescribedNodeGroup {
@@ -240,7 +262,11 @@ fn read_node_group(group: Object<'_>, diagnostics: &mut Diagnostics) -> Describe
     let from_percentage =
         update("maxUnavailablePercentage").map(|percent| desired.saturating_mul(percent).div_ceil(100));
     if group.text(&["updateConfig", "updateStrategy"]) == Some("MINIMAL") {
-        diagnostics.add_unmodelled("nodegroup.updateConfig.updateStrategy: MINIMAL", group.line());
+        diagnostics.add_unmodelled_with_impact(
+            Impact::Warn,
+            "nodegroup.updateConfig.updateStrategy: MINIMAL",
+            group.line(),
+        );
     }
     let distribution = |key| group.unsigned_integer(&["instancesDistribution", key]);
     let has_launch_template = ["id", "name"].iter().any(|key| group.text(&["launchTemplate", key]).is_some());

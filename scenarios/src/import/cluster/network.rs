@@ -15,6 +15,7 @@ mod subnets;
 use super::Object;
 use super::eks::{DescribedCluster, DescribedSubnet, EksResponses};
 use crate::diagnostics::{Diagnostic, Diagnostics};
+use crate::object_references::{Problem, Reference, ReferenceKind};
 use crate::scenario::network::NAT_GATEWAYS_KEYWORD;
 use crate::scenario::network::unknown_settings;
 use crate::scenario::table_builder::Table;
@@ -170,6 +171,40 @@ impl Network {
             self.subnet_usage.configured_subnets(source, eks, &self.resources).into_iter().any(lacks_egress)
         });
         found.into_iter().map(|(_, name, line)| (name, line)).collect()
+    }
+
+    /// Returns a reference to its default route from everything that lives in a subnet. The model assumes a working route
+    /// where it knows none, and has no subnets of load balancers. So only these references show that a route is lost.
+    pub fn route_references(&self, eks: &EksResponses) -> Vec<Reference> {
+        let resources = &self.resources;
+        let reference = |source: &str, id: &String, kind: ReferenceKind| {
+            let is_private = match &self.default_routes[id] {
+                // Any other gateway, such as a firewall, may lead on to an internet gateway.
+                DefaultRoute::ViaGateway(target) => target.starts_with("nat-"),
+                route => *route == DefaultRoute::Blackhole,
+            };
+            let problem = match resources.route_table_of(id) {
+                None => Some(Problem::UnknownRoute),
+                Some(_) => (kind == ReferenceKind::InternetRoute && is_private).then_some(Problem::NoInternetRoute),
+            };
+            Reference::new(source, resources.subnets[id].line, kind, format!("subnet {id}"), problem)
+        };
+        let mut all = Vec::new();
+        for source in self.subnet_usage.node_sources(eks) {
+            let subnets = self.subnet_usage.subnets_of(&source, eks, resources);
+            all.extend(subnets.into_iter().map(|id| reference(&source.display_name(), id, ReferenceKind::Route)));
+        }
+        for (id, subnet) in &resources.subnets {
+            let gateways =
+                resources.nat_gateways.iter().filter(|(_, nat)| nat.is_available && nat.subnet.as_ref() == Some(id));
+            all.extend(
+                gateways.map(|(name, _)| reference(&format!("NAT gateway {name}"), id, ReferenceKind::InternetRoute)),
+            );
+            if subnet.tags.contains_key(&"kubernetes.io/role/elb".to_owned()) {
+                all.push(reference("every public load balancer", id, ReferenceKind::InternetRoute));
+            }
+        }
+        all
     }
 
     /// Returns the `network` table. `zones` is `None` if only an eksctl file describes the cluster.

@@ -56,6 +56,7 @@ pub(super) fn write_cluster_tables(
     let references = problems
         .chain(without_addresses.map(|(name, line)| (name, line, Problem::NoPublicAddress)))
         .map(|(name, line, problem)| Reference::new(&name, line, ReferenceKind::Subnets, name.clone(), Some(problem)))
+        .chain(network.route_references(&eks))
         .collect();
     pools.mark_pools_without_subnets(without_subnets);
     pools.write_tables(scenario);

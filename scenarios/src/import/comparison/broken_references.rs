@@ -61,7 +61,14 @@ pub(super) fn compare(before: &References, after: &References) -> (Vec<BrokenRef
             Outcome::Removed(name) => (name, "no longer exists"),
             Outcome::Broken => (target.as_str(), problem.predicate()),
             Outcome::Unverified => {
-                unverified.push(unsimulated_change(target, "is needed after the change, but is not in the input"));
+                let reason = match problem {
+                    Problem::UnknownRoute => "has a default route that is unknown until apply",
+                    Problem::UnknownTargets => {
+                        "is needed after the change, but nothing in the input registers its targets"
+                    }
+                    _ => "is needed after the change, but is not in the input",
+                };
+                unverified.push(unsimulated_change(target, reason));
                 continue;
             }
             Outcome::Harmless => continue,
@@ -102,7 +109,11 @@ impl<'r> Sides<'r> {
             return Outcome::Harmless;
         }
         if let Some(&name) = self.working_targets.get(&(reference.kind, reference.key.as_str())) {
-            return if problem.is_absence() { Outcome::Removed(name) } else { Outcome::Broken };
+            return match problem {
+                Problem::UnknownRoute if self.after.has_unknown_routes => Outcome::Unverified,
+                _ if problem.is_absence() => Outcome::Removed(name),
+                _ => Outcome::Broken,
+            };
         }
         // The reference is new, so it probably replaces a reference that the source has dropped. Compare counts to find
         // the dropped references, because an Ingress can name the same Service for several paths.
@@ -113,7 +124,8 @@ impl<'r> Sides<'r> {
         let is_object = matches!(reference.kind, ReferenceKind::Object(_));
         let is_misspelled = is_object && nearest(bare_name(reference), replaced.iter().copied()).is_some();
         match (problem, replaced.is_empty()) {
-            (Problem::NotInInput, false) if !is_misspelled => Outcome::Unverified,
+            (Problem::NotInInput | Problem::UnknownTargets, false) if !is_misspelled => Outcome::Unverified,
+            (Problem::UnknownRoute, false) if self.after.has_unknown_routes => Outcome::Unverified,
             (_, false) => Outcome::Broken,
             (Problem::NotInInput, true) if is_object && !dropped.is_empty() => Outcome::Unverified,
             _ if problem.is_certain() && self.is_new_problem(reference, problem) => Outcome::Broken,

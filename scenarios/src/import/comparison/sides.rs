@@ -212,6 +212,12 @@ impl<'a> ComparisonInputs<'a> {
             .collect()
     }
 
+    /// Returns the objects that the files of `side` hold or, through Terraform, declare.
+    pub fn compared_objects(&self, side: usize) -> impl Iterator<Item = &Node> {
+        let declared = self.declared_objects[side].values().map(|declared| &declared.object);
+        self.inputs[side].objects.iter().map(|(_, object)| object).chain(declared)
+    }
+
     /// Applies the Terraform changes to the objects of the running cluster, for `side` (`BEFORE` or `AFTER`). Takes the
     /// changed objects out of `observed`, and returns them with the values that the files of `side` declare. Adds the
     /// objects that do not exist on `side` to `removed`.

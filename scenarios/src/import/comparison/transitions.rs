@@ -2,6 +2,8 @@
 //! `faults` and `changes` of a scenario.
 
 mod node_groups;
+mod node_pools;
+mod node_updates;
 
 use super::edits::{self, Edit, PathSegment};
 use super::grouping::{EditTopic, topics_of_edit};
@@ -15,12 +17,18 @@ use crate::load::{Extras, Request, load_model, load_model_at_rest};
 use crate::problem::InputErrors;
 use serde_json::Value;
 use sim_eks::Model;
+use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::plan::NodeGroup;
 
 /// The scenario that provides the workloads, traffic and warm-up of every transition.
 const BASE_SCENARIO: &str = "suite-2/node-lost";
 /// The default objectives of a transition. They tolerate some failed requests, and the restart of a single-replica
 /// service.
 const DEFAULT_OBJECTIVES: &str = r#""traffic.availability" = ">= 99%", "workload.downtime" = "<= 2m""#;
+/// The simulated time at which the first step of the change is applied, in seconds.
+const FIRST_STEP_AT_S: u32 = 120;
+/// The simulated time of a transition that works through the nodes one after another.
+const SLOW_DURATION_MINUTES: u32 = 30;
 /// The time for which a replaced NAT gateway is missing. Deletion is assumed to take one minute and creation two.
 const NAT_REPLACEMENT_DURATION: &str = "3m";
 
@@ -28,7 +36,8 @@ const NAT_REPLACEMENT_DURATION: &str = "3m";
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Transition {
-    /// The kind of transition: `node-groups`, `node-update`, `endpoint`, `nat-gateways` or `cluster`.
+    /// The kind of transition: `node-groups`, `node-update`, `scale-in`, `instance-refresh`, `drift`, `node-pools`,
+    /// `fargate`, `endpoint`, `nat-gateways` or `cluster`.
     pub name: String,
     /// A short description, such as `node group general is deleted before its replacement exists`.
     pub title: String,
@@ -38,9 +47,9 @@ pub struct Transition {
     pub advice: Option<String>,
     /// The assumption on which the simulated steps rely, such as how long a deletion takes.
     pub assumption: Option<String>,
-    /// Whether the transition is a routine operation. If it is, a missed objective does not count as a failure. A
-    /// transition is routine if the change follows the standard procedure, or if there is no Terraform plan to show the
-    /// order of the steps.
+    /// Whether the transition is a routine operation. If it is, a missed objective does not count as a failure, but a
+    /// service over its downtime limit does. A transition is routine if the change follows the standard procedure, or
+    /// if there is no Terraform plan to show the order of the steps.
     pub is_routine: bool,
     /// Whether every workload stops, regardless of the simulation's result.
     pub is_total_outage: bool,
@@ -53,6 +62,8 @@ pub struct Transition {
     pub(super) resource_addresses: Vec<String>,
     planned_steps: Steps,
     safer_steps: Option<Steps>,
+    gradual_steps: Option<Steps>,
+    evicts_pods: bool,
     duration_minutes: u32,
     objectives: String,
 }
@@ -68,6 +79,9 @@ pub enum TransitionVariant {
     /// New node groups are created before the old ones are deleted. Equal to `Planned` unless [`Transition::has_safer`]
     /// is true.
     Safer,
+    /// New node groups are created, and the old nodes are drained one at a time without a deadline. Equal to `Planned`
+    /// unless [`Transition::has_gradual`] is true.
+    Gradual,
 }
 
 /// The faults and changes of one transition variant, each as the body of an inline TOML table.
@@ -75,6 +89,14 @@ pub enum TransitionVariant {
 struct Steps {
     faults: Vec<String>,
     changes: Vec<String>,
+    /// Further `--set` values.
+    settings: Vec<String>,
+}
+
+impl Steps {
+    fn of_changes(changes: impl IntoIterator<Item = String>) -> Steps {
+        Steps { changes: changes.into_iter().collect(), ..Steps::default() }
+    }
 }
 
 impl Transition {
@@ -92,9 +114,32 @@ impl Transition {
             resource_addresses: Vec::new(),
             planned_steps: Steps::default(),
             safer_steps: None,
+            gradual_steps: None,
+            evicts_pods: false,
             duration_minutes: 16,
             objectives: DEFAULT_OBJECTIVES.to_owned(),
         }
+    }
+
+    /// Returns a routine transition in which nodes are removed or replaced, which takes a while.
+    fn of_nodes(name: &str, title: String, cause: String, imported: Imported, planned_steps: Steps) -> Transition {
+        Transition {
+            is_routine: true,
+            evicts_pods: true,
+            duration_minutes: SLOW_DURATION_MINUTES,
+            planned_steps,
+            ..Transition::new(name, title, cause, imported)
+        }
+    }
+
+    /// Returns whether the transition takes pods off their nodes.
+    pub fn evicts_pods(&self) -> bool {
+        self.evicts_pods
+    }
+
+    /// Returns whether [`TransitionVariant::Gradual`] differs from [`TransitionVariant::Planned`].
+    pub fn has_gradual(&self) -> bool {
+        self.gradual_steps.is_some()
     }
 
     /// Returns whether the steps can be applied in a safer order. If so, [`TransitionVariant::Safer`] differs from
@@ -105,20 +150,23 @@ impl Transition {
 
     /// Returns the `--set` values that turn [`Transition::scenario`] into the given variant of the transition.
     pub fn sets(&self, variant: TransitionVariant) -> Vec<String> {
-        let Steps { faults, changes } = match variant {
+        let Steps { faults, changes, settings } = match variant {
             TransitionVariant::Unchanged => &Steps::default(),
             TransitionVariant::Planned => &self.planned_steps,
             TransitionVariant::Safer => self.safer_steps.as_ref().unwrap_or(&self.planned_steps),
+            TransitionVariant::Gradual => self.gradual_steps.as_ref().unwrap_or(&self.planned_steps),
         };
+        let minutes = if variant == TransitionVariant::Gradual { SLOW_DURATION_MINUTES } else { self.duration_minutes };
         let list = |steps: &[String]| steps.iter().map(|keys| format!("{{ {keys} }}")).collect::<Vec<_>>().join(", ");
-        vec![
+        let common = [
             format!("title={}", self.title),
             "question=Do the workloads keep serving while the change is applied?".to_owned(),
-            format!("duration={}m", self.duration_minutes),
+            format!("duration={minutes}m"),
             format!("faults=[{}]", list(faults)),
             format!("changes=[{}]", list(changes)),
             format!("objectives={{ {} }}", self.objectives),
-        ]
+        ];
+        [&common[..], settings].concat()
     }
 
     /// Loads the model of a variant, with additional `--set` values.
@@ -147,10 +195,13 @@ pub(super) fn find_transitions(
     comparison: &Comparison,
     sides: &ComparisonInputs<'_>,
     resources: &[ResourceChange],
+    has_no_op_edits: bool,
 ) -> (Vec<Transition>, Vec<UnsimulatedChange>) {
     let topics: Vec<EditTopic> = comparison.edits().flat_map(topics_of_edit).collect();
     let may_have_any = !resources.is_empty()
-        || topics.iter().any(|it| matches!(it, EditTopic::NodeSource(_) | EditTopic::ApiEndpoint));
+        || !comparison.edits_only_workloads()
+        || !node_pools::ChangedObjects::of(sides).is_empty()
+        || has_no_op_edits;
     // Load errors are ignored here. They are reported later, when a scenario is loaded with the old or the new cluster.
     let load = |side: Option<&Imported>| {
         load_model_at_rest(side.filter(|_| may_have_any && !topics.contains(&EditTopic::ClusterFileKind))?, &[], None)
@@ -169,12 +220,21 @@ pub(super) fn find_transitions(
         node_groups::replacement_transition(&context),
         context.endpoint_access_transition(),
         context.nat_gateway_replacement_transition(),
-        node_groups::rolling_update_transition(&context),
+        node_updates::rolling_update_transition(&context),
+        node_updates::scale_in_transition(&context),
+        node_updates::instance_refresh_transition(&context),
+        node_pools::drift_transition(&context),
+        node_pools::deletion_transition(&context),
+        node_pools::fargate_transition(&context),
     ];
     let (valid, invalid): (Vec<_>, Vec<_>) =
         all.into_iter().flatten().partition(|it| it.load(TransitionVariant::Planned, &[]).is_ok());
     let reason = "cannot be simulated on this cluster, so only the state after it is compared";
     (valid, invalid.iter().map(|it| unsimulated_change(&format!("the time in which {}", it.title), reason)).collect())
+}
+
+fn list(names: &[&str]) -> String {
+    short_list(names, 3, ListStyle::Commas)
 }
 
 fn quote_string(text: &str) -> Value {
@@ -195,6 +255,33 @@ impl Context<'_> {
         self.comparison.with(&[])
     }
 
+    fn final_cluster(&self) -> Imported {
+        self.comparison.with(&Vec::from_iter(0..self.comparison.changes.len()))
+    }
+
+    /// Returns the first change to the node groups or NodePools called `names`, and the cluster with all other changes.
+    fn without_changes_to(&self, names: &[&str]) -> Option<(String, Imported)> {
+        let (causes, others) =
+            self.partition_changes(|topic| matches!(topic, EditTopic::NodeSource(name) if names.contains(&&**name)));
+        Some(((*causes.first()?).to_owned(), self.trees.tree_to_imported(self.trees.tree_with_edits(others))))
+    }
+
+    /// Returns each node group and NodePool that exists on both sides, as it is before and after the change.
+    fn kept_groups(&self) -> impl Iterator<Item = [&NodeGroup; 2]> {
+        let new_groups = &self.model_after.cluster.node_groups;
+        self.model_before.cluster.node_groups.iter().filter_map(|old| {
+            let is_same = |new: &&NodeGroup| new.name == old.name && new.pool.is_some() == old.pool.is_some();
+            Some([old, new_groups.iter().find(is_same)?])
+        })
+    }
+
+    /// Returns the names of the zones that a node group or NodePool has before the change, but not after it.
+    fn removed_zones<'s>(&'s self, [old, new]: [&'s NodeGroup; 2]) -> impl Iterator<Item = &'s String> {
+        let (before, after) = (&self.model_before.cluster.zones, &self.model_after.cluster.zones);
+        let names = old.zones.iter().map(|zone| &before[zone.index()].name);
+        names.filter(|name| new.zones.iter().all(|zone| after[zone.index()].name != **name))
+    }
+
     fn cluster_replacement_transition(&self) -> Option<Transition> {
         let change = self.sides.cluster_deletion_or_replacement().filter(|change| change.is_from_plan)?;
         let cause = format!("{} {}", change.address, change.verb());
@@ -211,7 +298,7 @@ impl Context<'_> {
                 .filter(|it| it.type_name.starts_with("aws_eks_"))
                 .map(|it| it.address.clone())
                 .collect(),
-            planned_steps: Steps { faults: faults.into(), changes: Vec::new() },
+            planned_steps: Steps { faults: faults.into(), ..Steps::default() },
             ..Transition::new("cluster", "the cluster is replaced".to_owned(), cause, self.initial_cluster())
         })
     }
@@ -293,7 +380,7 @@ impl Context<'_> {
             ),
             assumption: Some(format!("the gateway is assumed to be missing for {NAT_REPLACEMENT_DURATION}")),
             resource_addresses: replaced.iter().map(|(change, _)| change.address.clone()).collect(),
-            planned_steps: Steps { faults: replaced.iter().map(loss).collect(), changes: Vec::new() },
+            planned_steps: Steps { faults: replaced.iter().map(loss).collect(), ..Steps::default() },
             ..Transition::new("nat-gateways", title, cause, self.initial_cluster())
         })
     }

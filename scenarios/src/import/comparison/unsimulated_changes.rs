@@ -11,7 +11,8 @@ use crate::diagnostics::{Diagnostics, Impact};
 use crate::import::Importer;
 use crate::import::fields::{self};
 use crate::import::references::is_cluster_scoped;
-use crate::import::terraform::{Action, ChangeVerb, NodeReplacement, ResourceChange, text_in};
+use crate::import::releases::is_live;
+use crate::import::terraform::{Action, ChangeVerb, ResourceChange, text_in};
 use crate::scenario::network::NAT_GATEWAYS_KEYWORD;
 use crate::scenario::tree::Node as Toml;
 use crate::yaml::Node;
@@ -23,7 +24,17 @@ const TRANSIENT_KINDS: [&str; 6] = ["Pod", "Node", "NodeClaim", "ReplicaSet", "J
 /// fully simulated, or is reported as a broken reference.
 const SAFELY_DELETED_KIND_SUFFIXES: &str = "ConfigMap HorizontalPodAutoscaler ScaledObject PodDisruptionBudget \
     ResourceQuota LimitRange PriorityClass NodePool NodeClass Snapshot Monitor PrometheusRule Dashboard Event Lease \
-    Endpoints EndpointSlice ControllerRevision";
+    ControllerRevision";
+/// The name suffixes of the unsimulated kinds of which even a new object can refuse requests or API writes.
+const RISKY_TO_CREATE_KIND_SUFFIXES: &str = "Policy PolicyBinding Authentication APIService";
+/// The name suffixes of the unsimulated kinds that give pods their permissions, secrets, certificates and addresses.
+const RISKY_TO_CHANGE_KIND_SUFFIXES: &str = "Role RoleBinding PodIdentityAssociation CustomResourceDefinition RuntimeClass \
+    CSIDriver ReferenceGrant Certificate Issuer ExternalSecret SealedSecret SecretStore SecretProviderClass DNSEndpoint";
+/// The fields that are not simulated, and that do no harm in a working cluster until they change. They decide whether a
+/// pod can start, pass its probes, resolve names or be reached.
+const RISKY_TO_CHANGE_FIELDS: &str = "httpGet exec grpc tcpSocket command securityContext imagePullSecrets dnsPolicy dnsConfig \
+    hostAliases postStart runtimeClassName ephemeral-storage sizeLimit accessModes loadBalancerSourceRanges \
+    loadBalancerClass externalName tls";
 /// The suffixes of the annotations that decide which IAM role a pod has, or who can reach a load balancer.
 const ACCESS_ANNOTATION_SUFFIXES: &str = "/role-arn /scheme -scheme load-balancer-internal /certificate-arn -ssl-cert \
     /inbound-cidrs security-groups /subnets -subnets /listen-ports /group.name -source-range -source-ranges";
@@ -97,9 +108,6 @@ fn unsimulated_reason(resource: &ResourceChange, effect: SimulatedAs) -> Option<
         _ if !resource.is_simulated => "and such resources are not simulated",
         _ if resource.has_unknown_values => "and values that are unknown until apply are assumed to stay as they are",
         _ if resource.changes_discarded_attributes => "and some of the changed settings are not simulated",
-        _ if resource.node_replacement == NodeReplacement::ForTagsOnly && !resource.changes_imported_attributes => {
-            "and EKS replaces its nodes for the new tags of its launch template, which is not simulated"
-        }
         _ if effect == SimulatedAs::Transition => return None,
         Action::Delete if is_service || type_contains(&["aws_eks_addon", "_manifest"]) => UNKNOWN_USERS_REASON,
         Action::CreateBeforeDestroy if is_service => "and the switch to its replacement is not simulated",
@@ -138,25 +146,59 @@ pub(super) fn kubernetes_object_changes(sides: &ComparisonInputs<'_>) -> Vec<Uns
             _ if annotation.is_some() => {
                 format!("and the effect of {} is not simulated", annotation.unwrap_or_default())
             }
-            _ if verb == ChangeVerb::Deleted && !has_any_suffix(kind, SAFELY_DELETED_KIND_SUFFIXES) => {
-                UNKNOWN_USERS_REASON.to_owned()
-            }
+            _ if verb == ChangeVerb::Deleted && !is_safely_deleted(kind, either) => UNKNOWN_USERS_REASON.to_owned(),
             [Some(_), Some(_)] if kind.ends_with("NodeClass") && old.zip(new).is_some() => {
-                "and the replacement of drifted nodes is not simulated".to_owned()
+                "and the software on its new nodes is not simulated".to_owned()
             }
-            [Some(old), Some(new)] => match (&old ^ &new).first() {
-                Some(field) => format!("and {field} is not simulated"),
-                None => continue,
-            },
-            _ if fields::is_harmless_kind(either) && !kind.ends_with("Policy") && !kind.ends_with("Authentication") => {
-                continue;
+            [Some(old_paths), Some(new_paths)] => {
+                let risky = old.zip(new).and_then(|(old, new)| changed_risky_field(old, new));
+                match (&old_paths ^ &new_paths).first().map(String::as_str).or(risky) {
+                    Some(field) => format!("and {field} is not simulated"),
+                    None => continue,
+                }
             }
+            _ if fields::is_harmless_kind(either) && !is_risky(kind, verb) => continue,
             _ => "and such objects are not simulated".to_owned(),
         };
         let name = name.strip_prefix("default/").filter(|_| is_cluster_scoped(kind)).unwrap_or(name);
         changes.push(change_with_verb(&format!("{kind} {name}"), verb, &reason));
     }
     changes
+}
+
+/// Endpoints that a controller maintains come and go, but those that a team has written are the Service's only backends.
+fn is_safely_deleted(kind: &str, object: &Node) -> bool {
+    has_any_suffix(kind, SAFELY_DELETED_KIND_SUFFIXES) || kind.starts_with("Endpoint") && is_live(object)
+}
+
+/// Returns whether a change to an object that does no harm while it stays as it is can take a service down.
+fn is_risky(kind: &str, verb: ChangeVerb) -> bool {
+    has_any_suffix(kind, RISKY_TO_CREATE_KIND_SUFFIXES)
+        || verb != ChangeVerb::Created && has_any_suffix(kind, RISKY_TO_CHANGE_KIND_SUFFIXES)
+}
+
+/// Returns the first of [`RISKY_TO_CHANGE_FIELDS`] whose values differ, at any depth of the objects' `spec`.
+fn changed_risky_field(old: &Node, new: &Node) -> Option<&'static str> {
+    fn collect<'n>(node: &'n Node, key: &str, found: &mut Vec<&'n Node>) {
+        for entry in node.peek_entries() {
+            match entry.key == key {
+                true => found.push(&entry.node),
+                // A preStop hook is simulated.
+                false if entry.key == "preStop" => {}
+                false => collect(&entry.node, key, found),
+            }
+        }
+        node.peek_items().iter().for_each(|item| collect(item, key, found));
+    }
+    RISKY_TO_CHANGE_FIELDS.split_whitespace().find(|key| {
+        let [old, new] = [old, new].map(|object| {
+            let mut found = Vec::new();
+            object.peek("spec").into_iter().for_each(|spec| collect(spec, key, &mut found));
+            found.retain(|value| !value.is_null());
+            found
+        });
+        old.len() != new.len() || !old.iter().all(|old| new.iter().any(|new| is_equivalent(old, new)))
+    })
 }
 
 fn has_any_suffix(name: &str, endings: &str) -> bool {

@@ -7,19 +7,6 @@ use crate::problem::nearest;
 use crate::scenario::tree::Line;
 use crate::yaml::Node;
 
-const ARGO_CD_RENDER_COMMAND: &str = "helm template CHART, kustomize build PATH or argocd app manifests NAME";
-const HELM_RENDER_COMMAND: &str = "helm template RELEASE CHART -f VALUES";
-
-/// Kinds whose manifests a controller renders in the cluster, each with the command that renders them locally.
-const RENDER_COMMANDS: [(&str, &str); 6] = [
-    ("argoproj.io/Application", ARGO_CD_RENDER_COMMAND),
-    ("argoproj.io/ApplicationSet", ARGO_CD_RENDER_COMMAND),
-    ("helm.toolkit.fluxcd.io/HelmRelease", HELM_RENDER_COMMAND),
-    ("helm.cattle.io/HelmChart", HELM_RENDER_COMMAND),
-    ("kustomize.toolkit.fluxcd.io/Kustomization", "kustomize build PATH"),
-    ("fleet.cattle.io/GitRepo", HELM_RENDER_COMMAND),
-];
-
 /// The name suffixes of custom resources that describe data, access or monitoring. Such a resource creates no
 /// long-running pods, and no request passes through it.
 const PASSIVE_KIND_SUFFIXES: [&str; 26] = [
@@ -78,23 +65,11 @@ pub(crate) fn is_harmless_kind(object: &Node) -> bool {
     matches!(impact_of_kind(object), Impact::Ignore | Impact::Note)
 }
 
-/// Returns the command that renders the manifests that `object` refers to. Returns `None` unless `object` is an Argo CD
-/// Application, a Flux HelmRelease or a similar kind.
-pub(crate) fn manifest_render_command(object: &Node) -> Option<&'static str> {
-    let name = group_and_kind(object);
-    RENDER_COMMANDS.iter().find(|(unrendered, _)| *unrendered == name).map(|(_, command)| *command)
-}
-
 /// Records an unsupported object in the diagnostics, by kind. If the kind is a misspelling of a built-in Kubernetes
 /// kind, marks the object as invalid instead.
 pub(crate) fn report_unsupported_object(file: u32, object: &Node, diagnostics: &mut Diagnostics) {
     let line = Line { file, ..Line::from(object.line) };
     let Some(kind) = kind_of(object) else { return diagnostics.add_unmodelled("output of the AWS CLI", line) };
-    if let Some(command) = manifest_render_command(object) {
-        let text = format!("its workloads are not in the input; render them with {command}, and pass the output to -f");
-        return diagnostics
-            .add_ignored_field(kind.to_owned(), IgnoredField { impact: Impact::Warn, text, count: 1, line });
-    }
     if known_fields::known_kinds().field_by_exact_key(&group_and_kind(object)).is_none()
         && reject_misspelled_kind(object, kind)
     {

@@ -1,6 +1,9 @@
 //! Lists the input files of a directory. Every file that looks like input is either read or reported in a warning.
-//! Unrelated files, such as a README, and ekssim's own output are skipped silently.
+//! Unrelated files, such as a README, and ekssim's own output are skipped silently. YAML and JSON
+//! files of other tools are counted.
 
+use super::format_detection::has_input_keys;
+use super::repository::KUSTOMIZATION_FILES;
 use crate::diagnostics::SkippedFile;
 use crate::import::terraform;
 use crate::problem::did_you_mean;
@@ -22,6 +25,8 @@ const TOML_SIZE_MAX_MIB: u64 = 4;
 const EXTENSIONS: [&str; 6] = ["yaml", "yml", "json", "jsonl", "ndjson", "tfstate"];
 /// The maximum number of entries to examine when checking whether a skipped subdirectory contains input files.
 const SEARCHED_ENTRIES_MAX: usize = 2_000;
+/// The number of bytes that are searched for the keys of an input file.
+const SEARCHED_BYTES_MAX: u64 = 1 << 20;
 /// The default directory for results and unfinished runs.
 const DEFAULT_OUT_DIRECTORY: &str = "ekssim-out";
 
@@ -33,7 +38,11 @@ pub(super) struct DirectoryListing {
     /// another cluster or tool, so the importer uses it only if it is valid for the other input.
     pub optional_settings: Vec<(PathBuf, String)>,
     pub skipped: Vec<SkippedFile>,
+    /// The YAML and JSON files that belong to other tools, such as `package.json`.
+    pub unrelated: Vec<PathBuf>,
     pub has_subdirectories: bool,
+    /// Whether a subdirectory that was to be read is a Helm chart or a kustomization.
+    pub has_unrendered_subdirectories: bool,
     /// Whether the directory itself contains Terraform source files.
     pub has_terraform_sources: bool,
 }
@@ -45,6 +54,7 @@ enum FileAction {
     ReadIfValid(String),
     /// The file is named in a warning with this text.
     Warn(String),
+    CountAsUnrelated,
     Ignore,
 }
 
@@ -67,6 +77,7 @@ impl DirectoryListing {
                 FileAction::Read => found.files.push(path),
                 FileAction::ReadIfValid(text) => found.optional_settings.push((path, text)),
                 FileAction::Warn(text) => found.skipped.push(SkippedFile { path, text }),
+                FileAction::CountAsUnrelated => found.unrelated.push(path),
                 FileAction::Ignore => {}
             }
         }
@@ -74,16 +85,25 @@ impl DirectoryListing {
     }
 
     fn add_subdirectory(&mut self, path: PathBuf, levels: usize) -> Result<(), String> {
-        if path.ends_with(".terraform") || is_own_output_directory(&path) {
+        if is_skipped_directory(&path) {
+            let is_tool_cache = [".git", ".terraform", ".terragrunt-cache"].iter().any(|name| path.ends_with(name));
+            if levels > 0 && is_hidden(&path) && !is_tool_cache && may_contain_input(&path) {
+                let text = "not read, because it is hidden. Pass it with its own -f".to_owned();
+                self.skipped.push(SkippedFile { path, text });
+            }
             return Ok(());
         }
         self.has_subdirectories = true;
-        if levels > 0 {
+        if levels > 0 && unrendered_directory_error(&path, &entries_of(&path).unwrap_or_default()).is_some() {
+            self.has_unrendered_subdirectories = true;
+        } else if levels > 0 {
             let inner = DirectoryListing::read(&path, levels - 1)?;
             self.files.extend(inner.files);
             self.optional_settings.extend(inner.optional_settings);
             self.skipped.extend(inner.skipped);
-        } else if !is_hidden(&path) && may_contain_input(&path) {
+            self.unrelated.extend(inner.unrelated);
+            self.has_unrendered_subdirectories |= inner.has_unrendered_subdirectories;
+        } else if may_contain_input(&path) {
             self.skipped.push(SkippedFile { path, text: "not read. Add -R to read subdirectories".to_owned() });
         }
         Ok(())
@@ -98,7 +118,11 @@ fn action_for_file(path: &Path) -> FileAction {
         };
     }
     if has_known_extension(path) {
-        return if is_own_result(path) { FileAction::Ignore } else { FileAction::Read };
+        return match () {
+            () if is_own_result(path) => FileAction::Ignore,
+            () if is_unrelated(path) => FileAction::CountAsUnrelated,
+            () => FileAction::Read,
+        };
     }
     if !path.is_file() {
         return FileAction::Ignore;
@@ -192,14 +216,33 @@ fn may_contain_input(directory: &Path) -> bool {
             return true;
         }
         if !path.is_dir() {
-            if is_toml(&path) || has_known_extension(&path) && !is_own_result(&path) {
+            if is_toml(&path) || has_known_extension(&path) && !is_own_result(&path) && !is_unrelated(&path) {
                 return true;
             }
-        } else if !is_hidden(&path) && !is_own_output_directory(&path) {
+        } else if !is_skipped_directory(&path) {
             pending.extend(entries_of(&path).unwrap_or_default());
         }
     }
     false
+}
+
+/// Whether a YAML or JSON file has nothing that any input has. An empty or unreadable file is not unrelated, because it
+/// can be the output of a command that failed.
+fn is_unrelated(path: &Path) -> bool {
+    let start = first_bytes_of(path, SEARCHED_BYTES_MAX);
+    let is_structured = start.lines().any(|line| line.trim_start().starts_with(['{', '[', '-']) || line.contains(':'));
+    is_structured
+        && !path.extension().is_some_and(|extension| extension != "yaml" && extension != "yml" && extension != "json")
+        && !has_input_keys(&start)
+        && !source::terraform::is_json_output(&start)
+        && terraform::unsupported_format_error(path, &start).is_none()
+        && metrics::unsupported_format_error(&start).is_none()
+        && Format::detect(start.as_bytes()) == Format::Other
+}
+
+/// Whether a subdirectory is never read: it is hidden, holds dependencies of a program, or is ekssim's own output.
+pub(super) fn is_skipped_directory(path: &Path) -> bool {
+    is_hidden(path) || path.ends_with("node_modules") || is_own_output_directory(path)
 }
 
 /// Whether a directory is ekssim's default output directory, or was written by `--patch`.
@@ -215,15 +258,19 @@ fn is_own_result(path: &Path) -> bool {
 }
 
 /// Returns the first 4 KiB of a file's text, or an empty string if `path` is not a readable, regular file.
-fn start_of(path: &Path) -> String {
+pub(super) fn start_of(path: &Path) -> String {
+    first_bytes_of(path, 1 << 12)
+}
+
+fn first_bytes_of(path: &Path, count: u64) -> String {
     let mut start = Vec::new();
     if path.is_file() {
-        _ = File::open(path).and_then(stream::utf8_reader).and_then(|text| text.take(1 << 12).read_to_end(&mut start));
+        _ = File::open(path).and_then(stream::utf8_reader).and_then(|text| text.take(count).read_to_end(&mut start));
     }
     String::from_utf8_lossy(&start).into_owned()
 }
 
-fn entries_of(directory: &Path) -> io::Result<Vec<PathBuf>> {
+pub(super) fn entries_of(directory: &Path) -> io::Result<Vec<PathBuf>> {
     fs::read_dir(directory)?.map(|entry| entry.map(|entry| entry.path())).collect()
 }
 
@@ -251,8 +298,7 @@ fn unrendered_directory_error(folder: &Path, paths: &[PathBuf]) -> Option<String
             "the directory is a Helm chart; render it first: helm template {folder} | ekssim ... -f -"
         ));
     }
-    let names = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
-    let built = names.into_iter().any(has);
+    let built = KUSTOMIZATION_FILES.into_iter().any(has);
     built.then(|| {
         format!("the directory is a kustomization; build it first: kustomize build {folder} | ekssim ... -f -")
     })

@@ -195,6 +195,21 @@ const RESPONSE_KEY_BY_ID_FIELD: [(&str, &str); 17] = [
     ("VpcId", "Vpcs"),
 ];
 
+/// Returns whether a text has a key that Kubernetes objects or AWS CLI responses have. The text need not be valid, so a
+/// damaged input file is still recognized.
+pub(super) fn has_input_keys(text: &str) -> bool {
+    let is_json = text.trim_start().starts_with(['{', '[']);
+    let has_key = |key: &str| {
+        // In YAML, a nested `cluster` or `addons` is common in the files of other tools.
+        is_json && text.contains(&format!("\"{key}\""))
+            || text
+                .lines()
+                .any(|line| line.trim_start_matches("- ").strip_prefix(key).is_some_and(|it| it.starts_with(':')))
+    };
+    let aws_keys = AWS_RESPONSE_KEYS.into_iter().chain(RESPONSE_KEY_BY_ID_FIELD.map(|(field, _)| field));
+    text.contains("apiVersion") || ["kind", "metadata", "items"].into_iter().chain(aws_keys).any(has_key)
+}
+
 /// Wraps an AWS CLI item in the top-level key that `--query nodegroup` or `--query Subnets` removed. Returns any other
 /// document unchanged.
 pub(super) fn restore_aws_response_key(node: Node) -> Node {

@@ -157,7 +157,7 @@ impl<'a> ObjectSink<'a> {
 }
 
 /// Whether an object is an eksctl `ClusterConfig`.
-fn is_eksctl_config(node: &Node) -> bool {
-    let text = |key: &str| node.get(key).and_then(|entry| entry.node.text()).unwrap_or_default();
+pub(super) fn is_eksctl_config(node: &Node) -> bool {
+    let text = |key: &str| node.peek(key).and_then(Node::text).unwrap_or_default();
     text("kind") == "ClusterConfig" && text("apiVersion").starts_with("eksctl.io/")
 }

@@ -1,6 +1,7 @@
 //! Expands the arguments of `-f` into files, as kubectl does.
 
 use super::directory::{DirectoryListing, is_toml};
+use super::repository::Repository;
 use crate::diagnostics::{Diagnostics, SkippedFile};
 use crate::problem::InputError;
 use sim_kernel::internal::SortedSet;
@@ -49,6 +50,7 @@ pub(super) fn expand_arguments(
 ) -> (Vec<InputFile>, Vec<InputError>) {
     let (mut inputs, mut errors, mut seen) = (Vec::new(), Vec::new(), SortedSet::new());
     let (mut settings, mut skipped): (Vec<(PathBuf, String)>, Vec<SkippedFile>) = (Vec::new(), Vec::new());
+    let mut unrelated: Vec<PathBuf> = Vec::new();
     let canonical = |file: &Path| file.canonicalize().unwrap_or_else(|_| file.to_owned());
     for path in paths {
         let stdin_selector = path.to_str().and_then(|text| text.strip_prefix("-#"));
@@ -75,8 +77,9 @@ pub(super) fn expand_arguments(
                 }));
                 settings.extend(found.optional_settings);
                 skipped.extend(found.skipped);
+                unrelated.extend(found.unrelated);
             }
-            Err(why) => errors.push(InputError::new(path, 0, "", why)),
+            Err(error) => errors.push(error),
         }
     }
     settings.retain(|(path, _)| seen.insert(canonical(path)));
@@ -88,6 +91,12 @@ pub(super) fn expand_arguments(
         is_stdin: false,
     });
     inputs.splice(first_toml..first_toml, settings);
+    unrelated.retain(|path| seen.insert(canonical(path)));
+    if let Some(first) = unrelated.first() {
+        let others = if unrelated.len() > 1 { format!(", like {} more", unrelated.len() - 1) } else { String::new() };
+        let text = format!("not read{others}, because it has neither apiVersion nor kind");
+        diagnostics.skipped_files.push(SkippedFile { path: first.clone(), text });
+    }
     for file in skipped {
         let path = canonical(&file.path);
         // Do not report a file or subdirectory as skipped if another argument names it or a file inside it.
@@ -108,25 +117,36 @@ fn split_selector(path: &Path) -> (&Path, Option<&str>) {
 }
 
 /// Returns the path itself if it is a file, or the input files of a directory.
-fn input_files_at(path: &Path, recursive: bool) -> Result<DirectoryListing, String> {
+fn input_files_at(path: &Path, recursive: bool) -> Result<DirectoryListing, InputError> {
+    let error = |problem: String| InputError::new(path, 0, "", problem);
     if !path.is_dir() {
         return Ok(DirectoryListing { files: vec![path.to_owned()], ..DirectoryListing::default() });
     }
-    let found = DirectoryListing::read(path, if recursive { DEPTH_MAX } else { 0 })?;
+    let found = DirectoryListing::read(path, if recursive { DEPTH_MAX } else { 0 }).map_err(error)?;
+    let is_empty = found.files.is_empty() && found.optional_settings.is_empty();
+    if found.has_unrendered_subdirectories || is_empty {
+        let repository = Repository::scan(path);
+        if found.has_unrendered_subdirectories || repository.has_sources() && !found.has_terraform_sources {
+            return Err(repository.inventory(path));
+        }
+    }
     let is_yaml = |file: &PathBuf| file.extension().is_some_and(|extension| extension == "yaml" || extension == "yml");
     if found.has_terraform_sources && (path.join(".terraform").is_dir() || !found.files.iter().any(is_yaml)) {
-        return Err(format!(
+        return Err(error(format!(
             "expected manifests, plans or states, found a Terraform working directory; run: terraform -chdir={} show \
-             -json > state.json",
+             -json > state.json. A state has few workloads, so add their manifests, or use ekssim snapshot",
             path.display()
-        ));
+        )));
     }
-    if !found.files.is_empty() || !found.optional_settings.is_empty() {
+    if !is_empty {
         return Ok(found);
     }
-    let missing = "no manifests (.yaml, .yml or .json files)";
-    Err(match found.has_subdirectories {
+    let missing = match found.unrelated.len() {
+        0 => "no manifests (.yaml, .yml or .json files)",
+        _ => "no manifests (.yaml, .yml or .json files with apiVersion and kind)",
+    };
+    Err(error(match found.has_subdirectories && !recursive {
         true => format!("the directory contains {missing}, only subdirectories; add -R to read them"),
         false => format!("the directory contains {missing}"),
-    })
+    }))
 }

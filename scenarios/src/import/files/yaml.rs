@@ -1,6 +1,6 @@
 //! Reads YAML from a stream, one document at a time. A long list is read one item at a time.
 
-use super::object_sink::ObjectSink;
+use super::object_sink::{self, ObjectSink};
 use super::{InputItem, fast_yaml, helm_output};
 use crate::problem::InputError;
 use crate::yaml::{Documents, Node, Value, parse_fragment};
@@ -159,9 +159,13 @@ impl Document {
             objects.emit(InputItem::Eksctl("\n".repeat(self.before_items.line - 1) + &text));
             return Ok(());
         }
-        parse_roots(&text, self.before_items.line, objects)?
-            .into_iter()
-            .try_for_each(|node| objects.process_document(node))
+        let roots = parse_roots(&text, self.before_items.line, objects)?;
+        // A `ClusterConfig` in flow style or with quoted keys is recognized only once it is parsed.
+        if roots.iter().any(object_sink::is_eksctl_config) {
+            objects.emit(InputItem::Eksctl("\n".repeat(self.before_items.line - 1) + &text));
+            return Ok(());
+        }
+        roots.into_iter().try_for_each(|node| objects.process_document(node))
     }
 
     /// Finishes a list that was parsed item by item. Parses the fields around `items`, and processes the items that

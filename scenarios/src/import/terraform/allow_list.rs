@@ -39,8 +39,23 @@ const MANAGED_RESOURCE_ATTRIBUTES: &[(&str, &str)] = &[
          mixed_instances_policy.instances_distribution.on_demand_percentage_above_base_capacity:n \
          mixed_instances_policy.launch_template.launch_template_specification.launch_template_id \
          mixed_instances_policy.launch_template.launch_template_specification.launch_template_name \
-         mixed_instances_policy.launch_template.override.instance_type",
+         mixed_instances_policy.launch_template.launch_template_specification.version:* launch_template.version:* \
+         mixed_instances_policy.launch_template.override.instance_type instance_refresh.strategy instance_refresh.triggers:l \
+         instance_refresh.preferences.min_healthy_percentage:n target_group_arns:l",
     ),
+    (
+        "aws_lb_listener aws_alb_listener",
+        "default_action.target_group_arn default_action.forward.target_group.arn \
+         default_action.forward.target_group.weight:n",
+    ),
+    (
+        "aws_lb_listener_rule aws_alb_listener_rule",
+        "action.target_group_arn action.forward.target_group.arn action.forward.target_group.weight:n",
+    ),
+    ("aws_lb_target_group aws_alb_target_group", "target_type"),
+    ("aws_lb_target_group_attachment aws_alb_target_group_attachment", "target_group_arn"),
+    ("aws_autoscaling_attachment", "autoscaling_group_name lb_target_group_arn alb_target_group_arn"),
+    ("aws_autoscaling_traffic_source_attachment", "autoscaling_group_name traffic_source.identifier"),
     ("aws_vpc", "cidr_block default_route_table_id main_route_table_id default_security_group_id"),
     ("aws_vpc_ipv4_cidr_block_association", "vpc_id cidr_block"),
     ("aws_subnet aws_default_subnet", SUBNET_ATTRIBUTES),
@@ -209,7 +224,7 @@ fn has_prefix(type_name: &str, prefixes: &str) -> bool {
 /// Whether the resources of a type are part of the simulated cluster.
 pub(super) fn is_simulated_type(type_name: &str) -> bool {
     schema_of_type(ResourceMode::Managed, type_name).is_some()
-        && !type_name.contains("network_acl")
+        && !["network_acl", "lb_", "_attachment"].iter().any(|part| type_name.contains(part))
         && UNIMPORTED_WORKLOAD_TYPES.split_whitespace().all(|unimported| unimported != type_name)
 }
 

@@ -15,7 +15,10 @@ use std::fmt;
 const IMMUTABLE_NODE_GROUP_ATTRIBUTES: [&str; 6] =
     ["node_group_name", "instance_types", "capacity_type", "ami_type", "disk_size", "subnet_ids"];
 /// The attributes that the importer reads only in part. A change to one of these attributes might not be simulated.
-const PARTLY_IMPORTED_ATTRIBUTES: [&str; 2] = ["user_data", "user_data_base64"];
+const PARTLY_IMPORTED_ATTRIBUTES: [&str; 3] = ["user_data", "user_data_base64", "target_group_arns"];
+/// The attributes of `aws_autoscaling_group` whose change starts an instance refresh, which by default keeps 90 % of the
+/// instances healthy. Source: the documentation of that resource.
+const REFRESH_TRIGGERS: [&str; 3] = ["launch_configuration", "launch_template", "mixed_instances_policy"];
 
 /// A Terraform resource that is created, deleted, replaced or updated. Updates of only tags and descriptions do not
 /// count.
@@ -40,14 +43,16 @@ pub(crate) struct ResourceChange {
     pub old_id: Option<String>,
 }
 
-/// Whether EKS replaces the nodes of a managed node group that is updated.
+/// How the nodes of a node group that is updated are replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum NodeReplacement {
     No,
-    /// Nodes are replaced for a new Kubernetes version, AMI or launch template.
-    Yes,
-    /// Nodes are replaced for a launch template version that differs only in tags.
-    ForTagsOnly,
+    /// EKS replaces them for a new Kubernetes version, AMI or launch template version, even if only its tags differ.
+    RollingUpdate,
+    /// Auto Scaling replaces self-managed nodes for a new launch template or instance types.
+    InstanceRefresh {
+        min_healthy_percent: u32,
+    },
 }
 
 /// The location of a resource: the index of its plan or state, and its index within that document.
@@ -67,20 +72,14 @@ pub(in crate::import) fn diff_resources(
     keep_preserved_add_ons(before, after);
     let mut changes = unsimulated_resource_changes(before, after);
     let pairs = pair_resources(before, after);
-    let (templates, rest): (Vec<_>, Vec<_>) = pairs.into_iter().partition(|(old, new)| {
-        let resource = new.map(|at| resource_at(after, at)).or(old.map(|at| resource_at(before, at)));
-        resource.is_some_and(|resource| resource.type_name == "aws_launch_template")
-    });
-    // Launch templates come first, because the node groups depend on how they change.
-    let mut unchanged_templates = SortedSet::new();
-    for (old, new) in templates.into_iter().chain(rest) {
+    for (old, new) in pairs {
         let old_document = old.map_or(0, |(document, _)| document);
         let mut old = old.map(|(document, index)| &mut before[document].1.root_module.resources[index]);
         // A deleted resource has no position in `after`, so use the index of its document in `before`. For a plan,
         // `before` and `after` list their documents in the same order.
         let document = new.map_or(old_document.min(after.len() - 1), |(document, _)| document);
         let PlanOrState { root_module: root, prior_state: prior, stale_resources, .. } = &mut after[document].1;
-        let mut new = new.map(|(_, index)| &mut root.resources[index]);
+        let new = new.map(|(_, index)| &mut root.resources[index]);
         if let (Some(old), Some(new)) = (&mut old, &new) {
             old.copy_address_from(new);
         }
@@ -88,10 +87,7 @@ pub(in crate::import) fn diff_resources(
             .extend(old.as_deref().filter(|old| prior_state::leaves_stale_references(old, new.as_deref())).cloned());
         let address = new.as_deref().or(old.as_deref()).map_or("", |resource| &resource.address);
         let planned = prior.as_ref().and_then(|prior| prior.actions.get(address).copied());
-        match classify_change(old.as_deref(), new.as_deref_mut(), planned, &unchanged_templates) {
-            Some(change) => changes.push(change),
-            None => unchanged_templates.extend(new.and_then(|it| it.text("id").map(str::to_owned))),
-        }
+        changes.extend(classify_change(old.as_deref(), new, planned));
     }
     changes.compact_sort_by(|a, b| (a.action, &a.address).cmp(&(b.action, &b.address)));
     changes
@@ -205,13 +201,11 @@ impl fmt::Display for ChangeVerb {
     }
 }
 
-/// Classifies the change of one resource, or returns `None` if nothing relevant changes. `unchanged_templates` holds the IDs
-/// of the launch templates that are unchanged except for their tags.
+/// Classifies the change of one resource, or returns `None` if nothing relevant changes.
 fn classify_change(
     old: Option<&Resource>,
     new: Option<&mut Resource>,
     planned: Option<Action>,
-    unchanged_templates: &SortedSet<String>,
 ) -> Option<ResourceChange> {
     let action = match (old, new.as_deref()) {
         (Some(old), Some(new)) => planned.filter(|it| *it != Action::Delete).unwrap_or_else(|| infer_action(old, new)),
@@ -225,7 +219,7 @@ fn classify_change(
         either.type_name != "aws_route" || either.text("destination_cidr_block").is_some_and(is_default_route);
     (change.is_from_plan, change.old_id) = (planned.is_some(), old.and_then(|old| old.text("id")).map(str::to_owned));
     let (Action::Update, Some(old), Some(new)) = (action, old, new) else { return Some(change) };
-    change.node_replacement = node_replacement_of(old, new, unchanged_templates);
+    change.node_replacement = node_replacement_of(old, new);
     let mut attributes = Value::Object(std::mem::take(&mut new.attributes));
     change.has_unknown_values =
         restore_unknown_values(&mut attributes, &mut new.after_unknown, &Value::Object(old.attributes.clone()));
@@ -253,18 +247,23 @@ fn infer_action(old: &Resource, new: &Resource) -> Action {
     }
 }
 
-fn node_replacement_of(old: &Resource, new: &Resource, unchanged_templates: &SortedSet<String>) -> NodeReplacement {
+fn node_replacement_of(old: &Resource, new: &Resource) -> NodeReplacement {
     let differs = |path: &str| new.is_unknown(path) || old.get(path) != new.get(path);
-    if new.type_name != "aws_eks_node_group" {
-        NodeReplacement::No
-    } else if differs("version") || differs("release_version") {
-        NodeReplacement::Yes
-    } else if !differs("launch_template.version") {
-        NodeReplacement::No
-    } else if new.text("launch_template.id").is_some_and(|id| unchanged_templates.contains(id)) {
-        NodeReplacement::ForTagsOnly
-    } else {
-        NodeReplacement::Yes
+    let has_other_template = || {
+        REFRESH_TRIGGERS
+            .into_iter()
+            .chain(new.texts("instance_refresh.triggers"))
+            .any(|key| new.contains_unknown_value(key) || differs(key))
+    };
+    match new.type_name.as_str() {
+        "aws_eks_node_group" if ["version", "release_version", "launch_template.version"].into_iter().any(differs) => {
+            NodeReplacement::RollingUpdate
+        }
+        "aws_autoscaling_group" if new.get("instance_refresh.strategy").is_some() && has_other_template() => {
+            let percent = new.count("instance_refresh.preferences.min_healthy_percentage");
+            NodeReplacement::InstanceRefresh { min_healthy_percent: percent.map_or(90, |it| it.min(100) as u32) }
+        }
+        _ => NodeReplacement::No,
     }
 }
 
@@ -311,6 +310,7 @@ fn restore_unknown_values(new: &mut Value, unknown: &mut Value, old: &Value) -> 
 fn is_reference_attribute(key: &str) -> bool {
     key.ends_with("_id")
         || key.ends_with("_ids")
+        || key.contains("target_group")
         || ["id", "security_groups", "vpc_zone_identifier", "launch_configuration", "route", "ingress", "egress"]
             .contains(&key)
 }

@@ -14,7 +14,6 @@ use super::output::TranslationOutput;
 use super::resources::Resource;
 use crate::scenario::node_group_discovery::standard_discovery_tags;
 use serde_json::{Value, json};
-use sim_eks::internal::{ListStyle, short_list};
 use values::HelmValues;
 
 const KARPENTER_CHART: &str = "karpenter";
@@ -29,22 +28,21 @@ pub(super) fn translate(inventory: &Inventory, cluster: &SelectedCluster<'_>, ou
     let has_workloads = observed.has_workloads || output.kinds().any(is_workload_kind);
     let has_pools =
         observed.names_of_kind("NodePool").next().is_some() || output.kinds().any(|kind| kind == "NodePool");
-    let mut unsupported_releases = Vec::new();
     for release in cluster.resources_of_types(inventory, "helm_release") {
         let (chart, name) = (supported_chart(release), release.text("name").unwrap_or(&release.name));
-        let is_named = |workload: &str| {
-            workload.rsplit('/').next().is_some_and(|workload| workload.contains(chart.unwrap_or(name)))
+        let Some(chart) = chart else {
+            if !name.ends_with("-crd") && !name.ends_with("-crds") {
+                output.add_unrendered_release(release, name);
+            }
+            continue;
         };
+        let is_named = |workload: &str| workload.rsplit('/').next().is_some_and(|workload| workload.contains(chart));
         let running = ["Deployment", "StatefulSet", "DaemonSet"]
             .iter()
             .find_map(|it| observed.names_of_kind(it).find(|it| is_named(it)));
         if running.is_some() && observed.takes_precedence {
             continue;
         }
-        let Some(chart) = chart else {
-            unsupported_releases.extend(Some(release).filter(|_| !name.ends_with("-crd") && !name.ends_with("-crds")));
-            continue;
-        };
         // A built-in scenario runs its example pods only if the input has no workloads. Do not let this Deployment
         // alone displace those pods.
         if chart == LOAD_BALANCER_CONTROLLER_CHART && !has_workloads {
@@ -74,16 +72,6 @@ pub(super) fn translate(inventory: &Inventory, cluster: &SelectedCluster<'_>, ou
         if let Some(priorities) = values.get("expanderPriorities").filter(|_| chart == CLUSTER_AUTOSCALER_CHART) {
             output.add_json_object(release, &expander_config_map(release, priorities));
         }
-    }
-    if let Some(first) = unsupported_releases.first().filter(|_| !observed.has_pods) {
-        let names: Vec<&str> =
-            unsupported_releases.iter().map(|release| release.text("name").unwrap_or(&release.name)).collect();
-        let text = format!(
-            "the pods of {} are not simulated, because Terraform does not store their manifests; add the output of helm \
-             get manifest, or a snapshot",
-            short_list(&names, 5, ListStyle::Commas)
-        );
-        output.warn(first, "Helm releases", text);
     }
 }
 

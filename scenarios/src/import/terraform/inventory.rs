@@ -19,7 +19,7 @@ pub(super) struct InventoryEntry {
 #[derive(Debug, Default)]
 pub(super) struct Inventory {
     by_type: SortedMap<String, ResourcesOfType>,
-    /// The previous versions of the routes, rules and NAT gateways that a plan deletes or changes.
+    /// The previous versions of the routes, rules, attachments and NAT gateways that a plan deletes or changes.
     pub stale_resources: Vec<InventoryEntry>,
     /// Whether any `aws_ec2_tag` resource sets a tag that Kubernetes controllers read. The importer does not track
     /// which resource gets the tag, so any subnet may have it.

@@ -196,6 +196,10 @@ impl NodeGroupTranslator<'_, '_, '_> {
                 "a label or taint is computed at boot or is not valid, and is ignored",
             );
         }
+        if user_data.has_reservations && !self.output.observed.has_nodes {
+            let text = "it reserves resources, which is ignored, so real nodes may fit fewer pods than simulated";
+            self.output.warn(group, "user_data", text);
+        }
         for path in ["labels", "taint"].into_iter().filter(|path| group.is_unknown(path)) {
             self.output.warn(group, path, "unknown until apply, so the nodes are assumed to have none");
         }

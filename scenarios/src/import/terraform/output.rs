@@ -5,6 +5,7 @@ use super::observed_objects::{self, ObservedObjects};
 use super::{DeclaredObject, TranslatedObject};
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::import::fields::json_to_node;
+use crate::import::releases::Release;
 use crate::scenario::terraform_addresses::TerraformAddresses;
 use crate::yaml::Node;
 use serde_json::{Value, json};
@@ -16,6 +17,8 @@ pub(super) struct TranslationOutput<'a> {
     pub addresses: TerraformAddresses,
     /// The numbers of the files that are plans.
     pub plan_files: Vec<u32>,
+    pub has_unknown_routes: bool,
+    pub releases: Vec<Release>,
     objects: Vec<TranslatedObject>,
     /// The synthetic line numbers of the Terraform resources that are overridden by an object in another input file.
     overridden_resource_lines: Vec<crate::scenario::tree::Line>,
@@ -24,7 +27,16 @@ pub(super) struct TranslationOutput<'a> {
 impl<'a> TranslationOutput<'a> {
     pub fn new(observed: &'a ObservedObjects, diagnostics: &'a mut Diagnostics) -> Self {
         let (addresses, plan_files, objects, replaced) = Default::default();
-        TranslationOutput { observed, diagnostics, addresses, plan_files, objects, overridden_resource_lines: replaced }
+        TranslationOutput {
+            observed,
+            diagnostics,
+            addresses,
+            plan_files,
+            has_unknown_routes: false,
+            releases: Vec::new(),
+            objects,
+            overridden_resource_lines: replaced,
+        }
     }
 
     /// Adds an AWS CLI response or a Kubernetes object.
@@ -44,6 +56,12 @@ impl<'a> TranslationOutput<'a> {
         }
         object.set_line_recursively(source.line.number as usize);
         self.objects.push((source.line.file, object));
+    }
+
+    /// Adds a Helm release whose manifests Terraform does not store.
+    pub fn add_unrendered_release(&mut self, source: &InventoryEntry, name: &str) {
+        self.addresses.insert(source.line, &source.address);
+        self.releases.push(Release::of_terraform(name, source.text("namespace"), source.line));
     }
 
     /// Warns of an assumption or a misconfiguration that can change whether a scenario passes.

@@ -8,8 +8,11 @@ use super::resources::{Resource, ResourceMode};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The resource types whose deletion can leave a stale copy or ID in another resource. Route tables and security groups
-/// hold inline copies of their routes and rules. A route holds the ID of its NAT gateway.
-const STALE_REFERENCE_TYPES: [&str; 5] = [
+/// hold inline copies of their routes and rules. A route holds the ID of its NAT gateway, and an Auto Scaling group the
+/// target groups that are attached to it.
+const STALE_REFERENCE_TYPES: [&str; 7] = [
+    "aws_autoscaling_attachment",
+    "aws_autoscaling_traffic_source_attachment",
     "aws_route",
     "aws_security_group_rule",
     "aws_vpc_security_group_ingress_rule",

@@ -44,6 +44,7 @@ pub(super) fn translate(inventory: &Inventory, output: &mut TranslationOutput<'_
             let text = "a subnet, route table or gateway that it refers to is unknown until apply, so the \
                         routes are ignored, and at most one of the NAT gateways is assumed to serve all zones";
             output.warn(unknown, "routes", text);
+            output.has_unknown_routes = true;
             return false;
         }
     };

@@ -2,6 +2,7 @@
 //! TOML. User data may hold secrets, so only valid labels, taints and the pod limit are kept.
 
 use super::observed_objects::text;
+use crate::catalogue::mentions_reservations;
 use crate::scenario::tree::{self, Item};
 use crate::yaml::{Node, parse_fragment};
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -21,6 +22,8 @@ pub(super) struct UserData {
     pub ami_type_prefix: Option<&'static str>,
     /// Whether a label or taint was ignored, because it is invalid or is computed when the node boots.
     pub has_ignored_settings: bool,
+    /// Whether it changes what the kubelet reserves, which is not read.
+    pub has_reservations: bool,
 }
 
 impl UserData {
@@ -28,7 +31,7 @@ impl UserData {
     pub fn read(given: &str) -> UserData {
         let decoded = decode_base64(given).map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
         let script = decoded.as_deref().unwrap_or(given).replace("\r\n", "\n");
-        let mut found = UserData::default();
+        let mut found = UserData { has_reservations: mentions_reservations(&script), ..UserData::default() };
         if script.contains("settings.kubernetes") {
             found.ami_type_prefix = Some("BOTTLEROCKET_");
             found.read_bottlerocket_toml(&script);

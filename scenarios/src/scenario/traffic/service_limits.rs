@@ -7,6 +7,7 @@ use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::tree::Line;
 use sim_eks::Model;
 use sim_eks::objects::{DowntimeLimit, ServiceLimit, ServiceLimits};
+use sim_eks::plan::{Note, NoteKind};
 use sim_eks::quantity::parse_duration;
 use sim_eks::spec::{ServiceGraph, Spec};
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
@@ -20,7 +21,12 @@ pub(super) fn are_enabled(file: &Fields) -> bool {
 
 /// Stores the limits in the model, whose service map must be complete.
 pub(super) fn resolve(file: &Fields, directory: &TargetDirectory, model: &mut Model, errors: &mut Errors) {
-    let limits = file.table(KEY).map(|table| read(table, &Names::of(model, directory), errors));
+    let limits = file.table(KEY).map(|table| {
+        let names = Names::of(model, directory);
+        let warning = |text| Note { kind: NoteKind::Warning, place: String::new(), field: KEY.to_owned(), text };
+        model.notes.extend(conflicts(table, &names).into_iter().map(warning));
+        read(table, &names, errors)
+    });
     model.objects.service_limits = limits.or_else(|| are_enabled(file).then(ServiceLimits::default));
 }
 
@@ -64,6 +70,21 @@ fn read(table: &Fields, names: &Names, errors: &mut Errors) -> ServiceLimits {
         }
     }
     limits
+}
+
+/// Describes each pair of entries that give one service different limits under two of its names.
+fn conflicts(table: &Fields, names: &Names) -> Vec<String> {
+    let (mut latest, mut found) = (SortedMap::new(), Vec::new());
+    for entry in table.leaves("services").into_iter().flatten() {
+        let Ok(service) = names.find_service(&entry.path) else { continue };
+        if let Some(earlier) =
+            latest.insert(service, entry).filter(|it| parse_limit(&it.text) != parse_limit(&entry.text))
+        {
+            let [earlier, later] = [earlier, entry].map(|it| format!("{} = {}", quoted(&it.path), quoted(&it.text)));
+            found.push(format!("{earlier} and {later} both name {service}, and the second applies"));
+        }
+    }
+    found
 }
 
 fn parse_limit(text: &str) -> Result<DowntimeLimit, String> {

@@ -177,7 +177,7 @@ fn helm_releases_become_autoscalers() {
     assert!(import_texts(&[EKS_STATE, VPC_STATE, &releases]).scenario().contains("kind = \"cluster-autoscaler\""));
     assert!(
         warnings_text(&import_checked_model(&[EKS_STATE, VPC_STATE, &releases]))
-            .contains("the pods of redis are not simulated")
+            .contains("render them with helm get manifest")
     );
 }
 

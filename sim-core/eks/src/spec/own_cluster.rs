@@ -12,6 +12,30 @@ impl<'m> Spec<'m> {
     pub const NOT_APPLICABLE_FIELD: &'static str = "own_cluster.requires";
     /// The `Note::field` of the note that marks the variants as secondary to the result for the user's cluster.
     pub const SECONDARY_VARIANTS_FIELD: &'static str = "own_cluster.variants";
+    /// The start of the `Note::field` of a warning about a release whose workloads are not in the input. The release's
+    /// kind and name follow, as in `unrendered HelmRelease app/shop`.
+    pub const UNRENDERED_FIELD_PREFIX: &'static str = "unrendered ";
+    /// The start of the `Note::field` of a warning about an admission policy that changes pods. The fields that it
+    /// changes follow, as in `mutated tolerations nodeSelector`.
+    pub const MUTATED_FIELD_PREFIX: &'static str = "mutated ";
+
+    /// Returns the warning about a policy that may change one of `fields`, which are fields of Kubernetes objects.
+    pub fn warning_about_mutation_of(self, fields: &[&str]) -> Option<&'m str> {
+        let changes_any = |field: &str| {
+            field
+                .strip_prefix(Self::MUTATED_FIELD_PREFIX)
+                .is_some_and(|all| all.split(' ').any(|it| fields.contains(&it)))
+        };
+        self.plan.notes.iter().find(|note| changes_any(&note.field)).map(|note| note.text.as_str())
+    }
+
+    /// Returns the kind and the name of each release, such as a Flux HelmRelease, whose workloads are not in the input.
+    pub fn unrendered_releases(self) -> impl Iterator<Item = (&'m str, &'m str)> {
+        self.plan
+            .notes
+            .iter()
+            .filter_map(|note| note.field.strip_prefix(Self::UNRENDERED_FIELD_PREFIX)?.split_once(' '))
+    }
 
     /// Returns whether a report shows the variants only in its details, because the main result is for the user's
     /// unchanged cluster.

@@ -20,6 +20,14 @@ pub(super) enum NodeSource {
 }
 
 impl NodeSource {
+    pub fn display_name(&self) -> String {
+        match self {
+            NodeSource::NodeGroup(name) => format!("node group {name}"),
+            NodeSource::NodePool(name) => format!("NodePool {name}"),
+            NodeSource::FargateProfile(name) => format!("Fargate profile {name}"),
+        }
+    }
+
     /// Returns a scenario key and the name of this node group, NodePool or Fargate profile, such as `("node_groups",
     /// "general")`. The table of a subnet or security group lists the name under that key.
     pub fn scenario_key_and_name(&self) -> (&'static str, &str) {

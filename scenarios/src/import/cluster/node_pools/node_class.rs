@@ -1,6 +1,7 @@
 //! An EC2NodeClass of Karpenter, or a NodeClass of EKS Auto Mode.
 
 use super::Object;
+use crate::catalogue::mentions_reservations;
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::quantity::parse_memory;
 use crate::scenario::table_builder::Table;
@@ -29,6 +30,11 @@ impl NodeClass {
                 ignored.join(", ")
             );
             diagnostics.warnings.push(Diagnostic { line, subject: format!("{kind} {name}"), text });
+        }
+        if class.node.peek("spec").and_then(|spec| spec.peek("userData")?.text()).is_some_and(mentions_reservations) {
+            let text =
+                "its userData reserves resources, which is ignored, so real nodes may fit fewer pods than simulated";
+            diagnostics.warnings.push(Diagnostic { line, subject: format!("{kind} {name}"), text: text.to_owned() });
         }
         if let Some(condition) = failed_condition(class) {
             let text = format!(

@@ -1,4 +1,4 @@
-//! Transitions for node groups that are deleted, replaced or updated.
+//! Transitions for node groups that are deleted or replaced.
 //!
 //! The simulation starts with the old node groups at their current size, and the new node groups at size 0.
 //!
@@ -6,19 +6,16 @@
 //! terminates the nodes even if pods remain. The nodes of a deleted Auto Scaling group are not drained. Source: the EKS
 //! user guide, "Delete a managed node group from your cluster".
 
-use super::{Context, Steps, Transition, quote_string};
+use super::{Context, FIRST_STEP_AT_S, Steps, Transition, quote_string};
 use crate::import::comparison::edits::{self, PathSegment};
 use crate::import::comparison::grouping::EditTopic;
 use crate::import::comparison::scenario_trees::{EKSCTL_KEY, key_segment};
 use crate::import::comparison::sides::{AFTER, BEFORE};
-use crate::import::terraform::{Action, NodeReplacement};
+use crate::import::terraform::Action;
 use crate::scenario::tree::{Item, Node};
-use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::{Cluster, NodeGroup};
 use sim_kernel::internal::CompactSort;
 
-/// The simulated time at which the first step of the change is applied, in seconds.
-const FIRST_STEP_AT_S: u32 = 120;
 /// The assumed time that the deletion of a node group takes, in seconds.
 const DELETION_DURATION_S: u32 = 330;
 /// The assumed time from the start of a node group's creation until its instances launch, in seconds.
@@ -35,7 +32,16 @@ struct NodeGroupChange<'a> {
     address: Option<&'a str>,
 }
 
-fn find_group<'c>(cluster: &'c Cluster, name: Option<&str>) -> Option<&'c NodeGroup> {
+/// The order in which the old groups go and the new ones come.
+#[derive(Clone, Copy, PartialEq)]
+enum Order {
+    AsPlanned,
+    CreateFirst,
+    /// Like `CreateFirst`, but the old nodes are drained one at a time instead of being deleted.
+    CreateAndDrain,
+}
+
+pub(super) fn find_group<'c>(cluster: &'c Cluster, name: Option<&str>) -> Option<&'c NodeGroup> {
     cluster.node_groups.iter().find(|group| Some(group.name.as_str()) == name && group.pool.is_none())
 }
 
@@ -60,13 +66,18 @@ fn node_group_changes<'a>(context: &'a Context<'_>) -> Vec<NodeGroupChange<'a>> 
     let group_change =
         |old, new, action| NodeGroupChange { old, new, action, is_from_terraform_plan: false, address: None };
     let is_eksctl = context.trees.before.get(EKSCTL_KEY).is_some();
+    let has_observed_nodes = context.trees.before.get("observed_nodes").is_some();
     let removed = before.node_groups.iter().filter(|old| old.pool.is_none()).filter_map(|old| {
         match find_group(after, Some(&old.name)) {
             None => Some(group_change(Some(old), None, Action::Delete)),
             // eksctl cannot change the instance types or zones of a group, and two groups cannot have the same name. So
             // the old group must be deleted first.
-            Some(new) if is_eksctl && (&old.offerings, &old.zones) != (&new.offerings, &new.zones) => {
+            Some(new) if is_eksctl && has_other_nodes(old, new) => {
                 Some(group_change(Some(old), Some(new), Action::Replace))
+            }
+            // The instance types of observed nodes can differ by chance.
+            Some(new) if !has_observed_nodes && has_other_nodes(old, new) => {
+                Some(group_change(Some(old), Some(new), Action::CreateBeforeDestroy))
             }
             Some(_) => None,
         }
@@ -74,6 +85,17 @@ fn node_group_changes<'a>(context: &'a Context<'_>) -> Vec<NodeGroupChange<'a>> 
     let created =
         after.node_groups.iter().filter(|new| new.pool.is_none() && find_group(before, Some(&new.name)).is_none());
     removed.chain(created.map(|new| group_change(None, Some(new), Action::Create))).collect()
+}
+
+/// Returns whether the groups differ in a setting that only new nodes can have.
+fn has_other_nodes(old: &NodeGroup, new: &NodeGroup) -> bool {
+    let instances = |group: &NodeGroup| -> Vec<_> {
+        group.offerings.iter().map(|it| (it.instance_type.clone(), it.spot, it.allocatable)).collect()
+    };
+    let has_other_pod_limit = new.max_pods_given && old.offerings[0].max_pods != new.offerings[0].max_pods;
+    instances(old) != instances(new)
+        || has_other_pod_limit
+        || (&old.zones, old.ami, old.volume_gib) != (&new.zones, new.ami, new.volume_gib)
 }
 
 /// Returns the transition in which node groups are deleted and their replacements are created.
@@ -98,16 +120,19 @@ pub(super) fn replacement_transition(context: &Context<'_>) -> Option<Transition
          its creation starts{}",
         if first.is_from_terraform_plan { "" } else { ". No plan states the order" }
     );
+    let is_order_free = has_new && !first.is_from_terraform_plan && first.action != Action::Replace;
     Some(Transition {
         is_routine: advice.is_none() || !first.is_from_terraform_plan,
-        safer_steps: advice.map(|_| replacement_steps(&group_changes, &names, true)),
+        safer_steps: advice.map(|_| replacement_steps(&group_changes, &names, Order::CreateFirst)),
+        gradual_steps: Some(replacement_steps(&group_changes, &names, Order::CreateAndDrain)),
+        evicts_pods: true,
         advice: advice.map(str::to_owned),
         assumption: Some(assumption),
         resource_addresses: group_changes.iter().filter_map(|change| change.address.map(str::to_owned)).collect(),
         planned_steps: replacement_steps(
             &group_changes,
             &names,
-            has_new && !first.is_from_terraform_plan && first.action != Action::Replace,
+            if is_order_free { Order::CreateFirst } else { Order::AsPlanned },
         ),
         ..Transition::new(
             "node-groups",
@@ -142,30 +167,34 @@ fn title_and_advice(change: &NodeGroupChange<'_>, has_new: bool) -> (&'static st
 
 /// Returns the scenario steps that delete the old node groups and scale the new ones up. `names` holds the name that
 /// each new group has in the simulation.
-fn replacement_steps(group_changes: &[NodeGroupChange<'_>], names: &[Option<String>], creates_first: bool) -> Steps {
+fn replacement_steps(group_changes: &[NodeGroupChange<'_>], names: &[Option<String>], order: Order) -> Steps {
     let scale = |name: &str, [min, desired, max]: [u32; 3], at_s: u32| {
         let sizes = format!("min = {min}, desired = {desired}, max = {max}");
         (at_s, format!(r#"kind = "node_group.scale", node_group = {}, {sizes}, at = "{at_s}s""#, quote_string(name)))
     };
-    let delete = |name: &str, at_s: u32| {
-        (at_s, format!(r#"kind = "node_group.delete", node_group = {}, at = "{at_s}s""#, quote_string(name)))
+    let remove = |old: &NodeGroup, at_s: u32| {
+        let kind = match order {
+            Order::CreateAndDrain => format!(r#""node.drain", nodes = {}"#, old.max.max(1)),
+            _ => r#""node_group.delete""#.to_owned(),
+        };
+        (at_s, format!(r#"kind = {kind}, node_group = {}, at = "{at_s}s""#, quote_string(&old.name)))
     };
     let mut changes = Vec::new();
     for (change, name) in group_changes.iter().zip(names) {
         let (deletion_s, creation_s) = match change.action {
-            _ if creates_first => (CREATION_WAIT_S, 0),
+            _ if order != Order::AsPlanned => (CREATION_WAIT_S, 0),
             Action::CreateBeforeDestroy => (CREATION_WAIT_S, 0),
             Action::Replace => (0, DELETION_DURATION_S),
             _ => (0, 0),
         };
-        changes.extend(change.old.map(|old| delete(&old.name, FIRST_STEP_AT_S + deletion_s)));
+        changes.extend(change.old.map(|old| remove(old, FIRST_STEP_AT_S + deletion_s)));
         let new = change.new.zip(name.as_ref());
         changes.extend(new.map(|(new, name)| {
             scale(name, [new.min, new.desired, new.max], FIRST_STEP_AT_S + creation_s + LAUNCH_DELAY_S)
         }));
     }
     changes.compact_sort();
-    Steps { faults: Vec::new(), changes: changes.into_iter().map(|(_, keys)| keys).collect() }
+    Steps::of_changes(changes.into_iter().map(|(_, keys)| keys))
 }
 
 /// Adds a node group that the change creates to `tree`, at size 0. Returns the group's name in `tree`, which gets the
@@ -220,30 +249,4 @@ fn attach_group_to_network(
         users.push(Item { line: table.line, node: Node::Text(simulated_name.clone()) });
         edits::set_at_path(tree, &path, &[Item { line: table.line, node: Node::List(users) }]);
     }
-}
-
-/// Returns the transition in which EKS replaces the nodes of managed node groups one by one.
-pub(super) fn rolling_update_transition(context: &Context<'_>) -> Option<Transition> {
-    let updated = context.resources.iter().filter(|change| change.node_replacement == NodeReplacement::Yes).filter_map(
-        |change| {
-            let group = find_group(
-                &context.model_before.cluster,
-                context.sides.declared_object_name(BEFORE, "nodegroup", &change.address),
-            )?;
-            (group.desired > 0).then_some((change.address.clone(), group.name.as_str()))
-        },
-    );
-    let (resources, names): (Vec<String>, Vec<&str>) = updated.unzip();
-    let cause = format!("{} gets a new version, AMI or launch template", resources.first()?);
-    let step = |name: &&str| {
-        format!(r#"kind = "node_group.update", node_group = {}, at = "{FIRST_STEP_AT_S}s""#, quote_string(name))
-    };
-    let title = format!("the nodes of {} are replaced in a rolling update", short_list(&names, 3, ListStyle::Commas));
-    Some(Transition {
-        is_routine: true,
-        resource_addresses: resources,
-        planned_steps: Steps { faults: Vec::new(), changes: names.iter().map(step).collect() },
-        duration_minutes: 30,
-        ..Transition::new("node-update", title, cause, context.initial_cluster())
-    })
 }

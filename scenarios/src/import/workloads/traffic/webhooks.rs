@@ -37,6 +37,17 @@ const RECOVERY_WRITES: [ApiWrite; 11] = [
     ("UPDATE", "discovery.k8s.io", "endpointslices", true),
 ];
 
+/// The other API writes with which a release is rolled out.
+const RELEASE_WRITES: [ApiWrite; 7] = [
+    ("UPDATE", "apps", "statefulsets", true),
+    ("UPDATE", "apps", "daemonsets", true),
+    ("UPDATE", "", "services", true),
+    ("UPDATE", "", "configmaps", true),
+    ("UPDATE", "", "secrets", true),
+    ("UPDATE", "networking.k8s.io", "ingresses", true),
+    ("UPDATE", "gateway.networking.k8s.io", "httproutes", true),
+];
+
 /// One webhook of a MutatingWebhookConfiguration or ValidatingWebhookConfiguration.
 #[derive(Debug)]
 pub(super) struct Webhook {
@@ -51,13 +62,15 @@ pub(super) struct Webhook {
     intercepts_pod_creation: bool,
     /// The resource names of the [`RECOVERY_WRITES`] that this webhook intercepts, such as `leases`.
     intercepted_recovery_writes: Vec<&'static str>,
+    /// Likewise for the [`RELEASE_WRITES`].
+    intercepted_release_writes: Vec<&'static str>,
     namespace_selector: Selector,
     object_selector: Selector,
     has_match_conditions: bool,
 }
 
 /// Reads the webhooks of a MutatingWebhookConfiguration or ValidatingWebhookConfiguration. Skips each webhook that
-/// intercepts neither pod creation nor any of the [`RECOVERY_WRITES`].
+/// intercepts neither pod creation nor any of the [`RECOVERY_WRITES`] and [`RELEASE_WRITES`].
 pub(super) fn read(kind: &str, name: &str, object: FieldCursor<'_>) -> Vec<Webhook> {
     // The default failure policy and timeout differ between v1beta1 and v1.
     let is_beta = object.text("apiVersion").is_some_and(|version| version.ends_with("v1beta1"));
@@ -65,6 +78,7 @@ pub(super) fn read(kind: &str, name: &str, object: FieldCursor<'_>) -> Vec<Webho
     let mut webhooks = Vec::new();
     for webhook in object.items("webhooks") {
         let intercepts = |write: &ApiWrite| webhook.items("rules").any(|rule| rule_matches(rule, *write));
+        let resources_of = |writes: &[ApiWrite]| writes.iter().filter(|it| intercepts(it)).map(|it| it.2).collect();
         let selector = |field: &str| webhook.get(field).map(Selector::read).unwrap_or_default();
         let read = Webhook {
             line: webhook.line(),
@@ -74,17 +88,16 @@ pub(super) fn read(kind: &str, name: &str, object: FieldCursor<'_>) -> Vec<Webho
             timeout_seconds: read_integer_in_range(webhook, "timeoutSeconds", 1, 30).unwrap_or(default_timeout),
             fails_closed: webhook.one_of("failurePolicy", &["Fail", "Ignore"]).unwrap_or(default_policy) == "Fail",
             intercepts_pod_creation: intercepts(&POD_CREATION),
-            intercepted_recovery_writes: RECOVERY_WRITES
-                .into_iter()
-                .filter(intercepts)
-                .map(|(_, _, resource, _)| resource)
-                .collect(),
+            intercepted_recovery_writes: resources_of(&RECOVERY_WRITES),
+            intercepted_release_writes: resources_of(&RELEASE_WRITES),
             namespace_selector: selector("namespaceSelector"),
             object_selector: selector("objectSelector"),
             has_match_conditions: webhook.items("matchConditions").next().is_some(),
         };
         webhook.mark_all_read(); // the other fields only configure how the webhook is called
-        if read.intercepts_pod_creation || !read.intercepted_recovery_writes.is_empty() {
+        if read.intercepts_pod_creation
+            || read.intercepted_recovery_writes.len() + read.intercepted_release_writes.len() > 0
+        {
             webhooks.push(read);
         }
     }
@@ -157,6 +170,15 @@ impl TrafficImporter {
             let resources = resources.join(", ");
             buffered
                 .warn(line, format!("while {name} is down, it blocks writes to {resources}, which is not simulated"));
+        } else if webhook.fails_closed && !intercepts_all && !webhook.intercepted_release_writes.is_empty() {
+            let resources = webhook.intercepted_release_writes.join(", ");
+            let text =
+                format!("while {name} is down, it blocks releases that change {resources}, which is not simulated");
+            // With several replicas, the webhook is hardly more fragile than the release itself.
+            match self.replicas_behind(webhook, registry) {
+                1 => buffered.warn(line, format!("{text}. It has a single replica")),
+                _ => buffered.note_assumption(line, text),
+            }
         }
         if !intercepts_pods {
             return None;
@@ -191,6 +213,21 @@ impl TrafficImporter {
         all.into_iter().filter(matches).collect()
     }
 
+    /// Returns the Deployments and StatefulSets that the webhook's Service selects.
+    fn backends_of(&self, webhook: &Webhook, registry: &WorkloadRegistry) -> Vec<WorkloadKey> {
+        let service = webhook.service.as_ref().and_then(|(name, _)| self.services.get(name));
+        let service = service.filter(|service| !service.selector.is_empty());
+        let is_backend = |(key, workload): &(&WorkloadKey, &Workload)| {
+            key.kind.scenario_list_key() == "deployments"
+                && service.is_some_and(|service| service.selector.selects(key, &workload.pod.labels))
+        };
+        registry.workloads.iter().filter(is_backend).map(|(key, _)| key.clone()).collect()
+    }
+
+    fn replicas_behind(&self, webhook: &Webhook, registry: &WorkloadRegistry) -> u64 {
+        self.backends_of(webhook, registry).iter().map(|key| registry.workloads[key].replicas.unwrap_or(1)).sum()
+    }
+
     /// Finds the workload behind the webhook's Service, and writes the workload's name and target port to `table`.
     fn write_webhook_backend(
         &self,
@@ -201,12 +238,7 @@ impl TrafficImporter {
     ) {
         let Some((name, port)) = &webhook.service else { return };
         let (line, service) = (webhook.line, self.services.get(name).filter(|service| !service.selector.is_empty()));
-        let is_backend = |(key, workload): &(&WorkloadKey, &Workload)| {
-            key.kind.scenario_list_key() == "deployments"
-                && service.is_some_and(|service| service.selector.selects(key, &workload.pod.labels))
-        };
-        let backends: Vec<WorkloadKey> =
-            registry.workloads.iter().filter(is_backend).map(|(key, _)| key.clone()).collect();
+        let backends = self.backends_of(webhook, registry);
         let largest = backends.iter().rev().max_by_key(|key| registry.workloads[*key].replicas.unwrap_or(1));
         let (Some(service), Some(key)) = (service, largest) else {
             let text = format!(

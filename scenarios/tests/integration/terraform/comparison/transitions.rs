@@ -80,7 +80,7 @@ fn group_replacement_is_routine_unless_the_plan_deletes_first() {
 }
 
 #[test]
-fn new_launch_template_version_is_a_rolling_update_unless_only_tags_change() {
+fn new_launch_template_version_is_a_rolling_update_even_if_only_tags_change() {
     let unknown = json!({ "actions": ["update"], "after_unknown": { "launch_template": [{ "version": true }] } });
     let plan = PlanBuilder::new().with_change_fields(GROUP_ADDRESS, unknown);
     for plan in [
@@ -100,7 +100,7 @@ fn new_launch_template_version_is_a_rolling_update_unless_only_tags_change() {
         &plan.set_attribute(TEMPLATE_ADDRESS, "/tag_specifications", json!([{ "tags": { "a": "b" } }])),
         &[],
     );
-    assert_eq!((tagged.transitions().len(), unsimulated_subjects(&tagged)), (0, vec![GROUP_ADDRESS]));
+    assert_eq!((tagged.transitions().len(), unsimulated_subjects(&tagged)), (1, Vec::new()));
 }
 
 #[test]

@@ -1,0 +1,237 @@
+//! Describes a repository whose manifests must be rendered first: its layout, its roots, and where its cluster is defined.
+//!
+//! A root is a kustomization that no other includes, a path that Flux deploys, a helmfile, or a chart. Naming only the
+//! first one that is found would lead users to audit a base, or Flux's own controllers, instead of their cluster.
+
+use super::directory::{entries_of, is_skipped_directory, start_of};
+use crate::import::terraform;
+use crate::problem::{INVENTORY_FIELD, InputError};
+use crate::source;
+use crate::yaml::{Node, parse_documents};
+use sim_eks::internal::{ListStyle, short_list};
+use sim_kernel::internal::{CompactSort, SortedSet};
+use std::path::{Component, Path, PathBuf};
+
+/// The maximum number of files and directories that are examined.
+const ENTRIES_MAX: usize = 50_000;
+/// The maximum number of commands that are listed for each tool.
+const COMMANDS_PER_TOOL_MAX: usize = 6;
+const CLUSTER_SOURCES_MAX: usize = 3;
+const FILE_SIZE_MAX_MIB: u64 = 1;
+pub(super) const KUSTOMIZATION_FILES: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
+
+/// Returns the inventory of the first directory among `paths` that has sources to render.
+pub(in crate::import) fn inventory_of_first_repository(paths: &[PathBuf]) -> Option<InputError> {
+    let mut scanned = paths.iter().filter(|path| path.is_dir()).map(|path| (path, Repository::scan(path)));
+    scanned.find(|(_, repository)| repository.has_sources()).map(|(path, repository)| repository.inventory(path))
+}
+
+/// What a directory tree holds.
+#[derive(Default)]
+pub(super) struct Repository {
+    kustomizations: Vec<PathBuf>,
+    /// The directories that a kustomization includes, and those that cannot be built alone.
+    included: SortedSet<PathBuf>,
+    flux_paths: SortedSet<PathBuf>,
+    has_argo_cd: bool,
+    helmfiles: Vec<PathBuf>,
+    /// Each chart, with its values files other than the default one.
+    charts: Vec<(PathBuf, Vec<PathBuf>)>,
+    eksctl_files: Vec<PathBuf>,
+    /// The directories whose Terraform source defines an EKS cluster.
+    terraform_clusters: SortedSet<PathBuf>,
+    /// The tools whose programs cannot be rendered.
+    programs: SortedSet<&'static str>,
+}
+
+impl Repository {
+    pub fn scan(root: &Path) -> Repository {
+        let (mut repository, mut pending, mut examined) = (Repository::default(), vec![root.to_owned()], 0);
+        while let Some(directory) = pending.pop().filter(|_| examined < ENTRIES_MAX) {
+            let mut entries = entries_of(&directory).unwrap_or_default();
+            entries.compact_sort();
+            examined += entries.len();
+            if entries.iter().any(|path| path.ends_with("Chart.yaml")) {
+                entries.retain(|path| is_values_file(path));
+                repository.charts.push((directory, entries));
+                continue;
+            }
+            for path in entries.into_iter().rev() {
+                match path.is_dir() {
+                    true => pending.extend((!is_skipped_directory(&path) && !path.is_symlink()).then_some(path)),
+                    false => repository.add_file(root, &directory, path),
+                }
+            }
+        }
+        repository
+    }
+
+    fn add_file(&mut self, root: &Path, directory: &Path, path: PathBuf) {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        let text = || source::read(&path, FILE_SIZE_MAX_MIB, "text").unwrap_or_default();
+        let documents = |text: &str| parse_documents(&path, text).map_or_else(|_| Vec::new(), |parsed| parsed.roots);
+        match &*name {
+            _ if KUSTOMIZATION_FILES.contains(&&*name) => {
+                self.kustomizations.push(directory.to_owned());
+                documents(&text()).iter().for_each(|document| self.add_kustomization(directory, document));
+            }
+            "helmfile.yaml" | "helmfile.yml" | "helmfile.yaml.gotmpl" => self.helmfiles.push(path),
+            "cdk.json" => _ = self.programs.insert("AWS CDK"),
+            "Pulumi.yaml" | "Pulumi.yml" => _ = self.programs.insert("Pulumi"),
+            _ if terraform::is_source_file(&path) => {
+                let text = text();
+                if text.contains("\"aws_eks_cluster\"") || text.contains("terraform-aws-modules/eks/aws\"") {
+                    self.terraform_clusters.insert(directory.to_owned());
+                }
+            }
+            _ if name.ends_with(".yaml") || name.ends_with(".yml") => {
+                let start = start_of(&path);
+                self.has_argo_cd |= start.contains("argoproj.io/") && start.contains("kind: Application");
+                if start.contains("kustomize.toolkit.fluxcd.io/") {
+                    documents(&text()).iter().for_each(|document| self.add_flux_path(root, document));
+                } else if start.contains("eksctl.io/") && start.contains("ClusterConfig") {
+                    self.eksctl_files.push(path);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn add_kustomization(&mut self, directory: &Path, document: &Node) {
+        let lists = ["resources", "bases", "components"].into_iter().filter_map(|key| document.peek(key));
+        let named = lists.flat_map(Node::items).filter_map(|(_, item)| item.text());
+        self.included.extend(named.map(|name| normalized(&directory.join(name))));
+        if document.peek("kind").and_then(Node::text) == Some("Component") {
+            self.included.insert(normalized(directory));
+        }
+    }
+
+    fn add_flux_path(&mut self, root: &Path, document: &Node) {
+        let is_kustomization = document.peek("kind").and_then(Node::text) == Some("Kustomization");
+        let path = document.peek("spec").and_then(|spec| spec.peek("path")?.text()).filter(|_| is_kustomization);
+        let path = path.map(|path| normalized(&root.join(path.trim_start_matches('/'))));
+        self.flux_paths.extend(path.filter(|path| path.is_dir()));
+    }
+
+    /// Returns whether anything must be rendered, or is a program that cannot be.
+    pub fn has_sources(&self) -> bool {
+        !self.layout().is_empty()
+    }
+
+    fn layout(&self) -> Vec<&'static str> {
+        let tools = [
+            ("Flux", !self.flux_paths.is_empty()),
+            ("Argo CD", self.has_argo_cd),
+            ("Kustomize", !self.kustomizations.is_empty()),
+            ("helmfile", !self.helmfiles.is_empty()),
+            ("Helm", !self.charts.is_empty()),
+            ("Terraform", !self.terraform_clusters.is_empty()),
+        ];
+        let used = tools.into_iter().filter(|(_, is_used)| *is_used).map(|(tool, _)| tool);
+        used.chain(self.programs.iter().copied()).collect()
+    }
+
+    /// Returns the commands that render the roots, as one list for each tool.
+    fn render_commands(&self) -> [Vec<String>; 3] {
+        let is_root = |directory: &&PathBuf| {
+            let directory = normalized(directory);
+            // `flux-system` holds only Flux's controllers, and names the paths that it deploys.
+            self.flux_paths.contains(&directory)
+                || !self.included.contains(&directory) && !directory.ends_with("flux-system")
+        };
+        let mut roots: Vec<&PathBuf> = self.kustomizations.iter().filter(is_root).collect();
+        // A base that nothing includes is not deployed either, unless Flux names it or there is nothing else.
+        let is_base = |root: &PathBuf| {
+            root.iter().any(|part| part == "base" || part == "bases") && !self.flux_paths.contains(&normalized(root))
+        };
+        if !roots.iter().all(|root| is_base(root)) {
+            roots.retain(|root| !is_base(root));
+        }
+        roots.compact_sort_by_key(|root| (!root.to_string_lossy().contains("prod"), *root));
+        let builds = roots.into_iter().map(|it| format!("kustomize build {}", shown(it)));
+        let helmfiles = self.helmfiles.iter().map(|file| format!("helmfile -f {} template", shown(file)));
+        let template = |(chart, values): &(PathBuf, Vec<PathBuf>)| {
+            // A chart without a path separator would be taken for the name of a repository's chart.
+            let command = format!("helm template {} {}", release_name_for(chart), shown_as_directory(chart));
+            let each = values.iter().map(|file| format!("{command} -f {}", shown(file)));
+            if values.is_empty() { vec![command.clone()] } else { each.collect() }
+        };
+        // A helmfile renders the charts below it, with their values.
+        let has_helmfile =
+            |chart: &Path| self.helmfiles.iter().filter_map(|it| it.parent()).any(|it| chart.starts_with(it));
+        let charts = self.charts.iter().filter(|(chart, _)| !has_helmfile(chart));
+        [builds.collect(), helmfiles.collect(), charts.flat_map(template).collect()]
+    }
+
+    /// Returns the error that lists what the directory `root` holds, and how to turn it into input.
+    pub fn inventory(&self, root: &Path) -> InputError {
+        let layout = short_list(self.layout(), usize::MAX, ListStyle::And);
+        let mut lines = vec![format!("its {layout} sources cannot be read as they are")];
+        let commands = self.render_commands();
+        if commands.iter().any(|commands| !commands.is_empty()) {
+            lines.push("Render every root that runs in the cluster, and pass all of the output with -f:".to_owned());
+        }
+        for commands in &commands {
+            lines.extend(commands.iter().take(COMMANDS_PER_TOOL_MAX).map(|command| format!("  {command}")));
+            let more = commands.len().saturating_sub(COMMANDS_PER_TOOL_MAX);
+            lines.extend((more > 0).then(|| format!("  and {more} more like these")));
+        }
+        if commands.iter().all(Vec::is_empty) {
+            lines.push("Its workloads are not defined as manifests, so add those with -f.".to_owned());
+        }
+        let eksctl = self.eksctl_files.iter().map(|file| format!("  -f {}", shown(file)));
+        let states = self.terraform_clusters.iter().map(|it| format!("  terraform -chdir={} show -json", shown(it)));
+        let clusters: Vec<String> = eksctl.chain(states).take(CLUSTER_SOURCES_MAX).collect();
+        lines.push(match clusters.is_empty() {
+            true => "No eksctl file or Terraform source here defines the cluster.".to_owned(),
+            false => "Add the cluster itself:".to_owned(),
+        });
+        lines.extend(clusters);
+        lines.push("The surest input is the running cluster:".to_owned());
+        lines.extend(["  ekssim snapshot -o prod/", "  ekssim audit -f prod/"].map(str::to_owned));
+        InputError::new(root, 0, INVENTORY_FIELD, lines.join("\n"))
+    }
+}
+
+/// Returns the name of a chart's directory, with only the characters that the name of a release may have.
+fn release_name_for(chart: &Path) -> String {
+    let name = chart.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
+    let words: Vec<&str> =
+        name.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|it| !it.is_empty()).collect();
+    if words.is_empty() { "release".to_owned() } else { words.join("-") }
+}
+
+fn is_values_file(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    name.contains("values") && name != "values.yaml" && (name.ends_with(".yaml") || name.ends_with(".yml"))
+}
+
+/// Resolves `.` and `..` without asking the file system.
+fn normalized(path: &Path) -> PathBuf {
+    let mut parts: Vec<Component<'_>> = Vec::new();
+    for part in path.components() {
+        match (part, parts.last()) {
+            (Component::CurDir, _) => {}
+            (Component::ParentDir, Some(Component::Normal(_))) => _ = parts.pop(),
+            _ => parts.push(part),
+        }
+    }
+    if parts.is_empty() { PathBuf::from(".") } else { parts.into_iter().collect() }
+}
+
+fn shown(path: &Path) -> String {
+    shell_word(&normalized(path))
+}
+
+fn shown_as_directory(path: &Path) -> String {
+    shell_word(&Path::new(".").join(normalized(path)))
+}
+
+/// Returns a path as one word of a shell command on one line.
+fn shell_word(path: &Path) -> String {
+    let text = path.to_string_lossy().replace(char::is_control, "?");
+    match text.chars().all(|letter| letter.is_alphanumeric() || "/._-+@".contains(letter)) {
+        true => text,
+        false => format!("'{}'", text.replace('\'', "'\\''")),
+    }
+}

@@ -1,0 +1,181 @@
+//! Finds the releases whose workloads are not in the input.
+//!
+//! A release is an object whose manifests a controller renders in the cluster, such as a Flux HelmRelease or an Argo CD
+//! Application. It counts as read if its rendered objects are in the input too, or if it comes from a running cluster
+//! together with that cluster's workloads.
+
+use crate::diagnostics::{Diagnostic, Diagnostics};
+use crate::scenario::tree::Line;
+use crate::yaml::Node;
+use sim_eks::spec::Spec;
+use sim_kernel::internal::{SortedMap, SortedSet};
+
+const ARGO_CD_RENDER_COMMAND: &str = "helm template CHART, kustomize build PATH or argocd app manifests NAME";
+const HELM_RENDER_COMMAND: &str = "helm template RELEASE CHART -f VALUES";
+
+/// The API group and the kind of each kind of release, with the command that renders it locally.
+const RELEASE_KINDS: [(&str, &str, &str); 6] = [
+    ("argoproj.io", "Application", ARGO_CD_RENDER_COMMAND),
+    ("argoproj.io", "ApplicationSet", ARGO_CD_RENDER_COMMAND),
+    ("helm.toolkit.fluxcd.io", "HelmRelease", HELM_RENDER_COMMAND),
+    ("helm.cattle.io", "HelmChart", HELM_RENDER_COMMAND),
+    ("kustomize.toolkit.fluxcd.io", "Kustomization", "kustomize build PATH"),
+    ("fleet.cattle.io", "GitRepo", HELM_RENDER_COMMAND),
+];
+
+const WORKLOAD_KINDS: [&str; 8] =
+    ["Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob", "Rollout", "ReplicaSet", "Pod"];
+/// The labels and annotations in which Helm charts, Flux and Argo CD name the release of an object.
+const RELEASE_NAME_KEYS: [&str; 5] = [
+    "app.kubernetes.io/instance",
+    "release",
+    "meta.helm.sh/release-name",
+    "helm.toolkit.fluxcd.io/name",
+    "argocd.argoproj.io/instance",
+];
+/// The labels that show that a chart rendered an object. A chart of CRDs or roles has no workload.
+const CHART_LABELS: [&str; 2] = ["helm.sh/chart", "heritage"];
+/// The only label that names a Flux Kustomization. Flux's own controllers have the instance label `flux-system`, which
+/// is also the name of the Kustomization that deploys everything else.
+const KUSTOMIZATION_LABEL: &str = "kustomize.toolkit.fluxcd.io/name";
+
+/// Returns the command that renders a release, or `None` if `object` is not one.
+pub(super) fn render_command(object: &Node) -> Option<&'static str> {
+    let (group, _) = text_at(object, &["apiVersion"])?.split_once('/')?;
+    let kind = text_at(object, &["kind"])?;
+    RELEASE_KINDS.iter().find(|known| (known.0, known.1) == (group, kind)).map(|known| known.2)
+}
+
+/// The releases of the input, and the releases that its other objects belong to.
+#[derive(Default)]
+pub(super) struct Releases {
+    releases: Vec<Release>,
+    /// For each release that an object names, the namespaces of those objects. `helm template` may write none.
+    rendered: SortedMap<String, SortedSet<Option<String>>>,
+    rendered_kustomizations: SortedSet<String>,
+    has_live_workloads: bool,
+}
+
+pub(super) struct Release {
+    kind: String,
+    /// `namespace/name`, or only the name.
+    full_name: String,
+    /// The names that its objects can have in their labels. The first is the release object's own.
+    names: Vec<String>,
+    /// The namespace of its objects, if it names one.
+    target_namespace: Option<String>,
+    is_live: bool,
+    command: &'static str,
+    line: Line,
+}
+
+impl Releases {
+    /// Records an object of the input, and returns whether it is a release.
+    pub fn record_object(&mut self, file: u32, object: &Node) -> bool {
+        let command = render_command(object);
+        match command {
+            Some(command) => self.releases.push(Release::of(object, command, Line { file, ..Line::from(object.line) })),
+            None => self.record_rendered_object(object),
+        }
+        command.is_some()
+    }
+
+    pub fn extend(&mut self, releases: Vec<Release>) {
+        self.releases.extend(releases);
+    }
+
+    fn record_rendered_object(&mut self, object: &Node) {
+        let label = |key| text_at(object, &["metadata", "labels", key]);
+        let annotation = |key| text_at(object, &["metadata", "annotations", key]);
+        let is_workload = text_at(object, &["kind"]).is_some_and(|kind| WORKLOAD_KINDS.contains(&kind));
+        self.has_live_workloads |= is_workload && is_live(object);
+        self.rendered_kustomizations.extend(label(KUSTOMIZATION_LABEL).filter(|_| is_workload).map(str::to_owned));
+        if !is_workload && CHART_LABELS.iter().all(|key| label(key).is_none()) {
+            return;
+        }
+        let tracked = annotation("argocd.argoproj.io/tracking-id").and_then(|id| id.split(':').next());
+        // Many charts of a single workload give it the name of the release, and no standard label.
+        let own_name = text_at(object, &["metadata", "name"]).filter(|_| is_workload);
+        let labeled = RELEASE_NAME_KEYS.iter().filter_map(|key| label(key).or_else(|| annotation(key)));
+        let namespace = text_at(object, &["metadata", "namespace"]);
+        for name in labeled.chain(tracked).chain(own_name) {
+            self.rendered.entry(name.to_owned()).or_default().insert(namespace.map(str::to_owned));
+        }
+    }
+
+    fn is_read(&self, release: &Release) -> bool {
+        let is_target = |namespace: &Option<String>| {
+            namespace.is_none() || release.target_namespace.is_none() || *namespace == release.target_namespace
+        };
+        let has_objects = |name: &String| self.rendered.get(name).is_some_and(|found| found.iter().any(is_target));
+        match release.kind.as_str() {
+            _ if release.is_live && self.has_live_workloads => true,
+            "Kustomization" => release.names.iter().any(|name| self.rendered_kustomizations.contains(name)),
+            // These generate many releases, so one rendered object says little.
+            "ApplicationSet" | "GitRepo" => false,
+            _ => release.names.iter().any(has_objects),
+        }
+    }
+
+    /// Adds a warning for each release that is not read.
+    pub fn warn_of_unrendered(&self, diagnostics: &mut Diagnostics) {
+        for Release { kind, full_name, command, line, .. } in self.releases.iter().filter(|it| !self.is_read(it)) {
+            let subject = format!("{}{kind} {full_name}", Spec::UNRENDERED_FIELD_PREFIX);
+            let text = format!(
+                "its workloads are not in the input; render them with {command}, and pass the output to -f. If they \
+                 are there, add --set rendered=NAME"
+            );
+            diagnostics.warnings.push(Diagnostic { line: *line, subject, text });
+        }
+    }
+}
+
+impl Release {
+    /// Returns a `helm_release`. Terraform describes the running cluster, so a snapshot has its workloads.
+    pub fn of_terraform(name: &str, namespace: Option<&str>, line: Line) -> Release {
+        Release {
+            kind: "helm_release".to_owned(),
+            full_name: format!("{}/{name}", namespace.unwrap_or("default")),
+            names: vec![name.to_owned()],
+            target_namespace: namespace.map(str::to_owned),
+            is_live: true,
+            command: "helm get manifest RELEASE",
+            line,
+        }
+    }
+
+    fn of(object: &Node, command: &'static str, line: Line) -> Release {
+        let text = |path: &[&str]| text_at(object, path);
+        let (kind, name) = (text(&["kind"]).unwrap_or_default(), text(&["metadata", "name"]).unwrap_or("?"));
+        let (namespace, target) = (text(&["metadata", "namespace"]), text(&["spec", "targetNamespace"]));
+        let given = [text(&["spec", "releaseName"]), text(&["spec", "source", "helm", "releaseName"])];
+        let mut names: Vec<String> = [Some(name)].into_iter().chain(given).flatten().map(str::to_owned).collect();
+        // Flux's default release name.
+        names.extend(target.filter(|_| kind == "HelmRelease").map(|target| format!("{target}-{name}")));
+        let target_namespace = match kind {
+            "HelmRelease" => target.or(namespace),
+            _ => target.or(text(&["spec", "destination", "namespace"])),
+        };
+        Release {
+            kind: kind.to_owned(),
+            full_name: namespace.map_or_else(|| name.to_owned(), |namespace| format!("{namespace}/{name}")),
+            names,
+            target_namespace: target_namespace.map(str::to_owned),
+            is_live: is_live(object),
+            command,
+            line,
+        }
+    }
+}
+
+/// Returns whether an object was read from an API server.
+pub(super) fn is_live(object: &Node) -> bool {
+    ["uid", "resourceVersion", "creationTimestamp"].iter().any(|key| text_at(object, &["metadata", key]).is_some())
+        || text_at(object, &["status", "phase"]).is_some()
+}
+
+/// Returns the text at a path, without marking it as read.
+fn text_at<'a>(object: &'a Node, path: &[&str]) -> Option<&'a str> {
+    let node = path.iter().try_fold(object, |node, key| node.peek(key))?;
+    node.text().filter(|_| !node.is_null())
+}
