@@ -47,9 +47,10 @@ VALUES: dict[str, tuple[list[Any], list[Any]]] = {
     "strategy": ([{"type": "Recreate"}], []),
     "gateway": (["Single"], []),
     "privateAccess": ([False], []),
-    "instanceType": (["t3.micro", "m6g.xlarge"], ["m6i.2xlarge"]),
+    # Even a larger type can do harm: a managed group must be deleted before another one can have its name.
+    "instanceType": (["t3.micro", "m6g.xlarge", "m6i.2xlarge"], []),
     "instance_type": (["t3.micro"], ["m6i.2xlarge"]),
-    "instance_types": ([["t3.micro"]], [["m6i.2xlarge"]]),
+    "instance_types": ([["t3.micro"], ["m6i.2xlarge"]], []),
     "capacity_type": (["SPOT"], []),
     "release_version": ([], ["1.35.0-2"]),
     "desiredCapacity": ([], [4]),

@@ -11,8 +11,9 @@ CLUSTER_NAME = "shop"
 
 
 def to_yaml(objects: list[Object]) -> str:
-    """Returns one JSON document for each object, which is also YAML."""
-    return "".join(f"---\n{json.dumps(each)}\n" for each in objects)
+    """Returns one document for each object, with one line for each of its top-level fields."""
+    documents = ("".join(f"{key}: {json.dumps(value)}\n" for key, value in each.items()) for each in objects)
+    return "".join(f"---\n{document}" for document in documents)
 
 
 def resource(api_version: str, kind: str, name: str, namespace: str | None = "app", **fields: Any) -> Object:

@@ -36,7 +36,7 @@ VALUES_BY_KEYS: dict[str, list[object]] = {
 }
 VALUES = {key: values for keys, values in VALUES_BY_KEYS.items() for key in keys.split()}
 # These come up more often than the other kinds, because they involve the most components.
-COMMON_KINDS = {"node_group.update", "node_group.scale", "node_pool.new_ami", "deployment.update", "zone.power_loss"}
+COMMON_KINDS = {"node_group.scale", "node_pool.new_ami", "deployment.update", "zone.power_loss"}
 
 
 class Swarm:
@@ -73,11 +73,11 @@ def inline_table(fields: Object) -> str:
 
 def draw_config(swarm: Swarm) -> Object:
     pick = swarm.random.choice
-    zones = pick(["ab", "abc", "abc", "abcdf"])
+    zones = pick(["ab", "abc", "abcd", "abcdf", "abcdf"])
     groups = []
-    for name in ["core", "batch"][: 1 + swarm.has("second group")]:
-        desired = swarm.random.randint(2, 4)
-        group = k8s.node_group(name, pick([1, desired]), desired, desired + pick([0, 1, 6]))
+    for name in ["core", "batch"][: pick([1, 2, 2, 2])]:
+        desired = swarm.random.randint(2, 5)
+        group = k8s.node_group(name, pick([1, 1, desired]), desired, desired + pick([0, 1, 6]))
         if swarm.has("spot"):
             group["spot"] = True
         if swarm.has("zonal group"):
@@ -99,9 +99,11 @@ def draw_config(swarm: Swarm) -> Object:
 
 def draw_autoscalers(swarm: Swarm, config: Object) -> list[Object]:
     pick = swarm.random.choice
-    found = [k8s.cluster_autoscaler(pick([1, 2]))] if swarm.has("cluster autoscaler") else []
+    found = [k8s.cluster_autoscaler(pick([1, 2]))] if pick([False, True]) else []
     if swarm.has("karpenter"):
-        controller = k8s.karpenter(pick([1, 2]))
+        # With one replica on each node, a rollout has no room for another.
+        nodes = sum(group["desiredCapacity"] for group in config["managedNodeGroups"] + config.get("nodeGroups", []))
+        controller = k8s.karpenter(pick([1, 2, nodes, nodes]))
         controller["spec"]["strategy"] = {"rollingUpdate": {"maxUnavailable": pick([0, 1])}}
         pool = k8s.node_pool("pool", pick([["on-demand"], ["spot", "on-demand"]]))
         if swarm.has("pool limits"):
@@ -173,7 +175,7 @@ def draw_service(swarm: Swarm, name: str, roles: list[str], ingress_class: str) 
 def draw_other_objects(swarm: Swarm) -> list[Object]:
     pick, found = swarm.random.choice, []
     pod = {"restartPolicy": "Never", "containers": [{"name": "job", "image": "job:1"}]}
-    for index in range(pick([1, 3]) if swarm.has("CronJob") else 0):
+    for index in range(pick([1, 3, 5]) if swarm.has("CronJob") else 0):
         spec = {"schedule": "*/5 * * * *", "jobTemplate": {"spec": {"template": {"spec": pod}}}}
         found.append(k8s.resource("batch/v1", "CronJob", f"cron{index}", spec=spec))
     if swarm.has("Job"):
@@ -233,11 +235,16 @@ def draw_case(seed: int, schema: Object) -> Case:
     found += draw_other_objects(swarm)
 
     has_traffic = swarm.has("traffic")
-    minutes = 10 if has_traffic else swarm.random.choice([10, 30, 90])
+    minutes = 10 if has_traffic else swarm.random.choice([10, 30, 30, 90])
     settings = [f'duration = "{minutes}m"', 'warm_up = "1m"', "service_limits = true"]
     if has_traffic:
         settings.append('traffic = [{ name = "web", rate = "2/s" }]')
     if swarm.has("database"):
         settings.append('dependencies = [{ name = "orders", type = "rds-multi-az", zone = "a" }]')
     targets: dict[str, list[object]] = {"deployment": [*names, "coredns"], "node_group": [*roles]}
-    return Case(found, draw_steps(swarm, schema, targets, minutes), settings)
+    steps = draw_steps(swarm, schema, targets, minutes)
+    # An update takes long, and so overlaps with the other steps and with whatever the autoscalers do.
+    for group in groups:
+        if swarm.random.random() < 0.4:
+            steps.append(("changes", {"kind": "node_group.update", "node_group": group, "at": "6m"}))
+    return Case(found, steps, settings)

@@ -46,6 +46,6 @@ pub(super) fn read(group: &RawNodeGroup<'_>, findings: &mut Findings<'_>) -> Res
 
 fn has_reservations(node: &Node) -> bool {
     node.text().is_some_and(mentions_reservations)
-        || node.peek_items().iter().any(|item| has_reservations(item))
+        || node.peek_items().iter().any(has_reservations)
         || node.peek_entries().iter().any(|entry| mentions_reservations(&entry.key) || has_reservations(&entry.node))
 }
