@@ -1,9 +1,7 @@
 # Checks the Terraform plan of each pull request with `ekssim diff`, and keeps one comment up to date.
-# Copy this file to .github/workflows/, and set three repository variables:
-#   EKSSIM_GIT_URL   the Git repository of ekssim. There is no published binary or action, so the workflow builds it once.
-#   EKSSIM_REV       the commit to build
-#   AWS_PLAN_ROLE    an IAM role that GitHub's OIDC provider may assume, with read access for `terraform plan`
-name: ekssim
+# Copy this file to .github/workflows/. Replace OWNER and COMMIT with the repository and the commit of ekssim, and set the
+# repository variable AWS_PLAN_ROLE to an IAM role that GitHub's OIDC provider may assume, with read access for `terraform plan`.
+name: ekssim diff
 
 on:
   pull_request:
@@ -24,27 +22,10 @@ jobs:
     permissions:
       contents: read
       id-token: write
-    outputs:
-      exit_code: ${{ steps.diff.outputs.exit_code }}
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-
-      - id: cache
-        uses: actions/cache@v4
-        with:
-          path: ~/.cargo/bin/ekssim
-          key: ekssim-${{ runner.os }}-${{ runner.arch }}-${{ vars.EKSSIM_REV }}
-
-      - name: Build ekssim
-        if: steps.cache.outputs.cache-hit != 'true'
-        env:
-          URL: ${{ vars.EKSSIM_GIT_URL }}
-          REV: ${{ vars.EKSSIM_REV }}
-        run: |
-          rustup toolchain install stable --profile minimal
-          cargo +stable install --git "$URL" --rev "$REV" --locked ekssim
 
       - uses: hashicorp/setup-terraform@v3
         with:
@@ -64,55 +45,46 @@ jobs:
           terraform show -json "$RUNNER_TEMP/plan.out" > "$RUNNER_TEMP/plan.json"
 
       # manifests/ holds the workloads: manifests, the output of helm template, or a snapshot.
-      - id: diff
-        name: Simulate
-        run: |
-          code=0
-          ekssim diff - -f manifests/ --format markdown --out ekssim-report < "$RUNNER_TEMP/plan.json" > comment.md || code=$?
-          echo "exit_code=$code" >> "$GITHUB_OUTPUT"
-          cat comment.md >> "$GITHUB_STEP_SUMMARY"
-          # 99 is a regression, which fails the next job after it has commented. Any other code is an error.
-          [ "$code" -eq 0 ] || [ "$code" -eq 99 ]
-
-      - uses: actions/upload-artifact@v4
+      - uses: OWNER/ekssim@COMMIT
         with:
-          name: ekssim
-          path: |
-            comment.md
-            ekssim-report/
+          command: diff
+          plan: ${{ runner.temp }}/plan.json
+          files: manifests/
+
+      - if: ${{ !cancelled() }}
+        uses: actions/upload-artifact@v4
+        with:
+          name: ekssim-diff
+          path: ekssim-report/
 
   # This job runs no code of the pull request, and only it can write.
-  verdict:
+  comment:
     needs: diff
-    # It also runs after an error, since a skipped job would count as a passed check.
     if: ${{ !cancelled() && needs.diff.result != 'skipped' }}
     runs-on: ubuntu-latest
     timeout-minutes: 5
     permissions:
       pull-requests: write
     steps:
-      - if: needs.diff.result == 'success'
-        uses: actions/download-artifact@v4
+      # After an error there is no artifact, and the comment says so.
+      - uses: actions/download-artifact@v4
+        continue-on-error: true
         with:
-          name: ekssim
+          name: ekssim-diff
 
       - name: Create or update the comment
         env:
           GH_TOKEN: ${{ github.token }}
           NUMBER: ${{ github.event.pull_request.number }}
         run: |
-          if [ ! -f comment.md ]; then
-            printf '%s\n\n%s\n' '<!-- ekssim-diff -->' 'ekssim could not check the latest commit. See the workflow log.' > comment.md
+          if [ ! -f summary.md ]; then
+            printf '%s\n\n%s\n' '<!-- ekssim-diff -->' 'ekssim could not check the latest commit. See the workflow log.' > summary.md
           fi
           issues=repos/$GITHUB_REPOSITORY/issues
           own='.[] | select(.user.login == "github-actions[bot]" and (.body | startswith("<!-- ekssim-diff -->"))) | .id'
           ids=$(gh api --paginate "$issues/$NUMBER/comments" --jq "$own")
           if [ -n "$ids" ]; then
-            gh api --silent --method PATCH "$issues/comments/${ids%%$'\n'*}" --field body=@comment.md
+            gh api --silent --method PATCH "$issues/comments/${ids%%$'\n'*}" --field body=@summary.md
           else
-            gh api --silent "$issues/$NUMBER/comments" --field body=@comment.md
+            gh api --silent "$issues/$NUMBER/comments" --field body=@summary.md
           fi
-
-      - name: Fail on a regression or an error
-        if: needs.diff.result != 'success' || needs.diff.outputs.exit_code != '0'
-        run: exit 1
