@@ -1,8 +1,11 @@
 //! `ekssim schema`: prints a JSON schema.
 
+mod definitions;
+
 use crate::arguments::SchemaKind;
 use crate::exit::{Completion, Failure};
 use crate::terminal;
+use definitions::with_shared_definitions;
 
 /// Prints the JSON schema of scenario files, or of `result.json`.
 ///
@@ -10,7 +13,7 @@ use crate::terminal;
 /// If stdout cannot be written.
 pub fn schema(kind: SchemaKind) -> Result<Completion, Failure> {
     match kind {
-        SchemaKind::Scenario => terminal::print(&format!("{:#}\n", scenarios::schema()))?,
+        SchemaKind::Scenario => terminal::print(&format!("{:#}\n", with_shared_definitions(scenarios::schema())))?,
         SchemaKind::Result => terminal::print(reports::RESULT_SCHEMA)?,
     }
     Ok(Completion::Success)

@@ -165,6 +165,21 @@ def cpu_seconds() -> float:
     return used.ru_utime + used.ru_stime
 
 
+def read_schema(program: Path) -> Object:
+    """Returns the program's scenario schema, with each reference replaced by its definition."""
+    text = subprocess.run([program, "schema"], capture_output=True, check=True).stdout
+    definitions = json.loads(text)["$defs"]
+
+    def expand(part: Object) -> Object:
+        if "$ref" not in part:
+            return part
+        expanded: Object = json.loads(json.dumps(definitions[part["$ref"].split("/")[-1]]), object_hook=expand)
+        return expanded
+
+    schema: Object = json.loads(text, object_hook=expand)
+    return schema
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", type=Path, help="the ekssim to test")
@@ -174,7 +189,7 @@ def main() -> int:
     parser.add_argument("--no-reduce", action="store_true", help="print a failing input as it was drawn")
     arguments = parser.parse_args()
     path = arguments.program.resolve()
-    schema = json.loads(subprocess.run([path, "schema"], capture_output=True, check=True).stdout)
+    schema = read_schema(path)
     counts: Counter[str] = Counter()
     for seed in range(arguments.first, arguments.first + arguments.seeds):
         if cpu_seconds() >= 60 * arguments.cpu_minutes:
