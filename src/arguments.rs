@@ -1,5 +1,6 @@
 //! The command line: subcommands, options and their help texts.
 
+mod command_list;
 mod common;
 mod diff;
 mod help;
@@ -17,7 +18,8 @@ pub use studies::{Audit, Availability, Benchmark, Calibrate, Headroom, Merge, Si
 
 use crate::exit::Failure;
 use clap::builder::{OsStringValueParser, TypedValueParser};
-use clap::{Args, Parser, Subcommand, ValueEnum, ValueHint};
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum, ValueHint};
 use clap_complete::Shell;
 use scenarios::environment::Variables;
 use std::path::PathBuf;
@@ -40,6 +42,31 @@ pub struct Arguments {
     pub color: Color,
 }
 
+impl Arguments {
+    /// Parses the command line. Exits after printing the help, the version or a usage error.
+    pub fn parse_or_exit() -> Arguments {
+        let matches = command_list::with_grouped_subcommands(Arguments::command()).try_get_matches();
+        let arguments = matches.and_then(|mut matches| Arguments::from_arg_matches_mut(&mut matches));
+        arguments.unwrap_or_else(|error| with_input_hint(error).exit())
+    }
+}
+
+/// Suggests `-f` if the error is about a stray word, as in `ekssim audit prod/`, and the subcommand has that option.
+fn with_input_hint(mut error: clap::Error) -> clap::Error {
+    let program = Arguments::command();
+    let subcommand = std::env::args_os().skip(1).find_map(|word| program.find_subcommand(word));
+    if error.kind() == ErrorKind::UnknownArgument
+        && subcommand.is_some_and(|it| it.get_arguments().any(|option| option.get_short() == Some('f')))
+        && let Some(ContextValue::String(word)) = error.get(ContextKind::InvalidArg)
+        && !word.starts_with('-')
+    {
+        let path = crate::shell::join_quoted([&*reports::harmless(word)]);
+        let tip = format!("each input file or directory needs its own option: -f {path}");
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+    }
+    error
+}
+
 /// The values of `--color`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Color {
@@ -57,54 +84,54 @@ pub enum Command {
     /// Run a scenario and report what happened
     #[command(after_help = help::RUN_EXAMPLES)]
     Run(Run),
-    /// Validate a scenario or your files, and list warnings, defaults and what is not modeled
+    /// Validate your files, and list warnings, defaults and omissions
     #[command(after_help = help::CHECK_HELP)]
     Check(Check),
-    /// Convert manifests, kubectl output or an eksctl file into a scenario that you can edit
+    /// Convert your files into a scenario that you can edit
     #[command(after_help = help::IMPORT_HELP)]
     Import(Import),
-    /// Save the state of a running cluster to a directory, using read-only kubectl and aws calls
+    /// Save a running cluster, with read-only kubectl and aws calls
     #[command(after_help = help::SNAPSHOT_HELP)]
     Snapshot(Snapshot),
-    /// Trace the network paths of the cluster, and show how to open those that are closed
+    /// Trace network paths, and show how to open the closed ones
     #[command(after_help = help::PATHS_HELP)]
     Paths(Paths),
-    /// Simulate `eksctl create cluster` and show how long each step takes
+    /// Simulate `eksctl create cluster`, and time each step
     #[command(after_help = help::CREATE_HELP)]
     Create(Create),
-    /// Show every resolved setting of a scenario, with its source and confidence
+    /// Show every resolved setting, with its source and confidence
     Show(Show),
     /// List the built-in scenarios, or print one
     Scenarios(Scenarios),
-    /// Explain a parameter or a metric: its meaning, default, range and source
+    /// Explain a weakness, an incident, a parameter or a metric
     Explain(Explain),
     /// Render the report of an earlier run without simulating again
     Report(Report),
-    /// Find what can take each service down, and the changes that prevent it
+    /// Find what can take each service down, and how to prevent it
     #[command(after_help = help::AUDIT_HELP)]
     Audit(Audit),
-    /// Recommend changes that fix missed objectives, with their costs and drawbacks
+    /// Find changes that fix a missed objective, and what they cost
     #[command(after_help = help::ADVISE_HELP)]
     Advise(Advise),
-    /// Find how far the cluster can grow, what breaks first, and which control plane tier it needs
+    /// Find what breaks first as you grow, and the control plane tier
     #[command(after_help = help::HEADROOM_HELP)]
     Headroom(Headroom),
-    /// Find the cheapest node count and instance type that meet every objective
+    /// Find the cheapest nodes that meet every objective
     #[command(after_help = help::SIZE_HELP)]
     Size(Size),
-    /// Run a scenario over ranges of values and find where the verdict changes
+    /// Vary settings, and find where the verdict changes
     #[command(after_help = help::SWEEP_HELP)]
     Sweep(Sweep),
     /// Compare cluster architectures on a fixed suite of scenarios
     #[command(after_help = help::BENCHMARK_HELP)]
     Benchmark(Benchmark),
-    /// Check a Terraform plan or a change of files for regressions in resilience and cost
+    /// Check a Terraform plan or changed files for regressions
     #[command(after_help = help::DIFF_HELP)]
     Diff(Diff),
-    /// Estimate yearly downtime, its main causes, and the chance of meeting an availability target
+    /// Estimate yearly downtime, and the chance of meeting a target
     #[command(after_help = help::AVAILABILITY_HELP)]
     Availability(Availability),
-    /// Compare a real drill with the simulation, and find the stage that differs
+    /// Compare a real drill with the simulation, stage by stage
     #[command(after_help = help::CALIBRATE_HELP)]
     Calibrate(Calibrate),
     /// Combine the output of --shard runs into one result
@@ -119,7 +146,7 @@ pub enum Command {
         #[arg(default_value = "scenario")]
         of: SchemaKind,
     },
-    /// Print the reference for scenario keys, parameters or metrics
+    /// Print a page of the reference in Markdown
     Reference {
         /// Reference page
         page: ReferencePage,
@@ -150,6 +177,10 @@ pub enum ReferencePage {
     /// Every metric that a run reports
     #[value(alias = "measures")]
     Metrics,
+    /// Every kind of weakness, with its usual fix
+    Weaknesses,
+    /// Every incident of an audit, with the command that simulates it
+    Incidents,
 }
 
 impl Command {
@@ -431,7 +462,8 @@ pub struct Scenarios {
 /// `ekssim explain`.
 #[derive(Args, Debug)]
 pub struct Explain {
-    /// A parameter (etcd.election_timeout), a group (etcd) or a metric (workload.recovery) [default: list the groups]
+    /// A weakness (single-replica:shop/payments), an incident (subnet-cut), a parameter (etcd.election_timeout) or a
+    /// metric (workload.recovery). `weaknesses`, `incidents` or a group (etcd) gives a list [default: list the groups]
     pub name: Option<String>,
 }
 
@@ -521,7 +553,6 @@ fn parse_percent(text: &str) -> Result<String, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use clap::CommandFactory;
 
     #[test]
     fn clap_definition_is_valid() {

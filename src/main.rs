@@ -15,7 +15,6 @@ mod signals;
 mod terminal;
 
 use arguments::{Arguments, Command};
-use clap::Parser;
 use exit::{Completion, Failure};
 use std::process::ExitCode;
 
@@ -28,7 +27,7 @@ const RETURNED_BLOCK_KIB_MIN: std::ffi::c_long = 1024;
 
 fn main() -> ExitCode {
     mimalloc::option_set(mimalloc::sys::mi_option_arena_purge_immediate_size, RETURNED_BLOCK_KIB_MIN);
-    let mut arguments = Arguments::parse();
+    let mut arguments = Arguments::parse_or_exit();
     terminal::set_color_mode(arguments.color);
     let checked = arguments.command.validate_output_options();
     match checked.and_then(|()| panics::catch_panics(|| dispatch(&arguments.command))) {

@@ -99,6 +99,7 @@ pub mod internal {
     pub use crate::fis::{ExperimentClock, experiment_clock, is_experiment_file};
     pub use crate::growth::{GrowingWorkloads, parse_factor, scale_load, scale_rounding_up, serves_daemon_set};
     pub use crate::import::{BrokenReference, image_repository, import_experiment};
+    pub use crate::library::find_built_in;
     pub use crate::redact::{Redactor, redact_config_map};
     pub use crate::replica_safety::{ReplicaSafety, keeps_data};
     pub use crate::scenario::accepted_file::with_accepted_weaknesses;

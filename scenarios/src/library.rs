@@ -35,12 +35,14 @@ macro_rules! built_in {
     };
 }
 
+const AZ_FAILURE: BuiltIn = built_in!(
+    "az-failure",
+    "A zone loses power",
+    "One of three Availability Zones is down for 30 minutes. Which services and API clients are affected, and for how long?"
+);
+
 static LIBRARY: &[BuiltIn] = &[
-    built_in!(
-        "az-failure",
-        "A zone loses power",
-        "One of three Availability Zones is down for 30 minutes. Which services and API clients are affected, and for how long?"
-    ),
+    AZ_FAILURE,
     built_in!("steady-state", "Steady state", "Does every workload start, stay up and serve its requests?"),
     built_in!(
         "apiserver-crash",
@@ -359,7 +361,10 @@ static LIBRARY: &[BuiltIn] = &[
     ),
 ];
 
-/// Returns all built-in scenarios, in the order in which `ekssim scenarios` lists them.
+/// The scenario `az-failure` under the name that an audit gives the same event. The manual uses this name.
+static ZONE_OUTAGE: BuiltIn = BuiltIn { name: "zone-outage", ..AZ_FAILURE };
+
+/// Returns the built-in scenarios that `ekssim scenarios` lists, each once.
 pub fn library() -> &'static [BuiltIn] {
     LIBRARY
 }
@@ -375,7 +380,7 @@ pub fn find_built_in(name: &str) -> Option<&'static BuiltIn> {
     ]
     .into_iter()
     .flat_map(|list| list.iter());
-    LIBRARY.iter().chain(study_scenarios).find(|built_in| built_in.name == name)
+    LIBRARY.iter().chain([&ZONE_OUTAGE]).chain(study_scenarios).find(|built_in| built_in.name == name)
 }
 
 /// Returns the scenarios of benchmark suite 1.

@@ -271,21 +271,24 @@ fn find_scenario(request: &Request<'_>, extras: Extras<'_>) -> Result<ScenarioSo
             |problem| problem.why,
             |_| {
                 format!(
-                    "expected {expected}, found no actionId; to run a scenario on this file, use -f: az-failure -f FILE"
+                    "expected {expected}, found no actionId; to run a scenario on this file, use -f: zone-outage -f FILE"
                 )
             },
         );
         return Err(InputError::new(path, 0, "", problem).into());
     }
     if has_extension("yaml") || has_extension("yml") {
-        let problem = "expected a scenario, found a YAML file; to run a scenario on it, use -f: az-failure -f FILE";
+        let problem = "expected a scenario, found a YAML file; to run a scenario on it, use -f: zone-outage -f FILE";
         return Err(InputError::new(path, 0, "", problem).into());
     }
     if !has_extension("toml") {
-        let names = || library().iter().map(|built_in| built_in.name);
-        let allowed = names().collect::<Vec<_>>().join(", ");
-        let hint = did_you_mean(scenario, names());
-        let problem = format!("not a built-in scenario or a .toml file{hint}; the built-in scenarios are {allowed}");
+        let hint = did_you_mean(scenario, library().iter().map(|built_in| built_in.name).chain(["zone-outage"]));
+        let problem = match path.is_dir() {
+            true => format!("expected a scenario, found a directory; to read its files, use -f {scenario}"),
+            false => {
+                format!("not a built-in scenario or a .toml file{hint}; `ekssim scenarios` lists the built-in ones")
+            }
+        };
         return Err(InputError::new(path, 0, "", problem).into());
     }
     let error_at = |line: usize, why: &str| InputErrors::from(InputError::new(path, line, "", why));
@@ -294,7 +297,7 @@ fn find_scenario(request: &Request<'_>, extras: Extras<'_>) -> Result<ScenarioSo
     if text.trim().is_empty() {
         return Err(error_at(
             0,
-            "the file is empty; expected a TOML scenario (`ekssim scenarios az-failure` prints an example)",
+            "the file is empty; expected a TOML scenario (`ekssim scenarios zone-outage` prints an example)",
         ));
     }
     let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();

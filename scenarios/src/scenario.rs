@@ -359,7 +359,7 @@ impl ScenarioSource {
 
     /// Whether `ekssim scenarios` lists this scenario. Unlike `is_built_in`, this is false for benchmark scenarios.
     fn is_in_library(&self) -> bool {
-        library().iter().any(|known| known.name == self.name && known.text == self.text)
+        self.is_built_in() && library().iter().any(|known| known.text == self.text)
     }
 
     /// Creates the source of a scenario that is compiled into the program.

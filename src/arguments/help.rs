@@ -27,22 +27,20 @@ pub const OUTPUT: &str = "Output options";
 
 pub const EXAMPLES: &str = concat!(
     heading!("Examples:"),
-    "  ekssim run az-failure                             a zone outage on an example cluster
-  ekssim scenarios                                  list the built-in scenarios
+    "  ekssim run zone-outage                       on an example cluster
+  ekssim explain single-replica                what a weakness means
 
 ",
     heading!("With your own cluster:"),
     "  -f takes manifests, kubectl output, an eksctl file, or a directory of them.
 
-  ekssim snapshot -o prod/                          save the current cluster (read-only)
-  ekssim check -f prod/                             see what was read and what was assumed
-  ekssim run az-failure -f prod/                    simulate a zone outage
-  ekssim run private-endpoint-switch -f prod/       simulate a switch to the private endpoint
-  ekssim run scale-out-10x -f prod/                 simulate a tenfold scale-out
-  ekssim audit -f prod/                             find what can take each service down
-  ekssim advise az-failure -f prod/                 find the changes that fix a miss
-  ekssim size az-failure -f prod/                   find the cheapest size that is enough
-  ekssim diff plan.json -f prod/                    check a Terraform plan for regressions
+  ekssim snapshot -o prod/                     save the cluster (read-only)
+  ekssim check -f prod/                        see what was read and assumed
+  ekssim audit -f prod/                        find what can take it down
+  ekssim run zone-outage -f prod/              lose an Availability Zone
+  ekssim run private-endpoint-switch -f prod/  make the API endpoint private
+  ekssim run scale-out-10x -f prod/            scale out tenfold
+  ekssim diff plan.json -f prod/               check a Terraform plan
 
 ",
     heading!("Exit codes:"),
@@ -52,14 +50,14 @@ pub const EXAMPLES: &str = concat!(
 
 pub const RUN_EXAMPLES: &str = concat!(
     heading!("Examples:"),
-    "  ekssim run az-failure -f cluster.yaml -f manifests/
+    "  ekssim run zone-outage -f cluster.yaml -f manifests/
   ekssim run steady-state -f manifests/ --traffic web=200/s
   ekssim run steady-state --fault zone.cut_off,duration=10m --objective 'service.downtime<=30s'
   ekssim run rollout -f manifests/ --sensitivity full
   ekssim run my-scenario.toml --seed 7 --out results/seven
-  ekssim run az-failure --set node_lifecycle.grace_period=40s --set connection.read_idle=10s
-  ekssim run az-failure --set placement.etcd_leader_zone=a --no-jitter
-  ekssim run az-failure --replications 100 --quiet --format json | jq .findings.total
+  ekssim run zone-outage --set node_lifecycle.grace_period=40s --set connection.read_idle=10s
+  ekssim run zone-outage --set placement.etcd_leader_zone=a --no-jitter
+  ekssim run zone-outage --replications 100 --quiet --format json | jq .findings.total
 
 ",
     heading!("Output:"),
@@ -81,7 +79,7 @@ doubles, up to 8 times the first number. Every variant gets the same number of r
 pub const CHECK_HELP: &str = concat!(
     heading!("Examples:"),
     "  ekssim check -f cluster.yaml -f manifests/
-  ekssim check az-failure -f prod/ --verbose
+  ekssim check zone-outage -f prod/ --verbose
   ekssim check -f prod/ --fit
   ekssim check my-scenario.toml --strict"
 );
@@ -90,7 +88,7 @@ pub const IMPORT_HELP: &str = concat!(
     heading!("Examples:"),
     "  ekssim import -f cluster.yaml -f manifests/ > shop.toml
   kubectl get nodes,all,pdb,pvc,pv,sc,ingress -A -o json | ekssim import -f - > shop.toml
-  ekssim run az-failure -f shop.toml
+  ekssim run zone-outage -f shop.toml
 
 ",
     heading!("Output:"),
@@ -102,7 +100,7 @@ pub const SNAPSHOT_HELP: &str = concat!(
     "  ekssim snapshot -o prod/                      save the cluster of the current context
   ekssim snapshot --context staging --dry-run   only print the commands
   ekssim snapshot --prometheus URL -o prod/     add the measured load of the last 7 days
-  ekssim run az-failure -f prod/
+  ekssim run zone-outage -f prod/
 
 ",
     heading!("Output:"),
@@ -155,17 +153,17 @@ pub const COMPARE_HELP: &str = concat!(
     heading!("Examples:"),
     "  ekssim compare single-nat-zone-loss --try network.nat=HighlyAvailable --try nodes=9
   ekssim compare today.toml tomorrow.toml -f manifests/
-  ekssim compare az-failure -f today.yaml private.yaml two-zones.yaml --pairs
+  ekssim compare zone-outage -f today.yaml private.yaml two-zones.yaml --pairs
 
-  ekssim run az-failure --out before
-  ekssim run az-failure --set node_lifecycle.grace_period=20s --out after
+  ekssim run zone-outage --out before
+  ekssim run zone-outage --set node_lifecycle.grace_period=20s --out after
   ekssim compare before after"
 );
 
 pub const MERGE_HELP: &str = concat!(
     heading!("Example:"),
-    "  ekssim sweep az-failure nodes=3..12 --shard 1/2 --out shards/
-  ekssim sweep az-failure nodes=3..12 --shard 2/2 --out shards/
+    "  ekssim sweep zone-outage nodes=3..12 --shard 1/2 --out shards/
+  ekssim sweep zone-outage nodes=3..12 --shard 2/2 --out shards/
   ekssim merge shards/
 
 ",
@@ -186,7 +184,7 @@ checks 18 placements of the pods, or as many as --replications says. A weakness 
 
 pub const ADVISE_HELP: &str = concat!(
     heading!("Example:"),
-    "  ekssim advise az-failure -f cluster.yaml -f manifests/
+    "  ekssim advise zone-outage -f cluster.yaml -f manifests/
 
 ",
     heading!("Search:"),
@@ -197,8 +195,8 @@ together. Services that go down get advice even if every objective is met."
 
 pub const SWEEP_HELP: &str = concat!(
     heading!("Examples:"),
-    "  ekssim sweep az-failure nodes=3..12
-  ekssim sweep az-failure nodes=4..8 network.nat=Single,HighlyAvailable
+    "  ekssim sweep zone-outage nodes=3..12
+  ekssim sweep zone-outage nodes=4..8 network.nat=Single,HighlyAvailable
   ekssim sweep scale-out-10x cluster_autoscaler.scan_interval=10s..60s:10s --metric nodes.peak
 
 ",
@@ -223,19 +221,19 @@ pub const BENCHMARK_HELP: &str = concat!(
 pub const AVAILABILITY_HELP: &str = concat!(
     heading!("Examples:"),
     "  ekssim availability -f cluster.yaml -f manifests/
-  ekssim availability -f shop.toml --target 99.99% --rollouts 50 --rate zone-lost=0.2
+  ekssim availability -f shop.toml --target 99.99% --rollouts 50 --rate zone-outage=0.2
 
 ",
     heading!("Incidents:"),
-    "  zone-lost, two-zones-lost, zone-cut-off, no-new-nodes, node-lost and rollout. All except rollout can also be run \
-as scenarios, such as `ekssim run incidents/zone-lost`."
+    "  zone-outage, two-zones-lost, zone-cut-off, no-new-nodes, node-failure and rollout. `ekssim explain NAME` describes \
+each. Results call a zone outage zone-lost and a node failure node-lost, and --rate takes those names too."
 );
 
 pub const CALIBRATE_HELP: &str = concat!(
     heading!("Examples:"),
     "  ekssim calibrate experiment.json -f prod/ --observed drill/
-  ekssim calibrate az-failure -f prod/ --observed drill/ --fault-time 2026-03-01T12:00:00Z
-  ekssim calibrate az-failure -f shop.toml 7m30s
+  ekssim calibrate zone-outage -f prod/ --observed drill/ --fault-time 2026-03-01T12:00:00Z
+  ekssim calibrate zone-outage -f shop.toml 7m30s
   ekssim calibrate my-drill.toml nodes.start.p50=95s
 
 ",
@@ -260,10 +258,10 @@ scrapes of /metrics, Prometheus or an audit log.
 
 pub const SIZE_HELP: &str = concat!(
     heading!("Examples:"),
-    "  ekssim size az-failure -f cluster.yaml -f manifests/
-  ekssim size az-failure -f cluster.yaml -f manifests/ --nodes 6..12 --types m6i.large,m6i.xlarge
-  ekssim size az-failure -f shop.toml --traffic-grows 4x
-  ekssim size az-failure -f shop.toml network.nat=Single,HighlyAvailable
+    "  ekssim size zone-outage -f cluster.yaml -f manifests/
+  ekssim size zone-outage -f cluster.yaml -f manifests/ --nodes 6..12 --types m6i.large,m6i.xlarge
+  ekssim size zone-outage -f shop.toml --traffic-grows 4x
+  ekssim size zone-outage -f shop.toml network.nat=Single,HighlyAvailable
 
 ",
     heading!("Result:"),
@@ -280,7 +278,7 @@ pub const DIFF_HELP: &str = concat!(
     "  terraform show -json plan.out | ekssim diff - -f prod/ --format markdown
   ekssim diff old/cluster.yaml new/cluster.yaml -f manifests/ --max-cost-increase 10%
   ekssim diff --before eks-old.yaml --before old/ --after eks.yaml --after manifests/
-  ekssim diff plan.json -f prod/ --scenario az-failure --scenario drill.toml --threshold 25%
+  ekssim diff plan.json -f prod/ --scenario zone-outage --scenario drill.toml --threshold 25%
 
 ",
     heading!("Result:"),

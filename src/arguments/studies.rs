@@ -177,7 +177,7 @@ pub struct Availability {
     #[arg(long, value_name = "N", value_parser = parse_yearly_rate)]
     pub rollouts: Option<f64>,
 
-    /// Your own incident rate, per year (zone-lost=0.1) or as EVENTS/YEARS (node-lost=3/2) (repeatable)
+    /// Your own incident rate, per year (zone-outage=0.1) or as EVENTS/YEARS (node-failure=3/2) (repeatable)
     #[arg(long = "rate", value_name = "NAME=RATE", value_parser = parse_incident_rate)]
     pub rates: Vec<(String, Rate)>,
 
@@ -238,7 +238,13 @@ fn parse_yearly_rate(text: &str) -> Result<f64, String> {
 fn parse_incident_rate(text: &str) -> Result<(String, Rate), String> {
     let expected = "expected a rate per year, such as zone-lost=0.1, or EVENTS/YEARS, such as zone-lost=4/36";
     let (name, rate) = text.split_once('=').ok_or(expected)?;
-    if !INCIDENTS.contains(&name.trim()) {
+    // Results keep the names that were released, so the audit's names for the same events are translated.
+    let name = match name.trim() {
+        "zone-outage" => "zone-lost",
+        "node-failure" => "node-lost",
+        other => other,
+    };
+    if !INCIDENTS.contains(&name) {
         return Err(format!("unknown incident; expected one of {}", INCIDENTS.join(", ")));
     }
     let rate = match rate.split_once('/') {
@@ -250,5 +256,5 @@ fn parse_incident_rate(text: &str) -> Result<(String, Rate), String> {
         }
         None => Rate::known(parse_yearly_rate(rate).map_err(|_| expected)?),
     };
-    Ok((name.trim().to_owned(), rate))
+    Ok((name.to_owned(), rate))
 }

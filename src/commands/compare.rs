@@ -97,7 +97,7 @@ fn print_comparison(result: StudyResult, Compare { common, .. }: &Compare) -> Re
 
 /// Returns whether the argument is a scenario to run, as opposed to a stored result.
 fn is_scenario(first: &Path) -> bool {
-    let is_built_in = || scenarios::library().iter().any(|built_in| first == Path::new(built_in.name));
+    let is_built_in = || first.to_str().and_then(scenarios::internal::find_built_in).is_some();
     !first.is_dir()
         && (is_built_in()
             || scenarios::internal::is_experiment_file(first)

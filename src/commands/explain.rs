@@ -1,25 +1,60 @@
-//! `ekssim explain [NAME]`: describes a parameter or a metric.
+//! `ekssim explain [NAME]`: describes a weakness, an incident, a parameter or a metric.
+
+mod entry;
+mod incidents;
+mod weaknesses;
+
+pub(super) use entry::Topic;
 
 use crate::arguments::Explain;
 use crate::exit::{Completion, Failure};
 use crate::terminal;
+use scenarios::problem::nearest;
 use sim_eks::measures::{self, MetricDefinition, Unit};
 use sim_study::Better;
 
-/// Explains the named parameter or metric. Given the name of a parameter group, lists the group's parameters. Without a
-/// name, lists the groups.
+/// Explains the named weakness, incident, parameter or metric. Given a topic or a parameter group, lists its members.
+/// Without a name, lists the groups and the topics.
 ///
 /// # Errors
 /// If the name is unknown, or stdout cannot be written.
 pub fn explain(arguments: &Explain) -> Result<Completion, Failure> {
-    let name = arguments.name.as_deref().unwrap_or_default();
-    let text = match (scenarios::explain(name, None), measures::find(name.trim())) {
+    let name = arguments.name.as_deref().unwrap_or_default().trim();
+    let text = match (scenarios::explain(name, None), measures::find(name)) {
+        (Ok(groups), _) if name.is_empty() => {
+            format!("{groups}\nSee also `ekssim explain weaknesses` and `ekssim explain incidents`.\n")
+        }
         (Ok(text), _) => text,
-        (Err(_), Some(metric)) => describe_metric(name.trim(), metric),
-        (Err(error), None) => return Err(error.into()),
+        (Err(_), Some(metric)) => describe_metric(name, metric),
+        (Err(error), None) => describe_entries(name).ok_or_else(|| unknown_entry(name).unwrap_or(error.into()))?,
     };
     terminal::print(&text)?;
     Ok(Completion::Success)
+}
+
+/// Lists a topic, or describes what has this name. `consolidation` is both a weakness and an incident.
+fn describe_entries(name: &str) -> Option<String> {
+    if let Some(topic) = Topic::ALL.into_iter().find(|topic| topic.name() == name) {
+        return Some(topic.list());
+    }
+    // `diff` names a regression after its incident.
+    if let Some(incident) = name.strip_prefix("regression:") {
+        return Topic::Incidents.describe(incident);
+    }
+    let texts: Vec<String> = Topic::ALL.iter().filter_map(|topic| topic.describe(name)).collect();
+    (!texts.is_empty()).then(|| texts.join("\n"))
+}
+
+/// Returns the error for a name that looks like a weakness or an incident.
+fn unknown_entry(name: &str) -> Option<Failure> {
+    let kind = name.split_once(':').map_or(name, |(kind, _)| kind);
+    let hint = match nearest(kind, Topic::ALL.into_iter().flat_map(Topic::names_and_aliases)) {
+        _ if kind.contains('.') => return None,
+        Some(known) => format!("did you mean {known}"),
+        None if name.contains(['-', ':']) => "`ekssim explain weaknesses` and `incidents` list them".to_owned(),
+        None => return None,
+    };
+    Some(Failure::Usage(format!("explain: {name}: unknown weakness or incident; {hint}")))
 }
 
 fn describe_metric(name: &str, metric: &MetricDefinition) -> String {

@@ -53,7 +53,7 @@ fn import_summary(imported: &Imported) -> String {
     if !imported.has_cluster() {
         lines.push("No file describes a cluster, so each scenario will use its example cluster.".to_owned());
     }
-    lines.push("Next: ekssim run az-failure -f FILE".to_owned());
+    lines.push("Next: ekssim run zone-outage -f FILE".to_owned());
     lines.join("\n")
 }
 

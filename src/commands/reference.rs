@@ -1,5 +1,6 @@
-//! `ekssim reference PAGE`: prints the reference for scenario files, parameters or metrics.
+//! `ekssim reference PAGE`: prints the reference for scenario files, parameters, metrics, weaknesses or incidents.
 
+use super::explain::Topic;
 use crate::arguments::ReferencePage;
 use crate::exit::{Completion, Failure};
 use crate::terminal;
@@ -10,11 +11,13 @@ use scenarios::Page;
 /// # Errors
 /// If stdout cannot be written.
 pub fn reference(page: ReferencePage) -> Result<Completion, Failure> {
-    let page = match page {
-        ReferencePage::Scenario => Page::Scenario,
-        ReferencePage::Parameters => Page::Parameters,
-        ReferencePage::Metrics => Page::Measures,
+    let text = match page {
+        ReferencePage::Scenario => scenarios::reference(Page::Scenario),
+        ReferencePage::Parameters => scenarios::reference(Page::Parameters),
+        ReferencePage::Metrics => scenarios::reference(Page::Measures),
+        ReferencePage::Weaknesses => Topic::Weaknesses.reference(),
+        ReferencePage::Incidents => Topic::Incidents.reference(),
     };
-    terminal::print(&scenarios::reference(page))?;
+    terminal::print(&text)?;
     Ok(Completion::Success)
 }

@@ -3,65 +3,80 @@
 use crate::arguments::Scenarios;
 use crate::exit::{Completion, Failure};
 use crate::terminal;
+use ::scenarios::internal::find_built_in;
 use ::scenarios::problem::did_you_mean;
-use ::scenarios::{BuiltIn, library};
 
-/// Lists the built-in scenarios with their descriptions. Given a name, prints that scenario's TOML file instead.
+/// The headings of the list, each with the names of its scenarios.
+const GROUPS: [(&str, &str); 9] = [
+    (
+        "A zone fails",
+        "zone-outage az-failure two-zones-lost grey-zone zone-return two-or-three-zones zone-loss-no-capacity \
+         zone-loss-at-peak zonal-shift-drill stateful-zone-loss healers-in-the-dead-zone asg-rebalance",
+    ),
+    (
+        "What users see",
+        "steady-state rollout rollout-by-preStop rollout-behind-nginx zone-loss-behind-alb zone-loss-with-database \
+         noisy-neighbour node-update-with-traffic retry-storm cold-scale-out cross-zone-bill stale-targets \
+         flapping-health-checks botched-node-rollover dns-outage dns-overload dns-needs-the-api \
+         balancer-without-addresses",
+    ),
+    (
+        "Network and access to the API",
+        "private-endpoint-switch private-endpoint-lockout public-cidr-mistake endpoint-modes single-nat-zone-loss \
+         nat-loss-private-cluster eni-zone-loss bastion-private ip-exhaustion",
+    ),
+    (
+        "Capacity and scaling",
+        "scale-out-10x three-ways-to-scale scale-out-karpenter scale-out-fargate capacity-buffer spot-reclaim-wave",
+    ),
+    ("Images and memory", "image-pull-storm registry-throttle memory-leak"),
+    (
+        "Upgrades and replacements",
+        "control-plane-upgrade upgrade-meets-fault end-of-support nodegroup-upgrade karpenter-drift",
+    ),
+    (
+        "The control plane fails",
+        "apiserver-crash api-away etcd-leader-loss etcd-quorum-loss etcd-slow-disk etcd-full sts-outage \
+         webhook-down",
+    ),
+    ("The API is overloaded", "list-storm operator-hot-loop tier-choice"),
+    ("Creating a cluster", "create-managed create-fargate"),
+];
+
+/// Lists the built-in scenarios by subject. Given a name, prints that scenario's TOML file instead.
 ///
 /// # Errors
 /// If the name is unknown, or stdout cannot be written.
 pub fn scenarios(arguments: &Scenarios) -> Result<Completion, Failure> {
     let text = match &arguments.name {
         None => format_scenario_list(),
-        Some(name) => find_built_in(name)?.text.to_owned(),
+        Some(name) => text_of(name)?.to_owned(),
     };
     terminal::print(&text)?;
     Ok(Completion::Success)
 }
 
+fn listed_names() -> impl Iterator<Item = &'static str> {
+    GROUPS.iter().flat_map(|(_, names)| names.split(' '))
+}
+
+/// Scripts take the first word of each unindented line as a name. So headings are indented, and no line is empty.
 fn format_scenario_list() -> String {
-    let width = library().iter().map(|scenario| scenario.name.len()).max().unwrap_or(0);
-    let row = |scenario: &BuiltIn| {
-        let indent = format!("\n{:width$}    ", "");
-        let question = wrap_words(scenario.question, 76 - width).join(&indent);
-        format!("\u{1b}[1m{:width$}\u{1b}[0m    {question}\n", scenario.name)
-    };
-    library().iter().map(row).collect()
-}
-
-fn find_built_in(name: &str) -> Result<&'static BuiltIn, Failure> {
-    let names = || library().iter().map(|scenario| scenario.name);
-    library().iter().find(|scenario| scenario.name == name).ok_or_else(|| {
-        let hint = did_you_mean(name, names());
-        Failure::Usage(format!("{name}: no such built-in scenario{hint}. Run `ekssim scenarios` to list them"))
-    })
-}
-
-/// Wraps text at word boundaries into lines of at most `width` characters.
-fn wrap_words(text: &str, width: usize) -> Vec<String> {
-    let mut lines = vec![String::new()];
-    for word in text.split_whitespace() {
-        let line = lines.last_mut().expect("there is always a line");
-        if line.is_empty() {
-            line.push_str(word);
-        } else if line.chars().count() + 1 + word.chars().count() <= width {
-            line.push(' ');
-            line.push_str(word);
-        } else {
-            lines.push(word.to_owned());
+    let width = listed_names().map(str::len).max().unwrap_or(0);
+    let mut list = String::new();
+    for (heading, names) in GROUPS {
+        list += &format!("  \u{1b}[1m\u{1b}[32m-- {heading} --\u{1b}[0m\n");
+        for scenario in names.split(' ').filter_map(find_built_in) {
+            let title = if scenario.name == "az-failure" { "Another name for zone-outage" } else { scenario.title };
+            list += &format!("\u{1b}[1m{:width$}\u{1b}[0m  {title}\n", scenario.name);
         }
     }
-    lines
+    list + "  `ekssim scenarios NAME` prints a scenario with its question.\n"
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn lines_break_between_words() {
-        assert_eq!(wrap_words("one two three", 7), ["one two", "three"]);
-        assert_eq!(wrap_words("unbreakable", 3), ["unbreakable"]);
-        assert_eq!(wrap_words("", 3), [""]);
-    }
+fn text_of(name: &str) -> Result<&'static str, Failure> {
+    find_built_in(name).map(|scenario| scenario.text).ok_or_else(|| {
+        let hint = did_you_mean(name, listed_names());
+        Failure::Usage(format!("{name}: no such built-in scenario{hint}. Run `ekssim scenarios` to list them"))
+    })
 }

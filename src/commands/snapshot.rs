@@ -60,7 +60,7 @@ pub fn snapshot(arguments: &Snapshot) -> Result<Completion, Failure> {
         let what: Vec<&str> = missing.iter().map(|missing| missing.what.as_str()).collect();
         text += &format!("Missing: {}. Runs that use this snapshot will show a warning.\n", what.join(", "));
     }
-    text += &format!("Next: {}\n", shell::join_quoted(["ekssim", "run", "az-failure", "-f", &out]));
+    text += &format!("Next: {}\n", shell::join_quoted(["ekssim", "run", "zone-outage", "-f", &out]));
     terminal::print(&terminal::strip_control_characters(&text))?;
     Ok(Completion::Success)
 }

@@ -22,6 +22,7 @@ mod determinism;
 mod diagnosis;
 mod diff;
 mod down_reasons;
+mod explain;
 mod external_databases;
 mod failed_requests;
 mod headroom;

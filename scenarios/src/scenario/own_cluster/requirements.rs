@@ -57,7 +57,7 @@ fn check(requirement: &str, adapted: &AdaptedScenario, model: &Model) -> Option<
     Some(match requirement {
         "cluster-autoscaler" => (
             matches!(autoscaler, Some(AutoscalerKind::ClusterAutoscaler { .. })),
-            "your files have no Cluster Autoscaler; add its Deployment with -f, or run az-failure",
+            "your files have no Cluster Autoscaler; add its Deployment with -f, or run zone-outage",
         ),
         "karpenter" => (
             has_karpenter,
@@ -69,11 +69,11 @@ fn check(requirement: &str, adapted: &AdaptedScenario, model: &Model) -> Option<
         ),
         "node-group" => (
             cluster.node_groups.iter().any(|group| group.pool.is_none()),
-            "your cluster has no node group, and so no Auto Scaling group; run az-failure instead",
+            "your cluster has no node group, and so no Auto Scaling group; run zone-outage instead",
         ),
         "spot" => (
             cluster.offerings().any(|(_, offering)| offering.spot),
-            "your files have no Spot nodes; add a node group or NodePool that uses Spot, or run az-failure",
+            "your files have no Spot nodes; add a node group or NodePool that uses Spot, or run zone-outage",
         ),
         "fargate-profile" => (
             !cluster.fargate_profiles.is_empty(),
@@ -109,11 +109,11 @@ fn check(requirement: &str, adapted: &AdaptedScenario, model: &Model) -> Option<
         ),
         "single-nat-gateway" => (
             network.nat_gateways.len() == 1,
-            "your zones do not share one NAT gateway; run az-failure, or add --set network.nat=Single",
+            "your zones do not share one NAT gateway; run zone-outage, or add --set network.nat=Single",
         ),
         "coredns" => (
             !Spec::of(model).has_node_local_dns(),
-            "EKS Auto Mode runs DNS on each node instead of in CoreDNS pods; run az-failure instead",
+            "EKS Auto Mode runs DNS on each node instead of in CoreDNS pods; run zone-outage instead",
         ),
         "stateful-set" => (
             model.deployments.iter().enumerate().any(|(index, workload)| {
@@ -121,11 +121,11 @@ fn check(requirement: &str, adapted: &AdaptedScenario, model: &Model) -> Option<
                     && workload.control.kind == WorkloadKind::StatefulSet
                     && Spec::of(model).workload(index).has_zonal_volume()
             }),
-            "your files have no StatefulSet with EBS volumes; add it with -f, or run az-failure",
+            "your files have no StatefulSet with EBS volumes; add it with -f, or run zone-outage",
         ),
         "dependency" => (
             !model.objects.dependencies.is_empty(),
-            "your files have no database outside the cluster; add it under [[dependencies]], or run az-failure",
+            "your files have no database outside the cluster; add it under [[dependencies]], or run zone-outage",
         ),
         "webhook" => (
             !model.webhooks.is_empty(),
