@@ -1,4 +1,4 @@
-# An eksctl file to try ekssim with: `ekssim run az-failure --cluster examples/cluster.yaml`.
+# An eksctl file to try ekssim with: `ekssim run zone-outage --cluster examples/cluster.yaml`.
 apiVersion: eksctl.io/v1alpha5
 kind: ClusterConfig
 

@@ -1,5 +1,5 @@
-//! Tests that the output shown in the README and the tutorials matches the program's output, and that the links of
-//! the manual resolve.
+//! Tests that the output shown in the README, the tutorials and the openings of the guides matches the program's
+//! output, and that the links of the manual resolve.
 //!
 //! After the program's output changes, `EKSSIM_UPDATE_MANUAL=1 cargo test --test cli manual::` rewrites the `text` code
 //! blocks in those pages.
@@ -8,6 +8,7 @@ use crate::support::TestDir;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 /// The number of lines of `ekssim check` output that a tutorial shows.
 const CHECK_OUTPUT_LINES_SHOWN: usize = 7;
@@ -70,18 +71,51 @@ fn recommended_size(dir: &TestDir, folder: &str) -> serde_json::Value {
     serde_json::from_str::<serde_json::Value>(&result).expect("JSON")["best"].take()
 }
 
-#[test]
-fn readme_shows_the_output_of_its_commands() {
-    let written = fs::read_to_string(project_root().join("README.md")).expect("the README exists");
+/// Runs the first `sh` block of `page` in a copy of `examples/shop`, and asserts that the first `text` block has the
+/// output of its last command. `cp` and `sed` may prepare the input, and the lines for `cd` and `cargo` are skipped.
+fn assert_opens_with_a_real_answer(page: &str) {
+    let written = fs::read_to_string(project_root().join(page)).expect("the page exists");
     let dir = TestDir::new();
     copy_folder(&project_root().join("examples/shop"), dir.path());
-    let mut commands =
-        ["ekssim run az-failure", "ekssim audit -f cluster.yaml -f manifests/ --out ekssim-out/audit"].iter();
     let mut parts: Vec<String> = written.split("```").map(str::to_owned).collect();
-    for block in parts.iter_mut().skip(1).step_by(2).filter(|block| block.starts_with("text\n")) {
-        *block = format!("text\n{}", output_of(&dir, commands.next().expect("a command for each block")));
+    let script = parts.get(1).and_then(|block| block.strip_prefix("sh\n")).expect("a first block of commands");
+    let mut output = None;
+    for line in script.lines() {
+        match line.split(' ').next() {
+            Some("cd" | "cargo") => {}
+            Some("cp" | "sed") => {
+                let status = Command::new("sh").args(["-c", line]).current_dir(dir.path()).status();
+                assert!(status.expect("a shell").success(), "{line}");
+            }
+            _ => output = Some(output_of(&dir, line)),
+        }
     }
-    assert_page_is_up_to_date("README.md", &written, &parts.join("```"));
+    assert!(parts[3].starts_with("text\n"), "{page}: the second block must be the output");
+    parts[3] = format!("text\n{}", output.expect("an ekssim command"));
+    assert_page_is_up_to_date(page, &written, &parts.join("```"));
+}
+
+macro_rules! opens_with_a_real_answer {
+    ($($test:ident: $page:literal,)*) => {
+        $(#[test]
+        fn $test() {
+            assert_opens_with_a_real_answer($page);
+        })*
+    };
+}
+
+opens_with_a_real_answer! {
+    readme_opens_with_a_real_answer: "README.md",
+    advise_guide_opens_with_a_real_answer: "docs/guides/advise.md",
+    audit_guide_opens_with_a_real_answer: "docs/guides/audit.md",
+    availability_guide_opens_with_a_real_answer: "docs/guides/availability.md",
+    benchmark_guide_opens_with_a_real_answer: "docs/guides/benchmark.md",
+    diff_guide_opens_with_a_real_answer: "docs/guides/diff.md",
+    drills_guide_opens_with_a_real_answer: "docs/guides/drills.md",
+    headroom_guide_opens_with_a_real_answer: "docs/guides/headroom.md",
+    results_guide_opens_with_a_real_answer: "docs/guides/results.md",
+    size_guide_opens_with_a_real_answer: "docs/guides/size.md",
+    studies_guide_opens_with_a_real_answer: "docs/guides/studies.md",
 }
 
 #[test]
