@@ -139,6 +139,7 @@ fn objectives_schema(prefix: &str) -> Value {
             .chain(optional())
             .copied()
             .chain(sim_eks::record::cpu_measures())
+            .chain(measures::CAPACITY.iter().map(|row| row.name).filter(|name| !name.contains('*')))
             .filter_map(|name| name.strip_prefix(prefix))
     };
     let mut properties = Map::new();

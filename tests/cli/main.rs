@@ -33,6 +33,7 @@ mod measurement_fit;
 mod metric_collection;
 mod network_paths;
 mod network_scenarios;
+mod node_exhaustion;
 mod output_formats;
 mod planted;
 mod prometheus;

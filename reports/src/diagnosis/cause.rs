@@ -176,6 +176,12 @@ pub enum Cause {
     PrimaryLock,
     /// A load balancer has subnets or targets in only some zones, and those have failed or have no pod.
     LoadBalancerZones,
+    /// A pod's memory usage grows until its node runs out, because it has no limit that the node can honor.
+    NoMemoryLimit,
+    /// A node's root volume is too small for the images and the ephemeral storage of its pods.
+    RootVolume,
+    /// A pod is evicted because it exceeds its ephemeral storage limit.
+    EphemeralStorageLimit,
     /// The injected fault itself, as opposed to a setting that made the fault's effect worse.
     Fault,
     /// Any other cause. A cause name that this ekssim version does not know also deserializes to this variant.
@@ -208,6 +214,8 @@ impl Cause {
             Cause::InstanceCapacity => "no instance capacity",
             Cause::MemoryLimit => "OOM-killed at its limit",
             Cause::MemoryRequest => "uses more memory than it requests",
+            Cause::NoMemoryLimit => "no effective memory limit",
+            Cause::RootVolume => "root volume too small",
             Cause::SpotInterruption => "Spot interruption",
             Cause::SingleNatGateway => "NAT gateway has failed",
             Cause::MissingVpcEndpoint => "missing VPC endpoint",

@@ -9,6 +9,7 @@
 //! - `preconditions` finds the reason why the replicas were lost.
 
 mod blockers;
+mod disk;
 mod graceful_shutdown;
 mod indexed_run;
 mod instance_replacement;
@@ -65,6 +66,7 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
         "node_groups.update" => updates::diagnose_node_group_update(&run, value),
         DRAIN_BLOCKERS => updates::diagnose_drain_blockers(&run, &record.details.drain_blockers),
         "evictions.refused" => updates::diagnose_refused_evictions(&run),
+        "disk.evicted" => disk::diagnose_evictions(&run),
         "memory.killed" | "memory.evicted" => memory::diagnose_metric(&run, metric),
         _ if metric.ends_with(".replicas.peak") => Vec::from_iter(hpa_maximum_cause(&run, metric, value)),
         _ if metric.starts_with("pods.start.") => diagnose_startup_latency(&run, metric, value),
@@ -266,7 +268,16 @@ fn diagnose_service_recovery(run: &IndexedRun<'_>, value: f64) -> Vec<Part> {
 /// why the pods were lost, such as a memory limit, the new `Part` has the same cause.
 fn delay_before_pod_loss_cause(parts: &[Part]) -> Part {
     let removes_pods = |part: &&Part| {
-        matches!(part.cause, Cause::MemoryLimit | Cause::MemoryRequest | Cause::DiskPressure | Cause::SingleNatGateway)
+        matches!(
+            part.cause,
+            Cause::MemoryLimit
+                | Cause::MemoryRequest
+                | Cause::NoMemoryLimit
+                | Cause::DiskPressure
+                | Cause::RootVolume
+                | Cause::EphemeralStorageLimit
+                | Cause::SingleNatGateway
+        )
     };
     match parts.iter().filter(removes_pods).max_by(|a, b| a.impact.total_cmp(&b.impact)) {
         Some(part) => Part { stage: Stage::Detection, amount: 1.0, impact: 1.0, ..part.clone() },

@@ -78,6 +78,7 @@ const CLAUSE_TEMPLATES: &[(&str, &str, &str)] = &[
     ("pods.ready.p99_without_room", "unschedulable pods wait {} to become Ready", ""),
     ("registry.throttled", "{} image pulls are throttled", "no image pull is throttled"),
     ("memory.evicted", "{} pods are evicted for memory pressure", "no pod is evicted for memory pressure"),
+    ("disk.evicted", "{} pods are evicted for disk space", "no pod is evicted for disk space"),
     ("memory.killed", "{} containers are OOMKilled", "no container is OOMKilled"),
     ("dns.names.failed", "{} DNS lookups fail", "no DNS lookup fails"),
     ("ci.jobs.failed", "{} CI jobs fail", "no CI job fails"),

@@ -16,5 +16,7 @@ pub(super) fn resolve(file: &Fields) -> InstanceSettings {
     settings.gpu_termination_delay =
         duration("gpu_termination_delay", settings.gpu_termination_delay).min(super::DURATION_MAX);
     settings.fargate_unpack_rate = count("fargate_unpack_rate", settings.fargate_unpack_rate);
+    settings.memory_hang_percent = count("memory_hang_percent", settings.memory_hang_percent);
+    settings.system_disk_gib = count("system_disk_gib", settings.system_disk_gib);
     settings
 }

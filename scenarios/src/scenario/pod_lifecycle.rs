@@ -43,7 +43,7 @@ pub(super) fn assume_exit_times(file: &Fields, model: &mut Model) {
 }
 
 /// Maximum image size in MiB: the largest EBS volume that a node can have. Source: AWS, EBS volume types, gp3.
-const MAX_IMAGE_SIZE_MIB: u64 = 16 * 1024 * 1024;
+pub(crate) const MAX_IMAGE_SIZE_MIB: u64 = 16 * 1024 * 1024;
 
 /// Reads the image of a workload.
 pub(crate) fn read_workload_image(fields: &Fields, errors: &mut Errors) -> Image {

@@ -263,7 +263,9 @@ fn trimmed_dump_gives_the_same_scenario_and_warnings() {
     dump["items"].as_array_mut().expect("a list").iter_mut().for_each(trim_object);
     let trimmed = dump.to_string();
     assert_eq!(import_text(&trimmed).scenario(), import_text(&whole).scenario());
-    assert!(trimmed.len() < whole.len() / 2 && !trimmed.contains("hunter2"), "{trimmed}");
+    let images = dump["items"][0]["status"]["images"].to_string();
+    assert!(images.contains("sizeBytes") && !images.contains("@sha256"), "{images}");
+    assert!(trimmed.len() - images.len() < whole.len() / 2 && !trimmed.contains("hunter2"), "{trimmed}");
 }
 
 fn check_property<S: Strategy>(strategy: S, property: impl Fn(S::Value)) {

@@ -28,6 +28,7 @@ pub use crate::engine::network::zones::{NetworkLocation, Zones};
 pub use crate::engine::scheduler::framework::{Packing, Placement, disk_pressure};
 pub use crate::engine::scheduler::unschedulable::rejected_by_tag_templates;
 pub use crate::list_format::{ListStyle, short_list};
+pub use crate::model::disk_usage::{DiskUsage, RootVolume};
 pub use crate::model::memo::Memo;
 pub use crate::model::request_paths::RequestPaths;
 pub use crate::plan::workload_names::workloads_with_full_name;

@@ -393,6 +393,7 @@ pub const CAPACITY: &[MetricDefinition] = rows! {
     "client.*.server_time" => Seconds, Down, List, "mean latency at the API server", "Mean time from the arrival of an in-cluster client's request at the API server until its response. Reported with client.NAME.offered.";
     "etcd.time_to_quota" => Seconds, Up, List, "time until etcd is full", "Time from the end of the run until the etcd database reaches its quota, if it keeps growing at the same rate, and at most ten years. Reported if it grows.";
     "cost.month.end" => Usd, Down, List, "monthly cost at the end", "Cost of a month of what runs at the end of the run, without the cost of simulated requests. Reported if a change scales a workload.";
+    "disk.evicted" => Count, Down, List, "pods evicted for disk space", "Pods that kubelets evicted for DiskPressure, or for exceeding their ephemeral storage limit. Reported if the size of an image or a pod's use of ephemeral storage is known.";
     "pods.over_quota" => Count, Down, List, "pods refused by quotas", "Replicas that ResourceQuotas do not admit at the start of the run.";
 };
 

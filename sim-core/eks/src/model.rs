@@ -7,6 +7,7 @@
 mod calls;
 mod cpu;
 mod dependencies;
+pub(crate) mod disk_usage;
 mod every_zone_faults;
 pub(crate) mod memo;
 mod monitored_services;

@@ -13,6 +13,7 @@ mod dependency;
 mod disruption_budget;
 pub(crate) mod fast_path_limits;
 mod fault;
+pub(crate) mod image_gc;
 mod instances;
 mod measurements;
 mod node_autoscaling;
@@ -290,6 +291,29 @@ pub struct PodTemplate {
     /// Whether the pod has an `emptyDir` on disk or a `hostPath` that `safe-to-evict-local-volumes` does not list.
     #[serde(skip_serializing_if = "is_default")]
     pub has_local_storage: bool,
+    /// What each pod writes to its node's root volume.
+    #[serde(skip_serializing_if = "is_default")]
+    pub ephemeral_storage: EphemeralStorage,
+}
+
+/// A pod's use of its node's root volume: logs, writable container layers and `emptyDir` volumes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct EphemeralStorage {
+    /// The usage of a pod that has just started, in MiB.
+    pub used_mib: u64,
+    /// The growth of the usage, in MiB per hour.
+    pub mib_per_hour: u64,
+    /// The usage above which the kubelet evicts the pod, in MiB.
+    pub limit_mib: Option<u64>,
+}
+
+impl EphemeralStorage {
+    /// Returns whether a pod writes anything.
+    pub(crate) fn is_used(&self) -> bool {
+        self.used_mib > 0 || self.mib_per_hour > 0
+    }
 }
 
 /// Returns whether a value equals its type's default. Serialization skips such values.

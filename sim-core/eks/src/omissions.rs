@@ -271,12 +271,12 @@ pub const OMISSIONS: &[Omission] = &[
     Omission {
         relevant_if: RelevanceCondition::MemoryAboveRequests,
         what: "Memory use beyond the requests of Jobs, DaemonSets, bare pods and system daemons, the page cache, soft eviction thresholds, the memory size of a Fargate micro-VM, and the request that adds the memory-pressure taint.",
-        effect: "A node runs out of memory only because of stress or the pods of Deployments and StatefulSets. A Fargate pod is bounded only by its memory limit, if it has one. A node is tainted as soon as its kubelet reports the pressure.",
+        effect: "A node runs out of memory only because of stress or the pods of Deployments and StatefulSets. Only a fast leak can hang it, with an assumed chance, and it then stays down until it is replaced. A Fargate pod is bounded only by its memory limit, if it has one. A node is tainted as soon as its kubelet reports the pressure.",
     },
     Omission {
         relevant_if: RelevanceCondition::Always,
-        what: "The disk space and process IDs that images and pods use, image garbage collection, shared image layers, pods with several containers, sidecars, and the bandwidth of registries and the internet.",
-        effect: "A disk fills up only with the fault disk.fill. A pod always starts if it gets its CPU, memory, pod slot, IP address and image. Images are pulled whole, limited by the node's network and disk and by the registry's rate limits.",
+        what: "The process IDs and inodes that pods use, the disk space of images of unknown size, shared image layers, pods with several containers, sidecars, and the bandwidth of registries and the internet.",
+        effect: "Only images of known size, stated ephemeral storage and the fault disk.fill fill a root volume. A pod always starts if it gets its CPU, memory, pod slot, IP address and image. Images are pulled whole, limited by the node's network and disk and by the registry's rate limits.",
     },
     Omission {
         relevant_if: RelevanceCondition::Ec2Nodes,

@@ -289,7 +289,22 @@ pub(super) static GROUPS: &[Group] = &[
             entry(
                 "memory-request",
                 "Pods use more memory than they request, so their node runs out and the kubelet evicts pods.",
-                "Set requests that match usage, and a limit for a workload that leaks.",
+                "Set requests that match usage.",
+            ),
+            entry(
+                "no-memory-limit",
+                "A pod's memory grows without a limit that its node can honor, so the node evicts pods or hangs.",
+                "Set a request and a limit above the peak usage, on nodes that are large enough.",
+            ),
+            entry(
+                "root-volume",
+                "Images and ephemeral storage fill a node's root volume, so pulls fail and the kubelet evicts pods.",
+                "Use a larger root volume.",
+            ),
+            entry(
+                "ephemeral-storage-limit",
+                "A pod writes more than its `ephemeral-storage` limit or its `emptyDir` allows, and is evicted.",
+                "Raise the limit, or write less.",
             ),
             entry(
                 "disk-pressure",

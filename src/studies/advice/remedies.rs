@@ -11,6 +11,7 @@ mod control_plane;
 mod demand;
 mod disruption;
 mod network;
+mod node_memory;
 mod nodes;
 mod placement;
 mod proposal;
@@ -84,9 +85,9 @@ const REMEDY_KINDS: &[&RemedyKind] = &[
     &containers::NO_CPU_LIMIT,
     &containers::HIGHER_CPU_REQUEST,
     &containers::NOISY_NEIGHBOR_LIMIT,
+    &node_memory::MEMORY_REQUEST_AND_LIMIT,
     &containers::HIGHER_MEMORY_REQUEST,
     &containers::HIGHER_MEMORY_LIMIT,
-    &containers::ADD_MEMORY_LIMIT,
     &containers::STARTUP_PROBE,
     &containers::TOLERANT_LIVENESS_PROBE,
     &containers::READINESS_PROBE,
@@ -222,11 +223,18 @@ impl RemedyKind {
 
     /// Returns whether this remedy is only reliable if `other` is applied too. This is true if this remedy adds
     /// capacity and `other` raises resource requests. With requests that are too low, the scheduler can still pack the
-    /// busy pods onto one node, so more nodes help only by chance.
+    /// busy pods onto one node, so more nodes help only by chance. A smaller image relies on a larger root volume,
+    /// because the smaller size may not be achievable.
     pub fn relies_on(&self, other: &RemedyKind) -> bool {
-        let is_request =
-            [containers::HIGHER_CPU_REQUEST.title, containers::HIGHER_MEMORY_REQUEST.title].contains(&other.title);
+        let is_request = [
+            &containers::HIGHER_CPU_REQUEST,
+            &containers::HIGHER_MEMORY_REQUEST,
+            &node_memory::MEMORY_REQUEST_AND_LIMIT,
+        ]
+        .iter()
+        .any(|kind| kind.title == other.title);
         is_request && self.causes.contains(&Cause::NoSpareCapacity)
+            || (self.title, other.title) == (containers::SMALLER_IMAGE.title, nodes::LARGER_ROOT_VOLUME.title)
     }
 
     /// Returns whether the remedy works by stopping the service for a short time.

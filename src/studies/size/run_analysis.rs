@@ -70,6 +70,7 @@ fn depends_on_size(cause: Cause) -> bool {
             | Cause::NodeCpu
             | Cause::CpuCredits
             | Cause::MemoryRequest
+            | Cause::NoMemoryLimit
             | Cause::Preemption
             | Cause::NodeEvictionRate
     )
@@ -230,7 +231,9 @@ impl MissedObjective<'_> {
                     format!("CPU usage is {} on the busiest node: {}", busiest.brief(), cause.text()),
                 )
             }
-            Cause::MemoryRequest | Cause::NodeEvictionRate => RejectionReason::new("other", cause.text()),
+            Cause::MemoryRequest | Cause::NoMemoryLimit | Cause::NodeEvictionRate => {
+                RejectionReason::new("other", cause.text())
+            }
             _ => rejection_reason_for_capacity_shortage(candidate, cause.text(), self.findings),
         }
     }

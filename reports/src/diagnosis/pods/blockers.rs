@@ -1,6 +1,7 @@
 //! Explains why pods could not be created, scheduled or started: API outages, admission failures, AWS errors, and
 //! problems of the node autoscalers.
 
+use super::disk;
 use super::indexed_run::{IndexedRun, TimeWindow, event_overlap_seconds, overlap, window_seconds};
 use super::phases::part_blaming_cluster;
 use crate::diagnosis::{Cause, Part, Stage, Subject, api, baseline, events, faults, ip_addresses};
@@ -207,6 +208,9 @@ pub(super) fn ip_address_blocker(run: &IndexedRun<'_>, event: &TimelineEvent, wi
 
 /// Returns the reason why a pod's image could not be pulled.
 pub(super) fn image_pull_blocker(run: &IndexedRun<'_>, workload: usize, event: &TimelineEvent) -> Part {
+    if let Some(volume) = disk::root_volume_cause(run, event).filter(|_| event.is(EventKind::DiskFull)) {
+        return volume;
+    }
     match event.event_kind() {
         Some(EventKind::PodNoService) => aws_unreachable_cause(run, event),
         Some(EventKind::AwsNoImage) => injected_fault_part(run, event),
@@ -364,11 +368,17 @@ pub(super) fn node_taint_cause(run: &IndexedRun<'_>, window: TimeWindow) -> Opti
         kinds.into_iter().flat_map(|kind| run.events_of_kind(kind)).filter(move |event| event.first <= middle)
     };
     let has_ended = |taint: &TimelineEvent| {
-        events_before_midpoint([EventKind::FaultEnds, EventKind::DiskRelief]).any(|end| end.cause == Some(taint.id))
+        // One timeline entry stands for all the nodes of a group, whose DiskPressure comes and goes.
+        let is_final = |end: &TimelineEvent| end.last <= middle && end.last >= taint.last;
+        let mut ends = events_before_midpoint([EventKind::FaultEnds, EventKind::DiskRelief]);
+        ends.any(|end| end.cause == Some(taint.id) && (taint.cause.is_some() || is_final(end)))
     };
     let taint = events_before_midpoint([EventKind::TaintSet, EventKind::DiskPressure])
         .filter(|taint| !has_ended(taint))
         .last()?;
+    if let Some(volume) = disk::root_volume_cause(run, taint) {
+        return Some(volume);
+    }
     let cause = if taint.is(EventKind::DiskPressure) { Cause::DiskPressure } else { Cause::NoSpareCapacity };
     Some(
         part_blaming_cluster(cause, format!("{}, and no other node has free capacity", taint.text))

@@ -1,8 +1,10 @@
-//! Diagnoses OOM kills and memory pressure evictions.
+//! Diagnoses OOM kills, memory pressure evictions and nodes that hang for lack of memory.
 
 use super::indexed_run::IndexedRun;
 use super::phases::part_blaming_cluster;
+use super::time_attribution::PhaseSpan;
 use crate::diagnosis::{Cause, Part, Stage, faults};
+use sim_eks::plan::Change;
 use sim_eks::record::{EventKind, TimelineEvent};
 
 /// Splits `memory.killed` or `memory.evicted` by cause. Amounts are container or pod counts.
@@ -16,7 +18,7 @@ pub(super) fn diagnose_metric(run: &IndexedRun<'_>, metric: &str) -> Vec<Part> {
     events.map(|event| oom_or_eviction_cause(run, event).scaled(event.count as f64)).collect()
 }
 
-/// Returns the memory limit or request that caused an OOM kill or an eviction.
+/// Returns the memory limit or request that caused an OOM kill, an eviction or a hang.
 pub(super) fn oom_or_eviction_cause(run: &IndexedRun<'_>, event: &TimelineEvent) -> Part {
     let victim = run.workload_of_event(event).filter(|victim| *victim < run.model.deployments.len());
     let part = match victim.filter(|_| event.is(EventKind::MemoryLimit)) {
@@ -24,6 +26,19 @@ pub(super) fn oom_or_eviction_cause(run: &IndexedRun<'_>, event: &TimelineEvent)
         None => node_memory_pressure_cause(run, victim, event),
     };
     part.with_events(run.causal_chain_ids(Some(event.id)))
+}
+
+/// Returns the reason why a pod finds no node, if a lack of memory took its node away. A hung node takes no pods, and a
+/// node that has evicted pods repels those without requests for the transition period.
+pub(super) fn lost_capacity_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Option<Part> {
+    let window = (span.wait.from(), span.window.1);
+    let requests = run.model.deployments[span.workload()].requests;
+    let is_best_effort = requests.milli_cpu == 0 && requests.memory_mib == 0;
+    let eviction = || run.most_frequent_workload_event(span.workload(), &[EventKind::MemoryEvicted], window);
+    let event = (run.causal_chain(span.wait.origin).find(|event| event.is(EventKind::MemoryHang)))
+        .or_else(|| run.events_in_window(EventKind::MemoryHang, window).next())
+        .or_else(|| eviction().filter(|_| is_best_effort))?;
+    Some(oom_or_eviction_cause(run, event))
 }
 
 fn has_memory_leak(run: &IndexedRun<'_>, workload: usize, event: &TimelineEvent) -> bool {
@@ -52,24 +67,62 @@ fn node_memory_pressure_cause(run: &IndexedRun<'_>, victim: Option<usize>, event
     let excess = |index: usize| {
         workloads[index].control.memory.used_mib.unwrap_or(0).saturating_sub(workloads[index].requests.memory_mib)
     };
-    let leaking = (0..workloads.len()).find(|index| has_memory_leak(run, *index, event));
+    let leaks = |index: &usize| has_memory_leak(run, *index, event);
+    let leaking = victim.filter(leaks).or_else(|| (0..workloads.len()).find(leaks));
+    // A leak that stays within the request takes only the memory that the scheduler has set aside for it.
+    let is_confined = |index: &usize| {
+        let (limit, request) = (workloads[*index].control.memory.limit_mib, workloads[*index].requests.memory_mib);
+        [limit, leak_maximum_mib(run, *index)].into_iter().flatten().any(|most| most <= request)
+    };
+    if let Some(culprit) = leaking.filter(|index| !is_confined(index)) {
+        return unlimited_leak_cause(run, culprit, event);
+    }
     let stress = run.describe_active_fault((event.first, event.last), faults::is_cpu_or_memory_stress);
     let greediest = (0..workloads.len())
         .filter(|index| excess(*index) > 0)
         .max_by_key(|index| (excess(*index), Some(*index) == victim));
-    let Some(culprit) = leaking.or(greediest.filter(|_| stress.is_none())) else {
+    let Some(culprit) = greediest.filter(|_| stress.is_none()) else {
         return part_blaming_cluster(Cause::Fault, stress.unwrap_or_else(|| event.text.clone()));
     };
     let (name, requested) = (run.workload_display_name(culprit), workloads[culprit].requests.memory_mib);
-    let effect = if event.is(EventKind::MemoryEvicted) { "evict pods" } else { "OOM-kill containers" };
-    let usage = match leaking {
-        Some(_) => format!("{name} leaks memory beyond its request of {requested}Mi"),
-        None => format!("{name} uses {}Mi of memory but requests {requested}Mi", requested + excess(culprit)),
+    let (used, effect) = (requested + excess(culprit), effect_on_nodes(event));
+    let text = format!("{name} uses {used}Mi of memory but requests {requested}Mi, so its nodes {effect}");
+    run.workload_part(culprit, Stage::Other, Cause::MemoryRequest, text)
+}
+
+fn effect_on_nodes(event: &TimelineEvent) -> &'static str {
+    match event.event_kind() {
+        Some(EventKind::MemoryEvicted) => "run out of memory and evict pods",
+        Some(EventKind::MemoryHang) => "run out of memory and hang",
+        _ => "run out of memory and OOM-kill containers",
+    }
+}
+
+/// Returns the usage at which a workload's leak stops, if it does.
+fn leak_maximum_mib(run: &IndexedRun<'_>, workload: usize) -> Option<u64> {
+    run.spec().steps().find_map(|step| match step.as_change()? {
+        Change::LeakMemory { deployment, up_to_mib, .. } if *deployment == workload => *up_to_mib,
+        _ => None,
+    })
+}
+
+/// Blames a leaking workload whose node runs out of memory before its pods reach a limit.
+fn unlimited_leak_cause(run: &IndexedRun<'_>, workload: usize, event: &TimelineEvent) -> Part {
+    let (name, effect) = (run.workload_display_name(workload), effect_on_nodes(event));
+    let limit = match run.model.deployments[workload].control.memory.limit_mib {
+        Some(limit) => format!("its limit of {limit}Mi is more than its node has free"),
+        None => "has no memory limit".to_owned(),
     };
-    run.workload_part(
-        culprit,
-        Stage::Other,
-        Cause::MemoryRequest,
-        format!("{usage}, so its nodes run out of memory and {effect}"),
-    )
+    let text = format!("{name} leaks memory and {limit}, so its nodes {effect}");
+    let offerings = run.model.cluster.node_groups.iter().flat_map(|group| &group.offerings);
+    let largest = offerings.map(|offering| offering.allocatable.memory_mib).max().unwrap_or(u64::MAX);
+    let too_large = leak_maximum_mib(run, workload).filter(|most| *most > largest);
+    let too_large = too_large.map(|most| format!("no node can hold the {most}Mi that it grows to"));
+    let chance = event.is(EventKind::MemoryHang).then(|| {
+        let percent = run.model.objects.instances.memory_hang_percent;
+        format!("the chance of a hang is assumed to be {percent} % each time (instances.memory_hang_percent)")
+    });
+    let details: Vec<String> = too_large.into_iter().chain(chance).collect();
+    let part = run.workload_part(workload, Stage::Other, Cause::NoMemoryLimit, text);
+    Part { detail: (!details.is_empty()).then(|| details.join(", and ")), ..part }
 }

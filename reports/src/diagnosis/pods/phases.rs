@@ -303,7 +303,8 @@ fn volume_or_network_setup_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> 
 
 /// Returns the reason why a pod's image could not be pulled, if a pull failed during the phase.
 fn failed_pull_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Option<Part> {
-    const REFUSALS: [EventKind; 3] = [EventKind::PodNoImage, EventKind::PodNoService, EventKind::AwsNoImage];
+    const REFUSALS: [EventKind; 4] =
+        [EventKind::PodNoImage, EventKind::PodNoService, EventKind::AwsNoImage, EventKind::DiskFull];
     let is_refusal = |event: &&TimelineEvent| event.is_any(&REFUSALS) && event.last >= span.window.0;
     let event = run.event_by_id(span.step.event).filter(is_refusal)?;
     Some(mark_ordinary_if_brief(NORMAL_API_PHASE_S, span, blockers::image_pull_blocker(run, span.workload(), event)))

@@ -2,7 +2,7 @@
 //! drain, and the reason why several pods were affected at once. The diagnosis calls these causes preconditions.
 
 use super::indexed_run::IndexedRun;
-use super::{blockers, memory, unmanaged};
+use super::{blockers, disk, memory, unmanaged};
 use crate::diagnosis::{Cause, Part, Stage, Subject};
 use sim_eks::objects::{UpdateStrategy, ZONE_LABEL};
 use sim_eks::plan::ZoneId;
@@ -29,6 +29,9 @@ enum PodRemovalReason {
     Rollout,
     Preemption,
     MemoryPressure,
+    /// The node ran out of memory and hung.
+    NodeHang,
+    /// DiskPressure, or the pod's own ephemeral storage limit.
     DiskPressure,
     /// A fault that targets pods.
     InjectedFault,
@@ -56,16 +59,12 @@ fn find_removal_reason<'r>(
 ) -> Option<(PodRemovalReason, &'r TimelineEvent)> {
     let first = wait.steps.first()?;
     if first.phase == WaitPhase::Stopping {
-        let evictions = [EventKind::MemoryEvicted, EventKind::DiskEvicted];
-        if let Some(event) = run.most_frequent_workload_event(waits.workload, &evictions, (first.at, first.at)) {
-            return Some((
-                if event.is(EventKind::DiskEvicted) {
-                    PodRemovalReason::DiskPressure
-                } else {
-                    PodRemovalReason::MemoryPressure
-                },
-                event,
-            ));
+        let evicted = |kinds| run.most_frequent_workload_event(waits.workload, kinds, (first.at, first.at));
+        if let Some(event) = evicted(&[EventKind::MemoryEvicted]) {
+            return Some((PodRemovalReason::MemoryPressure, event));
+        }
+        if let Some(event) = evicted(&disk::EVICTIONS) {
+            return Some((PodRemovalReason::DiskPressure, event));
         }
     }
     let mut drain = None;
@@ -88,6 +87,7 @@ fn find_removal_reason<'r>(
             EventKind::DeploymentUpdated if run.workload_of_event(event) == Some(waits.workload) => {
                 PodRemovalReason::Rollout
             }
+            EventKind::MemoryHang => PodRemovalReason::NodeHang,
             EventKind::PodPreempted => PodRemovalReason::Preemption,
             EventKind::FaultBegins if drain.is_none() => PodRemovalReason::InjectedFault,
             // Remember the drain, but keep searching: an earlier event may show what triggered it.
@@ -151,11 +151,8 @@ pub(super) fn pod_removal_cause(run: &IndexedRun<'_>, waits: &WorkloadWaits, wai
             let text = format!("{name} pods are preempted by higher-priority pods from {by}");
             run.workload_part(workload, Stage::Precondition, Cause::Preemption, text)
         }
-        PodRemovalReason::MemoryPressure => memory::oom_or_eviction_cause(run, event),
-        PodRemovalReason::DiskPressure => cluster_part(
-            Cause::DiskPressure,
-            "node disks fill up (DiskPressure), so the kubelets evict pods".to_owned(),
-        ),
+        PodRemovalReason::MemoryPressure | PodRemovalReason::NodeHang => memory::oom_or_eviction_cause(run, event),
+        PodRemovalReason::DiskPressure => disk::eviction_cause(run, event),
         PodRemovalReason::SpotInterruption
         | PodRemovalReason::NodeGroupDeletion
         | PodRemovalReason::Drain
@@ -248,6 +245,8 @@ fn find_preconditions(run: &IndexedRun<'_>, loss: &MissingReplicas<'_>, at: SimT
     let is_in_failed_zone = loss.latest_wait.lost_on.is_some_and(|(_, zone)| run.has_zone_failed(zone, (at, at)));
     let unreplaced = unmanaged::lost_pod_cause(run, loss.workload_waits.workload, Stage::Precondition);
     let mut parts = match trigger.map(|(trigger, _)| trigger) {
+        // The pod that hangs one node can hang the next, wherever the replicas are.
+        Some(PodRemovalReason::NodeHang) => Vec::new(),
         Some(PodRemovalReason::Rollout) if unreplaced.is_some() => {
             vec![rollout_strategy_cause(run, loss.workload_waits.workload)]
         }

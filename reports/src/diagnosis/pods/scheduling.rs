@@ -3,7 +3,7 @@
 use super::indexed_run::IndexedRun;
 use super::phases::{mark_ordinary_if_brief, part_blaming_cluster, part_blaming_workload};
 use super::time_attribution::PhaseSpan;
-use super::{blockers, instance_replacement, karpenter};
+use super::{blockers, instance_replacement, karpenter, memory};
 use crate::diagnosis::{Cause, Part, Stage, Subject, baseline, faults};
 use sim_eks::objects::ZONE_LABEL;
 use sim_eks::record::{DecidingFilter, EventKind, SchedulingFailure, WaitPhase};
@@ -199,6 +199,9 @@ fn no_scale_up_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>, failure: &Sched
     }
     if let Some(taint) = blockers::node_taint_cause(run, span.window) {
         return taint;
+    }
+    if let Some(memory) = memory::lost_capacity_cause(run, span) {
+        return memory;
     }
     if failure.is_autoscaled {
         let refusals = [EventKind::AutoscalerCannot, EventKind::KarpenterCannot];

@@ -3,6 +3,8 @@
 use super::{Object, format_taint};
 use crate::catalogue::{self, InstanceType};
 use crate::diagnostics::{Diagnostic, Diagnostics, Impact};
+use crate::known_software::strip_image_tag;
+use crate::scenario::pod_lifecycle::MAX_IMAGE_SIZE_MIB;
 use crate::scenario::tree::Line;
 use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL, canonical_label, instance_label};
 use sim_kernel::internal::{SortedMap, SortedSet};
@@ -26,6 +28,8 @@ pub(super) struct Nodes {
     pub region: Option<String>,
     /// The newest kubelet minor version among the nodes.
     pub newest_kubelet_minor: Option<u32>,
+    /// The download size in MiB of each image that a node has cached, by name.
+    pub image_sizes: SortedMap<String, u64>,
 }
 
 /// The node group or NodePool that launched a node.
@@ -88,6 +92,7 @@ impl Nodes {
         self.newest_kubelet_minor = self
             .newest_kubelet_minor
             .max(object.text(&["status", "nodeInfo", "kubeletVersion"]).and_then(parse_minor_version));
+        self.record_image_sizes(object);
         let name = object.text(&["metadata", "name"]);
         let name = name.map_or_else(|| format!("node-{}", self.by_name.len()), str::to_owned);
         let is_public = |address: Object<'_>| address.text(&["type"]) == Some("ExternalIP");
@@ -114,6 +119,21 @@ impl Nodes {
             .filter(|(key, value)| node.generated_label_value(&offering, key).as_ref() != Some(value));
         node.labels = explicit.collect();
         self.by_name.insert(node.name.clone(), node);
+    }
+
+    /// Reads `status.images`, in which containerd reports compressed sizes (containerd/containerd issue 9261). An image
+    /// is recorded under its tag, or else under its repository.
+    fn record_image_sizes(&mut self, node: Object<'_>) {
+        for image in node.items(&["status", "images"]) {
+            let mib = image.unsigned_integer(&["sizeBytes"]).map(|bytes| bytes.div_ceil(1 << 20));
+            let Some(mib) = mib.filter(|mib| (1..=MAX_IMAGE_SIZE_MIB).contains(mib)) else { continue };
+            let names = image.text_list(&["names"]);
+            let tagged = names.iter().map(String::as_str).find(|name| !name.contains('@'));
+            let name = tagged.or(names.first().map(|name| strip_image_tag(name)));
+            if let Some(name) = name.filter(|name| !name.is_empty() && self.image_sizes.get(*name) < Some(&mib)) {
+                self.image_sizes.insert(name.to_owned(), mib);
+            }
+        }
     }
 
     /// The zones that have nodes.

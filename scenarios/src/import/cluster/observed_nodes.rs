@@ -27,9 +27,9 @@ struct SharedProperties<'n> {
     allocatable: &'n Allocatable,
 }
 
-/// Returns the `observed_nodes` tables of all groups.
-pub(super) fn tables(groups: &[GroupMembers<'_>], zones: &Zones) -> Vec<Table> {
-    let mut tables = Vec::new();
+/// Returns the `observed_nodes` tables of all groups. The first table has the sizes of the images of all nodes.
+pub(super) fn tables(groups: &[GroupMembers<'_>], zones: &Zones, image_sizes: &SortedMap<String, u64>) -> Vec<Table> {
+    let mut tables: Vec<Table> = Vec::new();
     for members in groups {
         let mut identical: SortedMap<SharedProperties<'_>, Vec<&Node>> = SortedMap::new();
         for (index, node) in members.nodes.iter().enumerate() {
@@ -43,6 +43,10 @@ pub(super) fn tables(groups: &[GroupMembers<'_>], zones: &Zones) -> Vec<Table> {
                 .into_iter()
                 .map(|(properties, nodes)| observed_nodes_table(&members.group_name, properties, &nodes)),
         );
+    }
+    if let Some(first) = tables.first_mut() {
+        let sizes = image_sizes.iter().map(|(name, mib)| (name.clone(), format!("{mib}Mi")));
+        first.set_text_map("image_sizes", first.line(), sizes);
     }
     tables
 }

@@ -36,7 +36,7 @@ pub(super) fn write_cluster_tables(
         let (groups, mut members) = node_groups::node_group_tables(&eks, &nodes, pools.names(), zones, diagnostics);
         table.set_table_list("node_groups", line, groups);
         members.extend(pool_members);
-        observed = observed_nodes::tables(&members, zones);
+        observed = observed_nodes::tables(&members, zones, &nodes.image_sizes);
         table.set_table_list("fargate_profiles", line, fargate.into_tables(diagnostics));
         eks.coredns.iter().for_each(|coredns| _ = table.set_subtable("coredns", coredns.clone()));
         scenario.set_subtable("cluster", table);

@@ -15,6 +15,7 @@ use serde_json::Value as Json;
 /// kind, name and namespace. Strings that the importer does not read are redacted. Strings that it reads are kept,
 /// including environment variables and arguments.
 pub fn trim_object(object: &mut Json) {
+    drop_image_digests(object);
     let mut node = json_to_node(object);
     drop_bulky_and_secret_fields(&mut node);
     let is_supported = Importer::default().import_object(1, &node);
@@ -32,6 +33,17 @@ pub fn trim_object(object: &mut Json) {
         schema_that_reports_nothing()
     };
     retain_needed_fields(object, &node, schema);
+}
+
+/// Removes the digests of the images in a Node's status that also have a tag, by which the importer knows them.
+fn drop_image_digests(object: &mut Json) {
+    let images = object.pointer_mut("/status/images").and_then(Json::as_array_mut);
+    for names in images.into_iter().flatten().filter_map(|image| image.get_mut("names")?.as_array_mut()) {
+        let is_tag = |name: &Json| name.as_str().is_some_and(|name| !name.contains('@'));
+        if names.iter().any(is_tag) {
+            names.retain(is_tag);
+        }
+    }
 }
 
 fn schema_that_reports_nothing() -> MappingSchema {

@@ -11,7 +11,6 @@ pub(super) enum ObjectPart {
     Metadata,
     Annotations,
     Spec,
-    Status,
     Volume,
     Other,
 }
@@ -25,15 +24,12 @@ impl ObjectPart {
             (TopLevel, "binaryData" | "stringData") => None,
             (TopLevel, "metadata") => Some(Metadata),
             (TopLevel, "spec") => Some(Spec),
-            (TopLevel, "status") => Some(Status),
             (Metadata, "managedFields") => None,
             (Metadata, "annotations") => Some(Annotations),
             // This annotation copies the whole object, including a Secret's data.
             (Annotations, "kubectl.kubernetes.io/last-applied-configuration") => None,
             // These fields hold the schemas of a CustomResourceDefinition.
             (Spec, "versions" | "validation") => None,
-            // This field lists the images that a node has cached.
-            (Status, "images") => None,
             // Every pod has a projected volume of 20 lines for its service account token.
             (Spec, "volumes") => Some(Volume),
             (Volume, "projected") => None,

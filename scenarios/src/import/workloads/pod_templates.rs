@@ -176,6 +176,11 @@ impl PodTemplateContext {
         pod.containers.write(key.kind, &mut pod.scenario_table, &mut pod.diagnostics);
         pod.node_constraints.write(key.kind, &mut pod.scenario_table);
         pod.scenario_table.set_text_map("labels", line, pod.labels.clone());
+        if let Some(bytes) =
+            pod.containers.ephemeral_storage_limit().into_iter().chain(pod.volumes.empty_dir_limit).min()
+        {
+            pod.scenario_table.set_text("ephemeral_storage_limit", line, format!("{}Mi", bytes.div_ceil(1 << 20)));
+        }
         if pod.volumes.has_local_storage {
             pod.scenario_table.set_flag("local_storage", line, true);
         }

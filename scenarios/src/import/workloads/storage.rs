@@ -33,11 +33,18 @@ pub(super) struct Volumes {
     pub first_ordinal: u64,
     /// Whether the pod has a volume that the Cluster Autoscaler treats as local storage.
     pub has_local_storage: bool,
+    /// The sum of the `sizeLimit` of the `emptyDir` volumes on disk, in bytes, if there are some and all have one.
+    pub empty_dir_limit: Option<u64>,
     /// Whether the pod template itself names a volume that outlives the pod, such as an NFS share.
     pub has_inline_storage: bool,
     /// The source line of a generic ephemeral volume with `storageClassName: ""`. No volume is provisioned for such a
     /// claim.
     pub classless_ephemeral_volume_line: Option<SourceLine>,
+}
+
+/// Returns the `sizeLimit` of an `emptyDir` volume, in bytes.
+fn empty_dir_size_limit(volume: FieldCursor<'_>) -> Option<u64> {
+    u64::try_from(volume.quantity("emptyDir.sizeLimit")? / 1_000).ok().filter(|bytes| *bytes > 0)
 }
 
 impl Volumes {
@@ -46,6 +53,7 @@ impl Volumes {
         let exempt =
             annotation(pod, "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes").unwrap_or_default();
         let mut volumes = Volumes::default();
+        let mut size_limits = Vec::new();
         for volume in spec.items("volumes") {
             let name = volume.text("name").unwrap_or_default();
             if let Some(claim) = volume.text("persistentVolumeClaim.claimName") {
@@ -64,9 +72,11 @@ impl Volumes {
             // A `hostPath` volume and a disk-backed `emptyDir` count as local storage. Follows `isLocalVolume` in the
             // Cluster Autoscaler's utils/drain.
             let is_on_disk = volume.get("emptyDir").is_some_and(|dir| dir.text("medium") != Some("Memory"));
+            size_limits.extend(is_on_disk.then(|| empty_dir_size_limit(volume)));
             let is_local = volume.get("hostPath").inspect(|path| path.mark_all_read()).is_some() || is_on_disk;
             volumes.has_local_storage |= is_local && !exempt.split(',').any(|listed| listed == name);
         }
+        volumes.empty_dir_limit = size_limits.into_iter().reduce(|sum, limit| sum?.checked_add(limit?)).flatten();
         volumes.claims.compact_sort_by(|a, b| a.0.cmp(&b.0));
         volumes.claims.dedup();
         volumes

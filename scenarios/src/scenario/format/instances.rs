@@ -51,5 +51,17 @@ static INSTANCES: TableSchema = TableSchema {
             Derived("100"),
             "The rate at which one Fargate vCPU unpacks an image, in MiB per second, up to image.unpack_rate. The default is assumed from the speed of gzip on one core.",
         ),
+        key(
+            "memory_hang_percent",
+            Count(0, 100),
+            Derived("50"),
+            "The chance, in percent, that a node hangs when growing pods use up its memory between two eviction checks. Otherwise the kernel OOM-kills a container in time. The default is assumed: awslabs/amazon-eks-ami issues 661 and 1145 report such hangs, but not how often they happen.",
+        ),
+        key(
+            "system_disk_gib",
+            Count(0, 1000),
+            Derived("3"),
+            "The part of a root volume that the operating system takes, in GiB. Bottlerocket and EKS Auto Mode have a separate volume for it. The default is assumed.",
+        ),
     ],
 };

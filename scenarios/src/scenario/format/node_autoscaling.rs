@@ -45,6 +45,12 @@ static OBSERVED_NODES: TableSchema = TableSchema {
             Derived("the group's values"),
             "The allocatable resources: { cpu = \"1930m\", memory = \"7Gi\", ephemeral-storage = \"70Gi\" }. The pod capacity applies to all nodes of this instance type in the group, unless the group sets it.",
         ),
+        key(
+            "image_sizes",
+            TextMap,
+            Derived("none"),
+            "The download sizes of images that any node has cached: { \"nginx:1.27\" = \"70Mi\" }. They apply to the workloads without image_size. Another tag gets the largest size of its repository.",
+        ),
     ],
 };
 

@@ -120,6 +120,24 @@ const COMMON_TEMPLATE_KEYS: &[Key] = &[
         "Whether a pod has a disk-backed emptyDir or a hostPath volume, which prevents the Cluster Autoscaler from removing its node.",
     ),
     key(
+        "ephemeral_storage_used",
+        Memory,
+        Derived("none"),
+        "The space that a pod's logs, writable layers and emptyDir volumes take on its node's root volume once it has started.",
+    ),
+    key(
+        "ephemeral_storage_per_hour",
+        Memory,
+        Derived("none"),
+        "The growth of that space in each hour of a pod's life.",
+    ),
+    key(
+        "ephemeral_storage_limit",
+        Memory,
+        Derived("none"),
+        "The ephemeral storage usage above which the kubelet evicts a pod.",
+    ),
+    key(
         "init_requests",
         Table(&RESOURCE_REQUESTS),
         Derived("none"),

@@ -78,6 +78,10 @@ fn read_template(table: &WorkloadTable<'_>, errors: &mut Errors) -> PodTemplate 
     template.safe_to_evict_on_completion =
         template.safe_to_evict.is_none() && is_flag_set(fields, "safe_to_evict_on_completion");
     template.has_local_storage = is_flag_set(fields, "local_storage");
+    let storage = &mut template.ephemeral_storage;
+    storage.used_mib = fields.count("ephemeral_storage_used").copied().unwrap_or(0);
+    storage.mib_per_hour = fields.count("ephemeral_storage_per_hour").copied().unwrap_or(0);
+    storage.limit_mib = fields.count("ephemeral_storage_limit").copied();
     template
 }
 

@@ -47,6 +47,7 @@ use crate::engine::fargate::patching::FargatePatch;
 use crate::engine::kubelet::cpu_demand::Load;
 use crate::engine::kubelet::image_store::ImageStores;
 use crate::engine::kubelet::memory::Memory;
+use crate::engine::kubelet::root_volume::RootVolumes;
 use crate::engine::metrics::cluster::ClusterMetrics;
 use crate::engine::metrics::node_scaling::ScalingMetrics;
 use crate::engine::metrics::pod_counts::PodCountMetrics;
@@ -89,6 +90,7 @@ pub struct ClusterState {
     pub(crate) image_stores: ImageStores,
     /// The memory usage of the pods that use more or less memory than they request.
     pub(crate) pod_memory: Memory,
+    pub(crate) root_volumes: RootVolumes,
     /// The VPC CNI's IP address pool on each node.
     pub(crate) ip_address_pools: Vec<AddressPool>,
     pub(crate) pods: Pods,
@@ -273,6 +275,7 @@ impl ClusterState {
             images: Images::of(model),
             image_stores: ImageStores::new(image_pull_settings(&parameters.image)),
             pod_memory: Memory::default(),
+            root_volumes: RootVolumes::new(model),
             ip_address_pools: Vec::new(),
             pods: Pods::default(),
             deployments: planned().map(|(id, _, size)| Deployment::new(size, ReplicaSetId(id))).collect(),

@@ -22,14 +22,15 @@
 //! | `pod_startup`, `startup_probes` | a pod's startup time, and the probes that can kill a starting container |
 //! | `image_store`, `image_puller`, `registry_rate_limits` | pull queues, pull speed and backoff, registry rate limits |
 //! | `initial_images` | the images on the nodes when a run starts |
-//! | `memory`, `node_memory` | usage, leaks, eviction and OOM kill ranking, restart backoff |
+//! | `memory`, `node_memory` | usage, leaks, eviction and OOM kill ranking, hangs, restart backoff |
+//! | `root_volume` | the space that images and pods take, image garbage collection, eviction ranking |
 //! | `cpu`, `cpu_demand` | CPU sharing and accounting, and a workload's CPU demand |
 //! | `handlers` | the event handlers, including disk pressure and graceful shutdown |
 //!
 //! Entry points: `start_kubelet`, `stop_kubelet`, `handle_kubelet_event` and `on_kubelet_response` for heartbeats;
 //! `handle_pod_event`, `sync_pod`, `mark_pod_deleted` and `restart_container` for pods; `handle_image_pull_event` for
 //! pulls; `begin_graceful_shutdown`; `handle_cpu_event`, `sync_pod_cpu` and `sync_cpu`; `handle_memory_event`,
-//! `handle_disk_event`, `track_pod_memory` and `sync_pressure_taints`.
+//! `handle_disk_event`, `track_pod_memory`, `track_pod_disk` and `sync_pressure_taints`.
 
 pub(crate) mod client;
 pub(crate) mod cpu;
@@ -42,5 +43,6 @@ pub(crate) mod memory;
 mod node_memory;
 pub(crate) mod pod_startup;
 pub(crate) mod registry_rate_limits;
+pub(crate) mod root_volume;
 mod startup_probes;
 mod view;

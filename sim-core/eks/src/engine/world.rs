@@ -175,6 +175,7 @@ impl World {
         self.schedule_job_creations(calendar);
         self.start_scheduling_gates(calendar);
         self.start_memory_tracking(calendar);
+        self.start_disk_tracking(calendar);
         self.start_snapshot_crash_loops(calendar);
         self.start_pod_trace(calendar);
         self.start_churn(calendar);

@@ -9,7 +9,7 @@ use crate::plan::ZoneId;
 use std::borrow::Cow;
 
 /// The name of the resource that a node's root volume provides.
-const EPHEMERAL_STORAGE: &str = "ephemeral-storage";
+pub(super) const EPHEMERAL_STORAGE: &str = "ephemeral-storage";
 /// The label with the zone ID, such as `euw1-az1`. The mapping to zone names differs between AWS accounts.
 const ZONE_ID_LABEL: &str = "topology.k8s.aws/zone-id";
 
@@ -113,10 +113,15 @@ impl Model {
 }
 
 /// The size of an EKS Auto Mode node's data volume. Source: the EKS user guide, Create a Node Class.
-const AUTO_MODE_VOLUME_GIB: u64 = 80;
+pub(super) const AUTO_MODE_VOLUME_GIB: u64 = 80;
 
 /// Returns the allocatable bytes of a volume. The kubelet keeps 10 % free (`nodefs.available`), and the EKS AMIs
 /// reserve 1 GiB (`kubeReserved`).
 fn allocatable_ephemeral_storage(volume_gib: u64) -> u64 {
     (volume_gib.saturating_mul(1 << 30) / 10 * 9).saturating_sub(1 << 30)
+}
+
+/// Returns the size of the volume that has `allocatable` bytes for pods, to the nearest GiB.
+pub(super) fn volume_gib_with_allocatable(allocatable: u64) -> u64 {
+    ((allocatable as f64 / f64::from(1 << 30) + 1.0) / 0.9).round() as u64
 }

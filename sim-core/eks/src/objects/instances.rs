@@ -31,6 +31,12 @@ pub struct InstanceSettings {
     /// The rate at which one Fargate vCPU unpacks an image, in MiB of unpacked layers per second. The default of 100 is
     /// assumed from the speed of gzip on one core.
     pub fargate_unpack_rate: u32,
+    /// The chance, in percent, that a node hangs when growing pods use up its memory between two eviction checks.
+    /// Otherwise the kernel OOM-kills a container in time. The default of 50 is assumed: awslabs/amazon-eks-ami issues
+    /// 661 and 1145 report such hangs, but not how often they happen.
+    pub memory_hang_percent: u32,
+    /// The part of a root volume that the operating system takes, in GiB. The default of 3 is assumed.
+    pub system_disk_gib: u32,
 }
 
 impl InstanceSettings {
@@ -54,6 +60,8 @@ impl Default for InstanceSettings {
             metal_delay: SimDuration::from_mins(10),
             gpu_termination_delay: SimDuration::from_secs(270),
             fargate_unpack_rate: 100,
+            memory_hang_percent: 50,
+            system_disk_gib: 3,
         }
     }
 }

@@ -35,6 +35,9 @@ impl World {
         if scales || is_named("cost.month.end") {
             metrics.push(RunCost::monthly_cost_at_end(&self.bill, &self.model, end));
         }
+        if self.cluster.root_volumes.is_watched() || is_named("disk.evicted") {
+            metrics.push(count_metric("disk.evicted", self.cluster.root_volumes.evicted));
+        }
         if is_named("pods.over_quota") {
             let refused = self.model.workloads_over_quota().into_iter();
             let pods = refused.map(|(index, admitted, _)| u64::from(self.model.deployments[index].replicas - admitted));

@@ -54,10 +54,12 @@ fn memory_pressure_taint_repels_best_effort_pods_for_five_minutes() {
 }
 
 /// The kubelet evicts pods when less than 100 MiB is available. A leak of 6 GiB per minute uses up these last 100 MiB
-/// in one second. So the OOM killer acts first, unless the kubelet happens to check in that second.
+/// in one second. So on a node that does not hang, the OOM killer acts first, unless the kubelet checks in that second.
 #[test]
 fn fast_leak_is_oom_killed_before_it_is_evicted() {
-    let record = memory_leak_scenario(1, 6_000).without_jitter().run_to_end();
+    let mut scenario = memory_leak_scenario(1, 6_000).without_jitter();
+    scenario.objects.instances.memory_hang_percent = 0;
+    let record = scenario.run_to_end();
     let killed = find_timeline_event(&record, "memory/none-left leaky").expect("a timeline event");
     assert!((56.0..=58.0).contains(&seconds_until_event(killed, at_minute(10))), "{killed:?}");
     assert!(

@@ -152,7 +152,7 @@ fn required_growth_factor(target: &Target<'_>, groups: &[&NodeGroup]) -> f64 {
 
 /// Returns the capacity that one node of `group` has for workloads, as `[millicores, MiB, pods]`. This is the node's
 /// allocatable capacity minus the requests of DaemonSets.
-fn usable_capacity_per_node(model: &Model, group: &NodeGroup) -> [f64; 3] {
+pub(super) fn usable_capacity_per_node(model: &Model, group: &NodeGroup) -> [f64; 3] {
     let (node, daemons) = (group.preferred(), &model.cluster.daemon_sets);
     let cpu = node.allocatable.milli_cpu.saturating_sub(daemons.iter().map(|set| set.requests.milli_cpu).sum());
     let memory = node.allocatable.memory_mib.saturating_sub(daemons.iter().map(|set| set.requests.memory_mib).sum());
@@ -191,15 +191,20 @@ fn larger_nodes(target: &Target<'_>) -> Option<Edit> {
     let [cpu, memory, _] = usable_capacity_per_node(model, group);
     let excess = |it: Workload<'_>| (it.requests.milli_cpu as f64 / cpu).max(it.requests.memory_mib as f64 / memory);
     let excess = unschedulable.map(excess).fold(0.0, f64::max);
-    let (family, size) = group.preferred().instance_type.split_once('.').filter(|_| excess > 1.0)?;
+    let (instance_type, edit) = larger_instance_type(group, excess)?;
+    Some(edit.with_display_value(instance_type))
+}
+
+/// Returns the smallest instance type in the family of `group` that is `factor` times as large as the current one, and
+/// the edit that selects it. Returns `None` if there is none, or if the current type is large enough.
+pub(super) fn larger_instance_type(group: &NodeGroup, factor: f64) -> Option<(String, Edit)> {
+    let (family, size) = group.preferred().instance_type.split_once('.').filter(|_| factor > 1.0)?;
     let larger = INSTANCE_SIZES.iter().skip_while(|other| **other != size).zip(0..);
-    let (size, _) = larger.into_iter().find(|(_, doublings)| f64::from(1_u32 << doublings) >= excess)?;
+    let (size, _) = larger.into_iter().find(|(_, doublings)| f64::from(1_u32 << doublings) >= factor)?;
     let instance_type = format!("{family}.{size}");
     let clear_instance_types = (group.offerings.len() > 1).then(|| "instance_types=null".to_owned());
-    Some(
-        node_group_edit(group, clear_instance_types.into_iter().chain([format!("instance_type={instance_type}")]))
-            .with_display_value(instance_type),
-    )
+    let keys = clear_instance_types.into_iter().chain([format!("instance_type={instance_type}")]);
+    Some((instance_type, node_group_edit(group, keys)))
 }
 
 /// Raises the limits of Karpenter NodePools. If the cluster runs the Cluster Autoscaler, also raises the limits in its

@@ -10,9 +10,9 @@ use sim_eks::plan::traffic::Probe;
 /// The granularity of recommended CPU requests and limits, in millicores. Values are rounded up to a multiple of it.
 const CPU_STEP_MILLICORES: u64 = 50;
 /// The granularity of recommended memory requests and limits, in MiB. Values are rounded up to a multiple of it.
-const MEMORY_STEP_MIB: u64 = 64;
+pub(super) const MEMORY_STEP_MIB: u64 = 64;
 /// The ratio of a recommended memory limit to the peak memory usage.
-const MEMORY_HEADROOM: f64 = 1.25;
+pub(super) const MEMORY_HEADROOM: f64 = 1.25;
 /// The period of a recommended startup probe, in seconds.
 const STARTUP_PROBE_PERIOD_S: f64 = 10.0;
 /// The minimum startup time that a recommended startup probe allows, in seconds.
@@ -71,7 +71,7 @@ pub(super) const READINESS_PROBE: RemedyKind = RemedyKind {
 
 pub(super) const HIGHER_MEMORY_REQUEST: RemedyKind = RemedyKind {
     title: "set a memory request that matches the usage of",
-    causes: &[Cause::MemoryRequest],
+    causes: &[Cause::MemoryRequest, Cause::NoMemoryLimit],
     effort: Effort::Setting,
     drawback: "Fewer pods fit on a node",
     compute_edits: |target| target.all_workloads().filter_map(higher_memory_request).collect(),
@@ -83,14 +83,6 @@ pub(super) const HIGHER_MEMORY_LIMIT: RemedyKind = RemedyKind {
     effort: Effort::Setting,
     drawback: "The pods can use more of their node's memory, and a memory leak still causes an OOM kill later",
     compute_edits: |target| target.workload_edits(higher_memory_limit),
-};
-
-pub(super) const ADD_MEMORY_LIMIT: RemedyKind = RemedyKind {
-    title: "set a memory limit for",
-    causes: &[Cause::MemoryRequest],
-    effort: Effort::Setting,
-    drawback: "The container is OOM-killed whenever it reaches the limit",
-    compute_edits: |target| target.all_workloads().filter_map(add_memory_limit).collect(),
 };
 
 pub(super) const STARTUP_PROBE: RemedyKind = RemedyKind {
@@ -195,8 +187,10 @@ fn noisy_neighbor_limit(workload: Workload<'_>) -> Option<Edit> {
 fn higher_memory_request(workload: Workload<'_>) -> Option<Edit> {
     let limit = workload.control.memory.limit_mib.unwrap_or(u64::MAX);
     let request = round_up(workload.peak_memory_mib() as f64, MEMORY_STEP_MIB).min(limit);
-    (workload.peak_memory_mib().min(limit) > workload.requests.memory_mib)
-        .then(|| workload.edit([format!("memory={request}Mi")]).with_display_value(format!("{request}Mi")))
+    // A leaking workload needs a limit too, which is another remedy.
+    (workload.peak_memory_mib().min(limit) > workload.requests.memory_mib
+        && !leaks_memory(workload.model, workload.index))
+    .then(|| workload.edit([format!("memory={request}Mi")]).with_display_value(format!("{request}Mi")))
 }
 
 fn higher_memory_limit(workload: Workload<'_>) -> Option<Edit> {
@@ -204,15 +198,6 @@ fn higher_memory_limit(workload: Workload<'_>) -> Option<Edit> {
     let needed = if peak > limit { peak as f64 * MEMORY_HEADROOM } else { 2.0 * limit as f64 };
     let limit = round_up(needed, MEMORY_STEP_MIB);
     Some(workload.edit([format!("memory_limit={limit}Mi")]).with_display_value(format!("{limit}Mi")))
-}
-
-/// Sets a memory limit of twice the normal usage for a workload that leaks memory. Without a limit, the leak would
-/// cause the eviction of other pods from the node.
-fn add_memory_limit(workload: Workload<'_>) -> Option<Edit> {
-    let limit =
-        2 * workload.requests.memory_mib.max(workload.control.memory.used_mib.unwrap_or(0)).max(MEMORY_STEP_MIB);
-    (workload.control.memory.limit_mib.is_none() && leaks_memory(workload.model, workload.index))
-        .then(|| workload.edit([format!("memory_limit={limit}Mi")]).with_display_value(format!("{limit}Mi")))
 }
 
 /// Adds a startup probe. The probe allows twice the application's startup time, or twice the time that the existing

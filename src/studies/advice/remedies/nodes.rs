@@ -6,9 +6,10 @@ use super::target::Workload;
 use super::{Cause, Caution, Edit, Effort, RemedyKind, Target, format_list_value};
 use crate::studies::is_burstable;
 use sim_eks::Model;
+use sim_eks::internal::{DiskUsage, RootVolume};
 use sim_eks::plan::{AutoscalerKind, Consolidation, NodeGroup, ZoneId};
 use sim_eks::spec::Spec;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::internal::{CompactSort, SortedSet};
 
 pub(super) const NODES_IN_ALL_ZONES: RemedyKind = RemedyKind {
     title: "run nodes in every zone for",
@@ -100,10 +101,10 @@ pub(super) const UNLIMITED_CPU_CREDITS: RemedyKind = RemedyKind {
 
 pub(super) const LARGER_ROOT_VOLUME: RemedyKind = RemedyKind {
     title: "use a larger root volume in",
-    causes: &[Cause::DiskPressure],
+    causes: &[Cause::RootVolume, Cause::DiskPressure],
     effort: Effort::Capacity,
     drawback: "The nodes must be replaced, and a disk that keeps filling up still runs out later",
-    compute_edits: |target| edit_groups(target, |group| Some(double_root_volume(target.model, group))),
+    compute_edits: larger_root_volumes,
 };
 
 fn edit_groups(target: &Target<'_>, edit: impl Fn(&NodeGroup) -> Option<Edit>) -> Vec<Edit> {
@@ -258,9 +259,27 @@ fn enable_unlimited_cpu_credits(model: &Model, group: &NodeGroup) -> Option<Edit
     })
 }
 
-fn double_root_volume(model: &Model, group: &NodeGroup) -> Edit {
-    let gib = 2 * group.volume_gib.unwrap_or(model.parameters.cost.volume_gib);
+fn larger_root_volumes(target: &Target<'_>) -> Vec<Edit> {
+    let usage = DiskUsage::of(target.model);
+    edit_groups(target, |group| larger_root_volume(target, group, usage.as_ref()))
+}
+
+/// Doubles a group's root volume, or makes it large enough for a node full of the workloads with the largest images if
+/// that is more. The largest counts twice, because a rollout keeps the old image while it pulls the new one.
+fn larger_root_volume(target: &Target<'_>, group: &NodeGroup, usage: Option<&DiskUsage>) -> Option<Edit> {
+    /// The granularity of recommended volume sizes, in GiB.
+    const STEP_GIB: u64 = 10;
+    let model = target.model;
+    let index = model.cluster.node_groups.iter().position(|other| other.name == group.name)?;
+    let eligible = &target.demand.eligible_node_groups;
+    let workloads = (0..model.deployments.len()).filter(|workload| eligible[*workload].contains(&index));
+    let mut sizes: Vec<u64> = workloads.filter_map(|workload| Some(usage?.new_pod_mib(workload))).collect();
+    sizes.compact_sort_by(|a, b| b.cmp(a));
+    let on_one_node = sizes.iter().take(group.preferred().max_pods as usize).chain(sizes.first());
+    let volume = RootVolume::smallest_of(model, index)?;
+    let needed = volume.gib_to_hold(on_one_node.copied().fold(0, u64::saturating_add));
+    let gib = needed.next_multiple_of(STEP_GIB).max(2 * volume.gib);
     let edit = node_group_edit(group, [format!("volume_gib={gib}")])
         .with_fallback(node_group_edit(group, [format!("volumeSize={gib}")]));
-    edit.with_display_value(format!("{gib} GiB"))
+    Some(edit.with_display_value(format!("{gib} GiB")))
 }

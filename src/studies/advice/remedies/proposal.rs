@@ -36,6 +36,7 @@ pub(super) enum Caution {
     InterruptsWork,
     EvictsNeededPod,
     SharedBudget,
+    UnknownMemoryUsage,
 }
 
 impl Caution {
@@ -67,6 +68,7 @@ impl Caution {
                     "check first whether {names} should get its own budget, because it shares one with other workloads"
                 )
             }
+            Caution::UnknownMemoryUsage => format!("measure first how much memory {names} uses, which the input lacks"),
             Caution::EvictsNeededPod => format!("check first that a drain may evict a pod of {names} at any time"),
         }
     }

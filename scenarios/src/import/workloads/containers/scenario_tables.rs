@@ -65,6 +65,14 @@ impl Containers {
         }
     }
 
+    /// Returns the pod's ephemeral storage limit in bytes. As in the kubelet's `podEphemeralStorageLimitEviction`, it is
+    /// the sum over the containers that have one.
+    pub fn ephemeral_storage_limit(&self) -> Option<u64> {
+        let limits = self.long_running().filter_map(|container| container.resources.limits.get("ephemeral-storage"));
+        let thousandths = limits.copied().fold(0, u128::saturating_add);
+        u64::try_from(thousandths / 1_000).ok().filter(|bytes| *bytes > 0)
+    }
+
     fn can_omit_container_list(&self, main: &Container, kind: WorkloadKind) -> bool {
         let is_total = |resource| main.resources.requests.get(resource) == Some(&self.total_request(resource));
         let has_limit = |resource| self.effective_limit(main, resource).is_some();

@@ -230,9 +230,13 @@ impl World {
     ) {
         match change {
             PodChange::Bound(_) => self.sync_volume_of_pod(now, pod, calendar),
-            PodChange::Started => self.track_pod_memory(now, pod, calendar),
+            PodChange::Started => {
+                self.track_pod_memory(now, pod, calendar);
+                self.track_pod_disk(now, pod, calendar);
+            }
             PodChange::Runs => {
                 self.track_pod_memory(now, pod, calendar);
+                self.track_pod_disk(now, pod, calendar);
                 self.mark_network_ready_if_cni_pod(now, pod, calendar);
             }
             PodChange::Stopped => self.release_pod_address(now, pod, calendar),
@@ -241,6 +245,7 @@ impl World {
                 self.release_pod_address(now, pod, calendar);
                 self.clear_pull_progress(pod);
                 self.cluster.pod_memory.forgets(pod);
+                self.cluster.root_volumes.forget(pod);
             }
             _ => {}
         }

@@ -465,6 +465,15 @@ impl Node {
             self.cached_images.push(image);
         }
     }
+
+    /// Returns the cached images, in the order of their pulls.
+    pub(crate) fn cached_images(&self) -> &[(ImageId, u32)] {
+        &self.cached_images
+    }
+
+    pub(crate) fn delete_images(&mut self, images: &[(ImageId, u32)]) {
+        self.cached_images.retain(|image| !images.contains(image));
+    }
 }
 
 #[cfg(test)]

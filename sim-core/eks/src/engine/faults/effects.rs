@@ -4,7 +4,6 @@ use super::state::{ActiveFault, Faults};
 use crate::cause::Cause;
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::{Pod, PodObjectState};
-use crate::engine::kubelet::memory::PressureMonitor;
 use crate::fault::{Effect, Target};
 use crate::ids::{NodeId, PodId};
 use crate::model::Model;
@@ -34,11 +33,6 @@ impl Faults {
     pub(crate) fn disk_pressure_cause(&self, node: NodeId, threshold: f64) -> Option<Cause> {
         let fills_disk = |effect: &Effect| matches!(effect, Effect::FillDisk(used) if used + threshold > 1.0);
         self.affecting_node(node).find(|fault| fills_disk(&fault.effect)).map(|fault| fault.cause)
-    }
-
-    /// Returns the kubelet's disk eviction state for a node.
-    pub(crate) fn disk_monitor_mut(&mut self, node: NodeId) -> &mut PressureMonitor {
-        self.disk_pressure_monitors.entry(node).or_default()
     }
 
     /// Returns whether a fault has stopped the load balancer controllers. Load balancer targets are then not updated.

@@ -7,7 +7,6 @@ use crate::cause::Cause;
 use crate::engine::cluster::pod::Pod;
 use crate::engine::event::steps::ControlPlaneProcess;
 use crate::engine::faults::alarm::StopConditionAlarm;
-use crate::engine::kubelet::memory::PressureMonitor;
 use crate::fault::{Effect, Fault, FaultOrChange, Target, compile};
 use crate::ids::{ApiServerId, MemberId, NodeId, VolumeId, WorkloadId};
 use crate::model::Model;
@@ -42,8 +41,6 @@ pub(crate) struct Faults {
     pub(super) failed_bootstraps: BTreeSet<NodeId>,
     /// The time at which a bootstrap stops waiting for the EC2 API, by node and by the generation of its instance.
     pub(super) bootstrap_deadlines: BTreeMap<(NodeId, u32), SimTime>,
-    /// The kubelets' eviction state for the disks that faults have filled.
-    pub disk_pressure_monitors: BTreeMap<NodeId, PressureMonitor>,
     /// The changes of workload priorities, in time order. Each change applies only to the pods that are created after
     /// it.
     pub priority_changes: Vec<(SimTime, WorkloadId, i32)>,
@@ -147,7 +144,6 @@ impl Faults {
             terminated_api_servers: BTreeSet::new(),
             failed_bootstraps: BTreeSet::new(),
             bootstrap_deadlines: BTreeMap::new(),
-            disk_pressure_monitors: BTreeMap::new(),
             priority_changes: Vec::new(),
         }
     }

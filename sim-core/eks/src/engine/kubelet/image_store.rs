@@ -200,6 +200,16 @@ impl ImageStore {
 }
 
 impl Pull {
+    /// Returns the fraction of the image that is on disk once `more` bytes of it have been unpacked.
+    fn unpacked_share(&self, more: f64) -> f64 {
+        let remaining = match self.phase {
+            PullPhase::Queued | PullPhase::AwaitingRegistry { .. } => return 0.0,
+            PullPhase::Transferring { unpack, .. } => (unpack - more).max(0.0) + self.size.last,
+            PullPhase::UnpackingLastLayer { unpack } => (unpack - more).max(0.0),
+        };
+        1.0 - remaining / (self.size.unpack + self.size.last).max(1.0)
+    }
+
     fn advance_phase(&mut self, now: SimTime) {
         if matches!(self.phase, PullPhase::AwaitingRegistry { until } if until <= now) {
             self.phase = PullPhase::Transferring { download: self.size.download, unpack: self.size.unpack };
@@ -273,6 +283,13 @@ impl ImageStores {
     pub fn of(&mut self, node: NodeId) -> &mut ImageStore {
         let settings = self.settings_of(node);
         self.stores_by_node.entry(node).or_insert_with(|| ImageStore::new(settings))
+    }
+
+    /// Returns the unfinished pulls of a node, each with the fraction of its image that is on disk at `now`.
+    pub(crate) fn unpacked_shares(&self, node: NodeId, now: SimTime) -> Vec<(ImageKey, f64)> {
+        let Some(store) = self.stores_by_node.get(&node) else { return Vec::new() };
+        let more = store.download_and_unpack_rates().1 * now.saturating_since(store.updated_at).as_secs_f64();
+        store.pulls.iter().map(|pull| (pull.image, pull.unpacked_share(more))).collect()
     }
 
     /// Discards the pulls of a node whose instance has stopped.

@@ -9,6 +9,9 @@
 //! When all memory is used, the kernel kills the container whose usage is furthest above its request. This order
 //! follows from the OOM scores that the kubelet sets (`pkg/kubelet/qos`).
 //!
+//! Before that, the kernel reclaims the page cache, including the code of running programs. If usage grows fast, the
+//! node can then thrash until it stops responding. See awslabs/amazon-eks-ami issue 1145.
+//!
 //! Left out: system daemons' memory, swap, reclaimable page cache, soft thresholds.
 
 use crate::cause::Cause;
@@ -92,7 +95,7 @@ impl MemoryConsumer {
         i128::from(self.uses.at(now)) - i128::from(self.requests)
     }
 
-    fn exceeds_limit(&self, now: SimTime) -> bool {
+    pub(super) fn exceeds_limit(&self, now: SimTime) -> bool {
         self.limit.is_some_and(|limit| self.uses.at(now) > limit)
     }
 }
@@ -138,6 +141,20 @@ pub fn to_kill(consumers: &[MemoryConsumer], now: SimTime, is_full: bool) -> Opt
     let worst = || candidates().max_by_key(|consumer| (consumer.bytes_above_request(now), Reverse(consumer.pod)));
     let victim = over_limit.or_else(|| worst().filter(|worst| is_full && worst.bytes_above_request(now) > 0));
     victim.map(|consumer| consumer.pod)
+}
+
+/// Returns the pod whose growth outruns the eviction manager, if the node's pods grow by more than `threshold` bytes in
+/// the `period` between two eviction checks. It is the growing pod that is furthest above its request.
+pub(crate) fn outruns_eviction(
+    consumers: &[MemoryConsumer],
+    now: SimTime,
+    period: SimDuration,
+    threshold: u64,
+) -> Option<PodId> {
+    let growing = || consumers.iter().filter(|consumer| consumer.uses.growth_rate(now) > 0);
+    let rate: f64 = growing().map(|consumer| consumer.uses.growth_rate(now) as f64).sum();
+    let worst = growing().max_by_key(|consumer| (consumer.bytes_above_request(now), Reverse(consumer.pod)))?;
+    (rate * period.as_secs_f64() > threshold as f64 && worst.bytes_above_request(now) > 0).then_some(worst.pod)
 }
 
 /// A memory leak in a workload's containers.

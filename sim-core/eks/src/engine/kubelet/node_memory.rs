@@ -1,12 +1,13 @@
 //! The memory of a node and its pods, as the eviction manager and the OOM killer see it.
 
-use super::memory::{MemoryConsumer, MemoryUsage, to_kill, used};
+use super::memory::{MemoryConsumer, MemoryUsage, outruns_eviction, to_kill, used};
 use super::view::KubeletView;
 use crate::engine::cluster::pod::{Containers, Pod, PodObjectState};
 use crate::ids::{NodeId, PodId, WorkloadId};
 use sim_kernel::{SimTime, StreamId};
 
 const FIRST_EVICTION_CHECK_OFFSET_STREAM: StreamId = StreamId::new("memory/look-phase");
+const HANG_STREAM: StreamId = StreamId::new("memory/hang");
 
 /// A mebibyte, in bytes.
 pub(super) const MIB: u64 = 1 << 20;
@@ -41,6 +42,20 @@ impl KubeletView<'_> {
     pub(super) fn oom_victim(&self, now: SimTime, node: NodeId) -> Option<PodId> {
         let consumers = self.memory_consumers(node);
         to_kill(&consumers, now, used(&consumers, now) >= self.eviction_and_oom_thresholds(node)[1])
+    }
+
+    /// Returns the pod that hangs a node, if the node has just run out of memory and the OOM killer comes too late. A
+    /// container that reaches its own limit is always killed in time.
+    pub(super) fn pod_that_hangs(&self, now: SimTime, node: NodeId) -> Option<PodId> {
+        let (consumers, eviction) = (self.memory_consumers(node), &self.model.parameters.eviction);
+        let is_full = used(&consumers, now) >= self.eviction_and_oom_thresholds(node)[1];
+        if !is_full || self.cluster.is_micro_vm(node) || consumers.iter().any(|it| it.exceeds_limit(now)) {
+            return None;
+        }
+        let pod = outruns_eviction(&consumers, now, eviction.period, mib_to_bytes(eviction.memory_mib))?;
+        let state = &self.cluster.pods[pod.index()];
+        let chance = f64::from(self.model.objects.instances.memory_hang_percent) / 100.0;
+        (self.key.draw(HANG_STREAM, state.entity(), u64::from(state.life())).uniform() < chance).then_some(pod)
     }
 
     pub(super) fn memory_limit(&self, workload: WorkloadId) -> Option<u64> {

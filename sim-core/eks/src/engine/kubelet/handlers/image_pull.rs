@@ -4,7 +4,7 @@
 //! ```text
 //! sandbox -> NeedsImage -> (cached: the container starts) -> queued on the node -> request token, manifest, layers
 //! downloaded and unpacked -> the container starts -> (init container: completes -> NeedsImage) -> Started
-//! error (registryPullQPS, 429, registry unreachable): ErrImagePull -> ImagePullBackOff -> NeedsImage
+//! error (registryPullQPS, 429, registry unreachable, disk full): ErrImagePull -> ImagePullBackOff -> NeedsImage
 //! ```
 //!
 //! A pod whose images are cached skips these handlers. The VPC CNI pod also skips them: the time that a new node takes
@@ -30,7 +30,7 @@ const INIT_CONTAINER_START_TIME_STREAM: StreamId = StreamId::new("pod/init-conta
 /// The AWS services that a pull from ECR needs.
 const ECR_PULL_SERVICES: [AwsService; 3] = [AwsService::EcrApi, AwsService::EcrDkr, AwsService::S3];
 
-/// The reason why an image pull fails to start.
+/// The reason why an image pull fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum PullError {
     /// The kubelet's `registryPullQPS` is exceeded.
@@ -43,6 +43,8 @@ enum PullError {
     AwsCallFailed(Cause),
     /// The internet cannot be reached.
     InternetUnreachable,
+    /// The unpacked image does not fit on the node's root volume.
+    NoSpace,
 }
 
 impl World {
@@ -84,6 +86,7 @@ impl World {
         let size = if is_cached { PullSize::default() } else { self.image_puller().draw_pull_size(image.0, pod) };
         self.cluster.image_stores.of(node).wants(image, size, (pod, generation));
         self.start_queued_pulls(now, node, calendar);
+        self.on_disk_usage_raised(now, node, calendar);
     }
 
     /// Starts as many of a node's queued pulls as its limit on parallel pulls allows. Then schedules an event for the
@@ -208,6 +211,15 @@ impl World {
             return;
         }
         while let Some((image, waiters)) = self.cluster.image_stores.of(node).arrived(now) {
+            if self.kubelet_view().disk(now, node).is_some_and(|disk| !disk.has_space_for(image)) {
+                for waiter in waiters {
+                    self.on_pull_failed(now, node, waiter, PullError::NoSpace, calendar);
+                }
+                continue;
+            }
+            if !self.cluster.nodes[node.index()].has_image(image) {
+                self.cluster.root_volumes.on_image_pulled(now, node, image);
+            }
             self.cluster.nodes[node.index()].gains_image(image);
             for (pod, pod_generation) in waiters {
                 if self.cluster.pods[pod.index()].life() == pod_generation {
@@ -282,6 +294,13 @@ impl World {
             }
             PullError::AwsCallFailed(event) => {
                 self.cluster.pods[pod.index()].way.kept_by = event;
+                return;
+            }
+            PullError::NoSpace => {
+                let group = self.cluster.nodes[node.index()].group;
+                let text = || "pod is in ImagePullBackOff: no space is left on the node's root volume".to_owned();
+                self.cluster.pods[pod.index()].way.kept_by =
+                    self.metrics.timeline.record(now, Weight::Step, None, EventKind::DiskFull, group, text);
                 return;
             }
             PullError::InternetUnreachable => (0, "the public registry is unreachable".to_owned()),

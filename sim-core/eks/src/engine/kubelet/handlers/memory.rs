@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! container over its limit, or node out of memory -> OOM kill -> restart with exponential backoff
+//! node out of memory between two eviction checks, by chance -> the node hangs, like a failed instance
 //! low memory -> next eviction check -> MemoryPressure in the next status report; one pod is evicted
 //! evicted -> Stopped -> ReportPodFinished: the pod has failed and is replaced -> cleanup -> check again
 //! enough free memory for 5 min -> next eviction check -> next status report: no MemoryPressure
@@ -135,12 +136,27 @@ impl World {
             return;
         }
         while let Some(pod) = self.kubelet_view().oom_victim(now, node) {
+            if let Some(culprit) = self.kubelet_view().pod_that_hangs(now, node) {
+                return self.hang_node(now, node, culprit, calendar);
+            }
             self.oom_kill_with_inferred_reason(now, node, pod, calendar);
         }
         if monitor.look.is_some_and(|check| check <= now) {
             self.check_memory_pressure(now, node, calendar);
         }
         self.schedule_memory_event(now, node, calendar);
+    }
+
+    /// Makes a node unresponsive. Its pods stop serving, and its volumes stay attached. The node does not recover, but
+    /// it fails its EC2 status checks like any failed instance.
+    fn hang_node(&mut self, now: SimTime, node: NodeId, culprit: PodId, calendar: &mut Calendar) {
+        let (workload, zone) = (self.cluster.pods[culprit.index()].deployment, self.cluster.zone_of(node));
+        let leak = self.cluster.pod_memory.leak_of(workload).and_then(|leak| leak.story);
+        let (name, zone_name) = (self.model.workload_name(workload.index()), self.model.zone_name(zone));
+        let text = || format!("node in {zone_name} hangs: {name} uses up its memory before the kubelet can evict it");
+        let involved = InvolvedObjects::from(workload).with_zone(zone).with_dedup_key(u64::from(node.0));
+        let event = self.metrics.timeline.record(now, Weight::Turn, leak, EventKind::MemoryHang, involved, text);
+        self.stop_instances(now, zone, &[node], event, calendar);
     }
 
     /// Schedules a node's next possible OOM kill or eviction check, if there is one.

@@ -69,7 +69,13 @@ impl World {
     /// Bills an image pull for NAT gateway traffic if the node uses a NAT gateway. A pull from ECR is free if the VPC
     /// has an S3 gateway endpoint.
     /// Source: <https://docs.aws.amazon.com/AmazonECR/latest/userguide/vpc-endpoints.html>
+    ///
+    /// Billing stops once pods are evicted for disk space. Nodes then delete and pull the same images in a loop, which
+    /// would dominate the monthly cost.
     pub(crate) fn bill_image_pull(&mut self, now: SimTime, node: NodeId, image: ImageId) {
+        if self.cluster.root_volumes.is_watched() && self.cluster.root_volumes.evicted > 0 {
+            return;
+        }
         let image = self.cluster.images.image(image);
         let uses_endpoint = image.registry == Registry::Ecr && self.vpc.has_endpoint(AwsService::S3);
         if let Some(nat) = self.vpc.ways(self.network_origin_of(node).site).nat.filter(|_| !uses_endpoint) {
