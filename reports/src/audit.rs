@@ -150,6 +150,8 @@ pub enum Harm {
     LostRequests,
     /// A store loses its data when its pod is replaced.
     LostData,
+    /// Pods stay Pending indefinitely, whether or not their service is up.
+    StrandedPods,
 }
 
 /// An outage within the service's limit.

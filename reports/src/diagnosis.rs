@@ -175,6 +175,9 @@ fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &str) -> Vec<
         DEADLOCKED_ROLLOUTS | FAILED_NODE_GROUP_UPDATES if metrics::has_best_value(record, metric) => {
             return Vec::new();
         }
+        DEADLOCKED_ROLLOUTS if !record.details.rejected_releases.is_empty() => {
+            return pods::diagnose_rejected_releases(&pods::IndexedRun::new(model, record));
+        }
         DEADLOCKED_ROLLOUTS => return diagnose_metric(model, record, "deployments.rollout"),
         FAILED_NODE_GROUP_UPDATES => return diagnose_metric(model, record, "node_groups.update"),
         LOCKED_OUT_CLIENTS => return diagnose_lockout(model, record),

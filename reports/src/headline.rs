@@ -126,7 +126,10 @@ pub(crate) fn describe_unmet_limit(report: &Report, judgement: &Judgement) -> Op
                 .then(|| "the effect of a fault depends on the load, which is unknown; add --traffic".to_owned())
         });
     }
+    let is_rejected = || report.detailed_records().iter().any(|record| !record.details.rejected_releases.is_empty());
     let failure = match objective.measure.as_str() {
+        sim_eks::record::STRANDED_PODS => "pods stay Pending indefinitely",
+        sim_eks::record::DEADLOCKED_ROLLOUTS if is_rejected() => "an admission webhook rejects the release",
         sim_eks::record::DEADLOCKED_ROLLOUTS => "the rollout is deadlocked and can never finish",
         sim_eks::record::FAILED_NODE_GROUP_UPDATES => "the node group update fails",
         _ => "the change locks a client out of the Kubernetes API",

@@ -1,7 +1,8 @@
 //! Decides whether advice may give a workload more replicas. `check`, `run`, `advise` and `audit` all ask here.
 //!
 //! More replicas need positive evidence: several run already, an HPA may add them, the software is known to scale, or
-//! the workload is a Deployment that receives requests. A sign of local state or of a singleton outweighs that.
+//! the workload is a Deployment that receives requests or webhook calls. A sign of local state or of a singleton
+//! outweighs that.
 
 use crate::known_software::is_data_store_image;
 use sim_eks::Model;
@@ -57,6 +58,7 @@ impl ReplicaSafety {
             || workload.declared_max_surge() == Some(0);
         let has_word = |hints: &[&str]| planned.name.split(['-', '.']).any(|word| hints.contains(&word));
         let is_known_safe = software.more_replicas == MoreReplicas::Safe;
+        let serves_webhook = model.webhooks.iter().any(|webhook| webhook.deployment == Some(index));
         match () {
             () if software.more_replicas == MoreReplicas::Unsafe => {
                 ReplicaSafety::Unsafe(reason_or("its software is not safe to run twice"))
@@ -86,7 +88,7 @@ impl ReplicaSafety {
             () if has_word(&BACKGROUND_NAME_HINTS) => {
                 ReplicaSafety::Unknown("its name suggests background work, which may have to run once".to_owned())
             }
-            () if graph.receives_requests(index) => ReplicaSafety::Safe,
+            () if graph.receives_requests(index) || serves_webhook => ReplicaSafety::Safe,
             () => ReplicaSafety::Unknown("no route or workload is known to send it requests".to_owned()),
         }
     }

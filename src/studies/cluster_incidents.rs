@@ -15,8 +15,10 @@ use scenarios::is_application;
 use sim_eks::Model;
 use sim_eks::objects::DependencyKind;
 use sim_eks::plan::NodeGroup;
+use sim_eks::quantity::show_duration;
 use sim_eks::record::DRAIN_BLOCKERS;
 use sim_eks::spec::{ServiceGraph, Spec};
+use sim_kernel::SimDuration;
 
 /// The built-in scenario to which incidents are added. It has service limits, but no faults or changes.
 pub const SCENARIO: &str = "incidents/audit";
@@ -24,6 +26,11 @@ pub const SCENARIO: &str = "incidents/audit";
 pub(crate) const FAILED_REQUESTS: &str = "traffic.failed";
 /// The `--set` argument of a power outage in each zone in turn.
 pub(crate) const ZONE_OUTAGE: &str = "faults+=zone.power_loss,zone=every,duration=30m";
+/// The time from the end of the warm-up until an incident that `--fault` or `--change` adds.
+const INCIDENT_DELAY: SimDuration = SimDuration::from_mins(1);
+/// The time from the failure of a webhook's node until a release. By then, the node's pods are no longer endpoints, so
+/// any other replica would answer.
+const RELEASE_DELAY: SimDuration = SimDuration::from_mins(2);
 
 /// A failure or a routine operation.
 #[derive(Clone, Debug)]
@@ -61,6 +68,8 @@ pub(crate) enum Event {
     ApiOutage,
     Failover,
     Restart,
+    /// A release, shortly after the failure of a node that serves its admission webhook.
+    WebhookNodeFailure,
     NoNewNodes,
     ControllerOutage,
     PeakLoad,
@@ -119,6 +128,7 @@ impl Event {
             Event::ApiOutage => ("api-outage", "an API outage", Kind::Failure),
             Event::Failover => ("failover", "a failover", Kind::Failure),
             Event::Restart => ("restart", "a restart", Kind::Failure),
+            Event::WebhookNodeFailure => ("webhook-node-failure", "a release after a node failure", Kind::Operation),
             Event::NoNewNodes => ("no-new-nodes", "no new nodes", Kind::Stressor),
             Event::ControllerOutage => ("controller-outage", "an outage", Kind::Stressor),
             Event::PeakLoad => ("peak-load", "peak load", Kind::Stressor),
@@ -165,6 +175,7 @@ pub(crate) fn incidents_of(model: &Model, graph: &ServiceGraph) -> Vec<Incident>
     all.extend(operations(model));
     all.extend(infrastructure_failures(model));
     all.extend(component_failures(model, graph));
+    all.extend(running_workloads(model).filter_map(|backend| release_without_webhook_node(model, backend)));
     all.extend(stressors(model));
     all.extend(node_group_losses(model));
     all
@@ -282,6 +293,20 @@ fn component_failures(model: &Model, graph: &ServiceGraph) -> Vec<Incident> {
         Incident::new(Event::Restart, Scope::Cluster, &[&set]).with_target(&name)
     });
     failovers.chain(restarts).collect()
+}
+
+/// Returns the incident in which a node of the workload `backend` fails, followed by a release that one of its webhooks
+/// must admit. Returns `None` if no release needs the workload.
+fn release_without_webhook_node(model: &Model, backend: usize) -> Option<Incident> {
+    let webhooks = || model.webhooks.iter().filter(move |webhook| webhook.deployment == Some(backend));
+    webhooks().next()?;
+    let needs_backend = |workload: &usize| webhooks().any(|it| Spec::of(model).release_needs_webhook(*workload, it));
+    let others = running_workloads(model).filter(|workload| *workload != backend).filter(needs_backend);
+    let released = others.min_by_key(|it| (!is_application(&model.deployments[*it]), model.workload_full_name(*it)))?;
+    let at = show_duration(model.warm_up + INCIDENT_DELAY + RELEASE_DELAY);
+    let sets = [node_failure_of(model, backend), format!("{},at={at}", rollout_of(model, released))];
+    let incident = Incident::new(Event::WebhookNodeFailure, Scope::Cluster, &[&sets[0], &sets[1]]);
+    Some(incident.with_target(&model.workload_full_name(backend)))
 }
 
 fn stressors(model: &Model) -> Vec<Incident> {

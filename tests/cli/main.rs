@@ -48,6 +48,7 @@ mod shards;
 mod short_summary;
 mod size;
 mod snapshot;
+mod stuck_pods;
 mod studies;
 mod support;
 mod terminology;

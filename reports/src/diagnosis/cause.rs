@@ -182,6 +182,10 @@ pub enum Cause {
     RootVolume,
     /// A pod is evicted because it exceeds its ephemeral storage limit.
     EphemeralStorageLimit,
+    /// The zone of a pod's EBS volume is healthy, but has no node and gets none.
+    ZoneWithoutNode,
+    /// A DaemonSet's pod does not fit on its node, and its priority is too low to preempt other pods.
+    DaemonSetPriority,
     /// The injected fault itself, as opposed to a setting that made the fault's effect worse.
     Fault,
     /// Any other cause. A cause name that this ekssim version does not know also deserializes to this variant.
@@ -202,6 +206,8 @@ impl Cause {
             Cause::PrimaryLock => "lock in the Kubernetes API",
             Cause::BarePod => "pod without a controller",
             Cause::DaemonSetNodes => "DaemonSet on too few nodes",
+            Cause::DaemonSetPriority => "DaemonSet priority too low",
+            Cause::ZoneWithoutNode => "no node in the volume's zone",
             Cause::ReplicasInOneZone => "all replicas in one zone",
             Cause::ReplicasOnOneNode => "all replicas on the affected nodes",
             Cause::NoDisruptionBudget => "no PodDisruptionBudget",

@@ -20,6 +20,7 @@ mod phases;
 mod preconditions;
 mod scheduling;
 mod shared_claims;
+mod stranded;
 mod time_attribution;
 mod unmanaged;
 mod updates;
@@ -31,11 +32,13 @@ pub(super) use preconditions::only_fails_probes;
 use sim_eks::Model;
 use sim_eks::record::{
     DEGRADED, DOWNTIME, DRAIN_BLOCKERS, DetailedRecord, DownPeriod, DownReason, LastPod, PodWait, REPLICATED_DOWNTIME,
-    SERVICE_RECOVERY, SERVICES_DOWN, ServiceDowntime, ServiceImpact, WaitPhase, WorkloadWaits, service_metric,
+    SERVICE_RECOVERY, SERVICES_DOWN, STRANDED_PODS, ServiceDowntime, ServiceImpact, StrandingReason, WaitPhase,
+    WorkloadWaits, service_metric,
 };
 use sim_kernel::internal::CompactSort;
 use sim_kernel::{SimDuration, SimTime};
 use time_attribution::{BlameRule, PhaseSpan};
+pub(super) use updates::diagnose_rejected_releases;
 
 /// The maximum number of workloads or services in one run's diagnosis. The diagnosis keeps the ones with the longest
 /// disruption.
@@ -58,6 +61,7 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
         "workload.availability" => diagnose_missing_replicas(&run, &run.all_pod_waits()),
         DOWNTIME | REPLICATED_DOWNTIME | SERVICES_DOWN | DEGRADED => diagnose_service_metric(&run, metric),
         "pods.pending.end" => diagnose_pending_at_end(&run),
+        STRANDED_PODS => stranded::causes(&run, |_| true),
         "pods.ready.p99_without_room" | "fargate.ready.p99" | "fargate.placed.max" => {
             diagnose_startup_latency(&run, metric, value)
         }
@@ -462,9 +466,14 @@ fn diagnose_workload_metric(run: &IndexedRun<'_>, metric: &str, value: f64) -> O
 /// Returns the reasons why pods are still Pending at the end of the run, from the last phase of each pod. Amounts are
 /// pod counts.
 fn diagnose_pending_at_end(run: &IndexedRun<'_>) -> Vec<Part> {
-    let mut parts = Vec::new();
+    // The waits do not cover every DaemonSet.
+    let mut parts = stranded::causes(run, |stranded| stranded.reason == StrandingReason::FullNode);
     for waits in run.all_pod_waits().into_iter().filter(|waits| waits.pending_at_end > 0).take(DIAGNOSED_WORKLOADS_MAX)
     {
+        let served = run.spec().workload(waits.workload).served_daemon_set();
+        if served.is_some_and(|set| run.record.details.stranded_pods.iter().any(|it| it.workload == set.index())) {
+            continue;
+        }
         let last_steps = waits
             .waits
             .iter()

@@ -27,6 +27,7 @@ const CLAUSE_TEMPLATES: &[(&str, &str, &str)] = &[
     ("service.over_limit", "{} services exceed their limit", "every service stays within its limit"),
     ("deployments.deadlocked", "{} rollouts are deadlocked", "no rollout is deadlocked"),
     ("node_groups.failed_updates", "{} node group updates fail", "no node group update fails"),
+    ("pods.stranded", "{} pods stay Pending indefinitely", "no pod is stranded"),
     ("api.locked_out", "{} clients are locked out", "no client is locked out"),
     ("dependency.downtime", "a dependency is down for {}", "no dependency goes down"),
     ("dependency.*.downtime", "the * dependency is down for {}", "the * dependency stays up"),

@@ -101,6 +101,7 @@ fn finding_entry(index: usize, finding: &AuditFinding, titles: &BTreeMap<&str, &
             Harm::Outage => format!("down for {downtime}"),
             Harm::BlockedOperation => "blocks the operation".to_owned(),
             Harm::LostRequests => "loses requests".to_owned(),
+            Harm::StrandedPods => "has a pod that stays Pending".to_owned(),
             Harm::LostData => "loses its data".to_owned(),
         },
         chance: format_chance(finding.chance),

@@ -118,6 +118,7 @@ impl WorkloadImporter {
     pub fn import_object(&mut self, file: u32, object: &Node, diagnostics: &mut Diagnostics) -> bool {
         let object = FieldCursor::new(file, object);
         let kind = object.text("kind").unwrap_or_default();
+        self.traffic.released_objects.record(kind, object);
         if self.templates.import(kind, object, diagnostics) || self.flow_schemas.import_object(object) {
             return true;
         }

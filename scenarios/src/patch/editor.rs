@@ -205,6 +205,7 @@ impl<'a> ManifestEditor<'a> {
         };
         let edit = match list {
             "deployments" => ManifestEditor::edit_deployment,
+            "daemon_sets" => ManifestEditor::edit_daemon_set,
             "autoscaler" => ManifestEditor::edit_node_autoscaler,
             "disruption_budgets" => ManifestEditor::edit_pdb,
             "resource_quotas" => ManifestEditor::edit_quota,

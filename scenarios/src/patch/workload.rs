@@ -1,4 +1,4 @@
-//! Edits Deployments, StatefulSets and Argo Rollouts.
+//! Edits Deployments, StatefulSets, DaemonSets and Argo Rollouts.
 
 mod containers;
 mod custom_resources;
@@ -44,6 +44,22 @@ impl ManifestEditor<'_> {
                 self.original_load_overrides.push(set);
             }
         }
+        Ok(())
+    }
+
+    /// Gives a DaemonSet one of the built-in PriorityClasses.
+    pub fn edit_daemon_set(&mut self, target: &EditRequest<'_>) -> EditResult {
+        let (["priority"], class @ ("system-node-critical" | "system-cluster-critical")) =
+            (target.key_path, target.setting.value)
+        else {
+            return Err(PatchError::NoManifestField);
+        };
+        // The importer adds the namespace to a name that two DaemonSets share.
+        let is_source = |object: &Value| object.kind() == "DaemonSet" && target.name().contains(object.name());
+        let index = self.source_object_index(target.table_before, is_source)?;
+        let pod = self.objects[index].get_or_insert_path(&POD_SPEC_PATH);
+        pod.remove(&["priority"]);
+        pod.set(&["priorityClassName"], class);
         Ok(())
     }
 

@@ -6,7 +6,9 @@ use super::{ScenarioSource, objectives};
 use crate::library::library;
 use sim_eks::Model;
 use sim_eks::plan::Change;
-use sim_eks::record::{DEADLOCKED_ROLLOUTS, FAILED_NODE_GROUP_UPDATES, LOCKED_OUT_CLIENTS, SERVICES_OVER_LIMIT};
+use sim_eks::record::{
+    DEADLOCKED_ROLLOUTS, FAILED_NODE_GROUP_UPDATES, LOCKED_OUT_CLIENTS, SERVICES_OVER_LIMIT, STRANDED_PODS,
+};
 use sim_eks::spec::{Spec, StepSpec};
 use sim_study::internal::FAILING_FRACTION_MAX;
 
@@ -32,7 +34,7 @@ pub(super) fn resolve(file: &Fields, source: &ScenarioSource, overrides: &[KeyOv
 }
 
 /// Returns the metrics that get an objective: the number of services over their downtime limit, followed by a failure
-/// metric for each kind of change that the scenario makes.
+/// metric for each kind of change that the scenario makes, and one for the lasting damage that it can do.
 fn metrics_needing_objectives(file: &Fields, model: &Model) -> Vec<&'static str> {
     let changes = || Spec::of(model).steps().filter(|step| !step.is_fault()).filter_map(StepSpec::as_change);
     let has_declared_client =
@@ -42,9 +44,21 @@ fn metrics_needing_objectives(file: &Fields, model: &Model) -> Vec<&'static str>
         (SERVICES_OVER_LIMIT, true),
         (DEADLOCKED_ROLLOUTS, changes().any(|change| matches!(change, Change::UpdateDeployment { .. }))),
         (FAILED_NODE_GROUP_UPDATES, changes().any(|change| matches!(change, Change::UpdateNodeGroup { .. }))),
+        (STRANDED_PODS, can_strand_pods(model)),
         (LOCKED_OUT_CLIENTS, changes_access && has_declared_client),
     ]
     .into_iter()
     .filter_map(|(metric, applies)| applies.then_some(metric))
     .collect()
+}
+
+/// Returns whether a step can replace nodes, and some pods can neither move to another zone nor preempt other pods.
+fn can_strand_pods(model: &Model) -> bool {
+    /// The priority of `system-cluster-critical`.
+    const CRITICAL_PRIORITY: i32 = 2_000_000_000;
+    let spec = Spec::of(model);
+    let has_volume = spec.workloads().take(model.deployments.len()).any(|workload| workload.has_zonal_volume());
+    let has_ordinary_daemon =
+        model.cluster.daemon_sets.iter().any(|set| (0..CRITICAL_PRIORITY).contains(&set.priority));
+    (has_volume || has_ordinary_daemon) && spec.steps().any(|it| it.can_make_nodes_not_ready() || it.can_drain_nodes())
 }

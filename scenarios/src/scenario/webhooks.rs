@@ -51,12 +51,13 @@ fn read_webhook(fields: &Fields, deployments: &[PlannedWorkload], errors: &mut E
         let problem = "requires deployment, because a webhook outside the cluster has no pods";
         errors.add(fields.line_of("exempts_itself"), fields.key_path("exempts_itself"), problem);
     }
+    let skips_pods = fields.text("reviews")? == "releases";
     Some(Webhook {
         name: fields.text("name")?.clone(),
         rules: if fields.text("reviews")? == "all" { WebhookRules::All } else { WebhookRules::Pods },
         deployment,
         port: *fields.count("port")? as u16,
-        exempts_itself,
+        exempts_itself: exempts_itself || skips_pods,
         timeout,
         ignores_failure: fields.text("failure_policy")? == "Ignore",
     })

@@ -377,12 +377,13 @@ pub const EXPECTED: &[MetricDefinition] = rows! {
     "api.availability.ci.expected" => Share, Up, List, "expected API availability, ci", "Like api.availability.admin.expected, for client class ci.";
 };
 
-/// The metrics that tell whether a planned change can never succeed. A run reports each metric only if an objective
+/// The metrics that tell whether a planned change can never succeed, or a step does lasting damage. A run reports each metric only if an objective
 /// refers to that metric.
 pub const BLOCKED_CHANGES: &[MetricDefinition] = rows! {
-    "deployments.deadlocked" => Count, Down, List, "deadlocked rollouts", "Rollouts that are unfinished at the end of the run and make no progress: a new pod has waited 3 minutes to be created, scheduled or attached, or none has become Ready for 10 minutes.";
+    "deployments.deadlocked" => Count, Down, List, "deadlocked rollouts", "Rollouts that an admission webhook rejects, or that are unfinished at the end of the run and make no progress: a new pod has waited 3 minutes to be created, scheduled or attached, or has failed to start or to pull its image for that long, or none becomes Ready within 10 minutes.";
     "node_groups.failed_updates" => Count, Down, List, "failed node group updates", "Managed node group updates that fail, for example because a PodDisruptionBudget blocks a drain.";
     "nodes.drain_blockers" => Count, Down, List, "workloads that block drains", "Workloads that can never be evicted from a node group that is drained or updated, or from a drifted Karpenter node, because of a PodDisruptionBudget or a do-not-disrupt annotation.";
+    "pods.stranded" => Count, Down, List, "stranded pods", "Pods that stay Pending indefinitely: those of a DaemonSet whose node is full, and those whose volume is in a healthy zone that has no free capacity for them and gets no new node.";
     "api.locked_out" => Count, Down, List, "clients locked out", "Declared API clients that can reach the API endpoint at the start of the run, but not at the end. Assumed clients do not count.";
 };
 

@@ -18,6 +18,7 @@ mod requests;
 mod service_calls;
 mod service_downtime;
 mod service_outages;
+mod stranded_pods;
 pub(crate) mod trace;
 mod traffic;
 
@@ -64,6 +65,7 @@ use sim_kernel::{Digest, SimTime};
 pub use sim_study::Unit;
 use sim_study::{Case, Metric, Outcome, Series};
 use std::collections::BTreeMap;
+pub use stranded_pods::{STRANDED_PODS, StrandedPods, StrandingReason};
 pub use traffic::{
     FailedRequests, FailureCause, Symptom, failure_in_words, is_about_requests, request_measures, senders,
     symptom_in_metrics, traffic_measures,

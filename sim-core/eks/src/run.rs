@@ -316,6 +316,8 @@ impl Run {
             slowest_to_recover: graph.slowest_to_recover,
             drain_blockers,
             unfinished_rollouts: world.cluster.unfinished_rollouts().collect(),
+            rejected_releases: world.api.webhooks.rejected_releases().to_vec(),
+            stranded_pods: world.stranded_pods(now),
         };
         let record = Record {
             replication: self.replication,

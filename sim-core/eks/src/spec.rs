@@ -22,6 +22,7 @@ mod disruption_budget;
 mod node_autoscaling;
 mod own_cluster;
 mod pod_owner;
+mod releases;
 mod scheduling;
 mod service_graph;
 mod software;

@@ -30,6 +30,12 @@ pub(super) static GROUPS: &[Group] = &[
                 "--change node_group.update,node_group=NAME",
             ),
             entry(
+                "webhook-node-failure",
+                "A node of an admission webhook that fails closed stops. Two minutes later, a release writes an object \
+                 that the webhook intercepts.",
+                "--fault node.stop,deployment=NAME --change deployment.update,deployment=OTHER,at=7m",
+            ),
+            entry(
                 "control-plane-upgrade",
                 "EKS upgrades the control plane to the next minor version.",
                 "--change control_plane.upgrade",

@@ -55,6 +55,11 @@ pub(super) static GROUPS: &[Group] = &[
                 "Let it run on nodes in several zones.",
             ),
             entry(
+                "daemon-set-priority",
+                "Other pods fill a new node before a DaemonSet's pod is scheduled, so that pod stays Pending.",
+                "Give the DaemonSet a PriorityClass above the applications, such as `system-node-critical`.",
+            ),
+            entry(
                 "scaled-to-zero",
                 "CoreDNS is scaled to zero replicas, so cluster DNS does not respond.",
                 "Run at least 2 replicas.",
@@ -165,6 +170,11 @@ pub(super) static GROUPS: &[Group] = &[
                 "zonal-volume",
                 "The pod's EBS volume is in the failed zone, so the pod cannot start anywhere else.",
                 "Replicate the data to another zone in the application, or use regional storage.",
+            ),
+            entry(
+                "zone-without-node",
+                "The zone of a pod's EBS volume is healthy, but has no node and gets none, so the pod stays Pending.",
+                "Give the node group at least as many nodes as zones, or run one group in each zone.",
             ),
             entry(
                 "volume-attachment",
@@ -506,7 +516,7 @@ pub(super) static GROUPS: &[Group] = &[
             ),
             entry(
                 "admission-webhook",
-                "An admission webhook does not respond, so requests such as pod creations are rejected or delayed.",
+                "An admission webhook does not respond, so pod creations or releases are rejected or delayed.",
                 "Run 2 replicas, exempt the webhook's own pods, and let the control plane reach its port. \
                  `failurePolicy: Ignore` also helps, but skips the check.",
             ),

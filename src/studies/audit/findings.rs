@@ -254,8 +254,9 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding
     let is_background = case.first.event == Event::SubnetCut
         && service
             .is_some_and(|it| !cluster.audiences[it].is_user_facing && cluster.graph.services()[it].has_default_limit);
-    let rests_on_assumed_replicas =
-        impact.cause.kind == Cause::SingleReplica.name() && cluster.may_have_more_replicas(&impact.root);
+    let needs_replica =
+        impact.cause.kind == Cause::SingleReplica.name() || case.first.event == Event::WebhookNodeFailure;
+    let rests_on_assumed_replicas = needs_replica && cluster.may_have_more_replicas(&impact.root);
     if rests_on_assumed_replicas {
         impact.cause.text = format!("{} has no spec.replicas, so a single replica is assumed", impact.root);
     }

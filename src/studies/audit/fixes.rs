@@ -131,7 +131,7 @@ fn placements_to_search(run: &PlannedRun, simulator: &Simulator<'_>) -> u32 {
     (run.replication + 1).max(SEARCH_PLACEMENTS_MIN).min(simulator.placements)
 }
 
-/// Adds the remedies for nodes in one zone and for a single NAT gateway, if those weaknesses decide.
+/// Adds the remedies for nodes in one zone, a single NAT gateway and a DaemonSet's priority, if those decide.
 fn remove_shared_roots(
     survey: &Survey,
     weaknesses: &[Weakness],
@@ -144,6 +144,7 @@ fn remove_shared_roots(
         let root = match &weakness.main().impact.cause.kind {
             kind if kind == NODES_IN_ONE_ZONE => SharedRoot::NodesInOneZone,
             kind if *kind == Cause::SingleNatGateway.name() => SharedRoot::SingleNatGateway,
+            kind if *kind == Cause::DaemonSetPriority.name() => SharedRoot::DaemonSetPriority,
             _ => continue,
         };
         let services = weakness.primary_findings(survey).map(|finding| finding.impact.root.clone()).collect();

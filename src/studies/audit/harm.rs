@@ -7,14 +7,16 @@ use reports::diagnosis::{Cause, Diagnosis, OutageDiagnosis, Part, Subject, diagn
 use reports::internal::audit::Harm;
 use sim_eks::Model;
 use sim_eks::record::{
-    DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, DetailedRecord, DownReason, FAILED_NODE_GROUP_UPDATES, ServiceDowntime,
+    DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, DetailedRecord, DownReason, FAILED_NODE_GROUP_UPDATES, STRANDED_PODS,
+    ServiceDowntime,
 };
 use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
 use sim_kernel::SimDuration;
 use sim_kernel::internal::SortedSet;
 
-/// The metrics that show a problem in a routine operation. Each is checked only if the model has an objective on it.
-const OPERATION_METRICS: [(&str, Harm); 4] = [
+/// The metrics that show a problem other than an outage. Each is checked only if the model has an objective on it.
+const OPERATION_METRICS: [(&str, Harm); 5] = [
+    (STRANDED_PODS, Harm::StrandedPods),
     (DEADLOCKED_ROLLOUTS, Harm::BlockedOperation),
     (FAILED_NODE_GROUP_UPDATES, Harm::BlockedOperation),
     (DRAIN_BLOCKERS, Harm::BlockedOperation),
@@ -22,7 +24,8 @@ const OPERATION_METRICS: [(&str, Harm); 4] = [
 ];
 
 /// The causes that commit b3c9a91d reported under other names, which limits files may still accept.
-const FORMER_CAUSES: [(Cause, &[Cause]); 5] = [
+const FORMER_CAUSES: [(Cause, &[Cause]); 6] = [
+    (Cause::ZoneWithoutNode, &[Cause::NoSpareCapacity, Cause::ZonalVolume]),
     (Cause::NoDisruptionBudget, &[Cause::TargetRegistration]),
     (Cause::PreStop, &[Cause::TargetRegistration]),
     (Cause::ReadinessGate, &[Cause::TargetRegistration]),
@@ -152,6 +155,12 @@ impl Outcome {
         self.impacts.retain(|impact| !is_loss(impact) || Some(&impact.cause.kind) == main.as_ref());
     }
 
+    /// Returns only the releases that a webhook rejects. The node failure that causes it is an incident of its own.
+    pub fn into_rejected_releases(mut self) -> Outcome {
+        self.impacts.retain(Impact::is_blocked_by_webhook);
+        Outcome { impacts: self.impacts, ..Outcome::default() }
+    }
+
     /// Removes the impacts and the near-limit outages from a run that combines several incidents, and returns their
     /// root-cause services.
     pub fn take_suspect_roots(&mut self) -> Vec<String> {
@@ -258,9 +267,9 @@ pub(super) fn source_of(model: &Model, name: &str, workload: Option<usize>) -> O
     source.filter(|source| !source.is_empty()).cloned()
 }
 
-/// Returns the impact on each service that blocks an operation or loses requests during it. The services come from the
-/// diagnosed main cause of `metric`. For lost requests the other causes follow, since the main one may be present
-/// without the operation too.
+/// Returns the impact on each service that blocks an operation, loses requests during it or has stranded pods. The
+/// services come from the diagnosed main cause of `metric`. For lost requests the other causes follow, since the main
+/// one may be present without the operation too. So they do for stranded pods, each of which has its own.
 fn operation_impacts(
     model: &Model,
     graph: &ServiceGraph,
@@ -277,10 +286,14 @@ fn operation_impacts(
             _ => part.workload.as_ref(),
         });
         let named =
-            named.and_then(|name| (0..model.deployments.len()).find(|it| model.workload_full_name(*it) == *name));
+            named.and_then(|name| (0..model.workload_count()).find(|it| model.workload_full_name(*it) == *name));
         let workload = named.or(updated).or(served.filter(|_| harm == Harm::LostRequests));
-        let service = workload.and_then(|workload| graph.services_of(workload).first());
-        let service = service.map_or_else(|| model.cluster.name.clone(), |it| graph.services()[*it].name.clone());
+        let service = workload.filter(|it| *it < model.deployments.len()).and_then(|it| graph.services_of(it).first());
+        let service = match (service, named) {
+            (Some(service), _) => graph.services()[*service].name.clone(),
+            (None, Some(workload)) if harm == Harm::StrandedPods => model.workload_full_name(workload),
+            _ => model.cluster.name.clone(),
+        };
         let unknown = || RootCause {
             kind: Cause::Other.name(),
             object: Some(service.clone()),
@@ -288,7 +301,9 @@ fn operation_impacts(
             source: None,
         };
         let mut cause = part.map_or_else(unknown, RootCause::of);
-        cause.source = cause.source.or_else(|| source_of(model, &service, workload));
+        if cause.kind != Cause::ZoneWithoutNode.name() {
+            cause.source = cause.source.or_else(|| source_of(model, &service, workload));
+        }
         let explanation = cause.text.clone();
         let (root, shows_without_requests) = (service.clone(), true);
         Impact {
@@ -306,21 +321,30 @@ fn operation_impacts(
         }
     };
     let Some(main) = diagnosis.main_cause() else { return vec![impact(None)] };
-    let others = diagnosis.causes().into_iter().filter(|it| harm == Harm::LostRequests && it.cause != main.cause);
+    let others = diagnosis.causes().into_iter().filter(|it| harm != Harm::BlockedOperation && it.cause != main.cause);
     let others: Vec<&Part> = others.filter(|it| !it.is_ordinary).flat_map(|it| it.parts).collect();
     main.parts.iter().chain(&others).map(|part| impact(Some(part))).collect()
 }
 
 impl Impact {
+    pub fn is_blocked_by_webhook(&self) -> bool {
+        self.harm == Harm::BlockedOperation && self.cause.kind == Cause::AdmissionWebhook.name()
+    }
+
     /// Returns the names that accept the weakness: its own, those of contributing causes, and those that an earlier
     /// release gave the same outage.
     pub fn accepting_names(&self) -> impl Iterator<Item = String> {
+        let has_former_name = move |now: Cause| {
+            self.harm == Harm::Outage || self.harm == Harm::BlockedOperation && now == Cause::ZoneWithoutNode
+        };
         let renamed =
-            FORMER_CAUSES.iter().filter(|(now, _)| self.harm == Harm::Outage && now.name() == self.cause.kind);
+            FORMER_CAUSES.iter().filter(move |(now, _)| has_former_name(*now) && now.name() == self.cause.kind);
         let former = renamed.flat_map(|(_, former)| *former).map(|cause| format!("{}:{}", cause.name(), self.root));
         // Sharded stores were majority quorums.
         let as_quorum = (self.cause.kind == WRITE_COPIES).then(|| format!("quorum:{}", self.root));
-        std::iter::once(self.cause.name()).chain(self.other_names.iter().cloned()).chain(former).chain(as_quorum)
+        let is_full_node = self.harm == Harm::Outage && self.cause.kind == Cause::DaemonSetPriority.name();
+        let former = former.chain(as_quorum).chain(is_full_node.then(|| format!("{UNAVAILABLE}:{}", self.root)));
+        std::iter::once(self.cause.name()).chain(self.other_names.iter().cloned()).chain(former)
     }
 }
 

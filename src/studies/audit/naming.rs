@@ -10,6 +10,7 @@ use super::survey::Cluster;
 use crate::studies::cluster_incidents::{Event, Scope};
 use reports::diagnosis::Cause;
 use reports::internal::audit::Harm;
+use sim_eks::internal::workloads_with_full_name;
 use sim_eks::objects::ZONE_LABEL;
 use sim_eks::plan::{NodeGroup, ZoneId};
 use sim_eks::spec::Spec;
@@ -45,6 +46,9 @@ pub(super) fn usual_cause<'i>(causes: impl Iterator<Item = &'i RootCause>) -> Op
 
 /// Renames the cause of an impact in a run of `case`, whose fault is in `zone`.
 pub(super) fn name_by_configuration(impact: &mut Impact, case: &Case, zone: Option<ZoneId>, cluster: &Cluster) {
+    if let Some(backend) = case.first.target.as_ref().filter(|_| case.first.event == Event::WebhookNodeFailure) {
+        return blame_webhook_backend(impact, backend, cluster);
+    }
     let workloads = cluster.workloads_of(&impact.root);
     if impact.harm != Harm::Outage || workloads.is_empty() {
         return;
@@ -92,6 +96,18 @@ pub(super) fn name_by_configuration(impact: &mut Impact, case: &Case, zone: Opti
     };
     let diagnosed = std::mem::replace(&mut impact.cause, cause);
     impact.diagnosed_name = Some(diagnosed.name());
+}
+
+/// Makes the service of the workload `backend` the root of a release that its webhook rejects. A team that accepts the
+/// single replica of that service accepts this too.
+fn blame_webhook_backend(impact: &mut Impact, backend: &str, cluster: &Cluster) {
+    let workload = workloads_with_full_name(&cluster.model, backend).next();
+    let Some(service) = workload.and_then(|workload| cluster.graph.services_of(workload).first()) else { return };
+    impact.root.clone_from(&cluster.graph.services()[*service].name);
+    impact.cause.source = super::harm::source_of(&cluster.model, &impact.root, workload);
+    if cluster.replicas_of(&impact.root) == 1 {
+        impact.other_names.push(format!("{}:{}", Cause::SingleReplica.name(), impact.root));
+    }
 }
 
 fn has_only_nat_gateway(zone: ZoneId, cluster: &Cluster) -> bool {

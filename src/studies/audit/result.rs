@@ -171,6 +171,7 @@ fn headline(verdict: VerdictStatus, survey: &Survey, weaknesses: &[Weakness], se
     };
     let others = [
         (Harm::BlockedOperation, "block a routine operation"),
+        (Harm::StrandedPods, "leave pods Pending indefinitely"),
         (Harm::LostRequests, "lose requests in normal or routine operation"),
     ];
     let occurring = others.into_iter().filter(|(harm, _)| findings().any(|finding| finding.impact.harm == *harm));

@@ -8,8 +8,8 @@ use super::schedule::{Case, FIRST_PLACEMENTS, PlannedRun, SCREENED_PLACEMENTS, S
 use super::{dropped_requests, follow_up, lost_data, naming, node_batches};
 use crate::run_source::with_metric_collection;
 use crate::studies::cluster_incidents::{
-    InstancesInUse, Kind, Placement, SCENARIO, Scope, ZONE_OUTAGE, draw_placements, groups_with_nodes, incidents_of,
-    rollout_of, running_workloads,
+    Event, InstancesInUse, Kind, Placement, SCENARIO, Scope, ZONE_OUTAGE, draw_placements, groups_with_nodes,
+    incidents_of, rollout_of, running_workloads,
 };
 use crate::studies::{Runner, Source};
 use crate::trial::{Task, default_test_count};
@@ -177,6 +177,9 @@ impl Simulator<'_> {
             let cache = stored.as_ref().map(|stored| stored as &dyn RunCache<DetailedRecord>);
             let record = recorded::<ModelRun>((&model, options.seed), run.replication, cache, options.stop)?;
             let mut outcome = Outcome::of(&model, &graph, &record);
+            if cluster.cases[run.case].first.event == Event::WebhookNodeFailure {
+                outcome = outcome.into_rejected_releases();
+            }
             let unfinished = outcome.unfinished_rollouts.iter().map(|workload| model.workload_full_name(*workload));
             outcome.unfinished_rollouts = unfinished.filter_map(|name| cluster.find_workload(&name)).collect();
             for impact in &mut outcome.impacts {

@@ -44,7 +44,9 @@ pub(super) fn harm(Finding { impact, .. }: &Finding) -> String {
     match impact.harm {
         Harm::Outage if impact.is_unfinished => "does not recover".to_owned(),
         Harm::Outage => format!("down {}", show_value(Unit::Seconds, impact.downtime_s.round())),
+        Harm::BlockedOperation if impact.is_blocked_by_webhook() => "blocks releases".to_owned(),
         Harm::BlockedOperation => "never finishes".to_owned(),
+        Harm::StrandedPods => "stays Pending".to_owned(),
         Harm::LostRequests => "loses requests".to_owned(),
         Harm::LostData => "loses its data".to_owned(),
     }
@@ -73,6 +75,8 @@ pub(super) fn effect(weakness: &Weakness, survey: &Survey) -> String {
         Harm::Outage => {
             format!("{services} can go down for up to {}", show_value(Unit::Seconds, worst.downtime_s.round()))
         }
+        Harm::BlockedOperation if worst.is_blocked_by_webhook() => format!("the release of {services} fails"),
+        Harm::StrandedPods => format!("{services} can have a pod that stays Pending indefinitely"),
         Harm::BlockedOperation => format!("{services} keeps the operation from finishing"),
         Harm::LostRequests => format!("requests to {services} fail"),
         Harm::LostData => format!("{services} starts again without its data"),
@@ -201,6 +205,9 @@ fn manual_fix(model: &Model, cause: &RootCause) -> Option<String> {
     }
     if cause.kind == NODES_IN_ONE_ZONE {
         return Some(format!("add a node group like {object} in each other zone"));
+    }
+    if cause.kind == Cause::ZoneWithoutNode.name() {
+        return Some(format!("add a node group like {object} for the zone of each volume, with at least one node"));
     }
     if cause.kind == WRITE_COPIES {
         return Some(format!(

@@ -3,17 +3,15 @@
 //! A placement is far cheaper to draw than an incident is to simulate. The audit therefore checks many placements, and
 //! simulates incidents in those where a service could go down. A diff checks whether its first few are typical.
 
+use super::INCIDENT_DELAY;
 use crate::studies::Runner;
 use sim_eks::internal::{ServingPod, instances, node_with_most_pods, serving_pods_with_ordinals};
 use sim_eks::spec::{GraphService, Spec, StoreMember, StoreSpec};
 use sim_eks::{Model, Run};
+use sim_kernel::SimTime;
 use sim_kernel::internal::{CompactSort, SortedSet};
-use sim_kernel::{SimDuration, SimTime};
 use sim_study::{ReplicableModel, StudyError};
 use std::sync::Arc;
-
-/// The time from the end of the warm-up until an incident that `--fault` or `--change` adds.
-const INCIDENT_DELAY: SimDuration = SimDuration::from_mins(1);
 
 /// The serving pods of one replication, just before the incident.
 pub(crate) struct Placement {

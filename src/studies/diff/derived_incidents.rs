@@ -62,9 +62,11 @@ impl IncidentLoader<'_> {
         let graphs = [ServiceGraph::of(&before), ServiceGraph::of(&after)];
         let earlier = incidents_of(&before, &graphs[0]);
         let mut common_incidents = incidents_of(&after, &graphs[1]);
+        // A webhook's incident can run before the change even if the webhook is new there, or did not fail closed.
         common_incidents.retain(|incident| {
             matches!(incident.kind, Kind::Operation | Kind::Failure)
-                && earlier.iter().any(|other| other.name == incident.name && other.sets == incident.sets)
+                && (earlier.iter().any(|other| other.name == incident.name && other.sets == incident.sets)
+                    || incident.event == Event::WebhookNodeFailure)
         });
         let is_component =
             |name: &String| earlier.iter().any(|it| it.event == Event::Restart && it.target.as_ref() == Some(name));
@@ -116,7 +118,11 @@ impl IncidentLoader<'_> {
                 // Keep consolidation and Spot interruptions: the suite lacks the former, and interrupts only some Spot
                 // nodes.
                 _ if at_rest.edits_only_applications && !matches!(event, Event::SpotWave | Event::Consolidation) => {}
-                _ => incidents.push(load(name, title.clone(), sets.clone())),
+                _ => {
+                    let incident = load(name, title.clone(), sets.clone());
+                    let has_new_workload = *event == Event::WebhookNodeFailure && incident.models[0].is_err();
+                    incidents.extend((!has_new_workload).then_some(incident));
+                }
             }
         }
         incidents

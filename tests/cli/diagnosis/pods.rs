@@ -176,7 +176,7 @@ fn large_image_and_resource_quota_slow_a_rollout() {
 #[test]
 fn liveness_probe_that_kills_slow_starting_pods_blocks_a_rollout() {
     let sets = [ROLLOUT, "deployments.web.answers_after=80s", r#"deployments.web.liveness_probe={ period = "10s" }"#];
-    let message = "a liveness or startup probe kills web before it has started, which takes 1m20s";
+    let message = "a liveness probe that allows 20s kills web before it has started, which takes 1m20s";
     assert_cause_and_fix(
         Cause::LivenessProbe,
         message,

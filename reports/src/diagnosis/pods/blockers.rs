@@ -163,7 +163,7 @@ pub(super) fn pod_creation_blocker(run: &IndexedRun<'_>, workload: usize, window
 /// policy, one that had no serving pod during `window` is preferred.
 fn failing_webhook_cause(run: &IndexedRun<'_>, event: &TimelineEvent, window: TimeWindow) -> Option<Part> {
     let ignores_all = run.model.parameters.webhook.ignore_failures;
-    let fail_closed = run.model.webhooks.iter().filter(|webhook| !webhook.ignores_failure && !ignores_all);
+    let fail_closed = run.spec().pod_webhooks().filter(|webhook| !webhook.ignores_failure && !ignores_all);
     let lacked_pods = |workload: usize| {
         let mut shortages = run.pod_waits_of(workload).into_iter().flat_map(|waits| &waits.shortages);
         shortages.any(|shortage| shortage.serving == 0 && overlap((shortage.from, shortage.until), window).is_some())

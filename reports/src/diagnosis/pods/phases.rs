@@ -8,7 +8,7 @@ use crate::diagnosis::{Cause, Part, Stage, Subject, cpu, faults};
 use sim_eks::plan::WorkloadKind;
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{EventKind, TimelineEvent, WaitPhase};
-use sim_kernel::SimDuration;
+use sim_kernel::{SimDuration, SimTime};
 
 // A phase of a pod's replacement counts as normal (`Part::is_ordinary`) up to the durations below. The durations are
 // assumptions, and affect only the order and wording of the reported causes.
@@ -344,6 +344,9 @@ fn startup_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Part {
     if span.next_phase() == Some(WaitPhase::Restarting) {
         return failing_container_cause(run, span);
     }
+    if span.wait.is_unfinished && run.spec().workload(workload).probe_that_kills_every_start().is_some() {
+        return killed_start_cause(run, span);
+    }
     let readiness = run.model.deployments[workload].control.start.readiness.map(|probe| probe.passes_after());
     if span.duration_s() > readiness.unwrap_or_default().as_secs_f64() + NORMAL_SHORT_PHASE_S {
         let no_credentials = run.event_by_id(span.step.event).filter(|event| event.is(EventKind::TrafficNoCredentials));
@@ -401,6 +404,18 @@ fn closed_gate_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Option<Part>
     None
 }
 
+/// Blames the startup or liveness probe that kills a container before the application has started.
+fn killed_start_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Part {
+    let (workload, name) = (span.workload(), run.workload_display_name(span.workload()));
+    let readiness = run.model.deployments[workload].control.start.readiness;
+    let needs = readiness.map_or_else(String::new, |it| format!(", which takes {}", show_duration(it.answers_after)));
+    let probe = match run.spec().workload(workload).probe_at_start() {
+        Some((probe, kind)) => format!("a {kind} probe that allows {}", show_duration(probe.start_allowance())),
+        None => "a liveness or startup probe".to_owned(),
+    };
+    part_blaming_workload(run, span, Cause::LivenessProbe, format!("{probe} kills {name} before it has started{needs}"))
+}
+
 /// Returns the reason why a container is restarted or unready.
 fn failing_container_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Part {
     const RESTARTS: [EventKind; 7] = [
@@ -416,9 +431,10 @@ fn failing_container_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Part {
     let (workload, name) = (span.workload(), run.workload_display_name(span.workload()));
     let is_unready = span.step.phase == WaitPhase::Unready;
     let kinds: &[EventKind] = if is_unready { &UNREADY } else { &RESTARTS };
-    let Some(event) =
-        run.most_frequent_workload_event(workload, kinds, (span.wait.from().min(span.window.0), span.window.1))
-    else {
+    // A pod stops serving only when its endpoint is removed, some time after its probe has failed.
+    let delay = SimDuration::from_secs_f64(if is_unready && span.step_index == 0 { NORMAL_API_PHASE_S } else { 0.0 });
+    let since = SimTime::from_nanos(span.wait.from().min(span.window.0).as_nanos().saturating_sub(delay.as_nanos()));
+    let Some(event) = run.most_frequent_workload_event(workload, kinds, (since, span.window.1)) else {
         let text = format!("{name} pods wait for their load balancer's readiness gate");
         return if is_unready {
             closed_gate_cause(run, span)
@@ -429,12 +445,8 @@ fn failing_container_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Part {
     };
     let part = match event.event_kind() {
         Some(EventKind::PodProbeFailed) => {
-            let readiness = run.model.deployments[workload].control.start.readiness;
-            let needs = readiness
-                .map_or_else(String::new, |probe| format!(", which takes {}", show_duration(probe.answers_after)));
-            let text = format!("a liveness or startup probe kills {name} before it has started{needs}");
             let part = cpu::cpu_shortage_cause(run.model, run.record, workload)
-                .unwrap_or_else(|| part_blaming_workload(run, span, Cause::LivenessProbe, text));
+                .unwrap_or_else(|| killed_start_cause(run, span));
             Part { predates_fault: run.includes_pre_fault_moment((span.wait.from(), span.wait.until)), ..part }
         }
         Some(EventKind::AutoscalerNoDns | EventKind::AutoscalerExits) => {

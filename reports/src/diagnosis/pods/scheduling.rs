@@ -3,7 +3,7 @@
 use super::indexed_run::IndexedRun;
 use super::phases::{mark_ordinary_if_brief, part_blaming_cluster, part_blaming_workload};
 use super::time_attribution::PhaseSpan;
-use super::{blockers, instance_replacement, karpenter, memory};
+use super::{blockers, instance_replacement, karpenter, memory, stranded};
 use crate::diagnosis::{Cause, Part, Stage, Subject, baseline, faults};
 use sim_eks::objects::ZONE_LABEL;
 use sim_eks::record::{DecidingFilter, EventKind, SchedulingFailure, WaitPhase};
@@ -35,7 +35,7 @@ pub(super) fn stranded_volume_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) 
 
 /// Returns the reasons why a pod was unschedulable. Each `Part` has an amount of one second, and the caller scales it.
 pub(super) fn unschedulable_causes(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Vec<Part> {
-    if let Some(volume) = stranded_volume_cause(run, span) {
+    if let Some(volume) = stranded_volume_cause(run, span).or_else(|| stranded::empty_zone_cause(run, span)) {
         return vec![volume];
     }
     let unknown = SchedulingFailure::default();

@@ -20,9 +20,14 @@ pub(super) fn lost_pod_cause(run: &IndexedRun<'_>, workload: usize, stage: Stage
 
 /// Returns why a DaemonSet's pod is unschedulable. Such a pod can only run on one node, so more nodes would not help.
 pub(super) fn full_node_cause(run: &IndexedRun<'_>, workload: usize) -> Option<Part> {
-    run.spec().workload(workload).served_daemon_set()?;
+    run.spec().workload(workload).served_daemon_set().map(|_| low_priority_cause(run, workload))
+}
+
+/// Blames the priority of a DaemonSet, or of the workload that serves on its behalf, for a pod that does not fit.
+pub(super) fn low_priority_cause(run: &IndexedRun<'_>, workload: usize) -> Part {
     let name = run.workload_display_name(workload);
-    let text =
-        format!("a pod of the DaemonSet {name} does not fit on its node, and its priority is too low to make room");
-    Some(run.workload_part(workload, Stage::Scheduling, Cause::Other, text))
+    let text = format!(
+        "the DaemonSet {name} has a pod that does not fit on its node, and its priority is too low to preempt others"
+    );
+    run.workload_part(workload, Stage::Scheduling, Cause::DaemonSetPriority, text)
 }

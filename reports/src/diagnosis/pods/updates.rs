@@ -57,6 +57,29 @@ pub(super) fn diagnose_rollout_duration(run: &IndexedRun<'_>, value: f64) -> Vec
     parts.into_iter().map(|part| part.with_events([event])).collect()
 }
 
+/// Returns a `Part` for each release that an admission webhook rejected.
+pub(in crate::diagnosis) fn diagnose_rejected_releases(run: &IndexedRun<'_>) -> Vec<Part> {
+    let part = |&(workload, webhook): &(usize, usize)| {
+        let webhook = &run.model.webhooks[webhook];
+        let objects = match run.spec().release_resources_of(webhook) {
+            [] => "its objects".to_owned(),
+            resources => short_list(resources, 3, ListStyle::And),
+        };
+        let lone_backend = webhook.deployment.filter(|backend| run.model.deployments[*backend].replicas == 1);
+        let backend = lone_backend.map(|it| format!(", served by the only pod of {},", run.workload_display_name(it)));
+        let text = format!(
+            "the admission webhook {}{} fails closed, so no release can write {objects} while it does not respond",
+            webhook.name,
+            backend.unwrap_or_default()
+        );
+        let event = run.events_of_kind(EventKind::WebhookUnanswered).first().map(|event| event.id);
+        let part =
+            Part::new(Stage::Creation, Cause::AdmissionWebhook, Subject::Webhook(webhook.name.clone()), 1.0, text);
+        Part { workload: Some(run.model.workload_full_name(workload)), ..part.with_events(run.causal_chain_ids(event)) }
+    };
+    run.record.details.rejected_releases.iter().map(part).collect()
+}
+
 /// Explains why a rollout makes no progress even though none of its pods is starting, for example because of
 /// `minReadySeconds`.
 fn explain_idle_rollout(run: &IndexedRun<'_>, workload: usize) -> Part {

@@ -235,6 +235,13 @@ impl<'r> TrafficContext<'r> {
         self.call_of_flow(flow).map_or_else(|| &self.traffic.sources[flow].client, |call| &call.client)
     }
 
+    /// Returns the time after which the senders of `self.flows[flow]` give up an attempt.
+    pub fn client_timeout(&self, flow: usize) -> sim_kernel::SimDuration {
+        let defaults = &self.model.parameters.app_client;
+        let default = if self.call_of_flow(flow).is_some() { defaults.call_timeout } else { defaults.timeout };
+        self.client_policy(flow).timeout.unwrap_or(default)
+    }
+
     /// Returns the load balancer through which the requests of `self.flows[flow]` enter the cluster, if any.
     pub fn balancer_of_flow(&self, flow: usize) -> Option<&BalancerSettings<'r>> {
         self.balancers.get(self.traffic.sources.get(flow)?.load_balancer?)

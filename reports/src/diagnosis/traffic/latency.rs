@@ -275,12 +275,8 @@ pub(super) fn timeout_cause(context: &TrafficContext<'_>, episode: &FailureEpiso
     context
         .blame_active_fault(server, episode.send_time_range(), Stage::Serving, faults::slows_requests)
         .unwrap_or_else(|| {
-            let (hop, defaults) = (context.last_hop(episode), &context.model.parameters.app_client);
-            let timeout_of = |flow: usize| {
-                let default =
-                    if context.call_of_flow(flow).is_some() { defaults.call_timeout } else { defaults.timeout };
-                (context.client_policy(flow).timeout.unwrap_or(default), flow)
-            };
+            let hop = context.last_hop(episode);
+            let timeout_of = |flow: usize| (context.client_timeout(flow), flow);
             let (timeout, flow) = timeout_of(hop).min(timeout_of(episode.flow_index));
             let (senders, timeout) = (context.describe_senders(flow), sim_eks::quantity::show_duration(timeout));
             let part = service_time_part(context, server);

@@ -11,7 +11,7 @@ use crate::diagnosis::metrics::scale_to_total;
 use crate::diagnosis::{Cause, Part, Stage, cpu, faults};
 use crate::summary::count_with_noun;
 use sim_eks::objects::{HorizontalPodAutoscaler, Metric, MetricResource, MetricTarget};
-use sim_eks::plan::traffic::{Reuse, TrafficDistribution};
+use sim_eks::plan::traffic::{Reuse, Source, TrafficDistribution};
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{EventKind, FailureCause, ServerLoad, ServerState, WorkloadLoad};
 use sim_eks::spec::StepSpec;
@@ -419,7 +419,7 @@ pub(super) fn explain_overload_at_full_replicas(
 /// Explains why a failed probe restarted pods or removed them from the endpoints; `None` if no probe failed.
 ///
 /// Probes wait in the same queue as requests, so an injected fault or an overload can make them fail. The probe's
-/// settings are blamed only if there was neither.
+/// settings are blamed only if there was neither, or if the pods would have caught up with the overload in time.
 pub(super) fn explain_failed_probes(context: &TrafficContext<'_>, snapshot: &LoadSnapshot) -> Option<Vec<Part>> {
     let LoadSnapshot { server, period: span, state, .. } = *snapshot;
     let event = crate::diagnosis::events::event_by_id(context.record, state.exit_event);
@@ -438,12 +438,33 @@ pub(super) fn explain_failed_probes(context: &TrafficContext<'_>, snapshot: &Loa
     if let Some(fault) = context.blame_active_fault(server, span, Stage::Routing, slows_probes) {
         return Some(vec![fault.with_detail(format!("the {kind} probe of {name} then {effect} its pods"))]);
     }
-    if let Some(overload) = explain_overload_at_full_replicas(context, snapshot) {
-        return Some(overload);
+    let overload = explain_overload_at_full_replicas(context, snapshot);
+    if overload.is_some() && !can_outlast_spike(context, snapshot) {
+        return overload;
     }
     let timeout = show_duration(probe.timeout);
-    let text = format!("the {kind} probe of {name} times out after {timeout} under load, and {effect} busy pods");
+    let pods = if state.desired == 1 { "its only pod, which is busy but still answers" } else { "busy pods" };
+    let text = format!("the {kind} probe of {name} times out after {timeout} under load, and {effect} {pods}");
     Some(vec![context.blame_server(server, Stage::Routing, cause, text).with_events([event.id])])
+}
+
+/// Returns whether a server is overloaded only by a spike, whose backlog it would serve before any client times out.
+fn can_outlast_spike(context: &TrafficContext<'_>, snapshot: &LoadSnapshot) -> bool {
+    let LoadSnapshot { server, period, state, load, .. } = *snapshot;
+    let utilization = PodCapacity::of(context, server).utilization(load.attempts_per_s, state.desired);
+    let timeout_of = |flow: usize| match context.call_of_flow(flow).and_then(|it| context.model.proxy_policy(&it.name))
+    {
+        Some(proxy) => proxy.timeout.into_iter().chain(proxy.try_timeout).min(),
+        None => Some(context.client_timeout(flow)),
+    };
+    let is_short = |(flow, source): (usize, &Source)| {
+        let Some((from, Some(until))) = source.surge else { return false };
+        let timeouts = context.flows_into(server).filter_map(timeout_of).chain(timeout_of(flow));
+        let timeout = timeouts.min().unwrap_or_default();
+        let longest_wait_s = (utilization - 1.0) * until.saturating_since(from).as_secs_f64();
+        (from..=until + timeout).contains(&period.0) && longest_wait_s < timeout.as_secs_f64()
+    };
+    utilization >= SATURATION_UTILIZATION && context.traffic.sources.iter().enumerate().any(is_short)
 }
 
 fn explain_hpa_shortfall(

@@ -109,6 +109,7 @@ fn cell_text(finding: &AuditFinding) -> String {
         Harm::Outage => show(Unit::Seconds, finding.downtime_s),
         Harm::BlockedOperation => "blocks".to_owned(),
         Harm::LostRequests => "errors".to_owned(),
+        Harm::StrandedPods => "Pending".to_owned(),
         Harm::LostData => "data".to_owned(),
     }
 }

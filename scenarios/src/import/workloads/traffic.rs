@@ -7,6 +7,7 @@
 mod calls;
 mod config_maps;
 mod entry_points;
+mod released_objects;
 mod webhooks;
 
 use super::buffered_diagnostics::{BufferedDiagnostics, display_name};
@@ -46,6 +47,7 @@ pub(super) struct TrafficImporter {
     /// The admission webhooks, by the kind and name of their MutatingWebhookConfiguration or
     /// ValidatingWebhookConfiguration. Mutating webhooks therefore sort first.
     webhooks: SortedMap<NamespacedName, Vec<webhooks::Webhook>>,
+    pub released_objects: released_objects::ReleasedObjects,
     /// The ServiceAccounts that have an IAM role.
     irsa_service_accounts: SortedMap<NamespacedName, Line>,
 }

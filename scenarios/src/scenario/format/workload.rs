@@ -527,9 +527,9 @@ pub(super) static WEBHOOK: TableSchema = TableSchema {
         key("name", Text, Required, "The name."),
         key(
             "reviews",
-            OneOf(&["pods", "all"]),
+            OneOf(&["pods", "all", "releases"]),
             Default("pods"),
-            "The requests that the webhook intercepts: pod creation, or all writes, including leases and status updates.",
+            "The requests that the webhook intercepts: pod creation, all writes, including leases and status updates, or only the releases that the key releases lists.",
         ),
         key(
             "deployment",
@@ -551,6 +551,18 @@ pub(super) static WEBHOOK: TableSchema = TableSchema {
             "The labels of the pods whose creation the webhook intercepts (objectSelector).",
         ),
         SELECTOR_EXPRESSIONS,
+        key(
+            "releases",
+            Texts,
+            Derived("none"),
+            "The workloads, as NAMESPACE/NAME, whose releases write an object that the webhook intercepts. With failure_policy Fail, their deployment.update fails while the webhook does not respond.",
+        ),
+        key(
+            "release_resources",
+            Texts,
+            Derived("unknown"),
+            "The resources of those objects, such as ingresses, for messages.",
+        ),
         key("exempts_itself", Flag, Default("false"), "Whether the webhook skips the pods of its own Deployment."),
         key(
             "timeout",

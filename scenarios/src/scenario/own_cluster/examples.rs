@@ -182,7 +182,8 @@ impl AdaptedScenario {
     /// Redirects the webhook faults to one of the user's webhooks. Prefers a webhook that fails closed, because its
     /// outage does the most harm.
     fn replace_webhook(&mut self, user: &Item) {
-        let webhooks = user.list("webhooks").unwrap_or_default().iter();
+        let webhooks =
+            user.list("webhooks").unwrap_or_default().iter().filter(|it| it.text("reviews") != Some("releases"));
         let chosen = webhooks.min_by_key(|webhook| webhook.text("failure_policy") == Some("Ignore"));
         let Some(name) = chosen.and_then(|webhook| webhook.text("name")) else { return };
         for step in steps_mut(&mut self.scenario).filter(|step| step.get("webhook").is_some()) {

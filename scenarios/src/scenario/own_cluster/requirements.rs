@@ -128,7 +128,7 @@ fn check(requirement: &str, adapted: &AdaptedScenario, model: &Model) -> Option<
             "your files have no database outside the cluster; add it under [[dependencies]], or run zone-outage",
         ),
         "webhook" => (
-            !model.webhooks.is_empty(),
+            sim_eks::spec::Spec::of(model).pod_webhooks().next().is_some(),
             "your files have no admission webhook for pods; add your webhook configurations with -f",
         ),
         "proxy" => {

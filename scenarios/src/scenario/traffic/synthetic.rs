@@ -88,8 +88,9 @@ fn services_without_traffic<'g>(model: &Model, graph: &'g ServiceGraph) -> Vec<&
         !model.has_traffic() || entry_points.any(|entry| entry.workloads.iter().any(|name| names.contains(name)))
     };
     // The effect of a fault on DNS queries and webhook calls is simulated without requests.
-    let serves_cluster =
-        |it: usize| graph.cluster_dns() == Some(it) || model.webhooks.iter().any(|hook| hook.deployment == Some(it));
+    let serves_cluster = |it: usize| {
+        graph.cluster_dns() == Some(it) || Spec::of(model).pod_webhooks().any(|hook| hook.deployment == Some(it))
+    };
     let targets = Spec::of(model).steps().filter_map(StepSpec::workload_with_degraded_requests);
     let targets: Vec<usize> = targets.filter(|it| !model.receives_requests(*it) && !serves_cluster(*it)).collect();
     let needs_requests = |(index, service): &(usize, &GraphService)| {

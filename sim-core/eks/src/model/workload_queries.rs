@@ -57,7 +57,10 @@ impl Model {
             let selected = scope.zip(labels.as_ref()).map(|(scope, labels)| labels.select(&scope.selector));
             let is_exempt = |workload: &usize| {
                 let is_backend = webhook.exempts_itself && webhook.deployment == Some(*workload);
-                is_backend || selected.as_ref().is_some_and(|selected| selected.binary_search(workload).is_err())
+                let skips_pods = scope.is_some_and(|scope| scope.skips_pods);
+                is_backend
+                    || skips_pods
+                    || selected.as_ref().is_some_and(|selected| selected.binary_search(workload).is_err())
             };
             (0..self.workload_count()).filter(is_exempt).collect()
         };

@@ -13,8 +13,8 @@ pub(crate) const NODE_WAIT_ATTRIBUTION_WINDOW: SimDuration = SimDuration::from_s
 /// the same workload are waiting.
 pub(crate) const FILTER_RESULT_TTL: SimDuration = SimDuration::from_secs(60);
 /// The time after which a pod that waits to be created, to be scheduled, or for its volume or IP address counts as
-/// blocked. The value is an assumption. It is several times as long as it takes to move a volume, or for an autoscaler
-/// to request a node.
+/// blocked, as does one that fails to start. The value is an assumption. It is several times as long as it takes to move
+/// a volume, or for an autoscaler to request a node.
 pub(crate) const BLOCKED_AFTER: SimDuration = SimDuration::from_mins(3);
 /// The time that a new pod may take to get a node, pull its image and start, before it counts as Pending at the end of
 /// a run.

@@ -96,6 +96,12 @@ pub struct Details {
     /// The index of each workload whose rollout was in progress at the end of the run, with the start of the rollout.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unfinished_rollouts: Vec<(usize, SimTime)>,
+    /// The index of each workload whose release an admission webhook rejected, with the index of that webhook.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub rejected_releases: Vec<(usize, usize)>,
+    /// The pods that stay Pending indefinitely.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub stranded_pods: Vec<super::StrandedPods>,
 }
 
 /// A snapshot of the pods of Deployments and StatefulSets just before the first fault or planned change. In a run

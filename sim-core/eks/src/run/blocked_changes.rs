@@ -6,7 +6,7 @@ use crate::objects::pod_wait_thresholds::PROGRESS_DEADLINE;
 use crate::objects::{Rollout, UpdateStrategy};
 use crate::record::{
     ClientReachability, DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, DetailedRecord, EventKind, FAILED_NODE_GROUP_UPDATES,
-    LOCKED_OUT_CLIENTS, WorkloadWaits,
+    LOCKED_OUT_CLIENTS, STRANDED_PODS, WaitPhase, WaitStep, WorkloadWaits,
 };
 use crate::spec::Spec;
 use sim_kernel::SimTime;
@@ -15,7 +15,8 @@ use sim_kernel::SimTime;
 /// refers to it. `end` is the end of the run.
 pub(super) fn add_metrics(model: &Model, record: &mut DetailedRecord, end: SimTime) {
     let counts = [
-        (DEADLOCKED_ROLLOUTS, deadlocked_rollouts(model, record, end)),
+        (DEADLOCKED_ROLLOUTS, deadlocked_rollouts(model, record, end) + record.details.rejected_releases.len()),
+        (STRANDED_PODS, record.details.stranded_pods.iter().map(|stranded| stranded.pods as usize).sum()),
         (FAILED_NODE_GROUP_UPDATES, record.timeline.iter().filter(|event| event.is(EventKind::UpdateFails)).count()),
         (DRAIN_BLOCKERS, record.details.drain_blockers.len()),
         (LOCKED_OUT_CLIENTS, record.places.iter().filter(|client| is_locked_out(model, client)).count()),
@@ -29,12 +30,26 @@ pub(super) fn add_metrics(model: &Model, record: &mut DetailedRecord, end: SimTi
 
 fn deadlocked_rollouts(model: &Model, record: &DetailedRecord, end: SimTime) -> usize {
     let Some(all_waits) = &record.details.pod_waits else { return 0 };
+    let fails_to_pull = |step: &WaitStep| {
+        let failures = [EventKind::PodNoImage, EventKind::PodNoService, EventKind::AwsNoImage];
+        record.timeline.iter().any(|event| Some(event.id) == step.event && event.is_any(&failures))
+    };
     let is_deadlocked = |&&(workload, start): &&(usize, SimTime)| {
         let waits = all_waits.iter().find(|waits| waits.workload == workload);
-        waits.is_some_and(|waits| waits.is_stalled(end))
+        waits.is_some_and(|waits| waits.is_stalled(end, &fails_to_pull) || cannot_start_in_time(model, waits))
             || has_missed_progress_deadline(&Spec::of(model).workload(workload).rollout_settings(), waits, start, end)
     };
     record.details.unfinished_rollouts.iter().filter(is_deadlocked).count()
+}
+
+/// Returns whether a new pod is starting, and its settings alone keep it from becoming Ready within the progress
+/// deadline. A run can end before that shows.
+fn cannot_start_in_time(model: &Model, waits: &WorkloadWaits) -> bool {
+    let mut last_steps = waits.waits.iter().filter(|wait| wait.is_unfinished).filter_map(|wait| wait.steps.last());
+    let readiness = model.deployments[waits.workload].control.start.readiness;
+    last_steps.any(|step| matches!(step.phase, WaitPhase::Starting | WaitPhase::Restarting))
+        && (Spec::of(model).workload(waits.workload).probe_that_kills_every_start().is_some()
+            || readiness.is_some_and(|probe| probe.passes_after() >= PROGRESS_DEADLINE))
 }
 
 /// Returns whether a rollout that should be replacing pods has started no pod within the progress deadline. This

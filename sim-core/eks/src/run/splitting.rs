@@ -71,7 +71,7 @@ impl RunSplitter {
             fault >= SimTime::ZERO + model.warm_up + SPLIT_LEAD_TIME && fault + RUN_COPY_DURATION <= model.end();
         // The copies do not simulate application traffic. Traffic can affect an API request only by overloading a
         // webhook's pods. A model with both traffic and webhooks is therefore not cloned.
-        let needs_traffic = model.has_traffic() && !model.webhooks.is_empty();
+        let needs_traffic = model.has_traffic() && crate::spec::Spec::of(model).pod_webhooks().next().is_some();
         let is_possible = is_within_measured_period
             && !needs_traffic
             && model.cluster.nodes() < MAX_NODES_TO_SPLIT

@@ -50,7 +50,8 @@ impl<'m> WorkloadSpec<'m> {
         &self.object().template
     }
 
-    pub(crate) fn index(&self) -> usize {
+    /// Returns the index of the workload. The DaemonSets follow [`crate::Plan::deployments`].
+    pub fn index(&self) -> usize {
         self.index
     }
 

@@ -1,11 +1,14 @@
-//! Remedies for container settings: requests, limits, probes and images.
+//! Remedies for container settings: requests, limits, probes, images and priority.
 
 use super::demand::{TARGET_UTILIZATION, round_up};
 use super::scenario_queries::leaks_memory;
 use super::target::Workload;
 use super::{Cause, Edit, Effort, RemedyKind, Target};
+use reports::diagnosis::Subject;
 use sim_eks::plan::Registry;
 use sim_eks::plan::traffic::Probe;
+use sim_eks::spec::Spec;
+use sim_kernel::SimDuration;
 
 /// The granularity of recommended CPU requests and limits, in millicores. Values are rounded up to a multiple of it.
 const CPU_STEP_MILLICORES: u64 = 50;
@@ -19,6 +22,8 @@ const STARTUP_PROBE_PERIOD_S: f64 = 10.0;
 const MIN_STARTUP_ALLOWANCE_S: f64 = 300.0;
 /// The `timeoutSeconds` that is recommended for a probe that fails under load.
 const TOLERANT_TIMEOUT_S: f64 = 5.0;
+/// The `timeoutSeconds` that is recommended for a probe that must outlast the backlog of a spike.
+const PATIENT_TIMEOUT_S: f64 = 30.0;
 /// The `failureThreshold` that is recommended for a probe that fails under load.
 const TOLERANT_FAILURE_THRESHOLD: u32 = 6;
 /// The image size in MiB above which a smaller image is recommended.
@@ -93,6 +98,12 @@ pub(super) const STARTUP_PROBE: RemedyKind = RemedyKind {
     compute_edits: |target| target.workload_edits(add_startup_probe),
 };
 
+pub(super) const LONGER_STARTUP_PROBE: RemedyKind = RemedyKind {
+    title: "raise the failureThreshold of the startup probe of",
+    compute_edits: |target| target.workload_edits(lengthen_startup_probe),
+    ..STARTUP_PROBE
+};
+
 pub(super) const TOLERANT_LIVENESS_PROBE: RemedyKind = RemedyKind {
     title: "use a more tolerant liveness probe for",
     causes: &[Cause::LivenessProbe],
@@ -111,6 +122,26 @@ pub(super) const TOLERANT_READINESS_PROBE: RemedyKind = RemedyKind {
     compute_edits: |target| {
         target.workload_edits(|it| relax_probe(it, "readiness_probe", load_sensitive_probes(it)[1]?))
     },
+};
+
+/// Keeps a busy pod in service for as long as its requests are likely to wait.
+pub(super) const PATIENT_PROBE: RemedyKind = RemedyKind {
+    title: "set a longer probe timeout for",
+    causes: &[Cause::ReadinessProbe, Cause::LivenessProbe],
+    effort: Effort::Setting,
+    drawback: "It takes minutes to detect a pod that hangs",
+    compute_edits: |target| match target.diagnosed_subjects {
+        [] => Vec::new(),
+        _ => target.workload_edits(|workload| lengthen_probe_timeout(workload, target.cause)),
+    },
+};
+
+pub(super) const DAEMON_SET_PRIORITY: RemedyKind = RemedyKind {
+    title: "set priorityClassName system-node-critical for",
+    causes: &[Cause::DaemonSetPriority],
+    effort: Effort::Setting,
+    drawback: "Its pods preempt other pods on a full node, and the kubelet does not evict them under pressure",
+    compute_edits: raise_daemon_set_priorities,
 };
 
 pub(super) const EARLIER_READINESS_PROBE: RemedyKind = RemedyKind {
@@ -200,16 +231,50 @@ fn higher_memory_limit(workload: Workload<'_>) -> Option<Edit> {
     Some(workload.edit([format!("memory_limit={limit}Mi")]).with_display_value(format!("{limit}Mi")))
 }
 
-/// Adds a startup probe. The probe allows twice the application's startup time, or twice the time that the existing
-/// probes allow if that is longer.
+/// Adds a startup probe to a workload whose liveness probe limits its startup time.
 fn add_startup_probe(workload: Workload<'_>) -> Option<Edit> {
-    let (probe, _) = workload.main_container()?.probe_at_start()?;
-    let startup_time = workload.control.start.readiness.map_or(0.0, |start| start.answers_after.as_secs_f64());
-    let allowed = (2.0 * startup_time.max(probe.start_allowance().as_secs_f64())).max(MIN_STARTUP_ALLOWANCE_S);
-    let failures = (allowed / STARTUP_PROBE_PERIOD_S).ceil();
+    let (probe, _) = workload.spec().probe_at_start().filter(|(_, kind)| *kind == "liveness")?;
+    let failures = (startup_allowance_s(workload, probe.start_allowance()) / STARTUP_PROBE_PERIOD_S).ceil();
     let keys =
         [format!("startup_probe.period={STARTUP_PROBE_PERIOD_S}s"), format!("startup_probe.failures={failures}")];
     Some(workload.edit(keys).with_display_value(format!("up to {}s", failures * STARTUP_PROBE_PERIOD_S)))
+}
+
+fn lengthen_startup_probe(workload: Workload<'_>) -> Option<Edit> {
+    let (probe, _) = workload.spec().probe_at_start().filter(|(_, kind)| *kind == "startup")?;
+    let period_s = probe.period.as_secs_f64().max(1.0);
+    let failures = (startup_allowance_s(workload, probe.start_allowance()) / period_s).ceil();
+    let value = format!("{failures}, for up to {}s", failures * period_s);
+    Some(workload.edit([format!("startup_probe.failures={failures}")]).with_display_value(value))
+}
+
+/// Returns the startup time that a recommended probe allows: twice the application's startup time, or twice the
+/// `current` allowance if that is longer.
+fn startup_allowance_s(workload: Workload<'_>, current: SimDuration) -> f64 {
+    let startup = workload.control.start.readiness.map_or(SimDuration::ZERO, |start| start.answers_after);
+    (2.0 * startup.max(current).as_secs_f64()).max(MIN_STARTUP_ALLOWANCE_S)
+}
+
+fn lengthen_probe_timeout(workload: Workload<'_>, cause: Cause) -> Option<Edit> {
+    let [liveness, readiness] = load_sensitive_probes(workload);
+    let (kind, probe) = if cause == Cause::LivenessProbe { ("liveness", liveness?) } else { ("readiness", readiness?) };
+    let edit = workload.edit([format!("{kind}_probe.timeout={PATIENT_TIMEOUT_S}s")]);
+    (probe.timeout.as_secs_f64() < PATIENT_TIMEOUT_S)
+        .then(|| edit.with_display_value(format!("{kind}, {PATIENT_TIMEOUT_S}s")))
+}
+
+/// Lets the pods of the diagnosed DaemonSets preempt any application.
+fn raise_daemon_set_priorities(target: &Target<'_>) -> Vec<Edit> {
+    let (model, spec) = (target.model, Spec::of(target.model));
+    let is_diagnosed =
+        |index: &usize| target.diagnosed_subjects.contains(&Subject::Workload(model.workload_full_name(*index)));
+    let daemon_set_of = |index: usize| match index < model.deployments.len() {
+        true => spec.workload(index).served_daemon_set().map(|set| set.index()),
+        false => Some(index),
+    };
+    let sets = (0..model.workload_count()).filter(is_diagnosed).filter_map(daemon_set_of);
+    sets.map(|set| Edit::for_list_entry("daemon_sets", model.workload_name(set), ["priority=system-node-critical"]))
+        .collect()
 }
 
 /// Returns the workload's probes as `[liveness, readiness]`, if high load can delay their responses. That is the case

@@ -8,6 +8,7 @@ use crate::studies::is_burstable;
 use sim_eks::Model;
 use sim_eks::internal::{DiskUsage, RootVolume};
 use sim_eks::plan::{AutoscalerKind, Consolidation, NodeGroup, ZoneId};
+use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
 use sim_kernel::internal::{CompactSort, SortedSet};
 
@@ -17,6 +18,14 @@ pub(super) const NODES_IN_ALL_ZONES: RemedyKind = RemedyKind {
     effort: Effort::Capacity,
     drawback: "The node group must be replaced, and cross-zone traffic increases",
     compute_edits: extend_to_all_zones,
+};
+
+pub(super) const NODE_IN_EACH_ZONE: RemedyKind = RemedyKind {
+    title: "keep a node in each zone of",
+    causes: &[Cause::ZoneWithoutNode],
+    effort: Effort::Capacity,
+    drawback: "You pay for a node in each zone, even in one that has no volume",
+    compute_edits: |target| edit_groups(target, |group| keep_node_in_each_zone(target.model, group)),
 };
 
 pub(super) const THIRD_ZONE: RemedyKind = RemedyKind {
@@ -166,6 +175,16 @@ fn keep_volumes_in_place(workload: Workload<'_>) -> Option<Edit> {
     (workload.spec().has_zonal_volume() && workload.replicas > 0 && (1..zone_count(model)).contains(&zones.len())).then(
         || workload.edit([format!("volume_zones={by_ordinal}")]).with_caution_if(true, Caution::VolumesStay, workload),
     )
+}
+
+/// Gives a node group as many nodes as zones, over which Auto Scaling then spreads them.
+fn keep_node_in_each_zone(model: &Model, group: &NodeGroup) -> Option<Edit> {
+    let zones = group.zones.len() as u32;
+    let can_shrink = Spec::of(model).is_scaled_by_cluster_autoscaler(group);
+    let sizes =
+        [("desired", group.desired < zones), ("min", can_shrink && group.min < zones), ("max", group.max < zones)];
+    let keys = sizes.into_iter().filter(|(_, is_too_low)| *is_too_low).map(|(key, _)| format!("{key}={zones}"));
+    group.pool.is_none().then(|| node_group_edit(group, keys).with_display_value(counted(zones as usize, "node")))
 }
 
 fn add_third_zone(target: &Target<'_>) -> Option<Edit> {

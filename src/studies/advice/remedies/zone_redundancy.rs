@@ -3,7 +3,7 @@
 
 use super::scenario_queries::{affects_a_zone, zone_count};
 use super::target::Workload;
-use super::{Cause, PeakDemand, Proposal, RemedyKind, Target, network, nodes, placement, replicas};
+use super::{Cause, PeakDemand, Proposal, RemedyKind, Target, containers, network, nodes, placement, replicas};
 use reports::diagnosis::Subject;
 use sim_eks::Model;
 use sim_eks::plan::ZoneId;
@@ -29,12 +29,14 @@ pub(in crate::studies::advice) const ZONE_SPREADS: [&RemedyKind; 5] = [
 pub(in crate::studies) enum SharedRoot {
     SingleNatGateway,
     NodesInOneZone,
+    DaemonSetPriority,
 }
 
 pub(in crate::studies::advice) fn remedy_for_shared_root(root: SharedRoot) -> &'static RemedyKind {
     match root {
         SharedRoot::SingleNatGateway => &network::NAT_IN_EACH_ZONE,
         SharedRoot::NodesInOneZone => &nodes::NODES_IN_ALL_ZONES,
+        SharedRoot::DaemonSetPriority => &containers::DAEMON_SET_PRIORITY,
     }
 }
 
@@ -46,7 +48,9 @@ pub(in crate::studies::advice) fn propose(
     services: &SortedSet<String>,
 ) -> Option<Proposal> {
     let affected = model.monitored_services().into_iter().filter(|service| services.contains(&service.name));
-    let workloads = affected.flat_map(|service| service.workloads);
+    let daemon_sets = model.deployments.len()..model.workload_count();
+    let daemon_sets = daemon_sets.filter(|index| services.contains(&model.workload_full_name(*index)));
+    let workloads = affected.flat_map(|service| service.workloads).chain(daemon_sets);
     let subjects: Vec<Subject> = workloads.map(|index| Subject::Workload(model.workload_full_name(index))).collect();
     if subjects.is_empty() || !affects_a_zone(model) {
         return None;

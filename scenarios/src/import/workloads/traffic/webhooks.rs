@@ -37,8 +37,9 @@ const RECOVERY_WRITES: [ApiWrite; 11] = [
     ("UPDATE", "discovery.k8s.io", "endpointslices", true),
 ];
 
-/// The other API writes with which a release is rolled out.
-const RELEASE_WRITES: [ApiWrite; 7] = [
+/// The API writes with which a release is applied.
+const RELEASE_WRITES: [ApiWrite; 8] = [
+    ("UPDATE", "apps", "deployments", true),
     ("UPDATE", "apps", "statefulsets", true),
     ("UPDATE", "apps", "daemonsets", true),
     ("UPDATE", "", "services", true),
@@ -145,8 +146,8 @@ impl TrafficImporter {
         }
     }
 
-    /// Converts a webhook to a scenario table. Returns `None` if the webhook does not intercept the creation of any
-    /// simulated pod.
+    /// Converts a webhook to a scenario table. Returns `None` if the webhook intercepts neither the creation of a
+    /// simulated pod nor a release.
     fn webhook_table(
         &self,
         webhook: &Webhook,
@@ -164,40 +165,102 @@ impl TrafficImporter {
                 || !registry.matching_workloads(namespace, &webhook.object_selector).is_empty()
         };
         let intercepts_pods = webhook.intercepts_pod_creation && namespaces.iter().any(matches_a_pod);
-        if webhook.fails_closed && !intercepts_all && !webhook.intercepted_recovery_writes.is_empty() {
-            let mut resources = webhook.intercepted_recovery_writes.clone();
-            resources.dedup();
-            let resources = resources.join(", ");
-            buffered
-                .warn(line, format!("while {name} is down, it blocks writes to {resources}, which is not simulated"));
-        } else if webhook.fails_closed && !intercepts_all && !webhook.intercepted_release_writes.is_empty() {
-            let resources = webhook.intercepted_release_writes.join(", ");
-            let text =
-                format!("while {name} is down, it blocks releases that change {resources}, which is not simulated");
-            // With several replicas, the webhook is hardly more fragile than the release itself.
-            match self.replicas_behind(webhook, registry) {
-                1 => buffered.warn(line, format!("{text}. It has a single replica")),
-                _ => buffered.note_assumption(line, text),
-            }
+        let (releases, resources) = self.intercepted_releases(webhook, &namespaces, registry);
+        if webhook.fails_closed && !intercepts_all {
+            self.report_blocked_writes(webhook, &resources, registry, buffered);
         }
-        if !intercepts_pods {
+        if !intercepts_pods && releases.is_empty() {
             return None;
         }
         if webhook.fails_closed && webhook.has_match_conditions {
             buffered.warn(line, format!("the matchConditions of {name} are not evaluated, and are assumed to be true"));
         }
         let mut table = Table::new(line);
-        table.set_text("reviews", line, if intercepts_all { "all" } else { "pods" });
+        let reviews = match (intercepts_pods, intercepts_all) {
+            (false, _) => "releases",
+            (true, false) => "pods",
+            (true, true) => "all",
+        };
+        table.set_text("reviews", line, reviews);
+        if !releases.is_empty() {
+            table.set_text_list("releases", line, releases);
+            table.set_text_list("release_resources", line, resources.iter().map(|it| (*it).to_owned()));
+        }
         table.set_text("timeout", line, format!("{}s", webhook.timeout_seconds));
         table.set_text("failure_policy", line, if webhook.fails_closed { "Fail" } else { "Ignore" });
-        if webhook.namespace_selector != match_all {
+        if intercepts_pods && webhook.namespace_selector != match_all {
             table.set_text_list("namespaces", line, namespaces.into_iter().map(str::to_owned));
         }
-        if webhook.object_selector != match_all {
+        if intercepts_pods && webhook.object_selector != match_all {
             webhook.object_selector.write(&mut table, line);
         }
         self.write_webhook_backend(webhook, registry, &mut table, buffered);
         Some(table)
+    }
+
+    /// Returns the workloads in `namespaces` whose releases fail while the webhook's pods are down, and the resources
+    /// through which it intercepts them.
+    fn intercepted_releases(
+        &self,
+        webhook: &Webhook,
+        namespaces: &[&str],
+        registry: &WorkloadRegistry,
+    ) -> (Vec<String>, SortedSet<&'static str>) {
+        let (mut releases, mut resources) = (Vec::new(), SortedSet::new());
+        let writes = &webhook.intercepted_release_writes;
+        if !webhook.fails_closed || writes.is_empty() || self.backends_of(webhook, registry).is_empty() {
+            return (releases, resources);
+        }
+        for (key, workload) in registry.workloads.iter() {
+            if key.kind.scenario_list_key() != "deployments" || !namespaces.contains(&key.namespace.as_str()) {
+                continue;
+            }
+            let is_behind = |name: &String| {
+                let service = self.services.get(&(key.namespace.clone(), name.clone()));
+                service.is_some_and(|it| !it.selector.is_empty() && it.selector.selects(key, &workload.pod.labels))
+            };
+            let objects = self.released_objects.in_namespace(&key.namespace).iter();
+            let intercepted =
+                objects.filter(|it| writes.contains(&it.resource) && webhook.object_selector.matches(&it.labels));
+            let written: Vec<_> =
+                intercepted.filter(|it| it.is_written_by(key, is_behind)).map(|it| it.resource).collect();
+            releases
+                .extend((!written.is_empty()).then(|| format!("{}/{}", key.namespace, registry.name_in_scenario(key))));
+            resources.extend(written);
+        }
+        (releases, resources)
+    }
+
+    /// Reports the writes, other than pod creation, that a webhook blocks while it is down. `simulated` are the
+    /// resources through which it blocks simulated releases.
+    fn report_blocked_writes(
+        &self,
+        webhook: &Webhook,
+        simulated: &SortedSet<&'static str>,
+        registry: &WorkloadRegistry,
+        buffered: &mut BufferedDiagnostics,
+    ) {
+        let (line, name) = (webhook.line, &webhook.name);
+        let mut recovery = webhook.intercepted_recovery_writes.clone();
+        recovery.retain(|resource| !simulated.contains(resource));
+        recovery.dedup();
+        if !recovery.is_empty() {
+            let resources = recovery.join(", ");
+            buffered
+                .warn(line, format!("while {name} is down, it blocks writes to {resources}, which is not simulated"));
+        } else if !webhook.intercepted_release_writes.is_empty() {
+            let resources = webhook.intercepted_release_writes.join(", ");
+            let scope = match simulated.is_empty() {
+                true => "which is not simulated",
+                false => "and each release is assumed to write all objects of its workload",
+            };
+            let text = format!("while {name} is down, it blocks releases that change {resources}, {scope}");
+            // With several replicas, the webhook is hardly more fragile than the release itself.
+            match self.replicas_behind(webhook, registry) {
+                1 => buffered.warn(line, format!("{text}. It has a single replica")),
+                _ => buffered.note_assumption(line, text),
+            }
+        }
     }
 
     /// Returns the namespaces that match `selector`. The candidates are `default`, `kube-system` and the namespaces of
@@ -252,7 +315,11 @@ impl TrafficImporter {
         }
         let is_in_scope =
             self.namespaces_matching(&webhook.namespace_selector, registry).contains(&key.namespace.as_str());
-        if webhook.fails_closed && is_in_scope && webhook.object_selector.matches(&registry.workloads[key].pod.labels) {
+        if webhook.fails_closed
+            && webhook.intercepts_pod_creation
+            && is_in_scope
+            && webhook.object_selector.matches(&registry.workloads[key].pod.labels)
+        {
             let text = format!(
                 "{} intercepts its own pods, so if all of them are lost, no replacement can be created",
                 webhook.name

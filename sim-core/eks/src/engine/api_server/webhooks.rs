@@ -23,6 +23,8 @@ pub struct Webhooks {
     services: Vec<WebhookService>,
     /// For each webhook, the sorted indices of the exempt workloads. The webhook is not called for their pods.
     exempt_workloads: Vec<Vec<usize>>,
+    /// The index of each workload whose release was rejected, with the index of the webhook.
+    rejected_releases: Vec<(usize, usize)>,
 }
 
 /// The Service in front of a webhook's pods.
@@ -65,7 +67,12 @@ impl Webhooks {
         };
         let services = configs.iter().map(service);
         let exempt = vec![Vec::new(); configs.len()];
-        Webhooks { failures: vec![None; configs.len()], services: services.collect(), exempt_workloads: exempt }
+        Webhooks {
+            failures: vec![None; configs.len()],
+            services: services.collect(),
+            exempt_workloads: exempt,
+            rejected_releases: Vec::new(),
+        }
     }
 
     /// Sets the sorted indices of the exempt workloads for each webhook. A webhook is not called for exempt pods.
@@ -79,8 +86,18 @@ impl Webhooks {
     }
 
     /// Whether a webhook runs in the cluster and its Service has never had an endpoint.
-    fn is_awaiting_first_endpoint(&self, webhook: usize) -> bool {
+    pub(super) fn is_awaiting_first_endpoint(&self, webhook: usize) -> bool {
         self.services[webhook].workload_index.is_some() && !self.services[webhook].has_had_endpoint
+    }
+
+    /// Records that a release of `workload` has failed, because `webhook` did not respond.
+    pub(super) fn reject_release(&mut self, workload: usize, webhook: usize) {
+        self.rejected_releases.push((workload, webhook));
+    }
+
+    /// Returns the arguments of each call of [`Self::reject_release`].
+    pub(crate) fn rejected_releases(&self) -> &[(usize, usize)] {
+        &self.rejected_releases
     }
 
     /// Starts a failure of a webhook.

@@ -6,6 +6,7 @@ mod bill;
 mod pod_waits;
 mod service_pod_counts;
 mod store_locks;
+mod stranded_pods;
 mod unfinished_waits;
 
 pub(crate) mod workload_usage;

@@ -9,6 +9,9 @@
 //!
 //! An API server reaches a webhook's pods through its network interface in the cluster subnets. The delay of this
 //! network path is included in the webhook's latency.
+//!
+//! A release writes several objects, such as a Deployment, a Service and an Ingress. It calls each webhook that
+//! intercepts one of them once. If a call fails, the whole release fails and is not retried.
 
 use crate::api_op::Outcome;
 use crate::cause::Cause;
@@ -20,9 +23,11 @@ use crate::engine::world::World;
 use crate::fault::Target;
 use crate::ids::{ApiServerId, PodId};
 use crate::record::{EventKind, Weight};
+use crate::spec::Spec;
 use sim_kernel::{SimDuration, SimTime, StreamId};
 
 const WEBHOOK_CALL_STREAM: StreamId = StreamId::new("webhook/call");
+const RELEASE_CALL_STREAM: StreamId = StreamId::new("webhook/release");
 
 impl World {
     /// Calls the admission webhooks that match a request. Unless a webhook failure rejects the request, passes the
@@ -52,6 +57,31 @@ impl World {
             return calendar.schedule(now + latency, self.requests.event_for_step(slot, RequestStep::Reviewed));
         }
         self.send_etcd_attempt(now, slot, calendar);
+    }
+
+    /// Returns whether the webhooks admit the release of a workload, which is the step at `step_index`.
+    pub(crate) fn admit_release(&mut self, now: SimTime, step_index: u32, workload: usize) -> bool {
+        let rejects = |webhook: &usize| {
+            Spec::of(&self.model).release_needs_webhook(workload, &self.model.webhooks[*webhook])
+                && !(self.model.creation.is_some() && self.api.webhooks.is_awaiting_first_endpoint(*webhook))
+                && !self.answers_release(*webhook, step_index)
+        };
+        let Some(webhook) = (0..self.model.webhooks.len()).find(rejects) else { return true };
+        self.record_webhook_failure(now, webhook);
+        self.api.webhooks.reject_release(workload, webhook);
+        false
+    }
+
+    fn answers_release(&self, webhook: usize, step_index: u32) -> bool {
+        let fraction = self.key.draw(RELEASE_CALL_STREAM, u64::from(step_index), webhook as u64).uniform();
+        let mut servers = (0..self.api_fast_path.servers.len() as u16).map(ApiServerId);
+        let is_reachable = match self.api.webhooks.backend(webhook, fraction) {
+            Backend::Outside => true,
+            Backend::Nobody => false,
+            Backend::Pod(pod) => servers.any(|server| self.is_webhook_pod_reachable(webhook, server, pod)),
+        };
+        let delay = self.faults.added_delay(Target::Webhook(webhook));
+        self.api.webhooks.call(webhook, delay, self.model.webhooks[webhook].timeout, is_reachable).answered
     }
 
     fn call_webhook(&self, slot: u32, webhook: usize) -> WebhookReply {

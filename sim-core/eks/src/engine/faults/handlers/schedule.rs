@@ -103,7 +103,9 @@ impl World {
                 self.scale_workload(now, workload(deployment), replicas, calendar);
             }
             Change::UpdateDeployment { deployment } => {
-                self.start_workload_rollout(now, index, workload(deployment), calendar)
+                if self.admit_release(now, index, deployment) {
+                    self.start_workload_rollout(now, index, workload(deployment), calendar);
+                }
             }
             Change::UpdateDaemonSet { daemon_set } => self.start_daemon_set_rollout(now, index, daemon_set, calendar),
             Change::ChangeLoad { deployment, milli_cpu } => {

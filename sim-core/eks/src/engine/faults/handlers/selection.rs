@@ -100,7 +100,8 @@ impl World {
     pub(super) fn is_fault_target_without_traffic(&self, fault: &ActiveFault) -> bool {
         let (has_traffic, dns) = (self.traffic.is_any(), self.network.coredns.deployment().map(WorkloadId::index));
         let has_server = |workload: usize| self.model.receives_requests(workload);
-        let is_webhook = |workload: usize| self.model.webhooks.iter().any(|hook| hook.deployment == Some(workload));
+        let webhooks = || crate::spec::Spec::of(&self.model).pod_webhooks();
+        let is_webhook = |workload: usize| webhooks().any(|hook| hook.deployment == Some(workload));
         match (&fault.target, &fault.effect) {
             (Target::Pods(pods), DegradeRequests { .. }) => !has_server(pods.deployment),
             (Target::Workload(workload), DegradeRequests { .. }) => !has_server(*workload),
@@ -112,7 +113,7 @@ impl World {
                 !has_server(pods.deployment) && !is_webhook(pods.deployment) && dns != Some(pods.deployment)
             }
             (Target::Nodes(_), Delay(_) | PacketLoss(_)) => {
-                !has_traffic && self.model.webhooks.is_empty() && dns.is_none()
+                !has_traffic && webhooks().next().is_none() && dns.is_none()
             }
             (Target::ClusterDns, _) => {
                 let map = &self.model.objects.service_map;

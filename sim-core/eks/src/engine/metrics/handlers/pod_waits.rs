@@ -182,7 +182,7 @@ impl World {
         groups
     }
 
-    fn node_groups_fitting_workload(&self, workload: WorkloadId) -> Vec<(usize, ZoneId)> {
+    pub(super) fn node_groups_fitting_workload(&self, workload: WorkloadId) -> Vec<(usize, ZoneId)> {
         let (cluster, placement) = (&self.model.cluster, &self.cluster.placement);
         let (largest, mut fitting) = (LargestNodes::of(&self.model, placement), Vec::new());
         for (index, group) in cluster.node_groups.iter().enumerate() {
@@ -195,7 +195,7 @@ impl World {
         fitting
     }
 
-    fn has_autoscaler_for(&self, group: usize, workload: WorkloadId) -> bool {
+    pub(super) fn has_autoscaler_for(&self, group: usize, workload: WorkloadId) -> bool {
         let (view, id) = (self.cluster_view(), GroupId(group as u16));
         if view.is_node_pool(id) {
             return Scaler::Karpenter.config(&self.model).is_some() && !self.model.pool_lacks_subnets(id);
@@ -206,7 +206,7 @@ impl World {
 
     /// Returns whether a size limit may stop a node group or a Karpenter NodePool from growing. A node group is limited
     /// if it is at its maximum size. A NodePool counts as limited if it has any limit configured.
-    fn has_node_group_growth_limit(&self, group: usize) -> bool {
+    pub(super) fn has_node_group_growth_limit(&self, group: usize) -> bool {
         let id = GroupId(group as u16);
         match self.cluster_view().node_pool(id) {
             Some(pool) => {
