@@ -21,6 +21,7 @@ mod diff;
 mod fit;
 mod growth;
 mod headroom;
+mod margins;
 mod plan_study;
 mod pod_limit;
 mod runner;

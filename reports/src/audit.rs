@@ -152,6 +152,8 @@ pub enum Harm {
     LostData,
     /// Pods stay Pending indefinitely, whether or not their service is up.
     StrandedPods,
+    /// Containers are killed or crash, and no outage is known to follow.
+    Restarts,
 }
 
 /// An outage within the service's limit.

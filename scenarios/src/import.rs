@@ -200,6 +200,7 @@ impl Importer {
         };
         if let Some(noun) = self.telemetry.metrics.import_object(file, &object) {
             WorkloadHint::record_metrics_file(&mut self.missing_workload_hint, file);
+            self.workloads.record_time(file, &object);
             fields::report_invalid_values(file, &object, Redaction::ShowValue, &mut self.diagnostics);
             return *self.object_counts.entry(noun.to_owned()).or_default() += 1;
         }

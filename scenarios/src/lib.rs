@@ -41,6 +41,7 @@ pub mod environment;
 mod explain;
 mod fis;
 mod growth;
+mod heap;
 mod import;
 mod imported;
 mod known_software;
@@ -100,6 +101,7 @@ pub mod internal {
     pub use crate::growth::{GrowingWorkloads, parse_factor, scale_load, scale_rounding_up, serves_daemon_set};
     pub use crate::import::{BrokenReference, image_repository, import_experiment};
     pub use crate::library::find_built_in;
+    pub use crate::quantity::show_memory;
     pub use crate::redact::{Redactor, redact_config_map};
     pub use crate::replica_safety::{ReplicaSafety, keeps_data};
     pub use crate::scenario::accepted_file::with_accepted_weaknesses;

@@ -11,7 +11,7 @@
 //!
 //! `schedule`, `node_batches` and `follow_up` choose the runs, `survey` simulates them, `harm` reads one run, `naming`
 //! names its causes, and `findings` reduces the runs to findings. `dropped_requests` and `lost_data` add those that do
-//! not decide. `weaknesses` groups them and ranks them by `audience`, `fixes` searches for changes to what is `editable`, and `fix_effect`
+//! not decide, and `margins` those that are measured. `weaknesses` groups them and ranks them by `audience`, `fixes` searches for changes to what is `editable`, and `fix_effect`
 //! judges those. `location`, `wording`, `table` and `result` write the output. `progress` reports the phases.
 
 mod audience;
@@ -24,6 +24,7 @@ mod follow_up;
 mod harm;
 mod location;
 mod lost_data;
+mod margins;
 mod naming;
 mod node_batches;
 mod policies;

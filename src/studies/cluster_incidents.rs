@@ -74,6 +74,8 @@ pub(crate) enum Event {
     ControllerOutage,
     PeakLoad,
     GroupLoss,
+    MemoryGrowth,
+    SlowStart,
 }
 
 /// The category of an incident. The variants are in descending order of assumed frequency.
@@ -133,6 +135,8 @@ impl Event {
             Event::ControllerOutage => ("controller-outage", "an outage", Kind::Stressor),
             Event::PeakLoad => ("peak-load", "peak load", Kind::Stressor),
             Event::GroupLoss => ("group-loss", "the loss of all nodes", Kind::CorrelatedFailure),
+            Event::MemoryGrowth => ("memory-growth", "a rise in memory usage", Kind::Operation),
+            Event::SlowStart => ("slow-start", "a slower start", Kind::Operation),
         }
     }
 }
@@ -155,6 +159,15 @@ impl Incident {
     fn with_target(self, target: &str) -> Incident {
         let (name, title) = (format!("{}:{target}", self.name), format!("{} of {target}", self.title));
         Incident { target: Some(target.to_owned()), name, title, ..self }
+    }
+
+    /// Returns the incident that uses up a margin. Its `--set` arguments are those of the margin's rehearsal.
+    pub fn of_margin(event: Event) -> Incident {
+        Incident::new(event, Scope::Cluster, &[])
+    }
+
+    pub fn uses_up_margin(&self) -> bool {
+        matches!(self.event, Event::MemoryGrowth | Event::SlowStart)
     }
 
     pub fn is_peak_load(&self) -> bool {

@@ -20,6 +20,7 @@
 //! | `incident_comparison`, `runs` | the runs of an incident |
 //! | `screening` | the incidents that may end after a few replications |
 //! | `classification`, `statistics`, `limits`, `cost` | the tests for a regression and for a change in cost |
+//! | `margins` | the margins of memory and startup time |
 //! | `transitions` | when applying the change fails, and how to apply it safely |
 //! | `acceptance`, `trade_offs` | the regressions that pass |
 //! | `attribution`, `delta_debugging` | the search for the responsible changes |
@@ -38,6 +39,7 @@ mod impairment;
 mod incident_comparison;
 mod incidents;
 mod limits;
+mod margins;
 mod metric;
 mod metric_selection;
 mod output;

@@ -5,6 +5,8 @@
 //!                                             the nearest is confirmed by -> confirmation, replay -> output
 //! ```
 //!
+//! `services` adds the margins of each service, which do not depend on the growth.
+//!
 //! Arithmetic gives every limit at any growth. Simulations then correct the nearest limit of the nodes and that of the
 //! API, and give the latency of each tier. They use the scenario [`Headroom::SCENARIO`], so users can repeat them.
 
@@ -16,8 +18,10 @@ mod limit;
 mod output;
 mod packing;
 mod replay;
+mod services;
 mod tiers;
 
+use super::margins::Margin;
 use super::{Runner, Source, StudyDefinition, StudyResult};
 use crate::{PlannedRuns, RunOptions};
 use data_plane::DataPlane;
@@ -29,6 +33,8 @@ use sim_eks::internal::ClusterSize;
 use sim_eks::plan::Note;
 use sim_eks::quantity::Tier;
 use sim_study::StudyError;
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
 /// The growth up to which limits are searched, unless the user asks for more.
 const DEFAULT_HORIZON: f64 = 10.0;
@@ -45,6 +51,10 @@ pub struct Headroom<'s> {
     small_cluster: Model,
     growing: GrowingWorkloads,
     data_plane: DataPlane,
+    /// The load margins of the workloads that do not grow.
+    fixed_size_loads: Vec<Margin>,
+    /// The accepted weaknesses with their reasons, once a thin margin has needed them.
+    accepted: OnceLock<BTreeMap<String, String>>,
     /// The growth that the cluster must bear.
     required_growth: f64,
     format_command: &'s dyn Fn(&[String]) -> String,
@@ -71,11 +81,14 @@ impl<'s> Headroom<'s> {
             sets.push(scenarios::measured::AT_PEAK.to_owned());
             model = source.model(Self::SCENARIO, &sets)?;
         }
+        let growing = GrowingWorkloads::of(&model);
         Ok(Headroom {
             source,
             sets,
             small_cluster: Source::default().model(REPLAY_SCENARIO, &[])?,
-            growing: GrowingWorkloads::of(&model),
+            fixed_size_loads: services::fixed_size_loads(&model, &growing),
+            growing,
+            accepted: OnceLock::new(),
             data_plane: DataPlane::of(&model),
             required_growth: growth.unwrap_or(1.0).max(1.0),
             format_command,
@@ -109,6 +122,7 @@ impl<'s> Headroom<'s> {
     fn usage_at(&self, growth: f64) -> Vec<Usage> {
         let (size, mut usage) = self.data_plane_at(growth);
         usage.extend(control_plane::usage(&self.model, self.tier(), size));
+        usage.extend(self.fixed_size_loads.iter().map(|margin| services::usage(margin, &self.model, growth)));
         usage
     }
 }
@@ -128,7 +142,8 @@ impl StudyDefinition for Headroom<'_> {
         }
         let tiers = tiers::simulate(self, &mut limits, &runner)?;
         Limit::sort(&mut limits);
-        let result = output::build_result(self, &limits, &tiers, options.empty_result("headroom"));
+        let margins = services::margins(self, &runner)?;
+        let result = output::build_result(self, &limits, &margins, &tiers, options.empty_result("headroom"));
         let mut plan = self.model.plan.clone();
         // Example pods and nodes are not judged.
         plan.notes.retain(|note| !is_about_failures(note) && note.field != "example");

@@ -29,6 +29,7 @@ mod headroom;
 mod import;
 mod input_files;
 mod manual;
+mod margins;
 mod measurement_fit;
 mod metric_collection;
 mod network_paths;

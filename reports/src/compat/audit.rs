@@ -73,8 +73,7 @@ impl AuditData {
     /// Returns the audit data in `result`, without the findings whose harm [`Harm`] cannot express.
     pub fn of(result: &StudyResult) -> Option<AuditData> {
         let mut data = crate::audit::AuditData::of(result)?;
-        data.findings
-            .retain(|finding| !matches!(finding.harm, crate::audit::Harm::LostData | crate::audit::Harm::StrandedPods));
+        data.findings.retain(|finding| finding.harm < crate::audit::Harm::LostData);
         serde_json::from_value(serde_json::to_value(data).ok()?).ok()
     }
 

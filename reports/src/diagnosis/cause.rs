@@ -186,6 +186,16 @@ pub enum Cause {
     ZoneWithoutNode,
     /// A DaemonSet's pod does not fit on its node, and its priority is too low to preempt other pods.
     DaemonSetPriority,
+    /// A container uses nearly all the memory that it can get.
+    MemoryMargin,
+    /// A container takes nearly as long to start as its startup or liveness probe allows.
+    StartupMargin,
+    /// A container was recently OOM-killed in the real cluster.
+    OomKill,
+    /// A container keeps crashing in the real cluster.
+    CrashLoop,
+    /// A kubelet has recently evicted pods in the real cluster.
+    Evicted,
     /// The injected fault itself, as opposed to a setting that made the fault's effect worse.
     Fault,
     /// Any other cause. A cause name that this ekssim version does not know also deserializes to this variant.
@@ -238,6 +248,7 @@ impl Cause {
             Cause::InstanceTargets => "instance targets on Fargate",
             Cause::LoadBalancerZones => "load balancer in too few zones",
             Cause::BlockedScaleDown => "pods block scale-down",
+            Cause::OomKill => "recent OOM kill",
             Cause::Fault => "the fault itself",
             _ => return self.name().replace('-', " "),
         };

@@ -103,6 +103,7 @@ fn finding_entry(index: usize, finding: &AuditFinding, titles: &BTreeMap<&str, &
             Harm::LostRequests => "loses requests".to_owned(),
             Harm::StrandedPods => "has a pod that stays Pending".to_owned(),
             Harm::LostData => "loses its data".to_owned(),
+            Harm::Restarts => "keeps restarting".to_owned(),
         },
         chance: format_chance(finding.chance),
         explanation: harmless(&finding.explanation),

@@ -254,13 +254,14 @@ impl Comparison {
     /// Returns the Deployments and StatefulSets that the change edits, adds or removes, as `namespace/name`.
     #[doc(hidden)]
     pub fn edited_workloads(&self) -> Vec<String> {
-        let workload = |edit: &Edit| match edit.path_segments()[..] {
-            ["deployments", _, "observed_pods", ..] => None,
-            ["deployments", id, ..] if id.contains('/') => Some(id.to_owned()),
-            ["deployments", id, ..] => Some(format!("default/{id}")),
-            _ => None,
-        };
-        self.edits().filter_map(workload).collect::<SortedSet<String>>().into_iter().collect()
+        self.edits().filter_map(edited_workload).collect::<SortedSet<String>>().into_iter().collect()
+    }
+
+    /// Returns the changes that edit the Deployment or StatefulSet `namespace/name`.
+    #[doc(hidden)]
+    pub fn changes_of_workload(&self, name: &str) -> Vec<&Change> {
+        let edits_it = |change: &&Change| change.edits.iter().filter_map(edited_workload).any(|edited| edited == name);
+        self.changes.iter().filter(edits_it).collect()
     }
 
     /// Returns whether the change edits nothing but the settings of existing Deployments and StatefulSets.
@@ -277,5 +278,14 @@ impl Comparison {
 
     fn edits(&self) -> impl Iterator<Item = &Edit> + Clone {
         self.changes.iter().flat_map(|change| &change.edits)
+    }
+}
+
+fn edited_workload(edit: &Edit) -> Option<String> {
+    match edit.path_segments()[..] {
+        ["deployments", _, "observed_pods" | "container_history", ..] => None,
+        ["deployments", id, ..] if id.contains('/') => Some(id.to_owned()),
+        ["deployments", id, ..] => Some(format!("default/{id}")),
+        _ => None,
     }
 }

@@ -9,6 +9,7 @@ mod aggregated_notes;
 mod autoscaling;
 mod bare_pods;
 mod buffered_diagnostics;
+mod container_history;
 mod containers;
 mod disruption_budgets;
 mod field_cursor;
@@ -116,6 +117,7 @@ const BUILT_IN_DAEMON_SETS: [&str; 2] = ["aws-node", "kube-proxy"];
 impl WorkloadImporter {
     /// Imports an object if it is a workload or configures one. Returns false for any other object.
     pub fn import_object(&mut self, file: u32, object: &Node, diagnostics: &mut Diagnostics) -> bool {
+        self.record_time(file, object);
         let object = FieldCursor::new(file, object);
         let kind = object.text("kind").unwrap_or_default();
         self.traffic.released_objects.record(kind, object);
@@ -162,6 +164,12 @@ impl WorkloadImporter {
             },
         }
         true
+    }
+
+    /// Records the time at which an object was collected, if it states one.
+    pub fn record_time(&mut self, file: u32, object: &Node) {
+        let time = container_history::latest_time(FieldCursor::new(file, object));
+        self.templates.latest_time = self.templates.latest_time.max(time);
     }
 
     /// Records whether an eksctl file enables EKS Auto Mode, and the zones of its subnets.

@@ -2,6 +2,7 @@
 
 use super::ingress::{self, Controller};
 use super::{EnclosingObject, REDACTED, VPC_CNI_VARIABLES, is_boolean_or_numeric, objects_in, retain_items};
+use crate::heap::{HEAP_VARIABLE, MaxHeap};
 use crate::import::is_data_mount;
 use serde_json::{Map, Value, json};
 
@@ -84,6 +85,7 @@ impl Program {
 pub fn redact(container: &mut Map<String, Value>, enclosing: &EnclosingObject<'_>) {
     let program = Program::detect(container, enclosing);
     let is_autoscaler = matches!(program, Program::ClusterAutoscaler | Program::Karpenter);
+    let heap = max_heap(container).filter(|_| program == Program::Other);
     container.retain(|key, value| {
         match key.as_str() {
             "env" => retain_items(value, |variable| redact_variable(variable, program)),
@@ -100,6 +102,17 @@ pub fn redact(container: &mut Map<String, Value>, enclosing: &EnclosingObject<'_
         }
         true
     });
+    if let Some(heap) = heap {
+        let size = heap.mib.map_or_else(|| REDACTED.to_owned(), |mib| format!("{mib}m"));
+        append_variables(container, vec![(HEAP_VARIABLE.to_owned(), size)]);
+    }
+}
+
+fn max_heap(container: &Map<String, Value>) -> Option<MaxHeap> {
+    let items = |key: &str| container.get(key).and_then(Value::as_array).into_iter().flatten();
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    let variables = items("env").map(|variable| format!("{}={}", text(&variable["name"]), text(&variable["value"])));
+    MaxHeap::find(variables.chain(items("command").chain(items("args")).map(text)))
 }
 
 /// Replaces the path of a volume mount with one that says only whether the volume holds data.
@@ -155,7 +168,12 @@ pub fn derived_variables(pod_spec: &Value, enclosing: &EnclosingObject<'_>) -> V
 /// a controller's variables as settings.
 pub fn add_variables(containers: &mut Value, derived: Vec<(String, String)>, enclosing: &EnclosingObject<'_>) {
     let first = objects_in(containers).find(|container| Program::detect(container, enclosing) == Program::Other);
-    let Some(container) = first.filter(|_| !derived.is_empty()) else { return };
+    if let Some(container) = first.filter(|_| !derived.is_empty()) {
+        append_variables(container, derived);
+    }
+}
+
+fn append_variables(container: &mut Map<String, Value>, derived: Vec<(String, String)>) {
     let mut variables = container.get("env").and_then(Value::as_array).cloned().unwrap_or_default();
     variables.extend(derived.into_iter().map(|(name, value)| json!({"name": name, "value": value})));
     container.insert("env".to_owned(), variables.into());

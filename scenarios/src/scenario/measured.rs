@@ -4,6 +4,7 @@ use super::fields::{Errors, Fields};
 use super::traffic::values::{HOUR, read_duration_in_range, read_request_rate, reject};
 use crate::measured;
 use crate::problem::{did_you_mean, quoted};
+use crate::quantity::parse_memory;
 use sim_eks::Model;
 use sim_eks::objects::{CpuBasis, LatencyObserver, LatencySummary, MeanAndPeak, MeasuredLoad, MeasuredWorkload};
 use sim_eks::plan::{Note, NoteKind};
@@ -101,6 +102,16 @@ fn read_measurements(fields: &Fields, errors: &mut Errors) -> MeasuredWorkload {
     values.requests_per_s = checked_mean_and_peak(fields, "rate", rates, errors);
     values.milli_cpu = checked_mean_and_peak(fields, "cpu", ["cpu", "peak_cpu"].map(amount), errors);
     values.memory_mib = checked_mean_and_peak(fields, "memory", ["memory", "peak_memory"].map(amount), errors);
+    for leaf in fields.leaves("container_memory").into_iter().flatten() {
+        match parse_memory(&leaf.text) {
+            Ok(mib) => _ = values.container_memory_mib.insert(leaf.path.clone(), mib),
+            Err(_) => {
+                let problem = format!("expected memory such as 256Mi, found {}", quoted(&leaf.text));
+                errors.add(leaf.line, fields.key_path("container_memory"), problem);
+            }
+        }
+    }
+    values.ready_after = fields.duration("ready_after").copied();
     values.latency = read_latency(fields, errors);
     if fields.text("latency_seen_by").is_some_and(|observer| observer == "caller") {
         values.latency_seen_by = LatencyObserver::Caller;

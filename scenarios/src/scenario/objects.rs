@@ -1,6 +1,7 @@
 //! Reads the scenario keys that have no matching field in `Plan`. Their values are stored as Kubernetes objects in
 //! `Model::objects`.
 
+pub(super) mod container_history;
 mod controllers;
 mod cpu;
 mod grouped_notes;
@@ -34,10 +35,11 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
     pod_autoscalers::resolve(file, &workloads, model, errors);
     controllers::resolve(file, &with_autoscalers, model, errors);
     cpu::resolve(file, &workloads, model, errors);
-    probes::resolve(file, &workloads, model, errors);
+    probes::resolve(&workloads, model, errors);
     webhooks::resolve(file, model, errors);
     node_autoscaling::resolve(file, &workloads, model, errors);
     observed_pods::resolve(file, &workloads, model, errors);
+    container_history::resolve(&with_autoscalers, model);
     software::resolve(&with_autoscalers, model, errors);
 }
 

@@ -115,6 +115,7 @@ pub(super) fn read_readiness(fields: &Fields, errors: &mut Errors) -> Option<Rea
     // If `startup_cpu` is set but `answers_after` is not, assume that the application starts on one full core. The
     // startup then takes as long as its CPU time.
     let answers_after = answers_after.or(fields.duration("startup_cpu").copied());
+    let answers_after = answers_after.or_else(|| super::objects::container_history::observed_startup(fields));
     answers_after.or(initial_delay).or(period)?;
     Some(Readiness {
         answers_after: answers_after.unwrap_or(SimDuration::ZERO),

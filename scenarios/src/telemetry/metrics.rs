@@ -113,6 +113,8 @@ pub(crate) struct Usage {
     /// The mean CPU usage of each container in cores, summed over all pods. Empty if the source does not report
     /// individual containers.
     pub container_cpu_cores: SortedMap<String, f64>,
+    /// The highest working set of each container in any pod, in bytes. Empty likewise.
+    pub container_memory_bytes: SortedMap<String, f64>,
     /// The seconds from scheduling to readiness of each pod that started in the measured period, in ascending order.
     /// The source is kube-state-metrics.
     pub startup_seconds: Vec<f64>,

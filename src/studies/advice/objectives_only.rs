@@ -3,13 +3,15 @@
 
 use super::advisor::recommendation;
 use super::modified_cluster::{ModifiedCluster, set_arguments_of};
-use super::remedies::{Proposal, SharedRoot, remedy_for_shared_root};
+use super::remedies::{Proposal, SharedRoot, proposals_for_margins, propose, remedy_for_shared_root};
 use super::search::{FullRunResults, MarginalEffect, ModelLoader, Search, to_questions};
 use super::{Assessment, Recommendation};
 use crate::studies::Runner;
+use crate::studies::margins::Margin;
 use crate::trial::Task;
 use reports::Question;
 use reports::diagnosis::Cause;
+use sim_eks::Model;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::StudyError;
 use std::sync::Arc;
@@ -47,8 +49,31 @@ impl AccumulatedChanges {
         load: ModelLoader<'_>,
         runner: &Runner<'_>,
     ) -> Result<(), StudyError> {
+        self.apply(&|model| Vec::from_iter(propose(remedy_for_shared_root(root), model, services)), load, runner)
+    }
+
+    /// Adds the remedies for thin margins of `model`.
+    pub fn widen_margins(
+        &mut self,
+        model: &Model,
+        margins: &[&Margin],
+        load: ModelLoader<'_>,
+        runner: &Runner<'_>,
+    ) -> Result<(), StudyError> {
+        self.apply(&|_| proposals_for_margins(model, margins), load, runner)
+    }
+
+    /// Adds the changes that `propose` returns for the cluster with the changes so far, without a search.
+    fn apply(
+        &mut self,
+        propose: &dyn Fn(&Model) -> Vec<Proposal>,
+        load: ModelLoader<'_>,
+        runner: &Runner<'_>,
+    ) -> Result<(), StudyError> {
         let Some(mut search) = self.start_search(load, runner) else { return Ok(()) };
-        search.apply_unconditionally(remedy_for_shared_root(root), services)?;
+        for proposal in propose(&search.current_version.model) {
+            search.apply_unconditionally(&proposal)?;
+        }
         (self.proposals, self.effects_by_kind) = (search.current_version.changes, search.effects_by_kind);
         Ok(())
     }

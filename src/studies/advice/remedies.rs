@@ -10,6 +10,7 @@ mod containers;
 mod control_plane;
 mod demand;
 mod disruption;
+mod margins;
 mod network;
 mod node_memory;
 mod nodes;
@@ -22,7 +23,9 @@ mod traffic;
 mod zone_redundancy;
 mod zone_spread;
 
-pub(super) use demand::PeakDemand;
+pub(in crate::studies) use demand::PeakDemand;
+pub(super) use margins::proposals_for_margins;
+pub(in crate::studies) use margins::remedy_for_margin;
 pub(super) use proposal::{Effort, MAX_LISTED_NAMES, Proposal, format_names};
 pub(super) use scenario_queries::possible_causes;
 pub(super) use target::Target;

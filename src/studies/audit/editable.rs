@@ -3,6 +3,7 @@
 
 use super::findings::Finding;
 use super::fixes::display_names;
+use super::margins::is_about_margin;
 use super::survey::Survey;
 use reports::diagnosis::Cause;
 use sim_kernel::internal::SortedSet;
@@ -23,7 +24,9 @@ impl EditableWorkloads {
         let (cluster, model) = (&survey.cluster, &survey.cluster.model);
         let names = |is_listed: fn(&Finding) -> bool| {
             let mut names = SortedSet::new();
-            for Finding { impact, .. } in survey.findings.iter().filter(|it| it.decides() && is_listed(it)) {
+            for Finding { impact, .. } in
+                survey.findings.iter().filter(|it| it.decides() && !is_about_margin(&it.impact.cause) && is_listed(it))
+            {
                 let webhooks = model.webhooks.iter().filter(|it| impact.cause.object.as_ref() == Some(&it.name));
                 let backends: Vec<String> =
                     webhooks.filter_map(|it| Some(model.workload_full_name(it.deployment?))).collect();

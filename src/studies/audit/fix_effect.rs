@@ -3,6 +3,7 @@
 use super::findings::Finding;
 use super::fixes::{Fixes, display_names};
 use super::harm::{Impact, NO_FAILOVER};
+use super::margins::{CAUSES_OF_MARGINS, is_about_margin};
 use super::naming::{Confinement, NODES_IN_ONE_ZONE};
 use super::survey::Survey;
 use super::weaknesses::{Weakness, expected_harm_s};
@@ -51,7 +52,8 @@ impl Fixes {
         };
         let is_left = |new: &&Finding| {
             (new.is_confirmed || new.is_likely())
-                && old.contains(&key(new, after))
+                && (old.contains(&key(new, after))
+                    || is_about_margin(&new.impact.cause) && new.impact.cause.name() == weakness.name)
                 && (new.impact.cause.name() == weakness.name
                     || new.impact.cause.kind != NO_FAILOVER && !is_another(new.impact.cause.name()))
         };
@@ -91,7 +93,14 @@ impl Fixes {
                 .any(|it| model.workload_name(it) == name || model.workload_full_name(it) == *name)
         };
         let found = || weakness.findings.iter().filter_map(|finding| self.searched.get(&finding.run.sets)).flatten();
+        let cause = &weakness.main().impact.cause;
+        let widens_margin =
+            |change: &Recommendation| change.remedied_causes.iter().any(|it| CAUSES_OF_MARGINS.contains(it));
         let is_relevant = |change: &&Recommendation| {
+            if is_about_margin(cause) || widens_margin(change) {
+                return change.remedied_causes.iter().any(|it| it.name() == cause.kind)
+                    && change.objects.iter().any(|name| own.contains(name));
+            }
             change.objects.iter().any(|name| own.contains(name))
                 || !change.objects.iter().any(is_workload) && found().any(|set| change.sets.contains(set))
         };
@@ -105,7 +114,8 @@ impl Fixes {
     /// Returns the question whose change edits the object of a weakness.
     pub fn question_for(&self, weakness: &Weakness, before: &Survey) -> Option<&reports::Question> {
         let own = own_names(weakness, before);
-        self.questions.iter().find(|question| question.objects.iter().any(|name| own.contains(name)))
+        let mut questions = self.questions.iter().filter(|_| !is_about_margin(&weakness.main().impact.cause));
+        questions.find(|question| question.objects.iter().any(|name| own.contains(name)))
     }
 }
 

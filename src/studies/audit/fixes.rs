@@ -6,6 +6,7 @@ use super::dropped_requests::{self, FIXABLE_CAUSES};
 use super::editable::EditableWorkloads;
 use super::findings::Finding;
 use super::fix_effect::SMALLER_HARM_FRACTION;
+use super::margins;
 use super::naming::NODES_IN_ONE_ZONE;
 use super::progress::AuditPhase;
 use super::schedule::PlannedRun;
@@ -57,6 +58,11 @@ pub(super) fn search(before: &Survey, weaknesses: &[Weakness], simulator: &Simul
     let was_weak = |finding: &Finding| weak_roots.contains(&&finding.impact.root);
     let may_edit = EditableWorkloads::of(before);
     let is_exempt_from_patch = |cause, object: &str| is_exempt(cause, object) || !may_edit.allows(cause, object);
+    let thin = margins::to_widen(before);
+    if !thin.is_empty() {
+        let load = |sets: &[String]| simulator.source.model_variation(SCENARIO, sets).ok();
+        changes.widen_margins(&before.cluster.model, &thin, &load, simulator.runner)?;
+    }
     for round in 0..ROUNDS_MAX {
         let survey = fixes.after.as_ref().unwrap_or(before);
         remove_shared_roots(survey, &fixes.remaining, &mut changes, simulator)?;
@@ -89,7 +95,8 @@ pub(super) fn search(before: &Survey, weaknesses: &[Weakness], simulator: &Simul
         let sets = Some(changes.sets()).filter(|sets| *sets != survey.cluster.changes);
         let Some(cluster) = sets.and_then(|sets| Cluster::load(&simulator.source, sets).ok()) else { break };
         (simulator.progress.on_phase)(AuditPhase::ConfirmingFixes { changes: changes.recommendations().len() });
-        let after = Survey::run(&cluster, &Simulator { reports_runs: false, ..*simulator })?;
+        let mut after = Survey::run(&cluster, &Simulator { reports_runs: false, ..*simulator })?;
+        margins::test_fixes(before, &mut after, simulator)?;
         let Ok(in_zone_outage) = cluster.with_incident(&simulator.source, &[ZONE_OUTAGE.to_owned()]) else { break };
         let (remaining, searched) = (weaknesses::group(&after), fixes.searched.clone());
         let ([count_before, harm_before], [count_after, harm_after]) = (deciding_harm(survey), deciding_harm(&after));
@@ -116,7 +123,8 @@ pub(super) fn search(before: &Survey, weaknesses: &[Weakness], simulator: &Simul
     Ok(fixes)
 }
 
-/// Returns whether a finding decides, and is not that of a lone pod that must stay alone and that cannot move in time.
+/// Returns whether a finding decides, and needs a search. That of a margin does not, nor that of a lone pod that must stay
+/// alone and that cannot move in time.
 fn is_fixable(finding: &Finding, survey: &Survey) -> bool {
     let Cluster { model, graph, .. } = &survey.cluster;
     let is_stuck =
@@ -124,7 +132,7 @@ fn is_fixable(finding: &Finding, survey: &Survey) -> bool {
     let is_lone_store = finding.impact.cause.kind == Cause::SingleReplica.name()
         && survey.case_of(finding).first.scope == Scope::Zone
         && survey.cluster.workloads_of(&finding.impact.root).into_iter().all(is_stuck);
-    finding.decides() && !is_lone_store
+    finding.decides() && !is_lone_store && !margins::is_about_margin(&finding.impact.cause)
 }
 
 fn placements_to_search(run: &PlannedRun, simulator: &Simulator<'_>) -> u32 {

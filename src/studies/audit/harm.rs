@@ -7,7 +7,7 @@ use reports::diagnosis::{Cause, Diagnosis, OutageDiagnosis, Part, Subject, diagn
 use reports::internal::audit::Harm;
 use sim_eks::Model;
 use sim_eks::record::{
-    DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, DetailedRecord, DownReason, FAILED_NODE_GROUP_UPDATES, STRANDED_PODS,
+    DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, DetailedRecord, DownReason, EventKind, FAILED_NODE_GROUP_UPDATES, STRANDED_PODS,
     ServiceDowntime,
 };
 use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
@@ -106,6 +106,8 @@ pub(super) struct Outcome {
     pub has_unfinished_upgrade: bool,
     /// Whether any service lost a replica or went down.
     pub is_disrupted: bool,
+    /// Whether any container was OOM-killed, or killed by a probe.
+    pub has_restarts: bool,
 }
 
 impl Outcome {
@@ -141,6 +143,10 @@ impl Outcome {
             undecided_service: within_limit.find(|(_, it)| it.down.is_unfinished).map(|(name, _)| name.clone()),
             dropped: dropped_requests::impacts(model, graph, record, &outcomes),
             steady_failure_causes,
+            has_restarts: record
+                .timeline
+                .iter()
+                .any(|it| it.is(EventKind::MemoryLimit) || it.is(EventKind::PodProbeFailed)),
             is_disrupted: outcomes.iter().any(|(_, it)| it.down.total + it.degraded.total > SimDuration::ZERO),
             has_unfinished_upgrade: record.unfinished.iter().any(|metric| metric == "node_groups.update")
                 && !is_positive(record, FAILED_NODE_GROUP_UPDATES),
@@ -329,6 +335,23 @@ fn operation_impacts(
 impl Impact {
     pub fn is_blocked_by_webhook(&self) -> bool {
         self.harm == Harm::BlockedOperation && self.cause.kind == Cause::AdmissionWebhook.name()
+    }
+
+    /// Creates the impact on a service that has `cause` itself.
+    pub fn without_downtime(service: String, harm: Harm, cause: RootCause) -> Impact {
+        Impact {
+            root: service.clone(),
+            service,
+            harm,
+            downtime_s: 0.0,
+            is_unfinished: false,
+            shows_without_requests: true,
+            other_names: Vec::new(),
+            diagnosed_name: None,
+            lacks_image: false,
+            explanation: cause.text.clone(),
+            cause,
+        }
     }
 
     /// Returns the names that accept the weakness: its own, those of contributing causes, and those that an earlier

@@ -18,19 +18,7 @@ pub(super) fn findings(survey: &Survey) -> Vec<Finding> {
         let text = format!("{service} keeps its data on an emptyDir or in its container");
         let source = source_of(model, &service, Some(workload));
         let cause = RootCause { kind: EPHEMERAL_DATA.to_owned(), object: Some(service.clone()), text, source };
-        let impact = Impact {
-            root: service.clone(),
-            service,
-            harm: Harm::LostData,
-            downtime_s: 0.0,
-            is_unfinished: false,
-            shows_without_requests: true,
-            other_names: Vec::new(),
-            diagnosed_name: None,
-            lacks_image: false,
-            explanation: cause.text.clone(),
-            cause,
-        };
+        let impact = Impact::without_downtime(service, Harm::LostData, cause);
         let sets = cases[case].sets_with(rollout_of(model, workload));
         Some(Finding::observed(
             survey,

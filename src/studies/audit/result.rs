@@ -5,6 +5,7 @@ use super::findings::Finding;
 use super::fixes::Fixes;
 use super::harm::NO_FAILOVER;
 use super::location::locate;
+use super::margins::is_about_margin;
 use super::survey::Survey;
 use super::table;
 use super::weaknesses::Weakness;
@@ -12,6 +13,7 @@ use super::wording::{self, list};
 use crate::RunOptions;
 use crate::replays::record_for_audit;
 use crate::studies::diff::REGRESSION_PREFIX;
+use crate::studies::margins::not_judged;
 use reports::internal::Label;
 use reports::internal::audit::{
     self as data, AuditData, AuditFinding, AuditedIncident, AuditedService, FixEffect, Harm, OutageWithinLimit,
@@ -82,6 +84,8 @@ pub(super) fn build(
     result.sentences.extend(explanations(weaknesses, &data, survey));
     result.sentences.extend(fix_sentences(weaknesses, &data, survey, fixes));
     result.sentences.extend(caveats(survey, weaknesses));
+    let unjudged = not_judged(&survey.cluster.model, &survey.cluster.margins);
+    result.sentences.extend(unjudged.map(|text| Label::InputToVerify.sentence(text)));
     result.notes.push(format!("Not covered: {}.", data.not_covered.join("; ")));
     if !survey.empty_groups.is_empty() {
         let groups = list(&survey.empty_groups);
@@ -173,6 +177,7 @@ fn headline(verdict: VerdictStatus, survey: &Survey, weaknesses: &[Weakness], se
         (Harm::BlockedOperation, "block a routine operation"),
         (Harm::StrandedPods, "leave pods Pending indefinitely"),
         (Harm::LostRequests, "lose requests in normal or routine operation"),
+        (Harm::Restarts, "make containers restart"),
     ];
     let occurring = others.into_iter().filter(|(harm, _)| findings().any(|finding| finding.impact.harm == *harm));
     harms.extend(occurring.map(|(_, text)| text.to_owned()));
@@ -312,6 +317,16 @@ fn caveats(survey: &Survey, weaknesses: &[Weakness]) -> Vec<Sentence> {
         |weakness: &Weakness| Some(format!("{} may not be real: {}", weakness.name, policy_doubt(weakness, survey)?));
     let mut sentences =
         Vec::from_iter(weaknesses.iter().filter(|it| it.decides).find_map(doubt).map(|it| Label::Caveat.sentence(it)));
+    let is_excused = |it: &&Weakness| !it.decides && it.accepted.is_none() && is_about_margin(&it.main().impact.cause);
+    let excused: Vec<&Weakness> = weaknesses.iter().filter(is_excused).collect();
+    sentences.extend(excused.first().map(|first| {
+        let more = if excused.len() > 1 {
+            format!(" ({} in all)", counted(excused.len(), "thin margin"))
+        } else {
+            String::new()
+        };
+        Label::Caveat.sentence(format!("{}{more}", first.main().impact.explanation))
+    }));
     let is_unlisted =
         |finding: &&Finding| !weaknesses.iter().any(|it| it.decides && it.name == finding.impact.cause.name());
     let assumed: SortedSet<&str> = assumed_findings(survey).map(|finding| &finding.impact.root[..]).collect();

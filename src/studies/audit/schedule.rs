@@ -89,7 +89,7 @@ impl Case {
 
     /// Returns whether [`Case::sets`] lacks the node or workload to act on.
     pub fn needs_target(&self) -> bool {
-        matches!(self.first.scope, Scope::Node | Scope::Rollout)
+        matches!(self.first.scope, Scope::Node | Scope::Rollout) || self.first.uses_up_margin()
     }
 
     /// Returns whether the case can have an effect on the nodes of `scope`, which is false if there are none.

@@ -5,12 +5,13 @@ use super::findings::{self, Finding};
 use super::harm::{Impact, Outcome};
 use super::progress::{AuditPhase, Progress};
 use super::schedule::{Case, FIRST_PLACEMENTS, PlannedRun, SCREENED_PLACEMENTS, Schedule};
-use super::{dropped_requests, follow_up, lost_data, naming, node_batches};
+use super::{dropped_requests, follow_up, lost_data, margins, naming, node_batches};
 use crate::run_source::with_metric_collection;
 use crate::studies::cluster_incidents::{
     Event, InstancesInUse, Kind, Placement, SCENARIO, Scope, ZONE_OUTAGE, draw_placements, groups_with_nodes,
     incidents_of, rollout_of, running_workloads,
 };
+use crate::studies::margins::Margin;
 use crate::studies::{Runner, Source};
 use crate::trial::{Task, default_test_count};
 use reports::internal::audit::Harm;
@@ -36,6 +37,8 @@ pub(super) struct Cluster {
     /// For each workload, the node groups and NodePools that can run its pods.
     pub fitting_groups: Vec<Vec<usize>>,
     pub cases: Vec<Case>,
+    /// The margins of memory and startup time, the thinnest first.
+    pub margins: Vec<Margin>,
     /// The zones that a fault with `zone=every` affects in turn.
     pub zones: Vec<ZoneId>,
 }
@@ -105,9 +108,10 @@ impl Cluster {
         let zone_outage = source.model_variation(SCENARIO, &[&changes[..], &[ZONE_OUTAGE.to_owned()]].concat())?;
         let zones = zone_outage.in_every_zone().iter().filter_map(|(_, model)| model.struck_zone()).collect();
         let graph = ServiceGraph::of(&model);
-        let cases = Case::all(&incidents_of(&model, &graph));
+        let (mut cases, margins) = (Case::all(&incidents_of(&model, &graph)), Margin::all(&model));
+        cases.extend(margins::incidents(&margins).map(|first| Case { first, second: None }));
         let (audiences, fitting_groups) = (Audience::of_all(&model, &graph), sim_eks::fitting_groups(&model));
-        Ok(Cluster { changes, model: Arc::new(model), graph, audiences, fitting_groups, cases, zones })
+        Ok(Cluster { changes, model: Arc::new(model), graph, audiences, fitting_groups, cases, margins, zones })
     }
 
     pub fn audience_of(&self, service: &str) -> Audience {
@@ -153,6 +157,11 @@ impl Cluster {
 }
 
 impl Simulator<'_> {
+    /// Returns `None` if the cluster rejects the run's settings.
+    pub fn simulate_one(&self, cluster: &Cluster, run: &PlannedRun) -> Result<Option<Outcome>, StudyError> {
+        Ok(self.simulate(cluster, &[run], &|| {})?.ok().and_then(|mut batch| batch.outcomes.pop()))
+    }
+
     /// Simulates runs that have the same `sets`. Returns the problem instead if the cluster rejects those settings.
     fn simulate(
         &self,
@@ -225,6 +234,7 @@ impl Survey {
             survey.screen(&placements, simulator.placements, simulator)?;
             survey.follow_up(simulator)?;
         }
+        margins::add_findings(&mut survey, simulator)?;
         survey.dropped = [dropped_requests::findings(&survey), lost_data::findings(&survey)].concat();
         Ok(survey)
     }
@@ -235,7 +245,7 @@ impl Survey {
         let (cluster, is_first) = (&self.cluster.clone(), self.runs.is_empty());
         let disrupted: SortedSet<usize> = self.runs.iter().filter(|it| it.1.is_disrupted).map(|it| it.0.case).collect();
         let mut planned = Vec::new();
-        for (index, case) in cluster.cases.iter().enumerate() {
+        for (index, case) in cluster.cases.iter().enumerate().filter(|(_, case)| !case.first.uses_up_margin()) {
             let can_decide = self.rules.fails_on_pairs || !case.is_secondary();
             if is_first || can_decide && case.needs_screening(disrupted.contains(&index)) {
                 let schedule = Schedule::of(cluster, index, placements, count, simulator.is_exhaustive);

@@ -3,6 +3,7 @@
 use super::findings::Finding;
 use super::fixes::{Fixes, display_names};
 use super::harm::{EPHEMERAL_DATA, NO_FAILOVER, RootCause, WRITE_COPIES};
+use super::margins::is_about_margin;
 use super::naming::NODES_IN_ONE_ZONE;
 use super::survey::{Cluster, Survey};
 use super::weaknesses::Weakness;
@@ -49,6 +50,7 @@ pub(super) fn harm(Finding { impact, .. }: &Finding) -> String {
         Harm::StrandedPods => "stays Pending".to_owned(),
         Harm::LostRequests => "loses requests".to_owned(),
         Harm::LostData => "loses its data".to_owned(),
+        Harm::Restarts => "restarts".to_owned(),
     }
 }
 
@@ -77,9 +79,11 @@ pub(super) fn effect(weakness: &Weakness, survey: &Survey) -> String {
         }
         Harm::BlockedOperation if worst.is_blocked_by_webhook() => format!("the release of {services} fails"),
         Harm::StrandedPods => format!("{services} can have a pod that stays Pending indefinitely"),
+        Harm::BlockedOperation if is_about_margin(&main.impact.cause) => format!("new pods of {services} never start"),
         Harm::BlockedOperation => format!("{services} keeps the operation from finishing"),
         Harm::LostRequests => format!("requests to {services} fail"),
         Harm::LostData => format!("{services} starts again without its data"),
+        Harm::Restarts => format!("the containers of {services} restart"),
     };
     let chance = same.map(|finding| finding.chance).fold(0.0, f64::max);
     let likelihood =
@@ -145,6 +149,7 @@ fn why_not_searched(weakness: &Weakness, fixes: &Fixes) -> Option<String> {
         () if main.impact.cause.kind == EPHEMERAL_DATA => {
             return Some("give its data directory a PersistentVolumeClaim, or use a managed service".to_owned());
         }
+        () if !weakness.decides && is_about_margin(&main.impact.cause) => ", because the margin does not decide",
         () if main.is_background => ", because no public service is known to need it. Set its limit to make it count",
         () if main.rests_on_assumed_replicas => {
             return Some(format!("state its replica count, with --set deployments.{}.replicas=N", main.impact.root));
@@ -201,6 +206,14 @@ fn manual_fix(model: &Model, cause: &RootCause) -> Option<String> {
     if cause.kind == NO_FAILOVER {
         return Some(format!(
             "no setting changes that, so alert on failed writes to {object} and promote a replica by hand"
+        ));
+    }
+    if cause.kind == Cause::CrashLoop.name() {
+        return Some(format!("no setting explains it, so read the logs of {object} with kubectl logs --previous"));
+    }
+    if [Cause::OomKill, Cause::MemoryMargin].iter().any(|it| it.name() == cause.kind) {
+        return Some(format!(
+            "give {object} a memory request and limit above its peak usage, and nodes that are large enough for them"
         ));
     }
     if cause.kind == NODES_IN_ONE_ZONE {
@@ -277,7 +290,11 @@ pub(super) fn not_covered(survey: &Survey) -> Vec<String> {
         (is_upgrade_blocked, "the rest of a node upgrade after the drain that is blocked"),
         (has_self_managed, "more than one drain in a self-managed node group"),
         (cases.iter().all(|case| case.first.kind != Kind::CorrelatedFailure), "the loss of all nodes at once"),
-        (true, "slow or partial failures, bad releases, DaemonSet rollouts and the loss of two zones"),
+        (true, "slow or partial failures, DaemonSet rollouts and the loss of two zones"),
+        (
+            true,
+            "bad releases, expired or wrong credentials, and deletions outside a plan, which cause a large share of real incidents and cannot be foreseen",
+        ),
     ];
     gaps.extend(conditional.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));
     gaps

@@ -67,6 +67,7 @@ impl Diff<'_> {
                 "the {heading} is only {value} before the change and without a fault, which can hide regressions{why}"
             )
         }));
+        texts.extend(self.unjudged_margins_caveat());
         texts.extend(self.renamed_services_caveat().into_iter().chain(self.removed_services_caveat()));
         // An incident whose comparison stops early has fewer replications by design.
         let most_replications = rows.iter().map(|row| row.replications).filter(|count| *count > 0).max();

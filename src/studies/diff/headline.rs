@@ -127,6 +127,12 @@ impl Diff<'_> {
             MetricFinding::Better => Some("improves normal operation".to_owned()),
             _ => None,
         });
+        let margins = self.incidents.iter().zip(rows).find(|(it, _)| it.kind == IncidentKind::Margins);
+        clauses.extend(margins.and_then(|(_, row)| match row.most_severe_finding() {
+            MetricFinding::Worse | MetricFinding::Accepted => Some("leaves too little margin".to_owned()),
+            MetricFinding::Better => Some("restores a margin".to_owned()),
+            _ => None,
+        }));
         let counts = [
             (worse, "worse"),
             (count(MetricFinding::Accepted).0, "worse as accepted"),

@@ -105,6 +105,7 @@ impl Diff<'_> {
                 let accepted_names = Vec::from_iter(self.name_and_accept(incident, "", &mut line));
                 IncidentResult { lines: vec![line], accepted_names, ..IncidentResult::default() }
             }
+            _ if incident.kind == IncidentKind::Margins => self.compare_margins(incident),
             _ if !incident.needs_simulation() => IncidentResult::default(),
             [Ok(before), Ok(after)] => self.compare_before_and_after(incident, [before, after], screenings, runner)?,
             _ => self.run_without_comparison(incident, runner)?,

@@ -29,6 +29,8 @@ pub(super) enum IncidentKind {
     Derived,
     /// The workloads grow until the node autoscaler reaches its limit.
     ScaleOut,
+    /// Nothing is simulated. The margins of memory and startup time are compared.
+    Margins,
     /// The change is being applied to the running cluster, for example by a rolling update. This is compared with
     /// leaving the cluster unchanged. The value is an index into [`Comparison::transitions`].
     Transition(usize),
@@ -133,6 +135,7 @@ impl<'s> IncidentLoader<'s> {
             incidents.iter_mut().for_each(|it| it.is_unaffected |= it.models.iter().all(Result::is_ok));
         }
         incidents.extend(scenarios.of_sides.as_ref().and_then(|files| self.load_compared_scenario_files(files)));
+        incidents.extend(self.at_rest.as_ref().and_then(super::margins::incident));
         let transitions = self.comparison.transitions().iter().enumerate();
         incidents.extend(transitions.map(|(index, it)| transition_incident(index, it, self.source)));
         Ok(incidents)

@@ -66,6 +66,7 @@ pub(super) fn metrics_to_compare(
         IncidentKind::Derived => {
             downtime_metrics(sides).into_iter().filter(is_edited).chain(blocked_drain_metrics(models)).collect()
         }
+        IncidentKind::Margins => Vec::new(),
         IncidentKind::ScaleOut => vec![Metric::new("pods.pending.end", FLOOR_PODS)],
         IncidentKind::Transition(_) => outage_metrics(sides),
     };

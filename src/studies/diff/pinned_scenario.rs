@@ -110,7 +110,7 @@ impl PinnedScenario {
             IncidentKind::Derived => model
                 .objectives
                 .retain(|it| ![SERVICES_OVER_LIMIT, "traffic.availability"].contains(&it.measure.as_str())),
-            IncidentKind::Fault | IncidentKind::Transition(_) => {}
+            IncidentKind::Fault | IncidentKind::Margins | IncidentKind::Transition(_) => {}
         }
         Ok(model)
     }

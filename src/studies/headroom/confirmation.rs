@@ -13,7 +13,7 @@ use sim_study::StudyError;
 use std::sync::Arc;
 
 /// The most pods that are simulated. A larger cluster is judged by arithmetic alone.
-const PODS_MAX: u64 = 20_000;
+pub(super) const PODS_MAX: u64 = 20_000;
 /// The most growth factors that are simulated, in addition to today and the growth that is asked for.
 const ATTEMPTS_MAX: usize = 7;
 /// The ratio between a growth that works and one that fails at which the search ends.

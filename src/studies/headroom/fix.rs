@@ -35,7 +35,7 @@ pub(super) fn for_limit(study: &Headroom<'_>, nearest: &Limit, limits: &[Limit],
     }
     // Room for twice the growth is enough, unless more is asked for.
     let target = study.required_growth.max(2.0 * growth).min(study.horizon());
-    let needed = nearest.index.map_or(0.0, |index| study.data_plane_at(target).1[index].needed);
+    let needed = nearest.index.map_or(0.0, |index| study.usage_at(target)[index].needed);
     let (amount, groups) = ((needed * MARGIN).ceil() as u64, &study.model.cluster.node_groups);
     let (text, sets) = match kind {
         Kind::NodeGroup(index) => {
@@ -79,6 +79,14 @@ pub(super) fn for_limit(study: &Headroom<'_>, nearest: &Limit, limits: &[Limit],
             (format!("Run {amount} replicas of CoreDNS, each on its own node"), Vec::new())
         }
         Kind::FargateLaunches => ("Run the short-lived pods on nodes instead of Fargate".to_owned(), Vec::new()),
+        Kind::ServiceLoad => (
+            format!(
+                "Give each pod {:.0} % more CPU or workers for the {}",
+                100.0 * (target / growth * MARGIN - 1.0),
+                nearest.today.name
+            ),
+            Vec::new(),
+        ),
         _ => return None,
     };
     let is_valid = study.source.model(Headroom::SCENARIO, &[&study.sets[..], &sets].concat()).is_ok();

@@ -31,6 +31,8 @@ pub(super) enum Kind {
     EtcdSize,
     PodCreation,
     PodScheduling,
+    /// The CPU or the workers of a workload that keeps its replicas.
+    ServiceLoad,
 }
 
 /// Where the demand on a limit comes from.
@@ -92,6 +94,7 @@ impl Kind {
             Kind::EtcdSize => "etcd-size",
             Kind::PodCreation => "pod-creation",
             Kind::PodScheduling => "pod-scheduling",
+            Kind::ServiceLoad => "service-load",
         }
     }
 

@@ -3,8 +3,11 @@
 use super::control_plane::{self, ETCD_DAYS_MIN, EtcdOutlook};
 use super::limit::{Kind, Limit};
 use super::replay::{Replay, SLO_SECONDS};
+use super::services::{self, ServiceMargin};
 use super::tiers::TierReach;
 use super::{Headroom, fix};
+use crate::studies::advice::remedy_for_margin;
+use crate::studies::margins::{Margin, unjudged_resources};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
 use reports::internal::{Label, TIER_LABEL};
 use reports::{Cell, Column, Detail, Row, Sentence, StudyResult, set_flags, show_value, significant};
@@ -12,6 +15,7 @@ use serde_json::{Value, json};
 use sim_eks::internal::RequestStream;
 use sim_eks::plan::WorkloadCall;
 use sim_eks::quantity::{Tier, counted};
+use sim_kernel::internal::CompactSort;
 use sim_study::{Unit, VerdictStatus};
 
 /// The number of limits in the short table: at least the first figure, and at most the second.
@@ -43,20 +47,27 @@ fn format_days(days: f64) -> String {
     counted((days * per_day) as usize, unit)
 }
 
-fn format_percent(fraction: f64) -> String {
+pub(super) fn format_percent(fraction: f64) -> String {
     if fraction < 0.005 { "< 1 %".to_owned() } else { format!("{:.0} %", fraction * 100.0) }
 }
 
 pub(super) fn build_result(
     study: &Headroom<'_>,
     limits: &[Limit],
+    margins: &[ServiceMargin],
     tiers: &[TierReach],
     empty: StudyResult,
 ) -> StudyResult {
     let size = study.data_plane_at(1.0).0;
     let etcd = control_plane::etcd_outlook(&study.model, study.tier(), size);
     let nearest = limits.iter().find(|limit| limit.is_known() && limit.breaks_at.is_some());
-    let (verdict, headline) = conclusion(study, limits, nearest, etcd);
+    let (verdict, headline) = match (conclusion(study, limits, nearest, etcd), services::first_failure(study, margins))
+    {
+        ((_, growth), Some(failure)) => {
+            (VerdictStatus::Missed, format!("A service has no margin left: {failure}. {growth}"))
+        }
+        (conclusion, None) => conclusion,
+    };
     let fix = nearest.and_then(|nearest| fix::for_limit(study, nearest, limits, tiers));
     let (streams, demand) = control_plane::demand(&study.model, study.tier(), size);
     let is_load_known = control_plane::is_load_known(&study.model);
@@ -73,6 +84,10 @@ pub(super) fn build_result(
         text,
         outcome: None,
     }));
+    let thinnest = margins.first().filter(|it| it.is_missed);
+    sentences.extend(thinnest.and_then(|it| remedy_for_margin(&study.model, &it.margin)).map(|remedy| {
+        Label::Fix.sentence(format!("To widen the margin, {}. Try it with {}", remedy.name, set_flags(&remedy.sets)))
+    }));
     sentences.extend(fix.iter().map(|fix| {
         let reach =
             fix.next_limit.map(|growth| format!(", to reach about {}", format_factor(growth))).unwrap_or_default();
@@ -83,17 +98,21 @@ pub(super) fn build_result(
     }));
     sentences.extend(next_command(study, nearest).map(|command| Label::NextStep.sentence(command)));
     sentences.extend(busiest.as_ref().map(|busiest| Label::PeakLoad.sentence(describe_load(study, &streams, busiest))));
-    sentences.extend(describe_unmeasured(limits, etcd).map(|text| Label::InputToVerify.sentence(text)));
+    sentences.extend(describe_unmeasured(study, limits, margins, etcd).map(|text| Label::InputToVerify.sentence(text)));
     let named = json!({
         "growth": nearest.and_then(|limit| limit.breaks_at),
         "required_growth": study.required_growth,
         "horizon": study.horizon(),
         "limits": limits.iter().map(limit_json).collect::<Vec<_>>(),
+        "margins": margins.iter().map(|it| it.to_json(&study.model)).collect::<Vec<_>>(),
         "etcd_days": if let EtcdOutlook::FullInDays(days) = etcd { Some(days) } else { None },
         "busiest_client": busiest.map(|(name, share)| json!({ "name": name, "cpu_share": share })),
         "cheapest_tier": cheapest.map(|tier| tier.tier.to_string()),
         "fix": fix.map(|fix| json!({ "name": fix.text, "set": fix.sets, "growth": fix.next_limit })),
     });
+    let mut rows = limit_rows(study, limits, etcd);
+    rows.extend(margins.iter().map(|it| it.row(&study.model)));
+    rows.compact_sort_by_key(|row| (row.is_minor, row.outcome != Some(VerdictStatus::Missed)));
     let columns = [("used", "used"), ("breaks_at", "breaks at"), ("effect", "what happens")];
     StudyResult {
         title: format!("Headroom of {}", study.model.cluster.name),
@@ -102,7 +121,7 @@ pub(super) fn build_result(
         named: [("headroom".to_owned(), named)].into(),
         heading: "limit".to_owned(),
         columns: columns.map(|(name, heading)| Column::new(name, heading)).into(),
-        rows: limit_rows(study, limits, etcd),
+        rows,
         details: [tiers_table(study, tiers)]
             .into_iter()
             .chain(today.map(|today| load_table(&streams, today)))
@@ -263,7 +282,7 @@ fn describe_tiers(study: &Headroom<'_>, tiers: &[TierReach]) -> Option<String> {
 
 fn next_command(study: &Headroom<'_>, nearest: Option<&Limit>) -> Option<String> {
     let (growth, kind) = (nearest?.breaks_at?, nearest?.today.kind);
-    if kind == Kind::ApiSeats && !nearest?.is_confirmed {
+    if kind == Kind::ServiceLoad || kind == Kind::ApiSeats && !nearest?.is_confirmed {
         return None;
     }
     let mut sets = study.sets.clone();
@@ -287,7 +306,15 @@ fn describe_load(study: &Headroom<'_>, streams: &[RequestStream], (name, share):
 }
 
 /// Names what was not judged for lack of a measurement, and how to get it.
-fn describe_unmeasured(limits: &[Limit], etcd: EtcdOutlook) -> Option<String> {
+fn describe_unmeasured(
+    study: &Headroom<'_>,
+    limits: &[Limit],
+    margins: &[ServiceMargin],
+    etcd: EtcdOutlook,
+) -> Option<String> {
+    let margins: Vec<Margin> = margins.iter().map(|it| it.margin.clone()).collect();
+    let unjudged = unjudged_resources(&study.model, &margins).filter(|_| study.has_own_pods());
+    let unjudged = unjudged.map(|resources| format!("{resources} margins"));
     let lacks = |kind: Kind| limits.iter().any(|limit| limit.today.kind == kind && !limit.is_known());
     let topics = [
         (lacks(Kind::ApiCpu), "API load"),
@@ -296,10 +323,13 @@ fn describe_unmeasured(limits: &[Limit], etcd: EtcdOutlook) -> Option<String> {
         (lacks(Kind::Subnet), "subnet sizes"),
         (lacks(Kind::FargateVcpus), "the Fargate quota"),
         (lacks(Kind::CoreDns), "DNS load"),
+        (unjudged.is_some(), unjudged.as_deref().unwrap_or_default()),
     ];
     let names: Vec<&str> = topics.into_iter().filter(|(lacks, _)| *lacks).map(|(_, name)| name).collect();
     let advice = match () {
-        () if lacks(Kind::ApiCpu) || lacks(Kind::Subnet) => "ekssim snapshot measures the API and the subnets",
+        () if lacks(Kind::ApiCpu) || lacks(Kind::Subnet) || unjudged.is_some() => {
+            "ekssim snapshot measures the API, the subnets and the pods"
+        }
         () if etcd == EtcdOutlook::Unmeasured => "Add scrapes of /metrics that are a day apart",
         () => "The report says how to add them",
     };
@@ -335,7 +365,7 @@ fn fixed_size_caveat(study: &Headroom<'_>, limits: &[Limit]) -> Option<String> {
     let name = &limits.iter().find(stays)?.today.name;
     let horizon = format_factor(study.horizon());
     Some(format!(
-        "stores, singletons and add-ons keep their replicas, and their load is not judged. That is why this limit lasts until {horizon}: {name}"
+        "stores, singletons and add-ons keep their replicas, and their memory does not grow. That is why this limit lasts until {horizon}: {name}"
     ))
 }
 

@@ -111,6 +111,7 @@ fn cell_text(finding: &AuditFinding) -> String {
         Harm::LostRequests => "errors".to_owned(),
         Harm::StrandedPods => "Pending".to_owned(),
         Harm::LostData => "data".to_owned(),
+        Harm::Restarts => "restarts".to_owned(),
     }
 }
 

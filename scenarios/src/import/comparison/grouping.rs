@@ -51,7 +51,9 @@ pub(super) fn topics_of_edit(edit: &Edit) -> Vec<EditTopic> {
                 .collect();
         }
         ["network", "subnets", _, "node_addresses" | "available_addresses"] => EditTopic::PodPlacement,
-        [_, _, "observed_pods", ..] | [_, "observed_pods", ..] => EditTopic::PodPlacement,
+        [_, _, "observed_pods" | "container_history", ..] | [_, "observed_pods" | "container_history", ..] => {
+            EditTopic::PodPlacement
+        }
         ["cluster", "version"] | ["cluster", "node_groups", _, "version"] | [EKSCTL_KEY, "metadata", "version"] => {
             EditTopic::KubernetesVersion
         }

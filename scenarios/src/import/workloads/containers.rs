@@ -284,6 +284,11 @@ impl Port {
 }
 
 impl Probe {
+    /// Returns the longest startup time that stays below the failure threshold, as `Probe::start_allowance` does.
+    pub fn allowance_s(&self) -> u64 {
+        self.initial_delay.saturating_add(self.period.saturating_mul(self.failure_threshold - 1))
+    }
+
     /// Reads a probe. As in Kubernetes, a field that is 0 gets its default value.
     fn read(container: FieldCursor<'_>, field: &str) -> Option<Probe> {
         let probe = container.get(field).filter(|probe| !probe.is_empty())?;

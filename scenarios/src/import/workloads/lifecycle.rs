@@ -10,7 +10,7 @@ use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 
 /// The default termination grace period, in seconds. Source: kubernetes/kubernetes, pkg/apis/core/v1/defaults.go.
-const DEFAULT_GRACE_PERIOD_S: u64 = 30;
+pub(super) const DEFAULT_GRACE_PERIOD_S: u64 = 30;
 
 /// The assumed run time of an init container, in seconds. Most init containers only wait for a service or copy a file.
 const ASSUMED_INIT_RUN_TIME_S: u64 = 1;

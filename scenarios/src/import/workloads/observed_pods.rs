@@ -2,6 +2,7 @@
 //! pod template.
 
 use super::buffered_diagnostics::BufferedDiagnostics;
+use super::container_history::{CRASH_LOOP_RESTARTS_MIN, ContainerStatus};
 use super::field_cursor::FieldCursor;
 use super::pod::Pod;
 use super::registry::{
@@ -17,9 +18,6 @@ use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 const CONTAINER_FAILURE_REASONS: [&str; 5] =
     ["CrashLoopBackOff", "ImagePullBackOff", "ErrImagePull", "CreateContainerConfigError", "InvalidImageName"];
 
-/// An unready container with this many restarts is assumed to be crash-looping.
-const CRASH_LOOP_RESTART_THRESHOLD: u64 = 3;
-
 /// A pod in a cluster dump.
 #[derive(Clone, Debug)]
 pub(super) struct ObservedPod {
@@ -32,6 +30,7 @@ pub(super) struct ObservedPod {
     is_pending: bool,
     /// The names of the PersistentVolumeClaims that the pod mounts.
     pub volume_claims: Vec<String>,
+    pub containers: Vec<ContainerStatus>,
 }
 
 impl ObservedPod {
@@ -42,7 +41,7 @@ impl ObservedPod {
             status.text("state.waiting.reason").is_some_and(|reason| CONTAINER_FAILURE_REASONS.contains(&reason))
         };
         let is_restarting = |status: &FieldCursor<'_>| {
-            status.flag("ready") == Some(false) && status.count("restartCount") >= Some(CRASH_LOOP_RESTART_THRESHOLD)
+            status.flag("ready") == Some(false) && status.count("restartCount") >= Some(CRASH_LOOP_RESTARTS_MIN)
         };
         let mut statuses = object.items("status.containerStatuses");
         ObservedPod {
@@ -53,6 +52,7 @@ impl ObservedPod {
                 || object.items("status.initContainerStatuses").any(|status| is_waiting(&status)),
             is_pending: object.text("status.phase") == Some("Pending"),
             volume_claims: pod.volumes.claims.iter().map(|(name, _)| name.clone()).collect(),
+            containers: ContainerStatus::read_all(object, pod),
         }
     }
 }

@@ -15,6 +15,7 @@ use super::storage::Volumes;
 use super::traffic::TrafficControllerInfo;
 use super::traffic_settings::{TrafficSettings, read_traffic_settings};
 use crate::diagnostics::Impact;
+use crate::heap::MaxHeap;
 use crate::scenario::table_builder::Table;
 use crate::scenario::tree::{Line, Node};
 use sim_eks::quantity::parse_duration;
@@ -30,6 +31,8 @@ pub(super) struct Pod {
     pub requests: PodRequests,
     pub labels: Labels,
     pub containers: Containers,
+    /// The maximum heap size of each container that has one, by name.
+    pub max_heaps: SortedMap<String, MaxHeap>,
     pub node_constraints: NodeConstraints,
     pub inter_pod_constraints: InterPodConstraints,
     pub volumes: Volumes,
@@ -127,6 +130,7 @@ impl Pod {
             volumes: Volumes::read(pod, spec),
             mesh_annotations: mesh_annotations(pod),
             observed_pods: Vec::new(),
+            max_heaps: super::container_history::max_heaps(spec),
             has_passed_admission: is_pod
                 && (owner.is_some() || pod.at("status.phase").or(spec.get("nodeName")).is_some()),
             is_changed_by_later_manifest: false,

@@ -3,6 +3,7 @@
 
 use super::aggregated_notes::AggregatedNotes;
 use super::buffered_diagnostics::{BufferedDiagnostics, display_name};
+use super::container_history::{self, ContainerStatus};
 use super::containers::TargetPort;
 use super::disruption_budgets::DisruptionBudgets;
 use super::field_cursor::FieldCursor;
@@ -48,6 +49,8 @@ struct RuntimeClass {
 pub(super) struct PodTemplateContext {
     pub observed_pods: ObservedPods,
     pub namespaces: Namespaces,
+    /// The latest time that the input states, in seconds since 1970.
+    pub latest_time: Option<i64>,
     storage: StorageObjects,
     limit_ranges: LimitRanges,
     runtime_classes: SortedMap<String, RuntimeClass>,
@@ -115,6 +118,9 @@ impl PodTemplateContext {
     /// to the `affinity` module. Returns the entries of the scenario list `volume_claims`.
     pub fn finish(&mut self, registry: &mut WorkloadRegistry, diagnostics: &mut Diagnostics) -> Vec<Table> {
         add_job_name_labels(registry);
+        let pods = registry.workloads.values().flat_map(|workload| &workload.pod.observed_pods);
+        let times = pods.flat_map(|pod| &pod.containers).filter_map(ContainerStatus::latest_time);
+        self.latest_time = self.latest_time.max(times.max());
         let names: Vec<String> =
             registry.workloads.keys().map(|key| registry.name_in_scenario(key).to_owned()).collect();
         let mut binder = VolumeBinder::new(&self.storage, &self.node_zones, &mut self.notes);
@@ -188,6 +194,9 @@ impl PodTemplateContext {
         {
             pod.diagnostics
                 .warn(line, format!("its nodeName {node} is not a node in the input, so its pods stay Pending"));
+        }
+        if key.kind != WorkloadKind::Job {
+            container_history::write(pod, self.latest_time);
         }
         let has_replicas = matches!(key.kind, WorkloadKind::Deployment | WorkloadKind::StatefulSet);
         if has_replicas && observed_pods::write_pod_placement(pod, |node| self.node_zones.contains_key(node)) > 0 {

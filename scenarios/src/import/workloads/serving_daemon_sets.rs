@@ -68,6 +68,7 @@ fn serving_pod(template: &Pod) -> Pod {
         inter_pod_constraints: Default::default(),
         volumes: Default::default(),
         observed_pods: Vec::new(),
+        max_heaps: template.max_heaps.clone(),
         is_changed_by_later_manifest: false,
         main_container_settings: Default::default(),
         operator_settings: Vec::new(),

@@ -4,15 +4,19 @@ use sim_eks::quantity::Date;
 
 /// Returns the seconds from `from` to `to`, or `None` if `to` is earlier or either is invalid.
 pub(super) fn seconds_between(from: &str, to: &str) -> Option<u64> {
-    let (from_day, from) = parse_timestamp(from)?;
-    let (to_day, to) = parse_timestamp(to)?;
-    u64::try_from(to_day.days_since(from_day) * 86_400 + to - from).ok()
+    u64::try_from(epoch_seconds(to)? - epoch_seconds(from)?).ok()
+}
+
+/// Returns the seconds since 1970.
+pub(super) fn epoch_seconds(text: &str) -> Option<i64> {
+    let (day, seconds) = parse_timestamp(text)?;
+    Some(day.days_since("1970-01-01".parse().ok()?) * 86_400 + seconds)
 }
 
 /// Parses a timestamp into its date and the seconds since midnight. The API server writes all times in UTC.
 fn parse_timestamp(text: &str) -> Option<(Date, i64)> {
     let (day, time) = text.trim_end_matches('Z').split_once('T')?;
-    let mut parts = time.split([':', '.']).map(|part| part.parse::<i64>().ok());
+    let mut parts = time.split([':', '.']).map(|part| part.parse::<u8>().ok().map(i64::from));
     let mut next = || parts.next().flatten();
     Some((day.parse().ok()?, next()? * 3_600 + next()? * 60 + next()?))
 }

@@ -1,7 +1,7 @@
 //! The keys for measurements from the real cluster.
 
 use super::IfAbsent::{Default, Derived, Required};
-use super::ValueType::{Count, Cpu, Duration, Memory, OneOf, Tables, Text, Texts};
+use super::ValueType::{Count, Cpu, Duration, Memory, OneOf, Tables, Text, TextMap, Texts};
 use super::{COUNT_MAX, IfAbsent, Key, TableSchema, key};
 
 /// The keys that this module adds to the top level of a scenario.
@@ -37,6 +37,13 @@ static WORKLOAD_MEASUREMENTS: TableSchema = TableSchema {
         key("peak_cpu", Cpu, NOT_MEASURED, "The highest CPU usage of all pods together."),
         key("memory", Memory, NOT_MEASURED, "The mean memory working set of one pod."),
         key("peak_memory", Memory, NOT_MEASURED, "The highest memory working set of one pod."),
+        key("container_memory", TextMap, NOT_MEASURED, "The highest working set of each container: { app = \"1Gi\" }."),
+        key(
+            "ready_after",
+            Duration,
+            NOT_MEASURED,
+            "The time from a container's start until it is Ready, if that is longer than its startup or liveness probe allows.",
+        ),
         key("latency_mean", Duration, NOT_MEASURED, "The mean latency of its requests."),
         key("p50", Duration, NOT_MEASURED, "Their median latency."),
         key("p95", Duration, NOT_MEASURED, "Their 95th percentile latency."),

@@ -313,6 +313,8 @@ const AUTOSCALER_POD_KEYS: &[Key] = &[
     deployment_key("timed_tolerations"),
     deployment_key("safe_to_evict"),
     deployment_key("observed_pods"),
+    deployment_key("container_history"),
+    deployment_key("memory_limit"),
     deployment_key("priority"),
     deployment_key("image"),
     deployment_key("image_size"),

@@ -16,7 +16,7 @@ pub(super) const TOP_LEVEL_KEYS: &[Key] = &[key(
 /// The keys that this module adds to a Deployment or StatefulSet.
 pub(super) const DEPLOYMENT_KEYS: &[Key] = keys![
     COMMON_TEMPLATE_KEYS,
-    [HOST_NETWORK, PRIVILEGED, VOLUME_CLAIMS, VOLUME_ZONES, OBSERVED_PODS, STARTUP_PROBE].as_slice()
+    [HOST_NETWORK, PRIVILEGED, VOLUME_CLAIMS, VOLUME_ZONES, OBSERVED_PODS, CONTAINER_HISTORY, STARTUP_PROBE].as_slice()
 ];
 
 /// The keys that this module adds to a Job.
@@ -24,7 +24,15 @@ pub(super) const JOB_KEYS: &[Key] =
     keys![[LABELS, HOST_NETWORK, PRIVILEGED, VOLUME_CLAIMS].as_slice(), COMMON_TEMPLATE_KEYS];
 
 /// The keys that this module adds to a DaemonSet.
-pub(super) const DAEMON_SET_KEYS: &[Key] = keys![[DAEMON_SET_NAMESPACE, LABELS].as_slice(), COMMON_TEMPLATE_KEYS];
+pub(super) const DAEMON_SET_KEYS: &[Key] =
+    keys![[DAEMON_SET_NAMESPACE, LABELS, CONTAINER_HISTORY].as_slice(), COMMON_TEMPLATE_KEYS];
+
+const CONTAINER_HISTORY: Key = key(
+    "container_history",
+    Tables(&CONTAINER_HISTORY_TABLE),
+    Derived("none"),
+    "How the containers have started and failed in the real cluster. Their margins follow from it.",
+);
 
 const STARTUP_PROBE: Key = key(
     "startup_probe",
@@ -394,5 +402,42 @@ static OBSERVED_PODS_TABLE: TableSchema = TableSchema {
             "The node of each pod above that has not started yet. Such a pod runs only if it gets an IP address.",
         ),
         key("pending", Count(0, COUNT_MAX), Default("0"), "The number of Pending pods that have no node."),
+    ],
+};
+
+static CONTAINER_HISTORY_TABLE: TableSchema = TableSchema {
+    description: "How one container has started and failed in the real cluster.",
+    keys: &[
+        key("name", Text, Required, "The container's name."),
+        key("main", Flag, Default("false"), "Whether this container runs the application."),
+        key(
+            "fixed_heap",
+            Flag,
+            Default("false"),
+            "Whether its runtime has a maximum heap size, so that memory usage near the limit is no weakness by itself.",
+        ),
+        key("oom_killed", Count(0, COUNT_MAX), Default("0"), "The number of pods in which it was recently OOM-killed."),
+        key("oom_limit", Memory, Derived("no limit"), "Its memory limit at that time."),
+        key(
+            "probe_killed",
+            Count(0, COUNT_MAX),
+            Default("0"),
+            "The number of pods in which a probe keeps killing it before it has started.",
+        ),
+        key(
+            "crash_looping",
+            Count(0, COUNT_MAX),
+            Default("0"),
+            "The number of pods in which it keeps crashing for another reason.",
+        ),
+        key("exit_code", Count(0, 255), Derived("not known"), "The exit code of the last such crash."),
+        key("restarts", Count(0, COUNT_MAX), Default("0"), "The highest restart count of the failing pods."),
+        key(
+            "startup",
+            Duration,
+            Derived("not known"),
+            "The median time from its start until it answered its probe. It is the default of answers_after.",
+        ),
+        key("slowest_startup", Duration, Derived("startup"), "The longest such time."),
     ],
 };

@@ -2,6 +2,7 @@
 //! the container has finished starting.
 
 use super::WorkloadTable;
+use super::container_history::observed_startup;
 use super::grouped_notes::GroupedNotes;
 use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::traffic::values::{HOUR, SECOND};
@@ -16,8 +17,7 @@ const SLOW_STARTUP_WARNING: &str = "a probe kills new pods before they have star
 const UNKNOWN_STARTUP_TIME_NOTE: &str = "no input file has the container's startup time, so it is assumed to be shorter than its startup or liveness probe allows";
 
 /// Adds the startup and liveness probes to each workload's main container. The containers must already be in the model.
-pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mut Model, errors: &Errors) {
-    let may_be_cpu_starved = file.has("traffic") || model.uses_cpu();
+pub(super) fn resolve(workloads: &[WorkloadTable<'_>], model: &mut Model, errors: &Errors) {
     let (mut notes, mut unknown_startup_times) = (GroupedNotes::default(), Vec::new());
     for table in workloads.iter().filter(|table| table.list_key == "deployments") {
         let Some(index) = table.deployment_index else { continue };
@@ -42,20 +42,14 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
                 subject,
             );
         }
-        // Store the container and its probes in the pod template only if a probe could kill the container. Otherwise
-        // the probes have no effect on the simulation.
-        if startup > allowed
-            || may_be_cpu_starved
-            || ["startup_cpu", "startup_probe"].iter().any(|key| table.fields.has(key))
-        {
-            table.update_workloads(model, |workload| {
-                let containers = &mut workload.template.containers;
-                match containers.iter_mut().find(|container| container.is_main) {
-                    Some(listed) => listed.clone_from(&main),
-                    None => containers.push(main.clone()),
-                }
-            });
-        }
+        // Without a startup time, the probes have no effect on the simulation and leave no known margin.
+        table.update_workloads(model, |workload| {
+            let containers = &mut workload.template.containers;
+            match containers.iter_mut().find(|container| container.is_main) {
+                Some(listed) => listed.clone_from(&main),
+                None => containers.push(main.clone()),
+            }
+        });
     }
     unknown_startup_times.compact_sort();
     for (allowed, name, place) in unknown_startup_times {
@@ -74,7 +68,7 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
 fn startup_duration(fields: &Fields, cpu_limit: Option<u64>) -> Option<SimDuration> {
     let work = fields.duration("startup_cpu").map(|work| (*work).min(HOUR));
     let throttled = work.zip(cpu_limit).map(|(work, limit)| work.scaled(1000.0 / limit.max(1) as f64));
-    fields.duration("answers_after").copied().or(work).max(throttled)
+    fields.duration("answers_after").copied().or(work).or_else(|| observed_startup(fields)).max(throttled)
 }
 
 /// Builds the one container that is assumed for a workload without a `containers` key.

@@ -61,6 +61,12 @@ pub(super) fn measurements_table(
         usage::rounded_pod_count(usage).into_iter().for_each(|pods| _ = table.set_integer("pods", line, pods));
         set_mean_and_peak(&mut table, "cpu", usage.cpu_cores.as_ref(), format_cores);
         set_mean_and_peak(&mut table, "memory", usage.pod_memory_bytes.as_ref(), format_memory);
+        let containers = usage.container_memory_bytes.iter().filter(|_| usage.container_memory_bytes.len() > 1);
+        table.set_text_map("container_memory", line, containers.map(|(name, it)| (name.clone(), format_memory(*it))));
+        let startup = usage::Startup::estimate(workload, &usage.startup_seconds);
+        if let Some(startup) = startup.filter(|it| it.ready_after_s > it.answers_after_s) {
+            table.set_text("ready_after", line, format_seconds(startup.ready_after_s));
+        }
     }
     measurements
         .node_and_pod_fraction

@@ -157,8 +157,8 @@ pub(super) fn write_workload_usage(
     if workload.list_key == DEPLOYMENTS {
         write_memory(workload, usage, &mut table, findings);
         write_replicas(workload, usage, &mut table, findings);
-        if let Some(time) = startup_seconds(workload, &usage.startup_seconds) {
-            table.set_text("answers_after", line, format_seconds(time));
+        if let Some(startup) = Startup::estimate(workload, &usage.startup_seconds) {
+            table.set_text("answers_after", line, format_seconds(startup.answers_after_s));
         }
     }
     editor.set_measured_values(&mut workload.table, table);
@@ -201,30 +201,40 @@ fn write_replicas(workload: &Workload, usage: &Usage, table: &mut Table, finding
     }
 }
 
-/// Estimates the seconds from a container's start until it responds to probes. Returns `None` if the estimate does not
-/// exceed the readiness probe's initial delay. In that case the container may have been ready earlier, and the
-/// measurement shows only the delay.
-///
-/// The measured time runs from scheduling to readiness. The sandbox creation, the init containers and the wait for the
-/// next probe are subtracted, because the simulation adds them again. The lower quartile of the measurements is used to
-/// exclude image pulls: the fastest starts probably had a cached image.
-fn startup_seconds(workload: &Workload, sorted_startup_seconds: &[f64]) -> Option<f64> {
-    let duration = |table: &Item, key: &str| Some(parse_duration(table.text(key)?).ok()?.as_secs_f64());
-    let declared = &workload.table;
-    let init_times = declared.list("init_containers").unwrap_or_default().iter().filter_map(|container| {
-        Some(parse_duration(super::inventory::scalar_text(container)?.split(' ').next()?).ok()?.as_secs_f64())
-    });
-    let delay = duration(declared, "readiness_initial_delay").unwrap_or(0.0);
-    let period = duration(declared, "readiness_period").unwrap_or(PROBE_PERIOD_SECONDS);
-    let simulated = Parameters::default().pod.sandbox_time.mean() + init_times.sum::<f64>() + period / 2.0;
-    let time = sorted_startup_seconds.get(sorted_startup_seconds.len().saturating_sub(1) / 4)? - simulated;
-    // The measured pods became ready, so their startup cannot have taken longer than the startup or liveness probe
-    // allows.
-    let in_main = |key: &str| workload.main_container().and_then(|main| main.get(key)).or_else(|| declared.get(key));
-    let allowed = in_main("startup_probe").or_else(|| in_main("liveness_probe")).map_or(f64::INFINITY, |probe| {
-        let failures = integer_value(probe, "failures").unwrap_or(PROBE_FAILURE_THRESHOLD).saturating_sub(1) as f64;
-        duration(probe, "initial_delay").unwrap_or(0.0)
-            + failures * duration(probe, "period").unwrap_or(PROBE_PERIOD_SECONDS)
-    });
-    (time > delay).then(|| time.min(allowed).min(3600.0).floor()).filter(|time| *time >= 1.0)
+/// The seconds from a container's start until it answers its startup or liveness probe, and until it is Ready.
+pub(super) struct Startup {
+    pub answers_after_s: f64,
+    pub ready_after_s: f64,
+}
+
+impl Startup {
+    /// Estimates the seconds from a container's start until it responds to probes. Returns `None` if the estimate does not
+    /// exceed the readiness probe's initial delay. In that case the container may have been ready earlier, and the
+    /// measurement shows only the delay.
+    ///
+    /// The measured time runs from scheduling to readiness. The sandbox creation, the init containers and the wait for the
+    /// next probe are subtracted, because the simulation adds them again. The lower quartile of the measurements is used to
+    /// exclude image pulls: the fastest starts probably had a cached image.
+    pub fn estimate(workload: &Workload, sorted_startup_seconds: &[f64]) -> Option<Startup> {
+        let duration = |table: &Item, key: &str| Some(parse_duration(table.text(key)?).ok()?.as_secs_f64());
+        let declared = &workload.table;
+        let init_times = declared.list("init_containers").unwrap_or_default().iter().filter_map(|container| {
+            Some(parse_duration(super::inventory::scalar_text(container)?.split(' ').next()?).ok()?.as_secs_f64())
+        });
+        let delay = duration(declared, "readiness_initial_delay").unwrap_or(0.0);
+        let period = duration(declared, "readiness_period").unwrap_or(PROBE_PERIOD_SECONDS);
+        let simulated = Parameters::default().pod.sandbox_time.mean() + init_times.sum::<f64>() + period / 2.0;
+        let time = sorted_startup_seconds.get(sorted_startup_seconds.len().saturating_sub(1) / 4)? - simulated;
+        // The measured pods became ready, so their startup cannot have taken longer than the startup or liveness probe
+        // allows.
+        let in_main =
+            |key: &str| workload.main_container().and_then(|main| main.get(key)).or_else(|| declared.get(key));
+        let allowed = in_main("startup_probe").or_else(|| in_main("liveness_probe")).map_or(f64::INFINITY, |probe| {
+            let failures = integer_value(probe, "failures").unwrap_or(PROBE_FAILURE_THRESHOLD).saturating_sub(1) as f64;
+            duration(probe, "initial_delay").unwrap_or(0.0)
+                + failures * duration(probe, "period").unwrap_or(PROBE_PERIOD_SECONDS)
+        });
+        let [answers_after_s, ready_after_s] = [time.min(allowed), time].map(|time| time.min(3600.0).floor());
+        (time > delay && answers_after_s >= 1.0).then_some(Startup { answers_after_s, ready_after_s })
+    }
 }

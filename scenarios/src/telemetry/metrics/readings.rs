@@ -77,6 +77,10 @@ pub(super) fn usage_by_workload(
             let (name, kind) = owning_workload(pod, declared);
             let (usage, _) = samples.entry(name.clone()).or_insert_with(|| (Usage::new(reading.source), Vec::new()));
             usage.kind = kind.map(str::to_owned);
+            for (container, used) in containers.iter().filter(|(container, _)| !container.is_empty()) {
+                let highest = usage.container_memory_bytes.entry(container.clone()).or_default();
+                *highest = highest.max(used.bytes);
+            }
             now.entry(name).or_default().add_pod(containers);
         }
         for (name, sample) in now {

@@ -19,6 +19,7 @@ impl Usage {
             throttled_fraction: None,
             pod_memory_bytes: None,
             container_cpu_cores: SortedMap::new(),
+            container_memory_bytes: SortedMap::new(),
             startup_seconds: Vec::new(),
         }
     }

@@ -1,8 +1,8 @@
 //! Telemetry of the workloads in the real cluster.
 //!
-//! The simulation does not read these measurements, so they are not part of the model's hash. They have three uses: to
-//! compare simulated values with measured ones, to warn when the two differ, and to raise the scenario's load to the
-//! measured peaks (`measured_load = "peak"`).
+//! The simulation does not read these measurements, so they are not part of the model's hash. They are used to
+//! compare simulated values with measured ones, to warn when the two differ, to raise the scenario's load to the
+//! measured peaks (`measured_load = "peak"`), and to compute the margins of services.
 
 use super::is_default;
 use serde::{Deserialize, Serialize};
@@ -20,6 +20,45 @@ pub struct Measurements {
     /// Whether the scenario runs with its own load or with the measured peak load; `None` if the scenario does not say.
     #[serde(skip_serializing_if = "is_default")]
     pub load: Option<MeasuredLoad>,
+    /// What is known about the starts and failures of each workload's containers, keyed like `workloads`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub containers: BTreeMap<String, Vec<ContainerHistory>>,
+    /// The account's EC2 quotas in vCPUs, by class of instance, such as `standard`, `g` or `spot-standard`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub ec2_quotas: BTreeMap<String, u64>,
+}
+
+/// How one container of a workload has started and failed in the real cluster.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct ContainerHistory {
+    /// The container's name.
+    pub name: String,
+    /// Whether the container runs the application.
+    pub is_main: bool,
+    /// Whether its runtime has a maximum heap size, and so stays near its memory limit by design.
+    pub has_fixed_heap: bool,
+    /// The number of pods in which it was recently OOM-killed.
+    pub oom_killed_pods: u32,
+    /// The highest memory limit of those containers, in MiB; `None` if they had none.
+    pub oom_limit_mib: Option<u64>,
+    /// The number of pods in which a probe keeps killing it before it has started.
+    pub probe_killed_pods: u32,
+    /// The number of pods in which it keeps crashing for another reason.
+    pub crash_looping_pods: u32,
+    /// The exit code of the last such crash.
+    pub exit_code: Option<u32>,
+    /// The highest restart count of the failing pods.
+    pub restarts: u32,
+    /// The longest time from its start until it answered its probe. After a kill, the real time is longer.
+    pub slowest_startup: Option<SimDuration>,
+    /// The number of the workload's pods that a kubelet has recently evicted. Only the main container has it.
+    pub evicted_pods: u32,
+    /// The resource that the last of those evictions lacked, such as `memory`. It is empty if unknown.
+    pub evicted_for: String,
+    /// The used and the allocatable MiB of the fullest node on which the workload exceeds its requests the most.
+    pub node_memory_mib: Option<[u64; 2]>,
 }
 
 /// The choice between simulating the load in the scenario and simulating the measured peak load.
@@ -59,6 +98,12 @@ pub struct MeasuredWorkload {
     /// The working set of one pod, in MiB.
     #[serde(skip_serializing_if = "is_default")]
     pub memory_mib: MeanAndPeak,
+    /// The highest working set of each container, in MiB. It is empty if only whole pods were measured.
+    #[serde(skip_serializing_if = "is_default")]
+    pub container_memory_mib: BTreeMap<String, u64>,
+    /// The time from a container's start until it is Ready, if that is longer than its startup or liveness probe allows.
+    #[serde(skip_serializing_if = "is_default")]
+    pub ready_after: Option<SimDuration>,
     /// The request latency.
     #[serde(skip_serializing_if = "is_default")]
     pub latency: LatencySummary,

@@ -5,10 +5,10 @@ use super::scenario_queries::leaks_memory;
 use super::target::Workload;
 use super::{Cause, Edit, Effort, RemedyKind, Target};
 use reports::diagnosis::Subject;
+use sim_eks::objects::Container;
 use sim_eks::plan::Registry;
 use sim_eks::plan::traffic::Probe;
 use sim_eks::spec::Spec;
-use sim_kernel::SimDuration;
 
 /// The granularity of recommended CPU requests and limits, in millicores. Values are rounded up to a multiple of it.
 const CPU_STEP_MILLICORES: u64 = 50;
@@ -20,6 +20,8 @@ pub(super) const MEMORY_HEADROOM: f64 = 1.25;
 const STARTUP_PROBE_PERIOD_S: f64 = 10.0;
 /// The minimum startup time that a recommended startup probe allows, in seconds.
 const MIN_STARTUP_ALLOWANCE_S: f64 = 300.0;
+/// The highest `failureThreshold` that a scenario accepts.
+const PROBE_FAILURES_MAX: f64 = 1000.0;
 /// The `timeoutSeconds` that is recommended for a probe that fails under load.
 const TOLERANT_TIMEOUT_S: f64 = 5.0;
 /// The `timeoutSeconds` that is recommended for a probe that must outlast the backlog of a spike.
@@ -95,12 +97,12 @@ pub(super) const STARTUP_PROBE: RemedyKind = RemedyKind {
     causes: &[Cause::LivenessProbe],
     effort: Effort::Setting,
     drawback: "It takes longer to restart a container that hangs during startup",
-    compute_edits: |target| target.workload_edits(add_startup_probe),
+    compute_edits: |target| target.workload_edits(|it| allow_longer_start(it, "liveness")),
 };
 
 pub(super) const LONGER_STARTUP_PROBE: RemedyKind = RemedyKind {
     title: "raise the failureThreshold of the startup probe of",
-    compute_edits: |target| target.workload_edits(lengthen_startup_probe),
+    compute_edits: |target| target.workload_edits(|it| allow_longer_start(it, "startup")),
     ..STARTUP_PROBE
 };
 
@@ -231,28 +233,28 @@ fn higher_memory_limit(workload: Workload<'_>) -> Option<Edit> {
     Some(workload.edit([format!("memory_limit={limit}Mi")]).with_display_value(format!("{limit}Mi")))
 }
 
-/// Adds a startup probe to a workload whose liveness probe limits its startup time.
-fn add_startup_probe(workload: Workload<'_>) -> Option<Edit> {
-    let (probe, _) = workload.spec().probe_at_start().filter(|(_, kind)| *kind == "liveness")?;
-    let failures = (startup_allowance_s(workload, probe.start_allowance()) / STARTUP_PROBE_PERIOD_S).ceil();
-    let keys =
-        [format!("startup_probe.period={STARTUP_PROBE_PERIOD_S}s"), format!("startup_probe.failures={failures}")];
-    Some(workload.edit(keys).with_display_value(format!("up to {}s", failures * STARTUP_PROBE_PERIOD_S)))
+/// Adds or lengthens the startup probe of a workload whose startup time is limited by a probe of this `kind`.
+fn allow_longer_start(workload: Workload<'_>, kind: &str) -> Option<Edit> {
+    let main = workload.main_container().filter(|main| main.probe_at_start().is_some_and(|(_, its)| its == kind))?;
+    let startup_s = workload.control.start.readiness.map_or(0.0, |start| start.answers_after.as_secs_f64());
+    let (keys, allowed_s) = longer_start(main, startup_s)?;
+    Some(workload.edit(keys).with_display_value(format!("up to {allowed_s}s")))
 }
 
-fn lengthen_startup_probe(workload: Workload<'_>) -> Option<Edit> {
-    let (probe, _) = workload.spec().probe_at_start().filter(|(_, kind)| *kind == "startup")?;
-    let period_s = probe.period.as_secs_f64().max(1.0);
-    let failures = (startup_allowance_s(workload, probe.start_allowance()) / period_s).ceil();
-    let value = format!("{failures}, for up to {}s", failures * period_s);
-    Some(workload.edit([format!("startup_probe.failures={failures}")]).with_display_value(value))
-}
-
-/// Returns the startup time that a recommended probe allows: twice the application's startup time, or twice the
-/// `current` allowance if that is longer.
-fn startup_allowance_s(workload: Workload<'_>, current: SimDuration) -> f64 {
-    let startup = workload.control.start.readiness.map_or(SimDuration::ZERO, |start| start.answers_after);
-    (2.0 * startup.max(current).as_secs_f64()).max(MIN_STARTUP_ALLOWANCE_S)
+/// Returns the keys of a startup probe, and the seconds that it allows. That is twice the application's startup time, or
+/// twice the time that the existing probe allows if that is longer.
+pub(super) fn longer_start(container: &Container, startup_s: f64) -> Option<(Vec<String>, f64)> {
+    let (probe, _) = container.probe_at_start()?;
+    let allowed_s = (2.0 * startup_s.max(probe.start_allowance().as_secs_f64())).max(MIN_STARTUP_ALLOWANCE_S);
+    // A longer period would delay every start.
+    let period_s = container.startup_probe.as_ref().map_or(STARTUP_PROBE_PERIOD_S, |it| it.period.as_secs_f64());
+    let period_s = period_s.max((allowed_s / PROBE_FAILURES_MAX).ceil());
+    let failures = (allowed_s / period_s).ceil();
+    let mut keys = vec![format!("startup_probe.period={period_s}s"), format!("startup_probe.failures={failures}")];
+    keys.extend(
+        Some(probe.timeout.as_secs_f64()).filter(|it| *it > 1.0).map(|it| format!("startup_probe.timeout={it}s")),
+    );
+    Some((keys, failures * period_s))
 }
 
 fn lengthen_probe_timeout(workload: Workload<'_>, cause: Cause) -> Option<Edit> {

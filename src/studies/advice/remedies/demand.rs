@@ -17,7 +17,7 @@ const ONE_CORE_MILLICORES: f64 = 1000.0;
 pub(super) const ASSUMED_RESPONSE_TIME_S: f64 = 0.1;
 
 /// The peak demand of a model's Deployments and StatefulSets, indexed by workload.
-pub(in crate::studies::advice) struct PeakDemand {
+pub(in crate::studies) struct PeakDemand {
     pub(super) pod_autoscalers: Vec<Option<HorizontalPodAutoscaler>>,
     /// For each workload, the indices of the node groups and NodePools that its pods fit on.
     pub(super) eligible_node_groups: Vec<Vec<usize>>,
@@ -28,12 +28,15 @@ pub(in crate::studies::advice) struct PeakDemand {
     /// For each workload, the number of pods that its peak request rate would keep fully busy. A pod is fully busy when
     /// all its worker threads are handling requests.
     fully_busy_pods: Vec<f64>,
+    /// For each workload, the part of `milli_cpu` that is not spent on requests.
+    other_milli_cpu: Vec<f64>,
 }
 
 impl PeakDemand {
     pub fn estimate(model: &Model) -> PeakDemand {
         let load = |index| peak_cpu_load(model, index) as f64;
         let mut milli_cpu: Vec<f64> = (0..model.deployments.len()).map(load).collect();
+        let other_milli_cpu = milli_cpu.clone();
         let mut busy_pods = vec![0.0; milli_cpu.len()];
         let defaults = &model.parameters.server;
         for source in &model.traffic.sources {
@@ -55,7 +58,13 @@ impl PeakDemand {
             service_graph: std::cell::OnceCell::new(),
             milli_cpu,
             fully_busy_pods: busy_pods,
+            other_milli_cpu,
         }
+    }
+
+    /// Returns the millicores and the fully busy pods that the requests to a workload need at their peak.
+    pub fn of_requests(&self, workload: usize) -> (f64, f64) {
+        (self.milli_cpu[workload] - self.other_milli_cpu[workload], self.fully_busy_pods[workload])
     }
 }
 

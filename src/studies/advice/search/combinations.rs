@@ -49,17 +49,12 @@ impl Search<'_> {
     }
 
     /// Applies `kind` for `services` without asking whether it helps, and records its cost.
-    pub(in crate::studies::advice) fn apply_unconditionally(
-        &mut self,
-        kind: &'static RemedyKind,
-        services: &SortedSet<String>,
-    ) -> Result<(), StudyError> {
-        let proposal = propose(kind, &self.current_version.model, services);
-        let Some(version) = proposal.and_then(|it| self.apply_proposal(&self.current_version, &it)) else {
+    pub(in crate::studies::advice) fn apply_unconditionally(&mut self, proposal: &Proposal) -> Result<(), StudyError> {
+        let Some(version) = self.apply_proposal(&self.current_version, proposal) else {
             return Ok(());
         };
         if let [before, after] = &self.run_versions(&[self.current_version.clone(), version.clone()])?[..] {
-            let effect = self.effects_by_kind.entry(kind.title).or_default();
+            let effect = self.effects_by_kind.entry(proposal.kind.title).or_default();
             effect.added_monthly_cost_usd += after.monthly_cost_usd() - before.monthly_cost_usd();
             (effect.is_required_by_objective, self.current_version) = (true, version);
         }
