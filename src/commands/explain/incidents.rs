@@ -113,6 +113,21 @@ pub(super) static GROUPS: &[Group] = &[
         ],
     ),
     (
+        "Margins that run out",
+        &[
+            entry(
+                "memory-growth",
+                "A container needs 5 % more memory than it can get. An audit simulates this for each thin margin.",
+                "--fault workload.leak,deployment=NAME,per_minute=100Mi",
+            ),
+            entry(
+                "slow-start",
+                "New pods take longer to start than their probe allows. An audit simulates this for each thin margin.",
+                "--change deployment.update,deployment=NAME --set deployments.NAME.answers_after=5m",
+            ),
+        ],
+    ),
+    (
         "Conditions that an audit pairs with failures",
         &[
             entry(

@@ -335,6 +335,40 @@ pub(super) static GROUPS: &[Group] = &[
         ],
     ),
     (
+        "Margins, and failures in a snapshot",
+        &[
+            entry(
+                "memory-margin",
+                "A container's measured memory usage can grow by less than 5 % before it reaches its limit, or fills \
+                 its node.",
+                "Raise the limit, and the request with it, as far as a node can hold them. If the node is full, raise \
+                 the request to the usage.",
+            ),
+            entry(
+                "startup-margin",
+                "A container's start can take less than 10 % longer before its startup or liveness probe kills it.",
+                "Add a startup probe, or raise its `failureThreshold`.",
+            ),
+            entry(
+                "oom-kill",
+                "A container was OOM-killed in the 7 days before the snapshot, and its limit has not been raised since.",
+                "Raise the limit. A leak needs a fix in the application. With a fixed heap, leave room beside the heap.",
+            ),
+            entry(
+                "crash-loop",
+                "A container keeps crashing in the snapshot, and neither its memory nor a probe explains that.",
+                "Read its last output with `kubectl logs --previous`.",
+            ),
+            entry(
+                "evicted",
+                "A kubelet evicted pods in the 7 days before the snapshot, because its node ran out of memory, disk \
+                 space or inodes.",
+                "Raise the requests of the pods that use the most, or give the nodes a larger root volume. Then delete \
+                 the failed pods.",
+            ),
+        ],
+    ),
+    (
         "Load",
         &[
             entry(

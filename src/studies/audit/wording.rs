@@ -290,7 +290,7 @@ pub(super) fn not_covered(survey: &Survey) -> Vec<String> {
         (is_upgrade_blocked, "the rest of a node upgrade after the drain that is blocked"),
         (has_self_managed, "more than one drain in a self-managed node group"),
         (cases.iter().all(|case| case.first.kind != Kind::CorrelatedFailure), "the loss of all nodes at once"),
-        (true, "slow or partial failures, DaemonSet rollouts and the loss of two zones"),
+        (true, "slow or partial failures, full data volumes, DaemonSet rollouts and the loss of two zones"),
         (
             true,
             "bad releases, expired or wrong credentials, and deletions outside a plan, which cause a large share of real incidents and cannot be foreseen",
