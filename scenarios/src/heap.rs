@@ -35,12 +35,14 @@ impl MaxHeap {
         let text = texts.into_iter().collect::<Vec<_>>().join(" ").replace("--maxmemory ", "--maxmemory=");
         let found = SETTINGS.iter().filter_map(|(setting, unit)| Some((text.rfind(setting)? + setting.len(), *unit)));
         let (start, unit_bytes) = found.max_by_key(|(start, _)| *start)?;
-        Some(MaxHeap { mib: parse_mib(&text[start..], unit_bytes) })
+        let heap = MaxHeap { mib: parse_mib(&text[start..], unit_bytes) };
+        (heap.mib != Some(0) && !text[start..].starts_with("off")).then_some(heap)
     }
 
-    /// Returns whether the heap keeps the container below a memory limit.
-    pub fn is_below(self, limit_mib: u64) -> bool {
-        self.mib.is_none_or(|mib| mib < limit_mib)
+    /// Returns whether the heap explains a usage near a memory limit, and keeps it below that limit. A heap of less than
+    /// a third of the limit is assumed not to.
+    pub fn fills(self, limit_mib: u64) -> bool {
+        self.mib.is_none_or(|mib| (limit_mib / 3..limit_mib).contains(&mib))
     }
 }
 
@@ -72,6 +74,8 @@ mod tests {
             ("NODE_OPTIONS=--max-old-space-size=460", Some(Some(460))),
             ("redis-server --maxmemory 200mb", Some(Some(200))),
             ("redis-server --maxmemory-policy noeviction", None),
+            ("redis-server --maxmemory 0", None),
+            ("GOMEMLIMIT=off", None),
             ("java -Xms1g é", None),
         ] {
             assert_eq!(MaxHeap::find([text.to_owned()]).map(|heap| heap.mib), mib, "{text}");

@@ -288,3 +288,32 @@ fn load_margin_is_where_requests_begin_to_fail_and_ends_the_growth_of_a_store() 
         (&"missed".into(), &"service-load".into())
     );
 }
+
+#[test]
+fn crash_loop_is_told_from_a_recovered_start_and_outlasts_a_change_of_requests() {
+    let restarted = |restarts: u32, from, to| {
+        let (last, state) = (terminated("Error", 1, from, to), json!({ "running": { "startedAt": to } }));
+        let statuses = json!({ "web": { "restartCount": restarts, "lastState": last, "state": state } });
+        App { statuses, ..App::using("100Mi", "512Mi") }
+    };
+    assert_eq!(restarted(3, "2026-05-20T11:51:58Z", "2026-05-20T11:52:00Z").audit("--no-fixes")["verdict"], "met");
+    let frequent = restarted(900, "2026-05-20T11:46:00Z", "2026-05-20T11:58:00Z");
+    let dir = frequent.files();
+    dir.write("larger.json", &App::using("", "1Gi").manifest());
+    dir.write("repaired.json", &App::using("", "512Mi").with("image", json!("web:2")).manifest());
+    let with = |file: &str| study(&dir, &format!("audit {FILES} -f {file} --replications 1 --no-fixes"));
+    assert_eq!(deciding(&with("larger.json")), [("crash-loop:shop/web", false)]);
+    assert_eq!(deciding(&with("repaired.json")), []);
+}
+
+#[test]
+fn delays_of_readiness_probes_are_no_startup_time() {
+    let mut app = App::ready_at("2026-05-20T11:00:58Z", "startupProbe");
+    app.containers[0]["readinessProbe"]["successThreshold"] = 4.into();
+    assert_eq!(app.margin("startup")["thin"], false);
+    let mut app = App::ready_at("2026-05-20T11:00:58Z", "startupProbe");
+    let mut proxy = container("proxy", "128Mi");
+    proxy["readinessProbe"] = json!({ "tcpSocket": { "port": 81 }, "initialDelaySeconds": 55 });
+    app.containers.as_array_mut().expect("a list").push(proxy);
+    assert_eq!(app.margin("startup"), Value::Null);
+}

@@ -47,16 +47,17 @@ impl ManifestEditor<'_> {
         Ok(())
     }
 
-    /// Gives a DaemonSet one of the built-in PriorityClasses.
+    /// Edits a DaemonSet's containers, or gives it one of the built-in PriorityClasses.
     pub fn edit_daemon_set(&mut self, target: &EditRequest<'_>) -> EditResult {
-        let (["priority"], class @ ("system-node-critical" | "system-cluster-critical")) =
-            (target.key_path, target.setting.value)
-        else {
-            return Err(PatchError::NoManifestField);
+        let class = match (target.key_path, target.setting.value) {
+            (["priority"], class @ ("system-node-critical" | "system-cluster-critical")) => Some(class),
+            (["containers", ..], _) => None,
+            _ => return Err(PatchError::NoManifestField),
         };
         // The importer adds the namespace to a name that two DaemonSets share.
         let is_source = |object: &Value| object.kind() == "DaemonSet" && target.name().contains(object.name());
         let index = self.source_object_index(target.table_before, is_source)?;
+        let Some(class) = class else { return self.edit_containers(index, target) };
         let pod = self.objects[index].get_or_insert_path(&POD_SPEC_PATH);
         pod.remove(&["priority"]);
         pod.set(&["priorityClassName"], class);

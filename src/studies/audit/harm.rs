@@ -7,8 +7,8 @@ use reports::diagnosis::{Cause, Diagnosis, OutageDiagnosis, Part, Subject, diagn
 use reports::internal::audit::Harm;
 use sim_eks::Model;
 use sim_eks::record::{
-    DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, DetailedRecord, DownReason, EventKind, FAILED_NODE_GROUP_UPDATES, STRANDED_PODS,
-    ServiceDowntime,
+    DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, DetailedRecord, DownReason, EventKind, FAILED_NODE_GROUP_UPDATES,
+    STRANDED_PODS, ServiceDowntime,
 };
 use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
 use sim_kernel::SimDuration;

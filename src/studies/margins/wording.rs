@@ -85,7 +85,7 @@ impl Margin {
         let about = if self.evidence == Evidence::Estimated { "about " } else { "" };
         match (self.bound, self.evidence) {
             (Bound::Probe(probe), Evidence::Killed { pods, restarts }) => format!(
-                "the {probe} probe of {name} kills it before it has started, {}, and allows {ceiling}",
+                "a probe has killed {name} before it had started, {}, and its {probe} probe allows only {ceiling}",
                 extent(pods, restarts)
             ),
             (Bound::Probe(probe), _) => format!("{name} takes {need} to start, and its {probe} probe allows {ceiling}"),

@@ -18,6 +18,10 @@ const RECENT_OOM_KILL_S: i64 = 7 * 86_400;
 const STABLE_RUN_S: i64 = 600;
 /// A container with this many restarts is assumed to be crash-looping unless it runs stably.
 pub(super) const CRASH_LOOP_RESTARTS_MIN: u64 = 3;
+/// A container with this many restarts is also assumed to be crash-looping if its runs last up to an hour.
+const FREQUENT_RESTARTS_MIN: u64 = 10;
+/// A Ready container has recovered once it has run this many times as long as its last run. It is an assumption.
+const RECOVERED_RUN_RATIO: i64 = 10;
 /// The exit codes of a container that the kubelet has stopped: a clean exit, SIGKILL and SIGTERM.
 const EXIT_CODES_OF_A_STOP: [u64; 3] = [0, 137, 143];
 /// The largest count that a scenario accepts.
@@ -27,6 +31,7 @@ const COUNT_MAX: u64 = 100_000;
 #[derive(Clone, Debug, Default)]
 pub(super) struct ContainerStatus {
     name: String,
+    image: String,
     restarts: u64,
     is_ready: bool,
     is_backing_off: bool,
@@ -48,6 +53,11 @@ struct LastRun {
 
 fn time_at(object: FieldCursor<'_>, path: &str) -> Option<i64> {
     epoch_seconds(object.at(path)?.node.text()?)
+}
+
+fn memory_limit_mib(container: &Container) -> Option<u64> {
+    let limit = container.resources.limits.get("memory").filter(|limit| **limit > 0)?;
+    Some(to_scenario_units("memory", *limit).div_ceil(1 << 20))
 }
 
 /// Returns the latest time that a Node or PodMetrics object states. With those of the pods, it dates a dump.
@@ -79,23 +89,23 @@ impl ContainerStatus {
         let statuses = object.items("status.containerStatuses").chain(object.items("status.initContainerStatuses"));
         let read = |status: FieldCursor<'_>| {
             let name = status.text("name")?;
-            Some(ContainerStatus::read(status, pod.containers.all.iter().find(|it| it.name == name)?, object))
+            Some(ContainerStatus::read(status, pod.containers.all.iter().find(|it| it.name == name)?, pod, object))
         };
         statuses.filter_map(read).collect()
     }
 
-    fn read(status: FieldCursor<'_>, container: &Container, object: FieldCursor<'_>) -> ContainerStatus {
+    fn read(status: FieldCursor<'_>, container: &Container, pod: &Pod, object: FieldCursor<'_>) -> ContainerStatus {
         let failed = status.at("state.terminated").filter(|it| it.count("exitCode") != Some(0));
         let has_completed = failed.is_none() && status.at("state.terminated").is_some();
-        let limit = container.resources.limits.get("memory").filter(|limit| **limit > 0);
         let mut read = ContainerStatus {
             name: container.name.clone(),
+            image: container.image.clone(),
             restarts: status.count("restartCount").unwrap_or(0),
             is_ready: status.flag("ready") != Some(false),
             is_backing_off: status.text("state.waiting.reason") == Some("CrashLoopBackOff"),
             started_at: time_at(status, "state.running.startedAt"),
             last_run: failed.or(status.at("lastState.terminated")).map(LastRun::read),
-            memory_limit_mib: limit.map(|limit| to_scenario_units("memory", *limit).div_ceil(1 << 20)),
+            memory_limit_mib: memory_limit_mib(container),
             ..ContainerStatus::default()
         };
         if has_completed && read.is_ready {
@@ -107,7 +117,7 @@ impl ContainerStatus {
             read.is_killed_by_probe = read.is_failing() && read.last_run.is_some_and(|it| it.ends_with(probe, grace_s));
             read.startup_s = match read.is_killed_by_probe {
                 true => Some(probe.allowance_s().saturating_add(probe.period)),
-                false => read.completed_startup_s(container, probe, object),
+                false => read.completed_startup_s(container, probe, pod, object),
             };
         }
         read
@@ -115,24 +125,38 @@ impl ContainerStatus {
 
     /// Estimates the seconds until the container answered `probe`, from the time until its pod was Ready. Returns `None`
     /// if that time says nothing about the probe.
-    fn completed_startup_s(&self, container: &Container, probe: &Probe, object: FieldCursor<'_>) -> Option<u64> {
+    fn completed_startup_s(
+        &self,
+        container: &Container,
+        probe: &Probe,
+        pod: &Pod,
+        object: FieldCursor<'_>,
+    ) -> Option<u64> {
         let condition = |kind| object.items("status.conditions").find(|it| it.text("type") == Some(kind));
         // Readiness gates delay only the second condition.
         let ready =
             condition("ContainersReady").or(condition("Ready")).filter(|it| it.text("status") == Some("True"))?;
-        let observed_s = u64::try_from(time_at(ready, "lastTransitionTime")? - self.started_at?).ok()?;
+        let (started_at, ready_at) = (self.started_at?, time_at(ready, "lastTransitionTime")?);
         let readiness = container.readiness_probe.as_ref();
         // A liveness probe may answer long before a readiness probe that asks something else.
         let is_comparable = container.startup_probe.is_some() || has_one_handler(&container.name, object);
-        let passing = container.startup_probe.as_ref().or(readiness).filter(|_| is_comparable)?;
-        let delay_s = passing.initial_delay.max(readiness.map_or(0, |it| it.initial_delay));
-        let is_only_the_delay = delay_s > 0 && observed_s <= delay_s.saturating_add(passing.period);
-        // The pod became Ready a second time, or waited for another container.
-        let is_too_late = observed_s > probe.allowance_s().saturating_add(probe.period).saturating_add(passing.period);
+        let passing = container.startup_probe.as_ref().or(readiness);
+        let passing = passing.filter(|passing| is_comparable && passing.period <= probe.period.saturating_mul(2))?;
+        let total_s = u64::try_from(ready_at - started_at).ok()?;
+        let observed_s = total_s.saturating_sub(readiness.map_or(0, Probe::further_successes_s));
+        // A delay of any container's probe, or the late start of another container, can explain the time as well.
+        let probes = pod.containers.long_running().flat_map(|it| it.startup_probe.iter().chain(&it.readiness_probe));
+        let mut delays = probes.filter(|it| it.initial_delay > 0).map(|it| it.initial_delay.saturating_add(it.period));
+        let mut starts =
+            object.items("status.containerStatuses").filter_map(|it| time_at(it, "state.running.startedAt"));
+        let is_explained =
+            delays.any(|delay_s| observed_s <= delay_s) || starts.any(|at| 2 * at > started_at + ready_at);
         // The container answered at some time in the last period. Only a long period is worth correcting for.
         let wait_s = if passing.period > probe.allowance_s() / 10 { passing.period / 2 } else { 0 };
-        let startup_s = observed_s.saturating_sub(wait_s).min(probe.allowance_s());
-        (!is_only_the_delay && !is_too_late && startup_s > 0).then_some(startup_s)
+        let startup_s = observed_s.saturating_sub(wait_s);
+        // The probe would have killed a slower start, so the pod became Ready a second time.
+        let is_possible = (1..=probe.allowance_s().saturating_add(probe.period)).contains(&startup_s);
+        (is_possible && !is_explained).then(|| startup_s.min(probe.allowance_s()))
     }
 
     fn is_failing(&self) -> bool {
@@ -155,11 +179,17 @@ impl ContainerStatus {
 
     /// Returns whether the container keeps crashing, and neither memory nor a probe explains that.
     fn is_crash_looping(&self, now: Option<i64>) -> bool {
-        let was_brief = self.last_run.and_then(|run| run.duration_s).is_some_and(|seconds| seconds < STABLE_RUN_S);
+        let last_s = self.last_run.filter(|run| run.exit_code != Some(0)).and_then(|run| run.duration_s);
+        let brief_s = if self.restarts >= FREQUENT_RESTARTS_MIN { 3_600 } else { STABLE_RUN_S };
+        let may_crash_again = |(last_s, running_s): (i64, i64)| {
+            last_s < brief_s && (1..=(RECOVERED_RUN_RATIO * last_s).min(brief_s)).contains(&running_s)
+        };
+        let running_s = now.zip(self.started_at).map(|(now, start)| now - start);
         let is_between_crashes = self.restarts >= CRASH_LOOP_RESTARTS_MIN
-            && (was_brief || !self.is_ready)
-            && self.has_ended_within(STABLE_RUN_S, now)
-            && (!self.is_ready || now > self.started_at);
+            && match self.is_ready {
+                true => last_s.zip(running_s).is_some_and(may_crash_again),
+                false => self.has_ended_within(STABLE_RUN_S, now),
+            };
         (self.is_backing_off || is_between_crashes) && !self.is_oom_killed(now) && !self.is_killed_by_probe
     }
 }
@@ -213,9 +243,18 @@ fn container_table(container: &Container, pod: &Pod, now: Option<i64>) -> Option
     let select = |has: &dyn Fn(&ContainerStatus) -> bool| Vec::from_iter(statuses.iter().filter(|it| has(it)));
     let oom_killed = select(&|it| it.is_oom_killed(now));
     let probe_killed = select(&|it| it.is_killed_by_probe && is_main);
-    // A later manifest may have repaired a crash. Memory and startup time are compared with its settings.
+    let limit_mib = memory_limit_mib(container);
+    // The template has a higher limit, but its rollout has stalled.
+    let is_stuck = |status: &ContainerStatus| {
+        status.is_failing()
+            && status.is_oom_killed(now)
+            && status.memory_limit_mib.is_some_and(|old| Some(old) != limit_mib)
+            && !pod.is_changed_by_later_manifest
+    };
     let crashing = select(&|it| {
-        (it.is_crash_looping(now) || it.is_killed_by_probe && !is_main) && !pod.is_changed_by_later_manifest
+        // Only a new image may have repaired a crash. Memory and startup time are compared with the new settings.
+        let may_be_repaired = pod.is_changed_by_later_manifest && it.image != container.image;
+        (it.is_crash_looping(now) || it.is_killed_by_probe && !is_main) && !may_be_repaired || is_stuck(it)
     });
     let mut table = Table::new(line);
     let restarts = oom_killed.iter().chain(&probe_killed).chain(&crashing).map(|it| it.restarts).max();
@@ -240,9 +279,7 @@ fn container_table(container: &Container, pod: &Pod, now: Option<i64>) -> Option
         table.set_text("startup", line, format_seconds(startups_s[(startups_s.len() - 1) / 2]));
         table.set_text("slowest_startup", line, format_seconds(*slowest));
     }
-    let limit_mib =
-        container.resources.limits.get("memory").map(|limit| to_scenario_units("memory", *limit).div_ceil(1 << 20));
-    if pod.max_heaps.get(&container.name).zip(limit_mib).is_some_and(|(heap, limit)| heap.is_below(limit)) {
+    if pod.max_heaps.get(&container.name).zip(limit_mib).is_some_and(|(heap, limit)| heap.fills(limit)) {
         table.set_flag("fixed_heap", line, true);
     }
     let has_history = restarts.is_some() || table.has("startup") || table.has("fixed_heap");

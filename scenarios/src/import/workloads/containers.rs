@@ -284,6 +284,11 @@ impl Port {
 }
 
 impl Probe {
+    /// Returns the time from a readiness probe's first success until its container is Ready.
+    pub fn further_successes_s(&self) -> u64 {
+        (self.success_threshold - 1).saturating_mul(self.period)
+    }
+
     /// Returns the longest startup time that stays below the failure threshold, as `Probe::start_allowance` does.
     pub fn allowance_s(&self) -> u64 {
         self.initial_delay.saturating_add(self.period.saturating_mul(self.failure_threshold - 1))

@@ -91,8 +91,7 @@ fn write_readiness_delay(containers: &Containers, table: &mut Table) {
     let probed = containers.long_running().filter_map(|container| {
         let ready = container.readiness_probe.as_ref()?;
         let delay = ready.initial_delay.max(container.startup_probe.as_ref().map_or(0, |probe| probe.initial_delay));
-        let further_probes = (ready.success_threshold - 1).saturating_mul(ready.period);
-        Some((delay.saturating_add(further_probes), ready.period, ready.source_line.0))
+        Some((delay.saturating_add(ready.further_successes_s()), ready.period, ready.source_line.0))
     });
     if let Some((delay, period, line)) = probed.max().filter(|(delay, _, _)| *delay > 0) {
         table.set_text("readiness_initial_delay", line, format_seconds(delay));

@@ -13,6 +13,9 @@ use crate::yaml::IntOrPercent;
 /// The assumed delay until a user promotes a paused Argo Rollout.
 const MANUAL_PROMOTION_DELAY: &str = "1m";
 
+/// Source: kubernetes/kubernetes, pkg/apis/apps/v1/defaults.go.
+const DEFAULT_PROGRESS_DEADLINE_S: u64 = 600;
+
 /// The scenario keys that are imported from a Deployment's update strategy.
 const DEPLOYMENT_STRATEGY_KEYS: [&str; 5] = ["strategy", "max_surge", "max_unavailable", "min_ready", "paused"];
 
@@ -24,6 +27,9 @@ pub(super) fn read_update_strategy(kind: &str, object: FieldCursor<'_>, pod: &mu
 fn write_update_strategy(kind: &str, object: FieldCursor<'_>, table: &mut Table, remarks: &mut BufferedDiagnostics) {
     let Some(spec) = object.get("spec") else { return };
     copy_seconds(table, "min_ready", spec.get("minReadySeconds"));
+    // A shorter deadline only marks the rollout as late. It goes on.
+    let is_longer = |deadline: &FieldCursor<'_>| deadline.count("") > Some(DEFAULT_PROGRESS_DEADLINE_S);
+    copy_seconds(table, "progress_deadline", spec.get("progressDeadlineSeconds").filter(is_longer));
     if let Some(paused) = spec.get("paused").filter(|paused| kind != "StatefulSet" && paused.is_true("")) {
         table.set_flag("paused", paused.line(), true);
     }

@@ -31,6 +31,12 @@ pub(super) const DEPLOYMENT_KEYS: &[Key] = &[
     ),
     MIN_READY_DURATION,
     key(
+        "progress_deadline",
+        Duration,
+        Derived("10m"),
+        "The time without progress after which a rollout counts as failed (progressDeadlineSeconds).",
+    ),
+    key(
         "pdb_unhealthy_pod_eviction_policy",
         OneOf(&["IfHealthyBudget", "AlwaysAllow"]),
         Default("IfHealthyBudget"),

@@ -23,6 +23,9 @@ pub struct Rollout {
     /// `minReadySeconds`: how long a pod must be Ready before its controller counts it as available.
     #[serde(skip_serializing_if = "is_default")]
     pub min_ready: SimDuration,
+    /// `progressDeadlineSeconds`; `None` for the default.
+    #[serde(skip_serializing_if = "is_default")]
+    pub progress_deadline: Option<SimDuration>,
     /// Whether a Deployment is paused: it scales, but does not roll out a new template.
     #[serde(skip_serializing_if = "is_default")]
     pub paused: bool,

@@ -1,7 +1,7 @@
 //! The metrics that tell whether a planned change can never succeed.
 
 use super::{PodWait, WaitPhase, WaitStep, WorkloadWaits};
-use crate::objects::pod_wait_thresholds::{BLOCKED_AFTER, PROGRESS_DEADLINE};
+use crate::objects::pod_wait_thresholds::BLOCKED_AFTER;
 use sim_kernel::{SimDuration, SimTime};
 
 /// The name of the metric for the number of rollouts that are deadlocked at the end of the run.
@@ -16,15 +16,20 @@ pub const LOCKED_OUT_CLIENTS: &str = "api.locked_out";
 
 impl WorkloadWaits {
     /// Returns whether the workload has stalled at `end`, the end of the run. That is the case if a replica has been
-    /// blocked for `BLOCKED_AFTER` or has not served for `PROGRESS_DEADLINE`, and no other replica has started to serve
+    /// blocked for `BLOCKED_AFTER` or has not served for `deadline`, and no other replica has started to serve
     /// in that time. `fails_to_pull` tells whether the image pull of a step has failed.
-    pub(crate) fn is_stalled(&self, end: SimTime, fails_to_pull: &dyn Fn(&WaitStep) -> bool) -> bool {
+    pub(crate) fn is_stalled(
+        &self,
+        end: SimTime,
+        deadline: SimDuration,
+        fails_to_pull: &dyn Fn(&WaitStep) -> bool,
+    ) -> bool {
         let last_progress = self.waits.iter().filter(|wait| !wait.is_unfinished).map(|wait| wait.until).max();
         let has_stalled = |since: SimTime, limit: SimDuration| {
             end.saturating_since(since.max(last_progress.unwrap_or(since))) >= limit
         };
         self.waits.iter().filter(|wait| wait.is_unfinished).any(|wait| {
-            has_stalled(wait.from(), PROGRESS_DEADLINE)
+            has_stalled(wait.from(), deadline)
                 || blocked_since(wait)
                     .or_else(|| failing_since(wait, fails_to_pull))
                     .is_some_and(|since| has_stalled(since, BLOCKED_AFTER))

@@ -4,12 +4,13 @@ use crate::measures::count_metric;
 use crate::model::Model;
 use crate::objects::pod_wait_thresholds::PROGRESS_DEADLINE;
 use crate::objects::{Rollout, UpdateStrategy};
+use crate::plan::WorkloadKind;
 use crate::record::{
     ClientReachability, DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, DetailedRecord, EventKind, FAILED_NODE_GROUP_UPDATES,
     LOCKED_OUT_CLIENTS, STRANDED_PODS, WaitPhase, WaitStep, WorkloadWaits,
 };
 use crate::spec::Spec;
-use sim_kernel::SimTime;
+use sim_kernel::{SimDuration, SimTime};
 
 /// Adds the metrics that count blocked changes, such as deadlocked rollouts. A metric is added only if an objective
 /// refers to it. `end` is the end of the run.
@@ -36,20 +37,28 @@ fn deadlocked_rollouts(model: &Model, record: &DetailedRecord, end: SimTime) -> 
     };
     let is_deadlocked = |&&(workload, start): &&(usize, SimTime)| {
         let waits = all_waits.iter().find(|waits| waits.workload == workload);
-        waits.is_some_and(|waits| waits.is_stalled(end, &fails_to_pull) || cannot_start_in_time(model, waits))
-            || has_missed_progress_deadline(&Spec::of(model).workload(workload).rollout_settings(), waits, start, end)
+        let rollout = Spec::of(model).workload(workload).rollout_settings();
+        let deadline = progress_deadline(&rollout);
+        waits
+            .is_some_and(|it| it.is_stalled(end, deadline, &fails_to_pull) || cannot_start_in_time(model, it, deadline))
+            || has_missed_progress_deadline(&rollout, waits, start, end)
     };
     record.details.unfinished_rollouts.iter().filter(is_deadlocked).count()
 }
 
+fn progress_deadline(rollout: &Rollout) -> SimDuration {
+    rollout.progress_deadline.unwrap_or(PROGRESS_DEADLINE)
+}
+
 /// Returns whether a new pod is starting, and its settings alone keep it from becoming Ready within the progress
-/// deadline. A run can end before that shows.
-fn cannot_start_in_time(model: &Model, waits: &WorkloadWaits) -> bool {
+/// deadline of a Deployment. A run can end before that shows.
+fn cannot_start_in_time(model: &Model, waits: &WorkloadWaits, deadline: SimDuration) -> bool {
     let mut last_steps = waits.waits.iter().filter(|wait| wait.is_unfinished).filter_map(|wait| wait.steps.last());
-    let readiness = model.deployments[waits.workload].control.start.readiness;
+    let control = &model.deployments[waits.workload].control;
+    let readiness = control.start.readiness.filter(|_| control.kind != WorkloadKind::StatefulSet);
     last_steps.any(|step| matches!(step.phase, WaitPhase::Starting | WaitPhase::Restarting))
         && (Spec::of(model).workload(waits.workload).probe_that_kills_every_start().is_some()
-            || readiness.is_some_and(|probe| probe.passes_after() >= PROGRESS_DEADLINE))
+            || readiness.is_some_and(|probe| probe.passes_after() >= deadline))
 }
 
 /// Returns whether a rollout that should be replacing pods has started no pod within the progress deadline. This
@@ -65,7 +74,7 @@ fn has_missed_progress_deadline(
     is_automatic
         && !rollout.paused
         && waits.is_none_or(|waits| waits.unlisted == 0)
-        && end.saturating_since(last_progress) >= PROGRESS_DEADLINE + rollout.min_ready
+        && end.saturating_since(last_progress) >= progress_deadline(rollout) + rollout.min_ready
 }
 
 /// Returns whether a declared client could reach the API at the start of the run, but not at the end.

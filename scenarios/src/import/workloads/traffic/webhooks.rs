@@ -12,7 +12,7 @@ use super::{
     reserve_unique_name,
 };
 use sim_eks::internal::{ListStyle, short_list};
-use sim_kernel::internal::SortedSet;
+use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The maximum number of webhooks in a scenario.
 const WEBHOOKS_MAX: usize = 100;
@@ -211,6 +211,7 @@ impl TrafficImporter {
         if !webhook.fails_closed || writes.is_empty() || self.backends_of(webhook, registry).is_empty() {
             return (releases, resources);
         }
+        let mut by_namespace = SortedMap::new();
         for (key, workload) in registry.workloads.iter() {
             if key.kind.scenario_list_key() != "deployments" || !namespaces.contains(&key.namespace.as_str()) {
                 continue;
@@ -219,11 +220,14 @@ impl TrafficImporter {
                 let service = self.services.get(&(key.namespace.clone(), name.clone()));
                 service.is_some_and(|it| !it.selector.is_empty() && it.selector.selects(key, &workload.pod.labels))
             };
-            let objects = self.released_objects.in_namespace(&key.namespace).iter();
-            let intercepted =
-                objects.filter(|it| writes.contains(&it.resource) && webhook.object_selector.matches(&it.labels));
+            let intercepted: &Vec<_> = by_namespace.entry(&key.namespace).or_insert_with(|| {
+                let objects = self.released_objects.in_namespace(&key.namespace).iter();
+                objects
+                    .filter(|it| writes.contains(&it.resource) && webhook.object_selector.matches(&it.labels))
+                    .collect()
+            });
             let written: Vec<_> =
-                intercepted.filter(|it| it.is_written_by(key, is_behind)).map(|it| it.resource).collect();
+                intercepted.iter().filter(|it| it.is_written_by(key, is_behind)).map(|it| it.resource).collect();
             releases
                 .extend((!written.is_empty()).then(|| format!("{}/{}", key.namespace, registry.name_in_scenario(key))));
             resources.extend(written);

@@ -18,6 +18,7 @@ pub(super) fn read(table: &WorkloadTable<'_>, errors: &mut Errors) -> Rollout {
         return rollout;
     }
     rollout.strategy = read_strategy(fields, errors);
+    rollout.progress_deadline = fields.duration("progress_deadline").copied();
     rollout.min_ready = fields.duration("min_ready").copied().unwrap_or_default();
     if table.list_key == "daemon_sets" {
         rollout.max_unavailable = read_count_or_percentage(fields, "max_unavailable", errors);
