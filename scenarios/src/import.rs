@@ -40,6 +40,7 @@ use crate::scenario::tree::{self, Item, Line};
 use crate::scenario::{import_notes, user_input};
 use crate::telemetry::Telemetry;
 use crate::yaml::{Node, Redaction};
+pub(crate) use cluster::QUOTA_CLASSES;
 pub use comparison::{
     BrokenReference, Change, Comparison, Transition, TransitionVariant, UnsimulatedChange, image_repository,
 };
@@ -53,8 +54,8 @@ use sim_eks::plan::{Note, NoteKind};
 use sim_kernel::internal::CompactSort;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-pub(crate) use workloads::is_data_mount;
 pub use workloads::{AddressFinder, trim_istio_config};
+pub(crate) use workloads::{evicted_for, is_data_mount};
 
 /// The maximum number of invalid values that are listed. In a cluster dump, the same error can occur in every pod.
 const ERRORS_MAX: usize = 100;
@@ -200,7 +201,7 @@ impl Importer {
         };
         if let Some(noun) = self.telemetry.metrics.import_object(file, &object) {
             WorkloadHint::record_metrics_file(&mut self.missing_workload_hint, file);
-            self.workloads.record_time(file, &object);
+            self.workloads.record_readings(file, &object);
             fields::report_invalid_values(file, &object, Redaction::ShowValue, &mut self.diagnostics);
             return *self.object_counts.entry(noun.to_owned()).or_default() += 1;
         }

@@ -108,6 +108,10 @@ fn redact_field(key: &str, value: &mut Value, enclosing: &EnclosingObject<'_>) -
         "Tags" => retain_items(value, |tag| {
             tag["Key"].as_str().is_some_and(|key| KEPT_TAG_PREFIXES.iter().any(|it| key.starts_with(it)))
         }),
+        "message" => match value.as_str().and_then(crate::import::evicted_for) {
+            Some(resource) => *value = resource.into(),
+            None => return false,
+        },
         "configurationValues" => *value = vpc_cni_settings(value).into(),
         "userData" | "expression" | "url" => *value = REDACTED.into(),
         "env"
@@ -117,7 +121,6 @@ fn redact_field(key: &str, value: &mut Value, enclosing: &EnclosingObject<'_>) -
         | "data"
         | "stringData"
         | "binaryData"
-        | "message"
         | "volumeAttributes"
         | "options" => return false,
         _ => redact(value, enclosing),

@@ -151,8 +151,9 @@ impl StudyDefinition for Headroom<'_> {
     }
 }
 
-/// Returns whether a warning matters only when something fails.
+/// Returns whether a warning matters only when something fails, or only in other studies.
 fn is_about_failures(note: &Note) -> bool {
     note.field == "deployments" && note.place.is_empty()
-        || ["replication", "network.nat", "calls", "addresses", "dependencies"].contains(&note.field.as_str())
+        || ["replication", "network.nat", "calls", "addresses", "dependencies", "ec2_quotas"]
+            .contains(&note.field.as_str())
 }

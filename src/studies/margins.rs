@@ -39,6 +39,8 @@ pub(crate) enum Resource {
 pub(crate) enum Bound {
     MemoryLimit,
     NodeMemory,
+    /// The memory of an observed node, which the need of all its pods shares. It holds the usage of one own pod, in MiB.
+    SharedNode(u64),
     /// The kind of probe: `startup` or `liveness`.
     Probe(&'static str),
     CpuLimit,

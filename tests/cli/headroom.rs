@@ -149,3 +149,22 @@ fn slow_real_requests_use_their_seats_for_as_long_as_they_were_measured() {
     let (used, breaks_at) = seats_used("2s");
     assert!(used > 100.0 / 600.0 && breaks_at.is_some_and(|at| (at * used - 1.0).abs() < 0.01), "{used} {breaks_at:?}");
 }
+
+#[test]
+fn an_ec2_quota_ends_the_growth_of_its_own_instances() {
+    let dir = cluster_dir(30, "");
+    let quota = |name: &str, vcpus: f64| serde_json::json!({ "ServiceCode": "ec2", "QuotaName": name, "Value": vcpus });
+    let quotas = [
+        quota("Running On-Demand Standard (A, C, D, H, I, M, R, T, Z) instances", 48.0),
+        quota("All Standard (A, C, D, H, I, M, R, T, Z) Spot Instance Requests", 5.0),
+        quota("Running On-Demand G and VT instances", 0.0),
+        quota("EC2-VPC Elastic IPs", 5.0),
+    ];
+    dir.write("quotas.json", &serde_json::json!({ "Quotas": quotas }).to_string());
+    let (code, result) = study(&dir, "headroom -f cluster.toml -f quotas.json --traffic-grows 3x");
+    let nearest = &result["headroom"]["limits"][0];
+    assert_eq!((code, &nearest["kind"]), (99, &"ec2-quota".into()));
+    // Six nodes hold 42 pods.
+    assert!((2.0..2.2).contains(&number(&nearest["breaks_at"])), "{nearest}");
+    assert_eq!(dir.run("headroom -f cluster.toml --set ec2_quotas.gpu=8").0, 2);
+}

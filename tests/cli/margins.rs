@@ -317,3 +317,54 @@ fn delays_of_readiness_probes_are_no_startup_time() {
     app.containers.as_array_mut().expect("a list").push(proxy);
     assert_eq!(app.margin("startup"), Value::Null);
 }
+
+/// Edits the objects of a dump.
+fn edit_dump(dir: &TestDir, edit: impl Fn(&mut Vec<Value>)) {
+    let mut dump = parse_json(&dir.read("dump.json"));
+    edit(dump["items"].as_array_mut().expect("a list"));
+    dir.write("dump.json", &format!("{dump:#}"));
+}
+
+#[test]
+fn workload_that_fills_a_node_beyond_its_requests_needs_higher_ones() {
+    let result_with = |usage: &str| {
+        let dir = App::using(usage, "1Gi").with("resources", json!({ "requests": { "memory": "1Gi" } })).files();
+        edit_dump(&dir, |objects| {
+            objects.iter_mut().filter(|it| it["kind"] == "Pod").for_each(|pod| pod["spec"]["nodeName"] = "a".into());
+            let labels = json!({ "node.kubernetes.io/instance-type": "m6i.xlarge", "topology.kubernetes.io/zone": "eu-west-1a" });
+            objects.push(json!({ "apiVersion": "v1", "kind": "Node", "metadata": { "name": "a", "labels": labels },
+                                 "status": { "allocatable": { "cpu": "3920m", "memory": "14000Mi", "pods": "58" } } }));
+        });
+        study(&dir, &format!("headroom {FILES}"))
+    };
+    let full = result_with("4600Mi");
+    assert_eq!(full["verdict"], "missed");
+    assert!(says(&full, "deployments.shop/web.memory=4608Mi"), "{}", full["answer"]);
+    assert_eq!(result_with("3000Mi")["headroom"]["margins"][0]["decides"], false);
+}
+
+#[test]
+fn recent_eviction_is_a_weakness_that_names_the_resource() {
+    let audit_with = |time: &str| {
+        let dir = App::using("100Mi", "512Mi").files();
+        edit_dump(&dir, |objects| {
+            let mut pod = objects[0].clone();
+            pod["metadata"]["name"] = "web-6d5f8c7b9d-x7kfb".into();
+            let message = "The node was low on resource: inodes. Container memory-cache was using 3Gi.";
+            pod["status"] = json!({ "phase": "Failed", "reason": "Evicted", "message": message, "startTime": time });
+            objects.push(pod);
+        });
+        study(&dir, &format!("audit {FILES} --replications 1"))
+    };
+    let result = audit_with("2026-05-19T00:00:00Z");
+    assert_eq!((deciding(&result), says(&result, "inodes")), (vec![("evicted:shop/web", false)], true));
+    assert_eq!(audit_with("2026-03-19T00:00:00Z")["verdict"], "met");
+}
+
+#[test]
+fn oom_kills_of_a_built_in_daemon_set_are_a_weakness() {
+    let dir = App { kind: "DaemonSet", ..App::using("100Mi", "128Mi").oom_killed_at("2026-05-20T00:00:00Z") }.files();
+    dir.write("dump.json", &dir.read("dump.json").replace("\"web", "\"aws-node").replace("shop", "kube-system"));
+    let result = study(&dir, "audit -f cluster.toml -f dump.json --replications 1 --no-fixes");
+    assert!(deciding(&result).contains(&("oom-kill:aws-node", false)), "{}", result["answer"]);
+}

@@ -11,6 +11,7 @@
 
 mod coredns;
 mod dependencies;
+mod ec2_quotas;
 mod eks;
 mod fargate;
 mod network;
@@ -29,6 +30,8 @@ use crate::scenario::tree::Line;
 use crate::yaml::Node;
 use dependencies::Dependencies;
 pub(crate) use dependencies::{DependencyCandidates, ExternalHost};
+use ec2_quotas::Ec2Quotas;
+pub(crate) use ec2_quotas::QUOTA_CLASSES;
 use eks::EksResponses;
 use fargate::Fargate;
 use network::Network;
@@ -44,6 +47,7 @@ pub(crate) struct Cluster {
     pools: Pools,
     fargate: Fargate,
     dependencies: Dependencies,
+    ec2_quotas: Ec2Quotas,
 }
 
 impl Cluster {
@@ -56,6 +60,7 @@ impl Cluster {
             None => {
                 self.dependencies.import_response(object, diagnostics)
                     || self.network.import_response(object, diagnostics)
+                    || self.ec2_quotas.import_response(object)
                     || self.eks.import_response(object, &mut self.fargate, diagnostics)
             }
             Some("Snapshot") => snapshot_index::import_index(object, diagnostics),

@@ -19,6 +19,7 @@ mod limit_ranges;
 mod namespaces;
 mod node_autoscaler;
 mod node_constraints;
+mod node_pressure;
 mod observed_pods;
 mod operators;
 mod pod;
@@ -57,6 +58,7 @@ use buffered_diagnostics::{BufferedDiagnostics, display_name};
 use disruption_budgets::DisruptionBudgets;
 use field_cursor::FieldCursor;
 use jobs::JobImporter;
+pub(crate) use node_pressure::evicted_for;
 use pod::Pod;
 pub(super) use pod_sets::{PodSet, WorkloadAddress, is_template_label};
 use pod_templates::PodTemplateContext;
@@ -117,7 +119,7 @@ const BUILT_IN_DAEMON_SETS: [&str; 2] = ["aws-node", "kube-proxy"];
 impl WorkloadImporter {
     /// Imports an object if it is a workload or configures one. Returns false for any other object.
     pub fn import_object(&mut self, file: u32, object: &Node, diagnostics: &mut Diagnostics) -> bool {
-        self.record_time(file, object);
+        self.record_readings(file, object);
         let object = FieldCursor::new(file, object);
         let kind = object.text("kind").unwrap_or_default();
         self.traffic.released_objects.record(kind, object);
@@ -166,10 +168,11 @@ impl WorkloadImporter {
         true
     }
 
-    /// Records the time at which an object was collected, if it states one.
-    pub fn record_time(&mut self, file: u32, object: &Node) {
+    /// Records the time and the memory that a Node or PodMetrics object states.
+    pub fn record_readings(&mut self, file: u32, object: &Node) {
         let time = container_history::latest_time(FieldCursor::new(file, object));
         self.templates.latest_time = self.templates.latest_time.max(time);
+        self.templates.node_pressure.record_memory(FieldCursor::new(file, object));
     }
 
     /// Records whether an eksctl file enables EKS Auto Mode, and the zones of its subnets.
@@ -225,6 +228,10 @@ impl WorkloadImporter {
     /// Imports a pod, unless it has finished or is terminating.
     fn import_pod(&mut self, object: FieldCursor<'_>, namespace: String, name: String) {
         let is_finished = matches!(object.text("status.phase"), Some("Succeeded" | "Failed"));
+        if is_finished && object.text("status.reason") == Some("Evicted") {
+            let workload = observed_pods::workload_of(object, &namespace);
+            workload.into_iter().for_each(|key| self.templates.node_pressure.record_eviction(key, object));
+        }
         if is_finished || object.at("metadata.deletionTimestamp").is_some() {
             return;
         }
@@ -250,6 +257,11 @@ impl WorkloadImporter {
         self.registry.assign_unique_names();
         serving_daemon_sets::link_to_daemon_sets(&mut self.registry, &serving);
         let claims = self.templates.finish(&mut self.registry, diagnostics);
+        container_history::write_add_ons(
+            &self.templates.observed_pods.restarted_add_ons,
+            self.templates.latest_time,
+            scenario,
+        );
         software::write_keys(&mut self.registry, &self.address_resolver, diagnostics);
         for (key, workload) in &mut self.registry.workloads {
             self.priority_classes.resolve_pod_priority(&mut workload.pod);

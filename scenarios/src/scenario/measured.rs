@@ -2,6 +2,7 @@
 
 use super::fields::{Errors, Fields};
 use super::traffic::values::{HOUR, read_duration_in_range, read_request_rate, reject};
+use crate::import::QUOTA_CLASSES;
 use crate::measured;
 use crate::problem::{did_you_mean, quoted};
 use crate::quantity::parse_memory;
@@ -13,6 +14,7 @@ use sim_kernel::internal::SortedMap;
 
 /// Adds the `[[measured]]` tables to the model. Call this function after the traffic has been added to the model.
 pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
+    read_ec2_quotas(file, model, errors);
     let tables = file.tables("measured").map_or(&[][..], Vec::as_slice);
     let load = file.text("measured_load").map(|load| match load.as_str() {
         "peak" => MeasuredLoad::Peak,
@@ -49,6 +51,30 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
         }
     }
     measured::update_warnings(model);
+}
+
+fn read_ec2_quotas(file: &Fields, model: &mut Model, errors: &mut Errors) {
+    const KEY: &str = "ec2_quotas";
+    for leaf in file.leaves(KEY).into_iter().flatten() {
+        let problem = match (QUOTA_CLASSES.contains(&leaf.path.trim_start_matches("spot-")), leaf.text.parse()) {
+            (true, Ok(vcpus)) => {
+                model.objects.measured.ec2_quotas.insert(leaf.path.clone(), vcpus);
+                continue;
+            }
+            (true, Err(_)) => format!("expected a number of vCPUs, found {}", quoted(&leaf.text)),
+            _ => format!(
+                "expected one of {}, with or without spot-, found {}",
+                QUOTA_CLASSES.join(", "),
+                quoted(&leaf.path)
+            ),
+        };
+        errors.add(leaf.line, file.key_path(KEY), problem);
+    }
+    if !model.objects.measured.ec2_quotas.is_empty() {
+        let text = "runs launch instances beyond the EC2 quotas; ekssim headroom checks them".to_owned();
+        let place = errors.format_position(file.line_of(KEY));
+        model.notes.push(Note { kind: NoteKind::Warning, place, field: KEY.to_owned(), text });
+    }
 }
 
 /// Returns the index of the workload that a `[[measured]]` table refers to.

@@ -39,7 +39,7 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
     webhooks::resolve(file, model, errors);
     node_autoscaling::resolve(file, &workloads, model, errors);
     observed_pods::resolve(file, &workloads, model, errors);
-    container_history::resolve(&with_autoscalers, model);
+    container_history::resolve(file, &with_autoscalers, model);
     software::resolve(&with_autoscalers, model, errors);
 }
 

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 /// The top-level keys that the user's files may provide, in addition to [`KUBERNETES_OBJECT_KEYS`]. Only the scenario
 /// can set other keys.
-pub(crate) const USER_PROVIDED_KEYS: [&str; 28] = [
+pub(crate) const USER_PROVIDED_KEYS: [&str; 30] = [
     "cluster",
     "network",
     "workload",
@@ -36,6 +36,8 @@ pub(crate) const USER_PROVIDED_KEYS: [&str; 28] = [
     "unknown_entries",
     "measured",
     "measured_api",
+    "ec2_quotas",
+    "add_on_history",
     "add_on_load",
     "rendered",
 ];

@@ -15,8 +15,8 @@ use sim_study::StudyError;
 
 /// The most margins that are rehearsed, the thinnest first. The others are reported without a downtime.
 const REHEARSALS_MAX: usize = 12;
-pub(super) const CAUSES_OF_MARGINS: [Cause; 4] =
-    [Cause::MemoryMargin, Cause::StartupMargin, Cause::OomKill, Cause::CrashLoop];
+pub(super) const CAUSES_OF_MARGINS: [Cause; 5] =
+    [Cause::MemoryMargin, Cause::StartupMargin, Cause::OomKill, Cause::CrashLoop, Cause::Evicted];
 const EVENTS: [(Resource, Event); 2] = [(Resource::Memory, Event::MemoryGrowth), (Resource::Startup, Event::SlowStart)];
 
 /// Returns an incident for each resource that has a margin.
@@ -41,7 +41,13 @@ pub(super) fn to_widen(survey: &Survey) -> Vec<&Margin> {
 /// Adds the findings of margins and crashes to a survey.
 pub(super) fn add_findings(survey: &mut Survey, simulator: &Simulator<'_>) -> Result<(), StudyError> {
     let cluster = &survey.cluster.clone();
-    let thin: Vec<&Margin> = cluster.margins.iter().filter(|margin| margin.is_thin()).collect();
+    // A probe that kills starts already has its weakness from the runs.
+    let is_known = |margin: &Margin| {
+        let name = weakness_name(&cluster.model, &cluster.graph, margin.workload, Cause::LivenessProbe);
+        margin.resource == Resource::Startup
+            && survey.findings.iter().any(|it| it.is_confirmed && it.impact.cause.name() == name)
+    };
+    let thin: Vec<&Margin> = cluster.margins.iter().filter(|margin| margin.is_thin() && !is_known(margin)).collect();
     let runs: Vec<PlannedRun> = thin.iter().map(|margin| rehearsal(margin, cluster)).collect();
     let outcomes = rehearse(cluster, &runs, simulator)?;
     for ((margin, run), outcome) in thin.into_iter().zip(runs).zip(outcomes) {

@@ -211,6 +211,16 @@ fn manual_fix(model: &Model, cause: &RootCause) -> Option<String> {
     if cause.kind == Cause::CrashLoop.name() {
         return Some(format!("no setting explains it, so read the logs of {object} with kubectl logs --previous"));
     }
+    if cause.kind == Cause::Evicted.name() {
+        let histories = model.objects.measured.containers.get(object).into_iter().flatten();
+        return Some(match histories.map(|it| &it.evicted_for[..]).max() {
+            Some("ephemeral-storage-limit") => {
+                format!("raise the ephemeral storage limit or emptyDir sizeLimit of {object}")
+            }
+            Some("ephemeral-storage" | "inodes") => format!("give the nodes of {object} a larger root volume"),
+            _ => format!("give {object}, and the other pods on its nodes, requests and limits that match their usage"),
+        });
+    }
     if [Cause::OomKill, Cause::MemoryMargin].iter().any(|it| it.name() == cause.kind) {
         return Some(format!(
             "give {object} a memory request and limit above its peak usage, and nodes that are large enough for them"

@@ -7,7 +7,7 @@ use sim_eks::internal::{
     AddressPool, ClusterSize, PoolSettings, QuotaUse, dns_settings, fargate_size, is_subnet_size_assumed, offered,
     quota_use,
 };
-use sim_eks::plan::Family;
+use sim_eks::plan::{Family, Offering};
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
 
@@ -82,6 +82,7 @@ impl DataPlane {
                 Usage::new(Kind::FargateLaunches, "Fargate launch rate", launches, rate, "new pods wait ever longer");
             usage.push(launches.known_if(creations.is_some()));
         }
+        usage.extend(ec2_quota_usage(model, &groups));
         usage.extend(dns_usage(model, replicas, workload_pods));
         (ClusterSize { nodes: instances + fargate_pods, pods, growth }, usage)
     }
@@ -113,6 +114,29 @@ impl DataPlane {
         };
         limits.into_iter().filter_map(usage).collect()
     }
+}
+
+/// Returns the use of each EC2 quota that the input states and that some group's instances count against.
+fn ec2_quota_usage(model: &Model, loads: &[GroupLoad]) -> Vec<Usage> {
+    let groups = || model.cluster.node_groups.iter().zip(loads);
+    let usage = |(key, quota): (&String, &u64)| {
+        groups().find(|(group, _)| group.offerings.iter().any(|offering| quota_key(offering) == *key))?;
+        let launched = groups().map(|(group, load)| (&group.offerings[load.offering], u64::from(load.nodes())));
+        let vcpus: u64 = launched.filter(|(it, _)| quota_key(it) == *key).map(|(it, nodes)| it.vcpu() * nodes).sum();
+        let name = format!("EC2 quota, {key} vCPUs");
+        Some(Usage::new(Kind::Ec2Quota, name, vcpus as f64, *quota as f64, "no node launches; pods stay Pending"))
+    };
+    model.objects.measured.ec2_quotas.iter().filter_map(usage).collect()
+}
+
+/// Returns the key of an instance's quota. Source: the EC2 documentation, "Amazon EC2 instance type quotas".
+fn quota_key(offering: &Offering) -> String {
+    let class = match offering.instance_type.split(|letter: char| !letter.is_ascii_alphabetic()).next() {
+        Some("g" | "gr" | "vt") => "g",
+        Some(class @ ("dl" | "f" | "hpc" | "inf" | "p" | "trn" | "x")) => class,
+        _ => "standard",
+    };
+    format!("{}{class}", if offering.spot { "spot-" } else { "" })
 }
 
 /// Returns whether the user has set a parameter.

@@ -72,6 +72,9 @@ pub(super) fn for_limit(study: &Headroom<'_>, nearest: &Limit, limits: &[Limit],
             ),
             Vec::new(),
         ),
+        Kind::Ec2Quota => {
+            (format!("Ask AWS to raise the {} to {amount}", nearest.today.name.replacen(", ", " for ", 1)), Vec::new())
+        }
         Kind::FargateVcpus => {
             (format!("Ask AWS for a quota of {amount} Fargate vCPUs"), vec![format!("fargate.vcpus={amount}")])
         }

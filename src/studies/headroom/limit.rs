@@ -20,6 +20,8 @@ pub(super) enum Kind {
     Placement,
     Subnet,
     Quota,
+    /// The vCPUs of one class of instance in the account. Runs do not know this limit.
+    Ec2Quota,
     FargateVcpus,
     FargateLaunches,
     CoreDns,
@@ -83,6 +85,7 @@ impl Kind {
             Kind::Placement => "placement",
             Kind::Subnet => "subnet",
             Kind::Quota => "quota",
+            Kind::Ec2Quota => "ec2-quota",
             Kind::FargateVcpus => "fargate-vcpus",
             Kind::FargateLaunches => "fargate-launches",
             Kind::CoreDns => "coredns",

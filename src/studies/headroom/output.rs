@@ -282,7 +282,7 @@ fn describe_tiers(study: &Headroom<'_>, tiers: &[TierReach]) -> Option<String> {
 
 fn next_command(study: &Headroom<'_>, nearest: Option<&Limit>) -> Option<String> {
     let (growth, kind) = (nearest?.breaks_at?, nearest?.today.kind);
-    if kind == Kind::ServiceLoad || kind == Kind::ApiSeats && !nearest?.is_confirmed {
+    if matches!(kind, Kind::ServiceLoad | Kind::Ec2Quota) || kind == Kind::ApiSeats && !nearest?.is_confirmed {
         return None;
     }
     let mut sets = study.sets.clone();
@@ -323,6 +323,7 @@ fn describe_unmeasured(
         (lacks(Kind::Subnet), "subnet sizes"),
         (lacks(Kind::FargateVcpus), "the Fargate quota"),
         (lacks(Kind::CoreDns), "DNS load"),
+        (study.has_own_pods() && study.model.objects.measured.ec2_quotas.is_empty(), "EC2 quotas"),
         (unjudged.is_some(), unjudged.as_deref().unwrap_or_default()),
     ];
     let names: Vec<&str> = topics.into_iter().filter(|(lacks, _)| *lacks).map(|(_, name)| name).collect();
@@ -461,7 +462,8 @@ fn notes(study: &Headroom<'_>) -> Vec<String> {
          up under load, but does not publish how far. Its rate limits for pods, and the cores of all tiers, are assumed."
             .to_owned(),
         "To add a measurement, pass scrapes of /metrics or an audit log with -f, or use --set with workload.churn, \
-         coredns.names_per_second or fargate.vcpus. EC2 quotas are not checked."
+         coredns.names_per_second or fargate.vcpus. For EC2 quotas, pass the output of aws service-quotas \
+         list-service-quotas --service-code ec2. Other instances of the account count against them too."
             .to_owned(),
     ]
 }

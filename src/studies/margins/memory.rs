@@ -68,7 +68,28 @@ pub(super) fn margins(nodes: &FittingNodes<'_>, workload: usize, is_autoscaled: 
             (_, used) => used,
         }
     };
-    containers.iter().filter_map(margin).collect()
+    let of_node = pod_mib.and_then(|pod_mib| shared_node(model, workload, history, pod_mib));
+    containers.iter().filter_map(margin).chain(of_node).collect()
+}
+
+/// Returns the margin of the node that a workload fills, while its pods use more than they request.
+fn shared_node(model: &Model, workload: usize, history: &[ContainerHistory], pod_mib: u64) -> Option<Margin> {
+    let [used, allocatable] = history.iter().find_map(|it| it.node_memory_mib)?;
+    (pod_mib > request_mib(model, workload)).then_some(Margin {
+        workload,
+        container: None,
+        is_sidecar: false,
+        resource: Resource::Memory,
+        need: used.max(1) as f64,
+        ceiling: allocatable as f64,
+        bound: Bound::SharedNode(pod_mib),
+        evidence: Evidence::Measured,
+    })
+}
+
+pub(super) fn request_mib(model: &Model, workload: usize) -> u64 {
+    let of_daemon_set = || model.cluster.daemon_sets[workload - model.deployments.len()].requests;
+    model.deployments.get(workload).map_or_else(of_daemon_set, |it| it.requests).memory_mib
 }
 
 fn pod_need(usage: Option<(u64, Evidence)>) -> f64 {

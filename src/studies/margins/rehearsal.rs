@@ -15,6 +15,8 @@ impl Margin {
         let name = model.workload_full_name(self.workload);
         let grown = self.need.max(self.ceiling) * (1.0 + self.resource.margin_min());
         match self.resource {
+            // The engine gives every pod the usage of the largest, so it cannot repeat one observed node.
+            _ if matches!(self.bound, Bound::SharedNode(_)) => None,
             // The engine has one memory usage for each pod. A pod is not Ready while any of its containers is down.
             Resource::Memory if self.is_sidecar => Some(vec![format!("faults+=pod.crash_loop,deployment={name}")]),
             Resource::Memory => {

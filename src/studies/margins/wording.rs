@@ -20,7 +20,20 @@ pub(crate) struct Crash {
 impl Crash {
     pub fn all(model: &Model) -> Vec<Crash> {
         let of = |workload| history_of(model, workload).iter().filter_map(move |it| Crash::of(model, workload, it));
-        judged_workloads(model).flat_map(of).collect()
+        let evicted =
+            |workload| history_of(model, workload).iter().filter_map(move |it| Crash::evictions(model, workload, it));
+        judged_workloads(model).flat_map(|workload| of(workload).chain(evicted(workload))).collect()
+    }
+
+    fn evictions(model: &Model, workload: usize, history: &ContainerHistory) -> Option<Crash> {
+        let pods = counted(Some(history.evicted_pods as usize).filter(|pods| *pods > 0)?, "pod");
+        let lack = match &history.evicted_for[..] {
+            "" => String::new(),
+            "ephemeral-storage-limit" => " for exceeding its limit on ephemeral storage".to_owned(),
+            resource => format!(" for lack of {resource}"),
+        };
+        let text = format!("a kubelet evicted {pods} of {}{lack}", model.workload_full_name(workload));
+        Some(Crash { workload, cause: Cause::Evicted, text })
     }
 
     fn of(model: &Model, workload: usize, history: &ContainerHistory) -> Option<Crash> {
@@ -64,7 +77,8 @@ impl Margin {
     pub fn title(&self, model: &Model) -> String {
         let sidecar = self.container.as_ref().filter(|_| self.is_sidecar);
         let sidecar = sidecar.map_or_else(String::new, |name| format!(", {name}"));
-        format!("{} of {}{sidecar}", self.resource.name(), model.workload_full_name(self.workload))
+        let node = if matches!(self.bound, Bound::SharedNode(_)) { "node " } else { "" };
+        format!("{node}{} of {}{sidecar}", self.resource.name(), model.workload_full_name(self.workload))
     }
 
     /// Formats the margin, rounded down so that it never promises too much.
@@ -93,6 +107,12 @@ impl Margin {
                 let bound = if self.bound == Bound::MemoryLimit { "its limit is" } else { "its node has" };
                 format!("{name} was OOM-killed {}, and {bound} {ceiling}", extent(pods, restarts))
             }
+            (Bound::SharedNode(pod_mib), _) => format!(
+                "{name} uses up to {} of memory but requests {}, and one of its nodes is {:.0} % full",
+                show_memory(pod_mib),
+                show_memory(super::memory::request_mib(model, self.workload)),
+                100.0 * self.used()
+            ),
             (Bound::MemoryLimit, _) => format!("{name} uses {about}{need} of memory, and its limit is {ceiling}"),
             (Bound::NodeMemory, _) => {
                 format!("{name} uses {about}{need} of memory without an effective limit, and its node has {ceiling}")
@@ -106,6 +126,7 @@ impl Margin {
         match self.bound {
             Bound::MemoryLimit => "OOM kills",
             Bound::NodeMemory => "its node runs out of memory",
+            Bound::SharedNode(_) => "evictions, or the node hangs",
             Bound::Probe(_) => "new pods never start",
             Bound::CpuLimit => "throttled; requests queue",
             Bound::NodeCpu => "its nodes saturate; requests queue",

@@ -18,7 +18,8 @@ pub(super) fn write_cluster_tables(
     scenario: &mut Table,
     diagnostics: &mut Diagnostics,
 ) -> (super::DependencyCandidates, Vec<Reference>) {
-    let Cluster { mut eks, mut network, mut nodes, mut pools, fargate, dependencies } = cluster;
+    let Cluster { mut eks, mut network, mut nodes, mut pools, fargate, dependencies, ec2_quotas } = cluster;
+    ec2_quotas.write(scenario);
     let vpc = network.select_vpc(&mut eks, diagnostics);
     node_groups::assign_nodes_to_self_managed_groups(&eks, &mut nodes);
     node_groups::assume_capacity_types(&eks, &mut nodes, diagnostics);

@@ -54,6 +54,7 @@ pub(super) fn topics_of_edit(edit: &Edit) -> Vec<EditTopic> {
         [_, _, "observed_pods" | "container_history", ..] | [_, "observed_pods" | "container_history", ..] => {
             EditTopic::PodPlacement
         }
+        ["add_on_history", ..] => EditTopic::PodPlacement,
         ["cluster", "version"] | ["cluster", "node_groups", _, "version"] | [EKSCTL_KEY, "metadata", "version"] => {
             EditTopic::KubernetesVersion
         }

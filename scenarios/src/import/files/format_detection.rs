@@ -148,7 +148,7 @@ fn is_json(text: &str) -> bool {
 }
 
 /// The top-level keys of supported AWS CLI responses.
-const AWS_RESPONSE_KEYS: [&str; 23] = [
+const AWS_RESPONSE_KEYS: [&str; 25] = [
     "cluster",
     "nodegroup",
     "fargateProfile",
@@ -172,6 +172,8 @@ const AWS_RESPONSE_KEYS: [&str; 23] = [
     "nodegroups",
     "fargateProfileNames",
     "addons",
+    "Quota",
+    "Quotas",
 ];
 
 /// Recognizes the items that the AWS CLI's `--query` option has extracted from a response. Each entry holds a field

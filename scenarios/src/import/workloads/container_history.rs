@@ -3,7 +3,9 @@
 use super::containers::{Container, Probe};
 use super::field_cursor::FieldCursor;
 use super::lifecycle::{DEFAULT_GRACE_PERIOD_S, format_seconds};
+use super::node_pressure::NodePressure;
 use super::pod::Pod;
+use super::registry::WorkloadKey;
 use super::resources::to_scenario_units;
 use super::timestamps::epoch_seconds;
 use crate::heap::MaxHeap;
@@ -11,8 +13,8 @@ use crate::quantity::show_memory;
 use crate::scenario::table_builder::Table;
 use sim_kernel::internal::{CompactSort, SortedMap};
 
-/// The age up to which an OOM kill is recent. The value is an assumption: it covers a weekly peak.
-const RECENT_OOM_KILL_S: i64 = 7 * 86_400;
+/// The age up to which an OOM kill or an eviction is recent. The value is an assumption: it covers a weekly peak.
+pub(super) const RECENT_FAILURE_S: i64 = 7 * 86_400;
 /// A container that has run for this long is no longer in a crash loop. The kubelet resets its backoff then.
 /// Source: kubernetes/kubernetes, pkg/kubelet/kubelet.go, twice `MaxCrashLoopBackOff`.
 const STABLE_RUN_S: i64 = 600;
@@ -25,7 +27,7 @@ const RECOVERED_RUN_RATIO: i64 = 10;
 /// The exit codes of a container that the kubelet has stopped: a clean exit, SIGKILL and SIGTERM.
 const EXIT_CODES_OF_A_STOP: [u64; 3] = [0, 137, 143];
 /// The largest count that a scenario accepts.
-const COUNT_MAX: u64 = 100_000;
+pub(super) const COUNT_MAX: u64 = 100_000;
 
 /// The status of one container in one pod. Times are seconds since 1970.
 #[derive(Clone, Debug, Default)]
@@ -51,7 +53,7 @@ struct LastRun {
     duration_s: Option<i64>,
 }
 
-fn time_at(object: FieldCursor<'_>, path: &str) -> Option<i64> {
+pub(super) fn time_at(object: FieldCursor<'_>, path: &str) -> Option<i64> {
     epoch_seconds(object.at(path)?.node.text()?)
 }
 
@@ -174,7 +176,7 @@ impl ContainerStatus {
     }
 
     fn is_oom_killed(&self, now: Option<i64>) -> bool {
-        self.last_run.is_some_and(|run| run.is_oom_killed) && self.has_ended_within(RECENT_OOM_KILL_S, now)
+        self.last_run.is_some_and(|run| run.is_oom_killed) && self.has_ended_within(RECENT_FAILURE_S, now)
     }
 
     /// Returns whether the container keeps crashing, and neither memory nor a probe explains that.
@@ -230,13 +232,34 @@ fn has_one_handler(name: &str, object: FieldCursor<'_>) -> bool {
 }
 
 /// Writes the `container_history` of a workload. `now` is the time of the dump.
-pub(super) fn write(pod: &mut Pod, now: Option<i64>) {
-    let tables = pod.containers.all.iter().filter_map(|container| container_table(container, pod, now));
+pub(super) fn write(key: &WorkloadKey, pod: &mut Pod, pressure: &NodePressure, now: Option<i64>) {
+    let tables = pod.containers.all.iter().filter_map(|container| {
+        let (mut table, is_main) = (container_table(container, pod, now), container.name == pod.containers.main_name());
+        if is_main {
+            pressure.write(key, now, &mut table);
+        }
+        let (line, has_history) = (table.line(), !table.has_same_content(&Table::new(table.line())));
+        table.set_text("name", line, &container.name).set_flag("main", line, is_main);
+        has_history.then_some(table)
+    });
     let (tables, line): (Vec<Table>, _) = (tables.collect(), pod.scenario_table.line());
     pod.scenario_table.set_table_list("container_history", line, tables);
 }
 
-fn container_table(container: &Container, pod: &Pod, now: Option<i64>) -> Option<Table> {
+/// Writes `add_on_history` for the DaemonSets that every simulated cluster has, and that the scenario does not list.
+pub(super) fn write_add_ons(add_ons: &SortedMap<String, Pod>, now: Option<i64>, scenario: &mut Table) {
+    let mut tables = Vec::new();
+    for (name, pod) in add_ons.iter() {
+        for container in &pod.containers.all {
+            let mut table = container_table(container, pod, now);
+            table.set_text("name", table.line(), format!("{name}/{}", container.name));
+            tables.extend((table.has("oom_killed") || table.has("crash_looping")).then_some(table));
+        }
+    }
+    scenario.set_table_list("add_on_history", tables.first().map(Table::line).unwrap_or_default(), tables);
+}
+
+fn container_table(container: &Container, pod: &Pod, now: Option<i64>) -> Table {
     let (line, is_main) = (container.source_line.0, container.name == pod.containers.main_name());
     let statuses = pod.observed_pods.iter().flat_map(|observed| &observed.containers);
     let statuses: Vec<&ContainerStatus> = statuses.filter(|status| status.name == container.name).collect();
@@ -282,7 +305,5 @@ fn container_table(container: &Container, pod: &Pod, now: Option<i64>) -> Option
     if pod.max_heaps.get(&container.name).zip(limit_mib).is_some_and(|(heap, limit)| heap.fills(limit)) {
         table.set_flag("fixed_heap", line, true);
     }
-    let has_history = restarts.is_some() || table.has("startup") || table.has("fixed_heap");
-    table.set_text("name", line, &container.name).set_flag("main", line, is_main);
-    has_history.then_some(table)
+    table
 }

@@ -69,28 +69,31 @@ struct WorkloadPods {
 
 /// The pods of a cluster dump that have a controller, grouped by workload.
 #[derive(Debug, Default)]
-pub(super) struct ObservedPods(SortedMap<WorkloadKey, WorkloadPods>);
+pub(super) struct ObservedPods {
+    by_workload: SortedMap<WorkloadKey, WorkloadPods>,
+    /// The pods of the built-in DaemonSets that have restarted, with the spec of one, by the name of the DaemonSet.
+    pub restarted_add_ons: SortedMap<String, Pod>,
+}
 
 impl ObservedPods {
     /// Imports a pod that has a controller. Static pods are skipped.
     pub fn import_pod(&mut self, object: FieldCursor<'_>, namespace: &str) {
-        let Some((owner_kind, owner)) = controller_reference(object) else { return };
-        let (kind, owner) = match owner_kind {
-            "Node" => return object.mark_all_read(),
-            "StatefulSet" => (WorkloadKind::StatefulSet, owner),
-            "DaemonSet" => (WorkloadKind::DaemonSet, owner),
-            "Job" => (WorkloadKind::Job, owner),
-            _ => (WorkloadKind::Deployment, strip_template_hash(owner, object.at("metadata.labels").unwrap_or(object))),
-        };
-        let key = WorkloadKey { namespace: namespace.to_owned(), kind, name: owner.to_owned() };
+        let Some((owner_kind, _)) = controller_reference(object) else { return };
+        let Some(key) = workload_of(object, namespace) else { return object.mark_all_read() };
         if super::is_built_in_daemon_set(&key) {
+            if object.items("status.containerStatuses").any(|status| status.count("restartCount") > Some(0)) {
+                let pod = Pod::read(object, namespace, BufferedDiagnostics::new(key.display_name()));
+                let observed = ObservedPod::read(object, &pod);
+                self.restarted_add_ons.entry(key.name).or_insert(pod).observed_pods.push(observed);
+            }
             return object.mark_all_read();
         }
         let pod = Pod::read(object, namespace, BufferedDiagnostics::new(key.display_name()));
         let (observed, age) = (ObservedPod::read(object, &pod), CreationSortKey::read(object));
-        let Some(group) = self.0.get_mut(&key) else {
-            let is_operator_managed = kind == WorkloadKind::Deployment && !owner_kind.starts_with("Replica");
-            self.0.insert(key, WorkloadPods { newest: (age, pod), pods: vec![observed], is_operator_managed });
+        let Some(group) = self.by_workload.get_mut(&key) else {
+            let is_operator_managed = key.kind == WorkloadKind::Deployment && !owner_kind.starts_with("Replica");
+            self.by_workload
+                .insert(key, WorkloadPods { newest: (age, pod), pods: vec![observed], is_operator_managed });
             return;
         };
         group.pods.push(observed);
@@ -102,7 +105,7 @@ impl ObservedPods {
     /// Assigns the pods to their workloads, and creates workloads for pods whose owner is not in the input.
     pub fn finish(&mut self, registry: &mut WorkloadRegistry) {
         for (mut key, WorkloadPods { newest: (_, mut newest), mut pods, is_operator_managed }) in
-            std::mem::take(&mut self.0)
+            std::mem::take(&mut self.by_workload)
         {
             pods.compact_sort_by(|a, b| (a.name.len(), &a.name).cmp(&(b.name.len(), &b.name)));
             if let Some(workload) = registry.workloads.get_mut(&key) {
@@ -141,6 +144,18 @@ impl ObservedPods {
             });
         }
     }
+}
+
+/// Returns the workload of a pod that has a controller. A static pod has none.
+pub(super) fn workload_of(pod: FieldCursor<'_>, namespace: &str) -> Option<WorkloadKey> {
+    let (kind, name) = match controller_reference(pod)? {
+        ("Node", _) => return None,
+        ("StatefulSet", owner) => (WorkloadKind::StatefulSet, owner),
+        ("DaemonSet", owner) => (WorkloadKind::DaemonSet, owner),
+        ("Job", owner) => (WorkloadKind::Job, owner),
+        (_, owner) => (WorkloadKind::Deployment, strip_template_hash(owner, pod.at("metadata.labels").unwrap_or(pod))),
+    };
+    Some(WorkloadKey { namespace: namespace.to_owned(), kind, name: name.to_owned() })
 }
 
 fn assign_ordinals_from_names(pods: &mut [ObservedPod], first_ordinal: u64) {

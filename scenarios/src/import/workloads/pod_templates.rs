@@ -10,6 +10,7 @@ use super::field_cursor::FieldCursor;
 use super::limit_ranges::LimitRanges;
 use super::namespaces::Namespaces;
 use super::node_constraints::Toleration;
+use super::node_pressure::NodePressure;
 use super::observed_pods::{self, ObservedPods};
 use super::operators::OperatorResources;
 use super::pod::{JOB_LABELS, Pod};
@@ -51,6 +52,7 @@ pub(super) struct PodTemplateContext {
     pub namespaces: Namespaces,
     /// The latest time that the input states, in seconds since 1970.
     pub latest_time: Option<i64>,
+    pub node_pressure: NodePressure,
     storage: StorageObjects,
     limit_ranges: LimitRanges,
     runtime_classes: SortedMap<String, RuntimeClass>,
@@ -121,6 +123,7 @@ impl PodTemplateContext {
         let pods = registry.workloads.values().flat_map(|workload| &workload.pod.observed_pods);
         let times = pods.flat_map(|pod| &pod.containers).filter_map(ContainerStatus::latest_time);
         self.latest_time = self.latest_time.max(times.max());
+        self.node_pressure.find_fullest_nodes(registry);
         let names: Vec<String> =
             registry.workloads.keys().map(|key| registry.name_in_scenario(key).to_owned()).collect();
         let mut binder = VolumeBinder::new(&self.storage, &self.node_zones, &mut self.notes);
@@ -196,7 +199,7 @@ impl PodTemplateContext {
                 .warn(line, format!("its nodeName {node} is not a node in the input, so its pods stay Pending"));
         }
         if key.kind != WorkloadKind::Job {
-            container_history::write(pod, self.latest_time);
+            container_history::write(key, pod, &self.node_pressure, self.latest_time);
         }
         let has_replicas = matches!(key.kind, WorkloadKind::Deployment | WorkloadKind::StatefulSet);
         if has_replicas && observed_pods::write_pod_placement(pod, |node| self.node_zones.contains_key(node)) > 0 {

@@ -13,6 +13,12 @@ pub(super) const TOP_LEVEL_KEYS: &[Key] = &[
         "What was measured of each workload in the real cluster. Runs are compared with these values, and `size` uses their peaks.",
     ),
     key(
+        "ec2_quotas",
+        TextMap,
+        Derived("not known"),
+        "The account's EC2 quotas in vCPUs, such as { standard = \"256\", g = \"48\", spot-standard = \"640\" }. Only `headroom` checks them.",
+    ),
+    key(
         "measured_load",
         OneOf(&["as-written", "peak"]),
         Derived("peak for `size`, otherwise as-written"),

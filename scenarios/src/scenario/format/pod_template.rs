@@ -6,12 +6,20 @@ use super::selector::{NAMESPACES, SELECTOR, SELECTOR_EXPRESSIONS};
 use super::{COUNT_MAX, Key, TableSchema, key};
 
 /// The keys that this module adds to the top level of a scenario.
-pub(super) const TOP_LEVEL_KEYS: &[Key] = &[key(
-    "volume_claims",
-    Tables(&VOLUME_CLAIM),
-    Derived("none"),
-    "PersistentVolumeClaims for zonal volumes, such as EBS volumes.",
-)];
+pub(super) const TOP_LEVEL_KEYS: &[Key] = &[
+    key(
+        "volume_claims",
+        Tables(&VOLUME_CLAIM),
+        Derived("none"),
+        "PersistentVolumeClaims for zonal volumes, such as EBS volumes.",
+    ),
+    key(
+        "add_on_history",
+        Tables(&CONTAINER_HISTORY_TABLE),
+        Derived("none"),
+        "The failures of the containers of aws-node and kube-proxy, each named DAEMON_SET/CONTAINER.",
+    ),
+];
 
 /// The keys that this module adds to a Deployment or StatefulSet.
 pub(super) const DEPLOYMENT_KEYS: &[Key] = keys![
@@ -439,5 +447,19 @@ static CONTAINER_HISTORY_TABLE: TableSchema = TableSchema {
             "The median time from its start until it answered its probe. It is the default of answers_after.",
         ),
         key("slowest_startup", Duration, Derived("startup"), "The longest such time."),
+        key("evicted", Count(0, COUNT_MAX), Default("0"), "The number of pods that a kubelet has recently evicted."),
+        key(
+            "evicted_for",
+            OneOf(&["memory", "ephemeral-storage", "ephemeral-storage-limit", "inodes", "pids"]),
+            Derived("not known"),
+            "The resource that the last of those evictions lacked.",
+        ),
+        key(
+            "node_memory_used",
+            Memory,
+            Derived("not known"),
+            "The memory usage of all pods on the fullest node on which this workload exceeds its requests the most.",
+        ),
+        key("node_memory", Memory, Derived("not known"), "The allocatable memory of that node."),
     ],
 };

@@ -10,7 +10,13 @@ fn entries(workload: &Fields) -> impl Iterator<Item = &Fields> {
     workload.tables("container_history").into_iter().flatten()
 }
 
-pub(super) fn resolve(workloads: &[WorkloadTable<'_>], model: &mut Model) {
+pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mut Model) {
+    for mut history in file.tables("add_on_history").into_iter().flatten().map(read) {
+        let name = std::mem::take(&mut history.name);
+        let (daemon_set, container) = name.split_once('/').unwrap_or((&name, &name));
+        history.name = container.to_owned();
+        model.objects.measured.containers.entry(daemon_set.to_owned()).or_default().push(history);
+    }
     for table in workloads.iter().filter(|table| table.fields.has("container_history")) {
         let history: Vec<ContainerHistory> = entries(table.fields).map(read).collect();
         model.objects.measured.containers.extend(table.full_names.first().map(|name| (name.clone(), history)));
@@ -36,5 +42,9 @@ fn read(fields: &Fields) -> ContainerHistory {
     history.exit_code = count("exit_code");
     history.restarts = count("restarts").unwrap_or(0);
     history.slowest_startup = fields.duration("slowest_startup").max(fields.duration("startup")).copied();
+    history.evicted_pods = count("evicted").unwrap_or(0);
+    history.evicted_for = fields.text("evicted_for").cloned().unwrap_or_default();
+    let node = fields.count("node_memory_used").zip(fields.count("node_memory"));
+    history.node_memory_mib = node.map(|(used, allocatable)| [*used, *allocatable]);
     history
 }

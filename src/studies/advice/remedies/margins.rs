@@ -3,7 +3,7 @@
 use super::demand::round_up;
 use super::target::Workload;
 use super::{Cause, Edit, Effort, PeakDemand, Proposal, Remedy, RemedyKind, quote_path_segment};
-use crate::studies::margins::{Bound, Evidence, FittingNodes, Margin, Resource, main_container};
+use crate::studies::margins::{Bound, Evidence, FittingNodes, Margin, main_container};
 use scenarios::internal::show_memory;
 use sim_eks::Model;
 
@@ -23,6 +23,14 @@ const WIDER_MEMORY_MARGIN: RemedyKind = RemedyKind {
     compute_edits: |_| Vec::new(),
 };
 
+const HIGHER_REQUEST_ON_FULL_NODE: RemedyKind = RemedyKind {
+    title: "raise the memory request to the usage of",
+    causes: &[Cause::MemoryMargin],
+    effort: Effort::Setting,
+    drawback: "Fewer pods fit on a node",
+    compute_edits: |_| Vec::new(),
+};
+
 const WIDER_STARTUP_MARGIN: RemedyKind = RemedyKind {
     title: "allow a longer start, with a startup probe, for",
     causes: &[Cause::StartupMargin],
@@ -31,15 +39,22 @@ const WIDER_STARTUP_MARGIN: RemedyKind = RemedyKind {
     compute_edits: |_| Vec::new(),
 };
 
-/// Returns one proposal for the memory margins and one for the startup margins, as far as they have a remedy.
+/// Returns one proposal for each kind of remedy that applies to some of `margins`.
 pub(in crate::studies::advice) fn proposals_for_margins(model: &Model, margins: &[&Margin]) -> Vec<Proposal> {
     let demand = PeakDemand::estimate(model);
-    let propose = |(resource, kind): (Resource, &'static RemedyKind)| {
-        let own = margins.iter().filter(|margin| margin.resource == resource);
+    let title_for = |margin: &Margin| match margin.bound {
+        Bound::SharedNode(_) => HIGHER_REQUEST_ON_FULL_NODE.title,
+        Bound::Probe(_) => WIDER_STARTUP_MARGIN.title,
+        _ => WIDER_MEMORY_MARGIN.title,
+    };
+    let propose = |kind: &'static RemedyKind| {
+        let own = margins.iter().filter(|margin| title_for(margin) == kind.title);
         Proposal::new(kind, own.clone().next()?.cause(), own.filter_map(|it| edit(model, &demand, it)).collect())
     };
-    let kinds = [(Resource::Memory, &WIDER_MEMORY_MARGIN), (Resource::Startup, &WIDER_STARTUP_MARGIN)];
-    kinds.into_iter().filter_map(propose).collect()
+    [&WIDER_MEMORY_MARGIN, &HIGHER_REQUEST_ON_FULL_NODE, &WIDER_STARTUP_MARGIN]
+        .into_iter()
+        .filter_map(propose)
+        .collect()
 }
 
 pub(in crate::studies) fn remedy_for_margin(model: &Model, margin: &Margin) -> Option<Remedy> {
@@ -49,6 +64,11 @@ pub(in crate::studies) fn remedy_for_margin(model: &Model, margin: &Margin) -> O
 fn edit(model: &Model, demand: &PeakDemand, margin: &Margin) -> Option<Edit> {
     let (keys, value) = match margin.bound {
         Bound::MemoryLimit => higher_limit(model, margin)?,
+        Bound::SharedNode(pod_mib) => {
+            let limit = model.deployments.get(margin.workload)?.control.memory.limit_mib.unwrap_or(u64::MAX);
+            let request = show_memory(round_up(pod_mib as f64, MEMORY_STEP_MIB).min(limit));
+            (vec![format!("memory={request}")], request)
+        }
         Bound::Probe(_) => {
             let (keys, allowed_s) =
                 super::containers::longer_start(main_container(model, margin.workload)?, margin.need)?;
