@@ -14,7 +14,7 @@ mod startup;
 mod wording;
 
 pub(crate) use load::load_margins;
-pub(crate) use wording::{Crash, not_judged, unjudged_resources};
+pub(crate) use wording::{Crash, not_judged, thinnest_passing, unjudged_resources};
 
 use reports::diagnosis::Cause;
 use sim_eks::Model;

@@ -170,6 +170,7 @@ fn ordinary_usage_is_met_and_missing_usage_is_said() {
     let app = App::using("480Mi", "512Mi");
     let result = app.audit("");
     assert_eq!((&result["verdict"], says(&result, "not judged")), (&"met".into(), false), "{}", result["answer"]);
+    assert!(says(&result, "memory of shop/web (+6 %)"), "{}", result["answer"]);
     let result = study(&app.files(), "audit -f cluster.toml -f web.json --replications 1");
     assert_eq!((&result["verdict"], says(&result, "not judged")), (&"met".into(), true), "{}", result["answer"]);
 }

@@ -13,7 +13,7 @@ use super::wording::{self, list};
 use crate::RunOptions;
 use crate::replays::record_for_audit;
 use crate::studies::diff::REGRESSION_PREFIX;
-use crate::studies::margins::not_judged;
+use crate::studies::margins::{not_judged, thinnest_passing};
 use reports::internal::Label;
 use reports::internal::audit::{
     self as data, AuditData, AuditFinding, AuditedIncident, AuditedService, FixEffect, Harm, OutageWithinLimit,
@@ -84,8 +84,8 @@ pub(super) fn build(
     result.sentences.extend(explanations(weaknesses, &data, survey));
     result.sentences.extend(fix_sentences(weaknesses, &data, survey, fixes));
     result.sentences.extend(caveats(survey, weaknesses));
-    let unjudged = not_judged(&survey.cluster.model, &survey.cluster.margins);
-    result.sentences.extend(unjudged.map(|text| Label::InputToVerify.sentence(text)));
+    let on_margins = [not_judged, thinnest_passing].map(|say| say(&survey.cluster.model, &survey.cluster.margins));
+    result.sentences.extend(on_margins.into_iter().flatten().map(|text| Label::InputToVerify.sentence(text)));
     result.notes.push(format!("Not covered: {}.", data.not_covered.join("; ")));
     if !survey.empty_groups.is_empty() {
         let groups = list(&survey.empty_groups);

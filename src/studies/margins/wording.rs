@@ -9,6 +9,9 @@ use sim_eks::objects::ContainerHistory;
 use sim_eks::quantity::counted;
 use sim_study::Unit;
 
+/// The widest margin that an audit mentions. It is what the remedy for a thin one leaves.
+const NOTABLE_SPARE_MAX: f64 = 0.25;
+
 /// A failure in the real cluster for which the input shows no setting to change.
 pub(crate) struct Crash {
     pub workload: usize,
@@ -147,6 +150,19 @@ impl Margin {
 /// Returns the sentence that says which margins were not judged, and how to measure them.
 pub(crate) fn not_judged(model: &Model, margins: &[Margin]) -> Option<String> {
     Some(format!("Margins of {} were not judged: ekssim snapshot measures them", unjudged_resources(model, margins)?))
+}
+
+/// Returns the sentence that names the thinnest margin, if it passes but a busy day could use it up.
+pub(crate) fn thinnest_passing(model: &Model, margins: &[Margin]) -> Option<String> {
+    let is_notable =
+        |it: &&Margin| !it.is_thin() && it.evidence == Evidence::Measured && it.spare() < NOTABLE_SPARE_MAX;
+    let margin = margins.iter().find(is_notable)?;
+    Some(format!(
+        "The next margin to run out is the {} ({}): {}",
+        margin.title(model),
+        margin.format_spare(),
+        margin.symptom()
+    ))
 }
 
 /// Names the resources of which no workload has a measurement.

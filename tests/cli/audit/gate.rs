@@ -57,6 +57,23 @@ fn frequent_harm_fails_every_seed_and_healthy_twins_pass() {
 }
 
 #[test]
+fn healthy_twins_pass_with_ordinary_measured_usage() {
+    let usage = "memory = '256Mi'\nmemory_limit = '512Mi'\nmemory_used = '200Mi'\nanswers_after = '8s'\n\
+                 liveness_probe = { period = '10s' }\n";
+    let measured =
+        "[[measured]]\nname = 'web'\ncpu = '90m'\npeak_cpu = '200m'\nmemory = '200Mi'\npeak_memory = '240Mi'\n";
+    for (name, _, twin) in clusters() {
+        let dir = TestDir::new();
+        let twin = twin.replace("[[deployments]]\n", &format!("[[deployments]]\n{usage}"));
+        dir.write("cluster.toml", &format!("{twin}{measured}"));
+        let (code, result) = audit(&dir, "-f cluster.toml --no-fixes --replications 6");
+        let incidents = result["audit"]["incidents"].to_string();
+        assert!(incidents.contains("memory-growth") && incidents.contains("slow-start"), "{name}: {incidents}");
+        assert_eq!((code, &result["verdict"]), (0, &"met".into()), "{name}: {}", result["answer"]);
+    }
+}
+
+#[test]
 fn order_of_documents_changes_nothing() {
     let dir = TestDir::new();
     let mut documents = Vec::new();
