@@ -167,4 +167,7 @@ fn an_ec2_quota_ends_the_growth_of_its_own_instances() {
     // Six nodes hold 42 pods.
     assert!((2.0..2.2).contains(&number(&nearest["breaks_at"])), "{nearest}");
     assert_eq!(dir.run("headroom -f cluster.toml --set ec2_quotas.gpu=8").0, 2);
+    dir.write("quotas.json", &dir.read("quotas.json").replace("48.0", "\"many\""));
+    let (code, _, errors) = dir.run("check -f quotas.json");
+    assert!(code == 2 && errors.contains("Value"), "{errors}");
 }

@@ -241,7 +241,7 @@ fn crash_loop_is_named_after_the_probe_only_if_its_runs_end_with_it() {
     };
     assert_eq!(deciding(&crashing(1, "2026-05-20T11:58:02Z").audit("")), [("crash-loop:shop/web", false)]);
     let result = crashing(137, "2026-05-20T11:59:05Z").audit("");
-    assert!(deciding(&result).contains(&("startup-margin:shop/web", true)), "{:?}", deciding(&result));
+    assert_eq!(deciding(&result), [("liveness-probe:shop/web", true)]);
 }
 
 #[test]
@@ -366,6 +366,7 @@ fn recent_eviction_is_a_weakness_that_names_the_resource() {
 fn oom_kills_of_a_built_in_daemon_set_are_a_weakness() {
     let dir = App { kind: "DaemonSet", ..App::using("100Mi", "128Mi").oom_killed_at("2026-05-20T00:00:00Z") }.files();
     dir.write("dump.json", &dir.read("dump.json").replace("\"web", "\"aws-node").replace("shop", "kube-system"));
-    let result = study(&dir, "audit -f cluster.toml -f dump.json --replications 1 --no-fixes");
+    dir.write("web.json", &App::using("", "128Mi").manifest());
+    let result = study(&dir, &format!("audit {FILES} --replications 1 --no-fixes"));
     assert!(deciding(&result).contains(&("oom-kill:aws-node", false)), "{}", result["answer"]);
 }

@@ -103,6 +103,38 @@ fn snapshot_imports_to_the_same_scenario_as_the_raw_output() {
 }
 
 #[test]
+fn snapshot_keeps_the_history_of_containers_without_secrets() {
+    let container = json!({
+        "name": "app", "image": "app:1", "resources": {"limits": {"memory": "1Gi"}},
+        "args": ["-Dpassword=PLANTED", "-Xmx768m"], "startupProbe": {"tcpSocket": {"port": 80}, "periodSeconds": 2, "failureThreshold": 30},
+    });
+    let pod = |name: &str, status: Value| {
+        let owner = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "jvm", "controller": true});
+        json!({"apiVersion": "v1", "kind": "Pod", "status": status, "spec": {"containers": [container]},
+               "metadata": {"name": name, "namespace": "shop", "ownerReferences": [owner]}})
+    };
+    let killed =
+        json!({"reason": "OOMKilled", "exitCode": 137, "finishedAt": "2099-01-01T10:00:00Z", "message": "PLANTED"});
+    let running = json!({
+        "phase": "Running",
+        "conditions": [{"type": "Ready", "status": "True", "lastTransitionTime": "2099-01-01T10:00:40Z"}],
+        "containerStatuses": [{"name": "app", "ready": true, "restartCount": 1, "lastState": {"terminated": killed},
+                               "state": {"running": {"startedAt": "2099-01-01T10:00:00Z"}}}],
+    });
+    let evicted = json!({"phase": "Failed", "reason": "Evicted", "message": "PLANTED is low on resource: inodes."});
+    let mut objects = read_fixture("objects.json");
+    objects["items"].as_array_mut().expect("a list").extend([pod("jvm-0", running), pod("jvm-1", evicted)]);
+    let fakes = FakeTools::with_objects(&objects);
+    assert_eq!(fakes.run("snapshot -o out --measure-seconds 0").0, 0);
+    assert!(fakes.snapshot_files().values().all(|text| !text.to_lowercase().contains(SECRET_MARKER)));
+    let scenario = fakes.import_scenario("out");
+    assert_eq!(scenario, fakes.import_scenario("raw"));
+    for line in ["oom_limit = \"1Gi\"", "fixed_heap = true", "startup = \"40s\"", "evicted_for = \"inodes\""] {
+        assert!(scenario.contains(line), "{line} is missing in\n{scenario}");
+    }
+}
+
+#[test]
 fn snapshot_keeps_databases_and_their_callers_without_secrets() {
     let url = "postgres://PLANTED:PLANTED@orders.c9akciq32xyz.eu-west-1.rds.amazonaws.com/PLANTED";
     let mut objects = read_fixture("objects.json");

@@ -60,7 +60,7 @@ impl Cluster {
             None => {
                 self.dependencies.import_response(object, diagnostics)
                     || self.network.import_response(object, diagnostics)
-                    || self.ec2_quotas.import_response(object)
+                    || self.ec2_quotas.import_response(object, diagnostics)
                     || self.eks.import_response(object, &mut self.fargate, diagnostics)
             }
             Some("Snapshot") => snapshot_index::import_index(object, diagnostics),

@@ -44,8 +44,8 @@ pub(super) fn add_findings(survey: &mut Survey, simulator: &Simulator<'_>) -> Re
     // A probe that kills starts already has its weakness from the runs.
     let is_known = |margin: &Margin| {
         let name = weakness_name(&cluster.model, &cluster.graph, margin.workload, Cause::LivenessProbe);
-        margin.resource == Resource::Startup
-            && survey.findings.iter().any(|it| it.is_confirmed && it.impact.cause.name() == name)
+        let covers = |it: &Finding| (it.decides() || it.accepted.is_some()) && it.impact.cause.name() == name;
+        margin.resource == Resource::Startup && margin.spare() < 0.0 && survey.findings.iter().any(covers)
     };
     let thin: Vec<&Margin> = cluster.margins.iter().filter(|margin| margin.is_thin() && !is_known(margin)).collect();
     let runs: Vec<PlannedRun> = thin.iter().map(|margin| rehearsal(margin, cluster)).collect();

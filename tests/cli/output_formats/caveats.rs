@@ -136,10 +136,10 @@ fn objective_met_on_average_gets_a_caveat_if_many_runs_miss_it() {
 }
 
 #[test]
-fn stuck_rollout_adds_a_caveat_to_the_verdict() {
+fn unfinished_rollout_adds_a_caveat_to_the_verdict() {
     let dir = TestDir::new();
     let rollout = "run rollout --traffic web=1/s --replications 1 --set deployments.web.pre_stop=20s";
-    let slow_start = "--set deployments.web.answers_after=80s --set deployments.web.liveness_probe.period=10s";
+    let slow_start = "--set deployments.web.answers_after=8m";
     let (code, stuck, errors) = dir.run(&format!("{rollout} {slow_start} --set deployments.web.max_unavailable=0"));
     assert_eq!(code, 0, "{stuck}{errors}");
     assert!(stuck.contains("but: a rollout does not complete in 1 of 1 runs"), "{stuck}");

@@ -1,6 +1,7 @@
 //! Reads an account's vCPU quotas from `aws service-quotas list-service-quotas` or `get-service-quota`.
 
 use super::Object;
+use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::scenario::table_builder::Table;
 use crate::scenario::tree::Line;
 use sim_kernel::internal::SortedMap;
@@ -14,15 +15,22 @@ pub(super) struct Ec2Quotas(SortedMap<String, (u64, Line)>);
 
 impl Ec2Quotas {
     /// Returns false for any other response.
-    pub fn import_response(&mut self, response: Object<'_>) -> bool {
+    pub fn import_response(&mut self, response: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
+        let mut is_used = false;
         for quota in response.get(&["Quota"]).into_iter().chain(response.items(&["Quotas"])) {
-            let vcpus = quota.get(&["Value"]).and_then(|value| value.node.text()?.parse::<f64>().ok());
-            let Some((key, vcpus)) = quota.text(&["QuotaName"]).and_then(key_of).zip(vcpus) else { continue };
+            let Some(key) = quota.text(&["QuotaName"]).and_then(|name| key_of(name.trim())) else { continue };
+            let Some(milli_vcpus) = quota.quantity_milli(&["Value"]) else { continue };
             // P instances have several Spot quotas. The lowest is the safe one.
             let lowest = self.0.entry(key).or_insert((u64::MAX, quota.line()));
-            lowest.0 = lowest.0.min(vcpus as u64);
+            lowest.0 = lowest.0.min(u64::try_from(milli_vcpus / 1_000).unwrap_or(u64::MAX));
+            is_used = true;
         }
-        response.get(&["Quota"]).or(response.get(&["Quotas"])).is_some()
+        let Some(quotas) = response.get(&["Quota"]).or(response.get(&["Quotas"])) else { return false };
+        if !is_used {
+            let text = "ignored, because none is a quota of EC2 vCPUs with a value".to_owned();
+            diagnostics.warnings.push(Diagnostic { line: quotas.line(), subject: "quotas".to_owned(), text });
+        }
+        true
     }
 
     pub fn write(&self, scenario: &mut Table) {

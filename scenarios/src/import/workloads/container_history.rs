@@ -10,6 +10,7 @@ use super::resources::to_scenario_units;
 use super::timestamps::epoch_seconds;
 use crate::heap::MaxHeap;
 use crate::quantity::show_memory;
+use crate::redact::REDACTED;
 use crate::scenario::table_builder::Table;
 use sim_kernel::internal::{CompactSort, SortedMap};
 
@@ -223,12 +224,15 @@ fn has_one_handler(name: &str, object: FieldCursor<'_>) -> bool {
         return false;
     };
     let handler = |probe: &str| {
-        let fields = ["httpGet.path", "httpGet.port", "grpc.port", "grpc.service", "tcpSocket.port"];
+        let fields = ["httpGet.port", "httpGet.path", "grpc.port", "grpc.service", "tcpSocket.port"];
         let command = container.items(&format!("{probe}.exec.command")).map(|word| word.node.text());
         let values = fields.map(|field| container.at(&format!("{probe}.{field}")).and_then(|it| it.node.text()));
         values.into_iter().chain(command).collect::<Vec<_>>()
     };
-    handler("livenessProbe") == handler("readinessProbe")
+    let liveness = handler("livenessProbe");
+    // A snapshot keeps neither commands nor unusual paths, and an HTTP port alone says too little.
+    let is_known = liveness[1..].iter().flatten().next().is_some_and(|value| *value != REDACTED);
+    is_known && liveness == handler("readinessProbe")
 }
 
 /// Writes the `container_history` of a workload. `now` is the time of the dump.
