@@ -40,7 +40,6 @@ use crate::scenario::tree::{self, Item, Line};
 use crate::scenario::{import_notes, user_input};
 use crate::telemetry::Telemetry;
 use crate::yaml::{Node, Redaction};
-pub(crate) use cluster::QUOTA_CLASSES;
 pub use comparison::{
     BrokenReference, Change, Comparison, Transition, TransitionVariant, UnsimulatedChange, image_repository,
 };
@@ -56,6 +55,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 pub use workloads::{AddressFinder, trim_istio_config};
 pub(crate) use workloads::{evicted_for, is_data_mount};
+
+/// The placeholder for a redacted value. It is used where the importer only needs to know that a value is set.
+pub(crate) const REDACTED: &str = "redacted";
 
 /// The maximum number of invalid values that are listed. In a cluster dump, the same error can occur in every pod.
 const ERRORS_MAX: usize = 100;

@@ -9,15 +9,13 @@ mod annotations;
 mod container;
 mod ingress;
 
+pub(crate) use crate::import::REDACTED;
 use crate::import::{AddressFinder, trim_object};
 pub(crate) use annotations::is_kept_attribute;
 pub(crate) use container::redact_probe_or_hook;
 pub use ingress::redact_config_map;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
-
-/// The placeholder for a redacted value. It is used where the importer only needs to know that a value is set.
-pub(crate) const REDACTED: &str = "redacted";
 
 /// The fields that hold maps of labels or quantities, which are kept unchanged. Users choose the keys of these maps.
 /// For example, a label named `env` must not be removed as if it were a container's `env` field.

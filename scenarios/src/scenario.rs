@@ -33,7 +33,7 @@ pub(crate) mod import_notes;
 mod instances;
 mod jobs;
 mod limit_objectives;
-mod measured;
+pub(crate) mod measured;
 pub(crate) mod network;
 pub(crate) mod node_group_discovery;
 mod node_pools;

@@ -31,7 +31,6 @@ use crate::yaml::Node;
 use dependencies::Dependencies;
 pub(crate) use dependencies::{DependencyCandidates, ExternalHost};
 use ec2_quotas::Ec2Quotas;
-pub(crate) use ec2_quotas::QUOTA_CLASSES;
 use eks::EksResponses;
 use fargate::Fargate;
 use network::Network;

@@ -2,7 +2,6 @@
 
 use super::fields::{Errors, Fields};
 use super::traffic::values::{HOUR, read_duration_in_range, read_request_rate, reject};
-use crate::import::QUOTA_CLASSES;
 use crate::measured;
 use crate::problem::{did_you_mean, quoted};
 use crate::quantity::parse_memory;
@@ -11,6 +10,9 @@ use sim_eks::objects::{CpuBasis, LatencyObserver, LatencySummary, MeanAndPeak, M
 use sim_eks::plan::{Note, NoteKind};
 use sim_kernel::SimDuration;
 use sim_kernel::internal::SortedMap;
+
+/// The classes of instance that have a quota of their own, as the scenario names them.
+pub(crate) const QUOTA_CLASSES: [&str; 9] = ["standard", "dl", "f", "g", "hpc", "inf", "p", "trn", "x"];
 
 /// Adds the `[[measured]]` tables to the model. Call this function after the traffic has been added to the model.
 pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {

@@ -2,12 +2,10 @@
 
 use super::Object;
 use crate::diagnostics::{Diagnostic, Diagnostics};
+use crate::scenario::measured::QUOTA_CLASSES;
 use crate::scenario::table_builder::Table;
 use crate::scenario::tree::Line;
 use sim_kernel::internal::SortedMap;
-
-/// The classes of instance that have a quota of their own, as the scenario names them.
-pub(crate) const QUOTA_CLASSES: [&str; 9] = ["standard", "dl", "f", "g", "hpc", "inf", "p", "trn", "x"];
 
 /// The vCPUs and the source of each quota, by its key in `ec2_quotas`.
 #[derive(Debug, Default)]

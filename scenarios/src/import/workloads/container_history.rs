@@ -9,8 +9,8 @@ use super::registry::WorkloadKey;
 use super::resources::to_scenario_units;
 use super::timestamps::epoch_seconds;
 use crate::heap::MaxHeap;
+use crate::import::REDACTED;
 use crate::quantity::show_memory;
-use crate::redact::REDACTED;
 use crate::scenario::table_builder::Table;
 use sim_kernel::internal::{CompactSort, SortedMap};
 

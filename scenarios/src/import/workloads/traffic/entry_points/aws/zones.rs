@@ -5,6 +5,7 @@
 //! kubernetes-sigs/aws-load-balancer-controller, docs/guide/{ingress,service}/annotations.md.
 
 use super::super::settings::{ScenarioKeys, Settings, SettingsReader};
+use crate::import::REDACTED;
 use crate::import::workloads::field_cursor::FieldCursor;
 use crate::scenario::tree::Line;
 use crate::yaml::Node;
@@ -13,8 +14,6 @@ use sim_kernel::internal::{SortedMap, SortedSet};
 /// The annotations that list one item for each subnet. The controller rejects a list of another length.
 const PER_SUBNET_SETTINGS: [&str; 4] = ["subnets", "eip-allocations", "private-ipv4-addresses", "ipv6-addresses"];
 const ZONE_LABELS: [&str; 2] = ["topology.kubernetes.io/zone", "failure-domain.beta.kubernetes.io/zone"];
-/// The value that earlier versions of `ekssim snapshot` wrote in place of subnets and addresses.
-const REDACTED: &str = "redacted";
 /// The maximum of the scenario key `zone_count`.
 const ZONE_COUNT_MAX: usize = 100;
 
