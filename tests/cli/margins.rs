@@ -154,8 +154,10 @@ fn memory_within_five_percent_of_the_limit_is_a_weakness_whose_patch_removes_it(
     assert_eq!(deciding(&result), [("memory-margin:shop/web", true)]);
     let sets = json!(["deployments.shop/web.memory_limit=640Mi", "deployments.shop/web.memory=640Mi"]);
     assert_eq!(result["remedies"][0]["set"], sets);
-    let patches = std::fs::read_dir(dir.path().join("fix")).expect("a patch").flatten();
-    assert!(patches.filter_map(|file| std::fs::read_to_string(file.path()).ok()).any(|text| text.contains("640Mi")));
+    assert!(dir.read("fix/changes/deployment-shop-web.yaml").contains("640Mi"));
+    // The patch's copy of the input has the usage, and no old pod that would override the new limit.
+    dir.write("patched.yaml", &dir.read("fix/manifests.yaml").replacen("512Mi", "640Mi", 2));
+    assert_eq!(study(&dir, "headroom -f cluster.toml -f patched.yaml")["headroom"]["margins"][0]["margin"], 0.28);
 
     let command = result["audit"]["weaknesses"][0]["command"].as_str().expect("a command");
     let run = format!("{} --replications 6 --sensitivity off", command.trim_start_matches("ekssim ").replace('\'', ""));

@@ -226,16 +226,30 @@ fn add_json_patch_operations(pointer: &str, before: &Value, after: &Value, opera
     }
 }
 
-/// Returns the allowed part of the user's objects as YAML documents, without Secrets.
+fn is_pod_of(object: &Value, workload: &Value) -> bool {
+    let (labels, selector) =
+        (object.at_path(&["metadata", "labels"]), workload.at_path(&["spec", "selector", "matchLabels"]));
+    object.kind() == "Pod"
+        && object.namespace() == workload.namespace()
+        && object.name().starts_with(workload.name())
+        && selector.entries().iter().all(|(key, value)| labels.get(key) == value)
+}
+
+/// Returns the allowed part of the user's objects as YAML documents. It has neither Secrets nor the pods that a patch
+/// replaces, whose containers would override the patched ones in a simulation.
 fn allowed_manifests(manifests: &Manifests, edited: &[Value], patches: &mut Patches) -> Vec<String> {
     let (mut documents, mut unnamed) = (Vec::new(), 0);
     let objects = manifests.objects.iter().map(|manifest| &manifest.object);
+    let containers = |workload: &Value| workload.at_path(&["spec", "template", "spec", "containers"]).clone();
+    let changed = objects.clone().zip(edited).filter(|(before, after)| before != after);
+    let rolled_out: Vec<&Value> =
+        changed.filter(|(old, new)| containers(old) != containers(new)).map(|it| it.0).collect();
     for ((object, after), mut allowed) in objects.zip(edited).zip(allow_list::allowed_objects(manifests)) {
         if object.kind() == "Secret" {
             patches.secrets_left_out += 1;
         } else if object.name().is_empty() {
             unnamed += 1;
-        } else {
+        } else if !rolled_out.iter().any(|workload| is_pod_of(object, workload)) {
             patches.secrets_left_out += allow_list::omitted_string_count(object, &allowed);
             if !has_strategic_merge(after) {
                 allow_list::add_patched_paths(object, after, &mut allowed);

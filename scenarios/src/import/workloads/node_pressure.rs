@@ -56,6 +56,8 @@ impl NodePressure {
                 self.allocatable_bytes.extend(allocatable.map(|bytes| (text("metadata.name"), bytes)));
             }
             Some("PodMetrics") => {
+                // A patch directory keeps only what is read here, and the reader of metrics needs these too.
+                object.items("containers").for_each(|it| _ = (it.text("name"), it.quantity("usage.cpu")));
                 let used =
                     object.items("containers").filter_map(|it| bytes(it, "usage.memory")).fold(0, u64::saturating_add);
                 let latest = self.readings.entry((text("metadata.namespace"), text("metadata.name"))).or_default();
