@@ -366,7 +366,7 @@ fn fixed_size_caveat(study: &Headroom<'_>, limits: &[Limit]) -> Option<String> {
     let name = &limits.iter().find(stays)?.today.name;
     let horizon = format_factor(study.horizon());
     Some(format!(
-        "stores, singletons and add-ons keep their replicas, and their memory does not grow. That is why this limit lasts until {horizon}: {name}"
+        "stores, singletons and add-ons keep their replicas and their memory, and only a measured load of theirs is judged. That is why this limit lasts until {horizon}: {name}"
     ))
 }
 
