@@ -19,6 +19,7 @@ mod import;
 mod known_metrics;
 mod merge;
 mod model_loader;
+mod next_step;
 mod patch;
 mod paths;
 mod reference;

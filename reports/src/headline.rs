@@ -2,21 +2,24 @@
 //! with the headline.
 
 pub(crate) mod clause;
+pub(crate) mod conclusion;
 mod dependencies;
 mod effects;
 mod explanation;
 mod fix;
+pub(crate) mod focus;
 pub(crate) mod limits;
 mod zones;
 
 pub(crate) use effects::{client_of_outage_metric, effect_estimates, effect_metric_names};
 pub(crate) use explanation::run_explaining_verdict;
 pub use fix::set_flags;
-pub(crate) use zones::zone_scope_suffix;
+pub(crate) use fix::untested_fix;
 
 use crate::numbers::{format_compact_estimate, show};
 use crate::scope::Scope;
-use crate::{Judgement, Report, Sentence, VerdictStatus, summary, verdict, warnings};
+use crate::short_answer::ShortAnswer;
+use crate::{Judgement, Report, Sentence, VerdictStatus, summary, verdict};
 use sim_eks::record::SERVICES_OVER_LIMIT;
 use sim_study::{Estimate, Objective, Unit};
 
@@ -31,7 +34,7 @@ impl Report {
     ///
     /// | label | content |
     /// | --- | --- |
-    /// | none | the verdict and the value that decides it, or the effects of the faults if there are no objectives |
+    /// | none | the verdict, if there are objectives, and the first sentence of the conclusion |
     /// | `unhealthy` | pods that could not run even before the first fault, unless `why` already mentions them |
     /// | `Warning` | a problem in the input or in the runs that could change the verdict |
     /// | `but` | the verdict is worse if the fault hits another zone, or no objective covers a dependency that fails |
@@ -53,33 +56,35 @@ impl Report {
             return vec![Sentence::answer(Some(crate::VerdictStatus::Unknown), format!("UNKNOWN: {reason}"))];
         }
         let verdict = verdict(self);
-        let deciding = verdict.deciding();
-        let warnings = self.warning_sentences();
+        let first = conclusion::sentences(self, &focus::Focus::infer(self, &verdict)).swap_remove(0);
+        let mut answer = ShortAnswer::new(verdict.outcome(), [first]);
+        let is_qualified = Scope::of_report(self).qualify(&mut answer);
+        let count = summary::format_objective_count(verdict.deciding().len(), verdict.objectives.len());
+        let (outcome, text) = (answer.verdict, answer.conclusion.join(". "));
+        let line = match outcome.map(|outcome| outcome.word().to_uppercase()) {
+            Some(word) if is_qualified => format!("{word}: {text}"),
+            Some(word) => format!("{word}: {count}; {text}"),
+            None => text,
+        };
+        std::iter::once(Sentence::answer(outcome, line)).chain(self.explanations()).collect()
+    }
+
+    /// Returns the labeled sentences that follow the first one of [`Report::headline`].
+    pub(crate) fn explanations(&self) -> Vec<Sentence> {
+        let verdict = verdict(self);
+        let (deciding, warnings) = (verdict.deciding(), self.warning_sentences());
         let Some(first) = deciding.first() else {
-            let mut sentences = effects::headline_without_objectives(self);
-            let after_conclusion = sentences.len().min(1);
-            let added =
-                explanation::unhealthy_baseline_sentence(self, None).into_iter().chain(self.service_outage_sentences());
-            sentences.splice(
-                after_conclusion..after_conclusion,
-                added.chain(dependencies::dependency_outage_sentences(self, None)).chain(warnings),
-            );
-            sentences.extend(zones::all_zones_sentences(self, &verdict));
-            return sentences;
+            return [
+                Vec::from_iter(explanation::unhealthy_baseline_sentence(self, None)),
+                self.service_outage_sentences(),
+                dependencies::dependency_outage_sentences(self, None),
+                warnings,
+                effects::sentences_without_objectives(self),
+                zones::all_zones_sentences(self, &verdict),
+            ]
+            .concat();
         };
-        let count = summary::format_objective_count(deciding.len(), verdict.objectives.len());
-        let caveat = match warnings::uses_example_workloads(&self.plan) {
-            true => ", for example pods only, because no workload was read from your files",
-            false => "",
-        };
-        let result = describe_unmet_limit(self, first).unwrap_or_else(|| format_result_with_target(first));
-        let broken = warnings::broken_reference_caveat(&self.plan, Some(first.outcome));
-        let broken = broken.map_or_else(String::new, |caveat| format!(", {caveat}"));
-        let line = format!("{}: {count}{caveat}{broken}; {result}", first.outcome.word().to_uppercase());
-        let mut sentences = vec![Sentence::answer(
-            Some(first.outcome),
-            line + &zones::zone_scope_suffix(self, first, " in every zone"),
-        )];
+        let mut sentences = Vec::new();
         sentences.extend(explanation::unhealthy_baseline_sentence(self, Some(&first.objective)));
         let dependency_sentences = dependencies::dependency_outage_sentences(
             self,
@@ -107,7 +112,6 @@ impl Report {
         sentences.extend(self.sensitivity.iter().flat_map(|sensitivity| sensitivity.sentences()));
         sentences.extend(effects::effect_and_variant_sentences(self, &verdict));
         sentences.extend(similar_zones);
-        Scope::of_report(self).qualify_conclusion(verdict.outcome(), &mut sentences);
         sentences
     }
 }

@@ -6,12 +6,23 @@ pub use crate::compat::audit::{AuditData, AuditFinding, Harm, Weakness};
 pub use crate::drill_timeline::{Agreement, ComparedMilestone, MedianAndRange};
 pub use crate::html::replay_to_store;
 pub use crate::study_result::label::{Label, TIER as TIER_LABEL};
-pub use crate::terminal::short_summary::brief_without_footer;
-pub use crate::verdict::limits::{decide, is_judged_by_placement, judged_metric, reported_metric};
+pub use crate::study_result::scorecard::incident_name;
+pub use crate::terminal::short_answer::brief_without_footer;
+pub use crate::verdict::limits::{decide, is_judged_by_placement, is_limit, judged_metric, reported_metric};
 
 /// The data of an audit.
 pub mod audit {
     pub use crate::audit::*;
+}
+
+/// The short answer that each command builds.
+pub mod answer {
+    pub use crate::numbers::format_chance;
+    pub use crate::sentence_format::{capitalized, capitalized_unless_a_name};
+    pub use crate::short_answer::{
+        Action, Problem, Remark, ShortAnswer, Table, TableRow, Topic, Weight, format_cell, format_grouped_names,
+        format_names,
+    };
 }
 
 use crate::blast_radius::{self, LimitResults, ServiceResult, ZoneRuns};

@@ -30,6 +30,8 @@ mod report;
 mod run_results;
 mod scope;
 pub mod sensitivity;
+mod sentence_format;
+mod short_answer;
 mod study_result;
 mod summary;
 mod table;
@@ -38,7 +40,6 @@ mod text;
 mod traffic;
 mod variants;
 mod verdict;
-mod view;
 mod warnings;
 mod write;
 
@@ -51,13 +52,13 @@ pub use numbers::{show as show_value, show_estimate, significant};
 pub use question::Question;
 pub use report::Report;
 pub use run_results::{Figure, Fix, FollowUp, ReadError, RunResults, TrialSummary, VariantFindings};
+pub use short_answer::View;
 pub use study_result::{
     Cell, Column, Detail, Difference, NotComparable, RESULT_SCHEMA, ResultError, Row, Sentence, StudyResult,
 };
 pub use terminal::{Style, comparison, warning_lines, where_the_files_are};
 pub use text::harmless;
 pub use verdict::{Judgement, Verdict, VerdictStatus, judge_all, verdict};
-pub use view::View;
 pub use warnings::RunWarning;
 pub use write::{WriteError, WriteOptions, check_place, write_answer};
 

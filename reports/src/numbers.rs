@@ -311,16 +311,12 @@ pub fn format_with_decimals(value: f64, decimals: usize) -> String {
     if fraction.is_empty() { format!("{sign}{grouped}") } else { format!("{sign}{grouped}.{fraction}") }
 }
 
-/// Formats a probability in round terms: `always`, `2 in 3`, `1 in 6`, `never`.
-pub(crate) fn format_chance(probability: f64) -> String {
+/// Formats a chance as `always`, `never` or a whole percentage, which is never rounded to either of them.
+pub fn format_chance(probability: f64) -> String {
     match probability {
         _ if probability >= 1.0 => "always".to_owned(),
         _ if probability <= 0.0 => "never".to_owned(),
-        _ if probability <= 0.5 => format!("1 in {}", (1.0 / probability).round()),
-        _ => {
-            let cases = (1.0 / (1.0 - probability)).round();
-            format!("{} in {cases}", cases - 1.0)
-        }
+        _ => format!("{:.0} %", (100.0 * probability).clamp(1.0, 99.0)),
     }
 }
 

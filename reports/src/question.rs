@@ -1,7 +1,8 @@
 //! A tested change that is not recommended, because only the cluster's owner can tell whether it is safe.
 
+use crate::short_answer::{ShortAnswer, Topic, Weight};
 use crate::study_result::label::QUESTION;
-use crate::{Sentence, set_flags};
+use crate::{Sentence, VerdictStatus, set_flags};
 use serde::{Deserialize, Serialize};
 
 /// The most `--set` flags that the sentence of a question lists.
@@ -27,9 +28,23 @@ pub struct Question {
     pub usd_a_month: f64,
     /// The same as `check_first`, as one clause that names only the first few objects.
     pub condition: String,
+    /// The change and its condition as one clause, which names the objects only once.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub summary: String,
 }
 
 impl Question {
+    /// Adds the question to a short answer.
+    #[doc(hidden)]
+    pub fn add_to(&self, answer: &mut ShortAnswer) {
+        let text = match self.summary.as_str() {
+            "" => format!("{}; then it would help to {}", self.condition, self.name),
+            summary => format!("it would help to {summary}"),
+        };
+        let is_only_remedy = answer.actions.is_empty() && answer.verdict == Some(VerdictStatus::Missed);
+        answer.add(Topic::Question, if is_only_remedy { Weight::Essential } else { Weight::Useful }, text);
+    }
+
     /// Returns the question as a sentence. The condition comes first, so that no summary shows the change without it.
     pub fn sentence(&self) -> Sentence {
         let settings = match self.sets.len() {

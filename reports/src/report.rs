@@ -11,6 +11,7 @@ use crate::diagnosis::Diagnosis;
 use crate::fit::Fit;
 use crate::question::Question;
 use crate::sensitivity::Sensitivity;
+use crate::short_answer::ShortAnswer;
 use crate::{ReadError, RunResults, summary};
 use serde::Deserialize;
 use serde_json::Value;
@@ -53,6 +54,9 @@ pub struct Report {
     pub replays: Vec<Replay>,
     /// The tested changes that would help, but that only the owner can tell are safe.
     pub questions: Vec<Question>,
+    /// The parts of the short answer that the results do not give: the steps of the fix, the input and the next command.
+    #[doc(hidden)]
+    pub prepared_answer: ShortAnswer,
     /// The warnings from the runs of the variants. They are stored here because the records of those runs are not kept.
     pub(crate) variant_warnings: Vec<crate::RunWarning>,
 }
@@ -74,6 +78,7 @@ struct AdditionalRecordFields {
     blast_radii: Vec<BlastRadius>,
     replays: Vec<Replay>,
     questions: Vec<Question>,
+    prepared_answer: ShortAnswer,
 }
 
 impl Report {
@@ -270,6 +275,9 @@ impl Report {
             let questions = serde_json::to_string(&self.questions).expect("questions are serializable");
             entries.push_str(&format!(",\n\"questions\":{questions}"));
         }
+        if self.prepared_answer != ShortAnswer::default() {
+            entries.push_str(&format!(",\n\"prepared_answer\":{}", serde_json::json!(self.prepared_answer)));
+        }
         entries
     }
 
@@ -290,6 +298,7 @@ impl Report {
             blast_radii,
             replays,
             questions,
+            prepared_answer,
         } = serde_json::from_str(text).map_err(ReadError::Damaged)?;
         if let Some(part) = replays.iter().find_map(Replay::invalid_part) {
             let problem = format!("a replay has an invalid index or time in `{part}`");
@@ -310,6 +319,7 @@ impl Report {
             fit,
             replays,
             questions,
+            prepared_answer,
             ..Report::from(document)
         };
         let mut radii = blast_radii.into_iter();
@@ -332,6 +342,7 @@ impl From<RunResults> for Report {
             variant_blast_radii: Vec::new(),
             replays: Vec::new(),
             questions: Vec::new(),
+            prepared_answer: ShortAnswer::default(),
             variant_warnings: Vec::new(),
         }
     }

@@ -1,19 +1,17 @@
 //! The scope of a verdict: what was judged, on which cluster, and what is missing. Nothing is MET while part of the
 //! question is unanswered.
 
+use crate::sentence_format::capitalized;
+use crate::short_answer::{ShortAnswer, format_names};
 use crate::summary::count_with_noun;
-use crate::view::{capitalized, strip_verdict_prefix};
 use crate::warnings::{self, FAULT_WITHOUT_EFFECT_KIND};
 use crate::{Report, RunWarning, Sentence, StudyResult, VerdictStatus};
 use serde::{Deserialize, Serialize};
 use sim_eks::Plan;
-use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::spec::Spec;
 
 /// The key of the scope in `result.json`.
 const JSON_KEY: &str = "scope";
-/// The number of releases that the first line names.
-const NAMED_RELEASES_MAX: usize = 2;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -24,6 +22,8 @@ pub(crate) struct Scope {
     workloads: usize,
     /// Whether the cluster or the workloads are the scenario's examples, and not the user's.
     uses_examples: bool,
+    /// The cluster, its Region, version and size, as the first line of a page gives them.
+    pub description: String,
     missing: Vec<Gap>,
 }
 
@@ -60,6 +60,7 @@ impl Scope {
         (self.cluster, self.region) = (first.cluster.name.clone(), first.cluster.region.clone());
         self.workloads = (0..first.deployments.len()).filter(|index| !first.is_bare(*index)).count();
         self.uses_examples = warnings::uses_examples(first);
+        self.description = describe_clusters(plans, self.workloads, self.uses_examples);
         for (kind, name) in plans.iter().flat_map(|plan| Spec::of_plan(plan).unrendered_releases()) {
             self.add(Gap::Unrendered { kind: kind.to_owned(), name: name.to_owned() });
         }
@@ -94,32 +95,29 @@ impl Scope {
         if self.overrules(verdict) { Some(VerdictStatus::Open) } else { verdict }
     }
 
-    /// Returns `conclusion` after the reason for which it does not decide, or `None` if it does.
-    pub fn qualify(&self, verdict: Option<VerdictStatus>, conclusion: &str) -> Option<String> {
+    /// Turns a MET into OPEN if something is missing, and puts the reason before the conclusion. Returns whether it did.
+    pub fn qualify(&self, answer: &mut ShortAnswer) -> bool {
+        let Some(reason) = self.describe_first_gap().filter(|_| self.overrules(answer.verdict)) else { return false };
+        answer.verdict = Some(VerdictStatus::Open);
+        answer.conclusion.iter_mut().take(1).for_each(|first| first.insert_str(0, "Apart from that: "));
+        answer.conclusion.insert(0, reason);
+        true
+    }
+
+    fn describe_first_gap(&self) -> Option<String> {
         let releases = self.missing.iter().filter_map(|gap| match gap {
             Gap::Unrendered { name, .. } => Some(name),
             _ => None,
         });
-        let reason = match self.missing.first().filter(|_| self.overrules(verdict))? {
+        Some(match self.missing.first()? {
             Gap::FaultWithoutEffect { text } | Gap::UndeliveredLoad { text } => capitalized(text),
             Gap::NoWorkloads => "Your files have no workloads, so example pods were judged".to_owned(),
             Gap::Unrendered { .. } => {
-                let count = releases.clone().count();
-                let (names, verb) =
-                    (short_list(releases, NAMED_RELEASES_MAX, ListStyle::And), if count == 1 { "was" } else { "were" });
-                format!("{} {verb} not read ({names})", count_with_noun(count as u64, "release"))
+                let names = Vec::from_iter(releases);
+                let verb = if names.len() == 1 { "was" } else { "were" };
+                format!("{} {verb} not read ({})", count_with_noun(names.len() as u64, "release"), format_names(&names))
             }
-        };
-        Some(format!("{reason}. Apart from that: {conclusion}"))
-    }
-
-    /// Turns the first of `sentences` from MET to OPEN if something is missing.
-    pub fn qualify_conclusion(&self, verdict: Option<VerdictStatus>, sentences: &mut [Sentence]) {
-        if let Some(first) = sentences.first_mut()
-            && let Some(text) = self.qualify(verdict, strip_verdict_prefix(&first.told(), verdict))
-        {
-            *first = Sentence::answer(Some(VerdictStatus::Open), format!("OPEN: {text}"));
-        }
+        })
     }
 
     pub fn store_in(&self, result: &mut StudyResult) {
@@ -127,8 +125,27 @@ impl Scope {
     }
 }
 
+/// Describes the first of `plans`. What differs between them is left out.
+fn describe_clusters(plans: &[&Plan], workloads: usize, uses_examples: bool) -> String {
+    let facts = |plan: &Plan| {
+        let cluster = &plan.cluster;
+        let pools = cluster.node_groups.iter().filter(|group| group.pool.is_some()).count() as u64;
+        let pools = if pools > 0 { format!(" and {}", count_with_noun(pools, "NodePool")) } else { String::new() };
+        [
+            format!("Cluster {}", cluster.name),
+            cluster.region.clone(),
+            format!("Kubernetes {}.{}", cluster.version.major, cluster.version.minor),
+            count_with_noun(cluster.nodes().into(), "node") + &pools,
+        ]
+    };
+    let all: Vec<[String; 4]> = plans.iter().map(|plan| facts(plan)).collect();
+    let shared = (0..4).filter(|at| all.iter().all(|it| it[*at] == all[0][*at])).map(|at| all[0][at].clone());
+    let examples = if uses_examples { " (examples)" } else { "" };
+    shared.chain([count_with_noun(workloads as u64, "workload") + examples]).collect::<Vec<_>>().join(", ")
+}
+
 impl StudyResult {
-    fn scope(&self) -> Scope {
+    pub(crate) fn scope(&self) -> Scope {
         self.named.get(JSON_KEY).and_then(|stored| Scope::deserialize(stored).ok()).unwrap_or_default()
     }
 
@@ -136,8 +153,13 @@ impl StudyResult {
     pub(crate) fn extend_scope(&mut self, extend: impl FnOnce(&mut Scope)) {
         let mut scope = self.scope();
         extend(&mut scope);
-        let stated = self.verdict.or(self.sentences.first().and_then(|first| first.outcome));
-        scope.qualify_conclusion(stated, &mut self.sentences);
+        self.edit_with_answer(|result, answer| {
+            if scope.qualify(answer)
+                && let Some(first) = result.sentences.first_mut()
+            {
+                *first = Sentence::answer(answer.verdict, format!("OPEN: {}", answer.conclusion.join(". ")));
+            }
+        });
         self.verdict = scope.limit(self.verdict);
         scope.store_in(self);
     }

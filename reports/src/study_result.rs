@@ -14,7 +14,7 @@ pub(crate) mod label;
 mod markdown;
 mod pull_request_comment;
 mod sarif;
-mod scorecard;
+pub(crate) mod scorecard;
 mod sentence;
 
 pub use cell::{Cell, Difference};

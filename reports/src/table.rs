@@ -2,8 +2,8 @@
 
 use crate::Style;
 use crate::numbers::without_range;
+use crate::sentence_format::elide_middle;
 use crate::text::{truncate, width, wrap, wrap_breaking_words};
-use crate::view::sentence_format::elide_middle;
 
 /// The emphasis or color of a piece of text.
 #[derive(Clone, Copy)]

@@ -4,7 +4,7 @@ mod buffer;
 mod fit;
 mod sensitivity;
 mod services;
-pub(crate) mod short_summary;
+pub(crate) mod short_answer;
 mod study;
 
 use crate::client_locations;

@@ -9,6 +9,7 @@ pub(crate) use gaps::FAULT_WITHOUT_EFFECT_KIND;
 pub use run_warnings::RunWarning;
 
 use crate::fit::Fit;
+use crate::short_answer::{ShortAnswer, Topic, Weight};
 use crate::study_result::label::Label;
 use crate::summary::count_with_noun;
 use crate::{Report, Sentence, StudyResult, VerdictStatus};
@@ -20,8 +21,6 @@ use sim_kernel::internal::CompactSort;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// The end of the sentence that says how many warnings are not shown.
-const OMITTED_WARNINGS_SUFFIX: &str = "; result.json lists them all";
 /// The key of the list of warnings in `result.json`.
 const WARNINGS_JSON_KEY: &str = "warnings";
 /// The maximum number of warnings that are shown in full. Any further warnings are only counted.
@@ -55,7 +54,7 @@ const ASSUMED_NAT_FIELDS: [&str; 2] = ["network.nat", "network"];
 /// - `calls`: the calls between services are guessed.
 /// - `dependencies`: no file describes a database that is in use.
 /// - `service_time`: the distribution of service times was not measured.
-pub(crate) const ASSUMED_TRAFFIC_FIELDS: [&str; 5] = ["traffic", "entry", "calls", "dependencies", "service_time"];
+const ASSUMED_TRAFFIC_FIELDS: [&str; 5] = ["traffic", "entry", "calls", "dependencies", "service_time"];
 /// The `Note::field` prefix of the warnings about the user's measurements. They say that the simulation matches the
 /// measurements poorly, or that the simulated load is outside the measured range. Such problems affect every result, so
 /// these warnings come first and are always shown in full.
@@ -82,30 +81,14 @@ pub(crate) fn broken_reference_caveat(plan: &Plan, outcome: Option<VerdictStatus
         .then(|| format!("apart from {}", count_with_noun(count as u64, "broken reference")))
 }
 
-/// Returns whether the warnings about `field` take priority over other notes when the short summary runs out of space.
+/// Returns whether the warnings about `field` are essential to a short answer.
 fn is_pinned(field: &str) -> bool {
     [MEASUREMENT_FIELD_PREFIX, Spec::UNRENDERED_FIELD_PREFIX].iter().any(|prefix| field.starts_with(prefix))
         || [BROKEN_REFERENCE_FIELD, LIMITS_FIELD, REPLICATION_FIELD].contains(&field)
 }
 
-/// Returns the sentence that says how many warnings are not shown. [`parse_omitted_warning_count`] parses the number
-/// from that sentence.
-fn format_omitted_warning_count(count: u64) -> String {
-    count_with_noun(count, "more warning") + OMITTED_WARNINGS_SUFFIX
-}
-
-/// Parses the count from a text that [`format_omitted_warning_count`] produced. The text is the only place where the
-/// count is stored: neither [`Sentence`] nor `result.json` has a field for it.
-pub(crate) fn parse_omitted_warning_count(text: &str) -> Option<usize> {
-    text.strip_suffix(OMITTED_WARNINGS_SUFFIX)?.split(' ').next()?.replace(',', "").parse().ok()
-}
-
-/// Returns whether `text` is the warning that lists single-replica workloads. Of the warnings whose field is
+/// Returns whether a warning lists the single-replica workloads. Of the warnings whose field is
 /// `MULTIPLE_WORKLOADS_FIELD`, it is the one without a file location.
-pub(crate) fn is_single_replica_warning(plan: &Plan, text: &str) -> bool {
-    warnings_of(plan).any(|note| lists_single_replicas(note) && note.text == text)
-}
-
 fn lists_single_replicas(note: &Note) -> bool {
     note.field == MULTIPLE_WORKLOADS_FIELD && note.place.is_empty()
 }
@@ -169,42 +152,72 @@ fn distinct_warnings<'p>(plans: &[&'p Plan], is_study: bool) -> Vec<InputWarning
     warnings
 }
 
-/// Returns a sentence for each of the first few warnings, followed by a sentence that says how many more there are.
-/// Warnings with the same text are merged into one sentence.
-fn input_warning_sentences(warnings: &[InputWarning<'_>], plans: usize) -> Vec<Sentence> {
-    let is_about_requests = |warning: &InputWarning<'_>| ASSUMED_TRAFFIC_FIELDS.contains(&warning.note.field.as_str());
-    let is_about_measurements = |warning: &InputWarning<'_>| warning.note.field.starts_with(MEASUREMENT_FIELD_PREFIX);
-    let mut groups: Vec<(&InputWarning<'_>, usize)> = Vec::new();
-    let mut not_shown = 0;
+/// Returns each warning that can change the verdict, with its text. Warnings with the same text are merged.
+fn input_warning_texts<'p>(warnings: &[InputWarning<'p>], plans: usize) -> Vec<(&'p Note, String)> {
+    let mut groups: Vec<(&InputWarning<'p>, usize)> = Vec::new();
+    let mut positions: BTreeMap<&str, usize> = BTreeMap::new();
     for warning in warnings.iter().filter(|warning| warning.affects_verdict) {
-        let is_same_kind = |other: &InputWarning<'_>| {
-            !is_about_measurements(other) && is_about_requests(other) == is_about_requests(warning)
-        };
-        let same_kind = groups.iter().filter(|(other, _)| is_same_kind(other)).count();
-        let limit = if is_about_requests(warning) { SHOWN_TRAFFIC_WARNINGS_MAX } else { SHOWN_WARNINGS_MAX };
-        let fits = same_kind < limit || is_about_measurements(warning);
-        match groups.iter().position(|(first, _)| first.note.text == warning.note.text) {
-            Some(index) => groups[index].1 += 1,
-            None if fits => groups.push((warning, 0)),
-            None => not_shown += 1,
+        let position = *positions.entry(&warning.note.text).or_insert(groups.len());
+        match groups.get_mut(position) {
+            Some((_, others)) => *others += 1,
+            None => groups.push((warning, 0)),
         }
     }
-    let shown = groups.into_iter().map(|(warning, others)| {
+    let describe = |(warning, others): (&InputWarning<'p>, usize)| {
         let note = warning.note;
         let text = match (note.field.as_str(), others) {
             // These warnings already say what they are about, so they need no field prefix.
             ("" | EXAMPLE_INPUT_FIELD | MULTIPLE_WORKLOADS_FIELD, _) => note.text.clone(),
-            _ if is_about_measurements(warning) => note.text.clone(),
+            (field, _) if field.starts_with(MEASUREMENT_FIELD_PREFIX) => note.text.clone(),
             (field, 0) => format!("{field}: {}", note.text),
-            (field, others) => format!("{field} and {others} more: {}", note.text),
+            (field, others) => format!("{field} and {}: {}", count_with_noun(others as u64, "other"), note.text),
         };
         match warning.plan_count < plans {
-            true => format!("in {} of {plans} configurations, {text}", warning.plan_count),
-            false => text,
+            true => (note, format!("in {} of {plans} configurations, {text}", warning.plan_count)),
+            false => (note, text),
         }
-    });
-    let rest = (not_shown > 0).then(|| format_omitted_warning_count(not_shown));
-    shown.chain(rest).map(|text| Label::Warning.sentence(text)).collect()
+    };
+    groups.into_iter().map(describe).collect()
+}
+
+/// Returns a sentence for each of the first few warnings, followed by a sentence that says how many more there are.
+fn input_warning_sentences(warnings: &[(&Note, String)]) -> Vec<Sentence> {
+    let (mut on_traffic, mut others, mut sentences) =
+        (0..SHOWN_TRAFFIC_WARNINGS_MAX, 0..SHOWN_WARNINGS_MAX, Vec::new());
+    for (note, text) in warnings {
+        let slots = if ASSUMED_TRAFFIC_FIELDS.contains(&note.field.as_str()) { &mut on_traffic } else { &mut others };
+        if note.field.starts_with(MEASUREMENT_FIELD_PREFIX) || slots.next().is_some() {
+            sentences.push(Label::Warning.sentence(text));
+        }
+    }
+    let rest = count_with_noun((warnings.len() - sentences.len()) as u64, "more warning");
+    let rest = (sentences.len() < warnings.len()).then(|| format!("{rest}; result.json lists them all"));
+    sentences.into_iter().chain(rest.map(|text| Label::Warning.sentence(text))).collect()
+}
+
+impl ShortAnswer {
+    /// Adds warnings about the input. One that plays no part in the result is only counted, and any other matters less
+    /// if the verdict is MISSED anyway.
+    fn add_input_warnings(&mut self, warnings: Vec<(&Note, String)>, plays_a_part: impl Fn(&Note) -> bool) {
+        for (note, text) in warnings {
+            let weight = match self.verdict {
+                _ if is_pinned(&note.field) => Weight::Essential,
+                _ if !plays_a_part(note) => Weight::Background,
+                Some(VerdictStatus::Missed) => Weight::Useful,
+                _ => Weight::Important,
+            };
+            let is_about_traffic = ASSUMED_TRAFFIC_FIELDS.contains(&note.field.as_str());
+            self.add(if is_about_traffic { Topic::Assumed } else { Topic::Warning }, weight, text);
+        }
+    }
+
+    /// Adds warnings about the runs. They come before those about the input, and after the first problems.
+    fn add_run_warnings(&mut self, sentences: &[Sentence]) {
+        let weight = if self.problems.is_empty() { Weight::Essential } else { Weight::Important };
+        for (topic, _, text) in sentences.iter().map(Topic::of) {
+            self.add(topic, weight, text);
+        }
+    }
 }
 
 /// Removes the first gap if the objectives are met, because the first line then states it.
@@ -262,26 +275,24 @@ impl Report {
         run_warning_sentences(&without_stated_gap(self.run_warnings(), is_met))
     }
 
-    /// Returns the texts of the warnings about broken references and about the fit to the user's measurements.
-    pub(crate) fn pinned_warnings(&self) -> Vec<String> {
-        let input_warnings =
-            warnings_of(&self.plan).filter(|note| is_pinned(&note.field)).map(|note| note.text.clone());
-        self.fit.iter().filter_map(Fit::warning).map(|warning| warning.text).chain(input_warnings).collect()
-    }
-
-    /// Returns the warnings for the short summary, and the number of input warnings that are left out because they
-    /// concern something that does not happen in this scenario.
-    pub(crate) fn relevant_warning_sentences(&self) -> (Vec<Sentence>, usize) {
-        let (relevant, unrelated): (Vec<_>, Vec<_>) = distinct_warnings(&[&self.plan], false)
-            .into_iter()
-            .partition(|warning| relevance::is_relevant(warning.note, self));
-        ([self.run_warning_sentences(), input_warning_sentences(&relevant, 1)].concat(), unrelated.len())
+    /// Adds the warnings to the run's short answer. The caveats on the verdict are among its explanations.
+    pub(crate) fn add_warnings_to(&self, answer: &mut ShortAnswer) {
+        let mut sentences = self.run_warning_sentences();
+        sentences.retain(|sentence| Label::of(sentence) == Some(Label::Warning));
+        answer.add_run_warnings(&sentences);
+        let shows_single_replicas = self.blast_radius.down.iter().any(|it| it.replicas == 1 && !it.is_brief());
+        let mut warnings = input_warning_texts(&distinct_warnings(&[&self.plan], false), 1);
+        warnings.retain(|(note, _)| {
+            note.field != Spec::SUBJECT_FIELD && !(shows_single_replicas && lists_single_replicas(note))
+        });
+        answer.add_input_warnings(warnings, |note| relevance::is_relevant(note, self));
     }
 
     /// Returns the warnings that are shown next to a run's verdict. Input warnings are read only from the base plan,
     /// because its notes already include the notes of the variants.
     pub(crate) fn warning_sentences(&self) -> Vec<Sentence> {
-        [self.run_warning_sentences(), input_warning_sentences(&distinct_warnings(&[&self.plan], false), 1)].concat()
+        let on_input = input_warning_texts(&distinct_warnings(&[&self.plan], false), 1);
+        [self.run_warning_sentences(), input_warning_sentences(&on_input)].concat()
     }
 }
 
@@ -292,7 +303,12 @@ impl StudyResult {
     pub fn with_warnings(mut self, plans: &[&Plan]) -> StudyResult {
         self.extend_scope(|scope| scope.add_plans(plans));
         let warnings = distinct_warnings(plans, true);
-        self.sentences.extend(input_warning_sentences(&warnings, plans.len()));
+        let texts = input_warning_texts(&warnings, plans.len());
+        self.edit_with_answer(|result, answer| {
+            result.sentences.extend(input_warning_sentences(&texts));
+            let names_outages = answer.remarks.iter().any(|it| matches!(it.topic, Topic::Down | Topic::Left));
+            answer.add_input_warnings(texts, |note| !(names_outages && lists_single_replicas(note)));
+        });
         self.add_json_warnings(warnings.iter().map(input_warning_json));
         self
     }
@@ -303,7 +319,11 @@ impl StudyResult {
     pub fn with_run_warnings(mut self, warnings: &[RunWarning]) -> StudyResult {
         let was_met = self.verdict == Some(VerdictStatus::Met);
         self.extend_scope(|scope| scope.add_runs(warnings));
-        self.sentences.extend(run_warning_sentences(&without_stated_gap(warnings.to_vec(), was_met)));
+        let sentences = run_warning_sentences(&without_stated_gap(warnings.to_vec(), was_met));
+        self.edit_with_answer(|result, answer| {
+            answer.add_run_warnings(&sentences);
+            result.sentences.extend(sentences);
+        });
         self.add_json_warnings(warnings.iter().map(run_warning_json));
         self
     }
@@ -315,14 +335,14 @@ impl StudyResult {
         let warning = Vec::from_iter(fit.warning());
         let is_warning = |sentence: &Sentence| sentence.label == Some(Label::Warning.name());
         let first = self.sentences.iter().position(is_warning).unwrap_or(self.sentences.len());
-        self.sentences.splice(first..first, run_warning_sentences(&warning));
+        self.edit_with_answer(|result, answer| {
+            let later = std::mem::take(&mut answer.remarks);
+            answer.add_run_warnings(&run_warning_sentences(&warning));
+            answer.remarks.extend(later);
+            result.sentences.splice(first..first, run_warning_sentences(&warning));
+        });
         self.add_json_warnings(warning.iter().map(run_warning_json));
         self
-    }
-
-    /// Returns the texts of the warnings about broken references and about the fit to the user's measurements.
-    pub(crate) fn pinned_warnings(&self) -> Vec<String> {
-        self.all_warnings().filter(|[_, field, _]| is_pinned(field)).map(|[.., text]| text.to_owned()).collect()
     }
 
     /// Adds all warnings of `report` to the list in `result.json`.

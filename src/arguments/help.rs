@@ -226,7 +226,7 @@ pub const AVAILABILITY_HELP: &str = concat!(
 ",
     heading!("Incidents:"),
     "  zone-outage, two-zones-lost, zone-cut-off, no-new-nodes, node-failure and rollout. `ekssim explain NAME` describes \
-each. Results call a zone outage zone-lost and a node failure node-lost, and --rate takes those names too."
+each. JSON and CSV call a zone outage zone-lost and a node failure node-lost, and --rate takes those too."
 );
 
 pub const CALIBRATE_HELP: &str = concat!(

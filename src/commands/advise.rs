@@ -2,12 +2,13 @@
 
 use super::execution::execute_custom_study;
 use super::model_loader::ModelLoader;
+use super::next_step::Request;
 use super::patch::PatchWriter;
 use super::run::format_run_command;
 use crate::arguments::{Advise, Inputs};
 use crate::exit::{Completion, Failure};
 use ekssim::studies::{self, Advice, Advisor, AssumptionCheck, Baseline, Depth, StudyDefinition, StudyResult};
-use ekssim::{Report, RunOptions, StoppingRule};
+use ekssim::{Report, RunOptions};
 use sim_eks::spec::Spec;
 use sim_study::StudyError;
 
@@ -43,7 +44,7 @@ pub fn advise(arguments: &Advise) -> Result<Completion, Failure> {
     let outcome = execute_custom_study(
         &arguments.common,
         &fit,
-        StoppingRule::default(),
+        Request { scenario: Some(&arguments.scenario), patch: arguments.patch.as_deref() },
         |options| advisor.work(options),
         |options, _| search(options),
     )?;

@@ -5,7 +5,7 @@ use super::model_loader::ModelLoader;
 use crate::arguments::Compare;
 use crate::exit::{Completion, Failure};
 use ekssim::studies::Source;
-use ekssim::{StoppingRule, study_model_without_replays};
+use ekssim::study_model_without_replays;
 use reports::pairs;
 use sim_eks::Model;
 use sim_eks::plan::Variant;
@@ -53,7 +53,7 @@ pub(super) fn compare_alternatives(arguments: &Compare) -> Result<Completion, Fa
     }
     replace_variants(&mut model, others)?;
     let models = model_and_variants(&model);
-    execute_variant_study(&arguments.common, &fit, StoppingRule::default(), &models, |options| {
+    execute_variant_study(&arguments.common, &fit, &first, &models, |options| {
         let report = study_model_without_replays(model, options)?;
         let mut result = report.compared();
         result.details.splice(..0, arguments.pairs.then(|| pairs(&report)));

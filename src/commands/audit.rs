@@ -2,14 +2,15 @@
 
 use super::execution::execute_custom_study;
 use super::model_loader::ModelLoader;
+use super::next_step::Request;
 use super::patch::PatchWriter;
 use super::run::format_run_command;
 use crate::arguments::{self, Inputs};
 use crate::exit::{Completion, Failure};
 use crate::progress_bar::ProgressDisplay;
 use crate::{output, terminal};
+use ekssim::RunOptions;
 use ekssim::studies::{Audit, AuditObserver, AuditPhase, StudyDefinition, StudyResult};
-use ekssim::{RunOptions, StoppingRule};
 use scenarios::Imported;
 use scenarios::internal::with_accepted_weaknesses;
 use sim_eks::quantity::counted;
@@ -64,7 +65,7 @@ pub fn audit(arguments: &arguments::Audit) -> Result<Completion, Failure> {
     let completion = execute_custom_study(
         common,
         &loader.load_fit_check(),
-        StoppingRule::default(),
+        Request { scenario: None, patch: arguments.patch.as_deref() },
         |options| if is_sharded { audit.work(options) } else { audit.identity(options) },
         |options, display| {
             let on_phase = |phase| show_phase(display, phase);

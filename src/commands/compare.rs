@@ -7,6 +7,7 @@ use crate::arguments::{Compare, Format};
 use crate::exit::{Completion, Failure};
 use crate::signals::Signals;
 use crate::{output, shell, terminal};
+use reports::internal::answer::{Topic, Weight};
 use reports::{RunResults, StudyResult, Style};
 use sim_eks::Plan;
 use sim_eks::plan::Variant;
@@ -57,9 +58,14 @@ pub fn compare(arguments: &Compare) -> Result<Completion, Failure> {
     {
         let mut result = base.compared();
         result.details.splice(..0, arguments.pairs.then(|| reports::pairs(&base)));
-        result
-            .notes
-            .extend(names[1..].iter().zip(&differences).map(|(name, all)| format!("{name}: {}", all.join("; "))));
+        result.edit_with_answer(|result, answer| {
+            for (name, all) in names[1..].iter().zip(&differences) {
+                result.notes.push(format!("{name}: {}", all.join("; ")));
+                if !all.is_empty() {
+                    answer.add(Topic::Change, Weight::Important, format!("{name}: {}", all.join("; ")));
+                }
+            }
+        });
         return print_comparison(result, arguments);
     }
     let style = Style { colour: terminal::stdout_has_color(), width: terminal::width() };

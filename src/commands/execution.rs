@@ -1,13 +1,14 @@
 //! Executes a study, which is a set of simulation runs with one combined result. A process can execute the whole study,
 //! execute one shard of it, or merge the shards. An interrupted study can be resumed.
 
+use super::next_step::{self, Request};
 use crate::arguments::CommonArgs;
 use crate::exit::{Completion, Failure};
 use crate::progress_bar::ProgressDisplay;
 use crate::signals::Signals;
 use crate::{output, shell, terminal};
 use ekssim::studies::{FitCheck, StudyDefinition, StudyResult};
-use ekssim::{Header, PROGRAM, PlannedRuns, RunOptions, Shard, StoppingRule, Store};
+use ekssim::{Header, PROGRAM, PlannedRuns, RunOptions, Shard, Store};
 use sim_eks::Model;
 use sim_eks::quantity::counted;
 use sim_study::StudyError;
@@ -32,25 +33,36 @@ pub(super) fn execute_study(
     fit: &FitCheck,
     definition: &impl StudyDefinition,
 ) -> Result<Completion, Failure> {
+    execute_scenario_study(common, None, fit, definition)
+}
+
+/// Like [`execute_study`], for a study of the scenario that the user names.
+pub(super) fn execute_scenario_study(
+    common: &CommonArgs,
+    scenario: Option<&str>,
+    fit: &FitCheck,
+    definition: &impl StudyDefinition,
+) -> Result<Completion, Failure> {
     execute_custom_study(
         common,
         fit,
-        StoppingRule::default(),
+        Request { scenario, patch: None },
         |options| definition.work(options),
         |options, _| definition.answer(options),
     )
 }
 
-/// Executes a study of a model and its variants. `default_rule` is the stopping rule to use if the user specifies none.
+/// Executes a study of a model and its variants.
 pub(super) fn execute_variant_study(
     common: &CommonArgs,
     fit: &FitCheck,
-    default_rule: StoppingRule,
+    scenario: &str,
     models: &[Arc<Model>],
     compute_result: impl FnOnce(&RunOptions<'_>) -> Result<StudyResult, StudyError>,
 ) -> Result<Completion, Failure> {
     let plan_runs = |options: &RunOptions<'_>| PlannedRuns::of_models(models, options);
-    execute_custom_study(common, fit, default_rule, plan_runs, |options, _| compute_result(options))
+    let request = Request { scenario: Some(scenario), patch: None };
+    execute_custom_study(common, fit, request, plan_runs, |options, _| compute_result(options))
 }
 
 /// Executes a study that is defined by two closures: `plan_runs` lists its runs, and `compute_result` computes its
@@ -58,19 +70,24 @@ pub(super) fn execute_variant_study(
 pub(super) fn execute_custom_study(
     common: &CommonArgs,
     fit: &FitCheck,
-    default_rule: StoppingRule,
+    request: Request<'_>,
     plan_runs: impl FnOnce(&RunOptions<'_>) -> PlannedRuns,
     compute_result: impl FnOnce(&RunOptions<'_>, &ProgressDisplay) -> Result<StudyResult, StudyError>,
 ) -> Result<Completion, Failure> {
     let signals = Signals::install_handlers()?;
-    let execution = Execution::new(common, &signals, default_rule, plan_runs)?;
+    let execution = Execution::new(common, &signals, plan_runs)?;
     if let Some(shard) = common.shard {
         return execution.run_shard(shard);
     }
     common.out.as_deref().map(output::check_out_dir).transpose()?;
     let result = execution
         .run_all(Duration::ZERO, |options| fit.add_to(compute_result(options, &execution.progress)?, options))?;
-    let result = StudyResult { command: shell::reproduction_command(&execution.result_arguments()), ..result };
+    let arguments = execution.result_arguments();
+    let mut result = StudyResult { command: shell::reproduction_command(&arguments), ..result };
+    result.edit_with_answer(|result, answer| {
+        answer.next_command = next_step::after_study((result, answer), &common.inputs, request, &arguments);
+        next_step::describe_input(answer, &common.inputs, &execution.study_hash);
+    });
     let digest =
         sim_kernel::Digest::of_bytes(format!("{} {}", execution.study_hash, result.command).as_bytes()).to_string();
     let out = common.out.clone().unwrap_or_else(|| format!("ekssim-out/{}-{}", result.study, &digest[..6]).into());
@@ -96,10 +113,9 @@ impl<'a> Execution<'a> {
     pub fn new(
         common: &'a CommonArgs,
         signals: &'a Signals,
-        runs: StoppingRule,
         plan_runs: impl FnOnce(&RunOptions<'_>) -> PlannedRuns,
     ) -> Result<Self, Failure> {
-        let runs = common.replication_rule().unwrap_or(runs);
+        let runs = common.replication_rule().unwrap_or_default();
         let options = RunOptions {
             seed: common.seed,
             runs,

@@ -4,13 +4,14 @@ use super::advise::add_follow_up_results;
 use super::alternatives::model_and_variants;
 use super::execution::Execution;
 use super::model_loader::ModelLoader;
+use super::next_step;
 use crate::arguments::{CommonArgs, DebugOptions, Inputs, Run, Sensitivity, Switch, Timer};
 use crate::exit::{Completion, Failure};
 use crate::run_log::{RunLog, Stopwatch};
 use crate::signals::Signals;
 use crate::{output, shell, terminal};
 use ekssim::studies::{AssumptionCheck, Depth};
-use ekssim::{PlannedRuns, StoppingRule, study_model, study_model_with_preview};
+use ekssim::{PlannedRuns, study_model, study_model_with_preview};
 use reports::{Report, WriteOptions};
 use sim_eks::Model;
 use sim_eks::plan::Modes;
@@ -43,9 +44,8 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
         && common.max_replications.is_none()
         && common.precision.is_none();
     model.replications = common.replications.unwrap_or(model.replications);
-    let execution = Execution::new(common, &signals, StoppingRule::default(), |options| {
-        PlannedRuns::of_models(&model_and_variants(&model), options)
-    })?;
+    let execution =
+        Execution::new(common, &signals, |options| PlannedRuns::of_models(&model_and_variants(&model), options))?;
     if let Some(shard) = common.shard {
         return execution.run_shard(shard);
     }
@@ -82,6 +82,9 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     let simulation_time = simulation.elapsed();
     let replications = report.findings.replications;
     report.document.command = reproduction_command(arguments);
+    let has_own_workloads = loader.source().extras.imported.is_some_and(scenarios::Imported::has_workloads);
+    report.prepared_answer.next_command = next_step::after_run(&report, arguments, has_own_workloads);
+    next_step::describe_input(&mut report.prepared_answer, &common.inputs, &report.document.plan_hash);
     if let Some(interrupted) = signals.interruption() {
         return Err(interrupted);
     }

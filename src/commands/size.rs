@@ -1,7 +1,7 @@
 //! `ekssim size SCENARIO`: finds the cheapest cluster size that meets every objective.
 
 use super::axes::{Axis, combinations};
-use super::execution::execute_study;
+use super::execution::execute_scenario_study;
 use super::model_loader::ModelLoader;
 use crate::arguments::Size;
 use crate::exit::{Completion, Failure};
@@ -22,7 +22,7 @@ pub fn size(arguments: &Size) -> Result<Completion, Failure> {
         SizingError::Input(errors) => errors.into(),
         other => Failure::Usage(other.to_string()),
     })?;
-    execute_study(&arguments.common, sizing.fit(), &sizing)
+    execute_scenario_study(&arguments.common, Some(&arguments.scenario), sizing.fit(), &sizing)
 }
 
 fn sizing_options(arguments: &Size) -> Result<SizingOptions, Failure> {

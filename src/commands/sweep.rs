@@ -1,7 +1,7 @@
 //! `ekssim sweep SCENARIO PATH=VALUES...`: runs a scenario over ranges of settings.
 
 use super::axes::{Axis, check_same_objective_metrics, combinations, format_overrides};
-use super::execution::execute_study;
+use super::execution::execute_scenario_study;
 use super::known_metrics::KnownMetrics;
 use super::model_loader::ModelLoader;
 use crate::arguments::Sweep;
@@ -44,5 +44,10 @@ pub fn sweep(arguments: &Sweep) -> Result<Completion, Failure> {
     let measures =
         arguments.measures.iter().cloned().chain(rates.filter(|it| !arguments.measures.contains(it))).collect();
     let sweep = studies::Sweep { title, measures, combinations: cases };
-    execute_study(&arguments.common, &loader.load_fit_check(), &sweep.with_objects(objects))
+    execute_scenario_study(
+        &arguments.common,
+        Some(&arguments.scenario),
+        &loader.load_fit_check(),
+        &sweep.with_objects(objects),
+    )
 }

@@ -18,6 +18,7 @@
 
 mod acceptance;
 mod advisor;
+mod answer;
 mod follow_up;
 mod goals;
 mod hypotheses;

@@ -14,6 +14,7 @@
 //! not decide, and `margins` those that are measured. `weaknesses` groups them and ranks them by `audience`, `fixes` searches for changes to what is `editable`, and `fix_effect`
 //! judges those. `location`, `wording`, `table` and `result` write the output. `progress` reports the phases.
 
+mod answer;
 mod audience;
 mod dropped_requests;
 mod editable;
@@ -22,6 +23,7 @@ mod fix_effect;
 mod fixes;
 mod follow_up;
 mod harm;
+mod incident_table;
 mod location;
 mod lost_data;
 mod margins;

@@ -1,6 +1,8 @@
 //! Compares cluster architectures over a fixed suite of scenarios. For each scenario and architecture, the result table
 //! shows the verdict and the metric that decided it. There is no total score.
 
+mod answer;
+
 use super::advice::{TestedFix, remedies_for_misses};
 use super::runner::Runner;
 use super::{Remedy, Source, StudyDefinition};
@@ -265,7 +267,8 @@ impl StudyDefinition for Benchmark<'_> {
         if self.suite.number == Suite::third().number {
             plans.iter_mut().for_each(|plan| plan.notes.retain(|note| note.field != "example"));
         }
-        Ok(result.with_run_warnings(&warnings).with_warnings(&Vec::from_iter(&plans)))
+        let short = answer::build(&result);
+        Ok(result.with_short_answer(short).with_run_warnings(&warnings).with_warnings(&Vec::from_iter(&plans)))
     }
 }
 

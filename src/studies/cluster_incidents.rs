@@ -112,6 +112,38 @@ pub(crate) enum Scope {
 }
 
 impl Event {
+    /// Returns the noun phrase for the event, such as `a zone outage`.
+    pub fn title(self) -> &'static str {
+        self.description().1
+    }
+
+    /// Returns a short clause that says what happens. `ekssim explain` has the details.
+    pub fn what_happens(self) -> &'static str {
+        match self {
+            Event::SteadyState => "nothing fails or changes",
+            Event::Rollout | Event::Restart => "a workload replaces its pods",
+            Event::NodeUpgrade => "nodes are drained and replaced",
+            Event::FargatePatch => "EKS evicts the pods on Fargate",
+            Event::ControlPlaneUpgrade => "EKS replaces the API servers",
+            Event::Consolidation => "the autoscaler removes underused nodes",
+            Event::NodeFailure => "one node stops without warning",
+            Event::SpotWave => "EC2 reclaims all Spot Instances",
+            Event::ZoneOutage => "one zone loses power for 30m",
+            Event::SubnetCut => "one zone's subnets are cut off for 30m",
+            Event::NatOutage => "one NAT gateway fails for 30m",
+            Event::RegistryOutage => "no image can be pulled for 30m",
+            Event::ApiOutage => "the Kubernetes API is down for 30m",
+            Event::Failover => "a database or cache fails over",
+            Event::WebhookNodeFailure => "a webhook's node stops just before a release",
+            Event::NoNewNodes => "EC2 has no capacity for 30m",
+            Event::ControllerOutage => "the node autoscaler is down for 30m",
+            Event::PeakLoad => "the load is at its measured peak",
+            Event::GroupLoss => "all nodes of one group are terminated",
+            Event::MemoryGrowth => "a container needs more memory than it can get",
+            Event::SlowStart => "new pods start too slowly for their probe",
+        }
+    }
+
     /// Returns the name, the title and the category of the event's incidents. A target follows the name and the title.
     fn description(self) -> (&'static str, &'static str, Kind) {
         match self {

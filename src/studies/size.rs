@@ -17,6 +17,7 @@
 //! | `fargate`, `fargate_result` | Fargate as an alternative to nodes |
 //! | `output`, `running_nodes`, `config_edits` | the result, the nodes that a size runs, and the lines to edit |
 
+mod answer;
 mod capacity_check;
 pub(super) mod config_edits;
 mod failing_runs;

@@ -22,11 +22,12 @@ test("a finding in the matrix opens its fix, command and replay", async (context
   await openReport(page, folder);
 
   const [finding] = audit.findings;
+  await page.locator("#whole-matrix > summary").click();
   await page.getByRole("searchbox").fill(finding.service);
-  const shown = await page.locator(".matrix tbody tr:visible th span").allTextContents();
-  assert.ok(shown.length > 0 && shown.every((name) => name.includes(finding.service)));
+  const shown = page.locator(".matrix.whole tr[data-service]:visible");
+  assert.deepEqual(await shown.evaluateAll((rows) => rows.map((row) => row.getAttribute("data-service"))), [finding.service]);
 
-  await page.locator('.matrix a[href="#finding-0"]').click();
+  await page.locator('.matrix.folded a[href="#finding-0"]').click();
   const weakness = page.locator(".weakness[open]");
   const text = await weakness.innerText();
   assert.ok(text.includes(audit.weaknesses[0].fix) && text.includes(finding.command), text);

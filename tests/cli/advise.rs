@@ -154,7 +154,9 @@ objectives = {{ 'workload.recovery' = '<= 10m' }}"
         "deployments.default/web.topology_spread.0.node_taints_policy=Honor",
     ]);
     let text = advice.summary_text();
-    assert!(text.starts_with("The objectives are met, but services go down") && text.contains("default/web stays up"));
+    assert!(
+        text.starts_with("MET: the objectives are met, but services go down") && text.contains("default/web stays up")
+    );
     assert!(
         text.contains("remains: default/cache still goes down") && text.contains("must replicate its data"),
         "{text}"
@@ -257,7 +259,7 @@ changes = [{{ kind = 'deployment.update', deployment = 'web', at = '1m' }}]
 objectives = {{ 'workload.downtime' = '<= 0' }}"
     ))
     .summary_text();
-    assert!(text.starts_with("Every objective is already met, but see the caveat below"), "{text}");
+    assert!(text.starts_with("MET: every objective is already met, but see the caveat below"), "{text}");
     assert_eq!(text.matches("a rollout does not complete").count(), 1, "{text}");
 }
 

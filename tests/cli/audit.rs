@@ -76,14 +76,15 @@ fn weakness_has_its_source_and_a_fix_that_a_new_audit_confirms() {
 fn terminal_shows_the_findings_before_the_search_and_counts_the_runs_of_the_result() {
     let dir = with_one_public_replica();
     let screen = crate::short_summary::terminal_output(&dir, 100, "audit -f cluster.toml --out out --color never");
-    let phases = ["Placing pods", "Simulating incidents", "single-replica", "Searching for fixes", "Auditing again"];
+    let phases =
+        ["Placing pods", "Simulating incidents", "has a single replica", "Searching for fixes", "Auditing again"];
     let positions = phases.map(|text| screen.find(text).unwrap_or_else(|| panic!("no {text} in {screen}")));
     assert!(positions.is_sorted(), "{screen}");
 
     let result: Value = serde_json::from_str(&dir.read("out/result.json")).expect("JSON");
     let (_, last_count) = screen.rsplit_once("Simulating incidents: ").expect("the phase counts runs");
     let (count, _) = last_count.split_once('/').expect("a count and a total");
-    assert!(result["answer"].to_string().contains(&format!("took {count} runs")), "{count}: {}", result["answer"]);
+    assert!(result["notes"].to_string().contains(&format!("took {count} runs")), "{count}: {}", result["notes"]);
 }
 
 #[test]

@@ -111,7 +111,7 @@ fn zones_no_worse_than_the_first_get_only_one_batch_of_runs() {
     let cart = down_services(&report)[0];
     assert_eq!((cart.runs, cart.downtime_s), (108, 60.0), "unaffected runs do not reduce the service's downtime");
     assert!(
-        headline_text(&report).contains(&format!("in {} of 108 runs", cart.runs_down)),
+        headline_text(&report).contains(&format!("chance {:.0} %", f64::from(cart.runs_down) / 1.08)),
         "{}",
         headline_text(&report)
     );
@@ -280,6 +280,6 @@ fn headline_reports_the_longer_downtime_in_another_zone() {
     let steps = format!("{POWER_LOSS_IN_EACH_ZONE}lasts = '1m'\n[objectives]\n'workload.cart.downtime' = '<= 20m'\n");
     let report = run_once(&steps, &[deployment("cart", "cart", 1, "b")]);
     let first = report.headline()[0].told();
-    assert!(first.contains("cart: 0 s") && first.contains(" in every zone ("), "{first}");
+    assert!(first.contains("service cart stays up") && first.contains(" in every zone ("), "{first}");
     assert!(first.ends_with(" s if eu-west-1b fails)"), "{first}");
 }

@@ -182,7 +182,7 @@ fn short_summary_counts_irrelevant_warnings() {
     let etcd_loss = "[[faults]]\nkind = 'etcd.member_loss'\nzone = 'leader'\nat = '2m'";
     let parts = [NODES, NODE_POOL, taint, WEB, "replicas = 1", etcd_loss, &target];
     let screen = output(RUN, &parts);
-    assert!(screen.contains("2 warnings about settings that play no part"), "{screen}");
+    assert!(screen.contains("(not shown: 2 warnings)"), "{screen}");
     assert!(!screen.contains("single replica") && !screen.contains("startup taint"), "{screen}");
     let details = output(&RUN.replace("--brief", "--verbose"), &parts);
     assert!(details.contains("single replica") && details.contains("startup taint"), "{details}");
@@ -217,5 +217,8 @@ fn scale_out_names_the_node_group_that_no_autoscaler_manages() {
     let web = "replicas = 2\ncpu = '1'\nnode_selector = { 'eks.amazonaws.com/nodegroup' = 'general' }";
     let text = run_on_node_pool("scale-out-10x", "", web);
     assert!(text.contains("it fits only node group general, which Karpenter does not manage"), "{text}");
-    assert!(text.contains("missed longest wait for the autoscaler >") && !text.contains("no value"), "{text}");
+    assert!(
+        text.contains("missed The longest wait for the autoscaler is more than") && !text.contains("no value"),
+        "{text}"
+    );
 }

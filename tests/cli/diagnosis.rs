@@ -120,11 +120,11 @@ fn advice_also_fixes_a_second_cause_that_the_first_one_masks() {
 }
 
 #[test]
-fn summary_gives_the_cause_on_line_three_and_the_stored_report_repeats_the_fix() {
+fn summary_gives_the_cause_after_the_verdict_and_the_stored_report_repeats_the_fix() {
     let dir = TestDir::new();
     let (_, out, _) = dir.run(&format!("run {} --replications 6 --out out", scenario_path("nat")));
     assert_contains_all(
-        out.lines().nth(2).expect("a third line"),
+        out.lines().skip(2).find(|line| !line.starts_with(' ')).expect("a line after the verdict"),
         &["why: nodes cannot reach the API server because the only NAT gateway"],
     );
     assert_contains_all(&out, &["fix: add a NAT gateway in each zone, for 68 USD a month more", "stops evicting pods"]);
@@ -204,7 +204,7 @@ fn variant_objective_affects_the_exit_code() {
         assert_eq!(found, code, "{text}");
         assert_contains_all(
             &text,
-            &[word, "in the variant \"three\"", "pods stay on an unreachable node for up to 5m"],
+            &[word, "with \"three\", restoring", "pods stay on an unreachable node for up to 5m"],
         );
     }
     dir.write("mine.toml", scenario);
@@ -217,12 +217,11 @@ fn variant_objective_affects_the_exit_code() {
 #[test]
 fn duration_metric_still_ongoing_at_the_end_misses_its_objective() {
     let second = r#"'faults=[{kind="zone.power_loss",zone="a",at="2m"},{kind="zone.power_loss",zone="b",at="2m"}]'"#;
-    let cases = [("pods.ready.p99_without_room", "title=healer", "never"), ("etcd.election", second, "> 14m, ongoing")];
-    for (metric, set, expected) in cases {
+    for (metric, set) in [("pods.ready.p99_without_room", "title=healer"), ("etcd.election", second)] {
         let sets = format!("--set {set} --set 'objectives={{\"{metric}\"=\"<= 1h\"}}'");
         assert_contains_all(
             &run_for_headline(&TestDir::new(), &format!("run {} --replications 1 {sets}", scenario_path("healer"))).1,
-            &["MISSED", &format!(": {expected}, target <= 1h")],
+            &["MISSED", " more than 1", "(target <= 1h; not over when the run ends)"],
         );
     }
 }
@@ -281,7 +280,7 @@ fn failures_outside_the_window_of_an_objective_do_not_count_against_it() {
     let text = single_run_headline("dns-overload --set traffic.web.rate=2/s");
     assert_contains_all(
         &text,
-        &["success rate after: 100 %", "why: none of the requests that this objective covers failed"],
+        &["every request succeeds afterward", "why: none of the requests that this objective covers failed"],
     );
 }
 

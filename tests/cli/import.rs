@@ -30,7 +30,9 @@ fn imported_scenario_gives_the_same_record_as_its_source_files() {
     dir.run("run az-failure -f shop.toml --replications 2 --quiet --out imported");
     let records = ["direct", "imported"].map(|out| {
         let mut record = read_record(&dir, out);
-        record["command"].take(); // the command contains the input file names
+        // These contain the input file names.
+        record["command"].take();
+        record["prepared_answer"].take();
         let text = record.to_string();
         text.replace("cluster.toml:", "FILE:").replace("web.yaml:", "FILE:").replace("shop.toml:", "FILE:")
     });

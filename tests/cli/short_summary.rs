@@ -1,5 +1,7 @@
 //! Tests the short summary (`--brief`). It is the default output on a terminal, and it must fit on one screen.
 
+mod rules;
+
 use crate::support::TestDir;
 
 const SCENARIO: &str = r#"
@@ -91,12 +93,9 @@ fn stored_sweep_has_the_same_short_summary_and_verbosity_does_not_change_its_res
 fn short_summary_reports_the_main_result_of_each_scenario() {
     for (scenario, parts) in [
         ("rollout", ["MISSED ", " requests fail", "success rate"]),
-        ("public-cidr-mistake", ["6 nodes become NotReady", "the API is unavailable to kubelets for ", "API client"]),
-        ("capacity-buffer", ["Scaling out takes ", "with \"no buffer\", versus ", "monthly cost"]),
-        (
-            "private-endpoint-switch",
-            ["hosts that resolve again\", but the API is unavailable to ", "bastion", "Why No "],
-        ),
+        ("public-cidr-mistake", ["6 nodes become NotReady", "The API is unavailable to kubelets for ", "API client"]),
+        ("capacity-buffer", ["With \"no buffer\", ", "scaling out takes ", "monthly cost"]),
+        ("private-endpoint-switch", ["never resolve again\", the API is unavailable to ", "bastion", "variant"]),
     ] {
         let report = ekssim::Simulation::new(scenario).replications(1).threads(1).run().expect("a run");
         let text = report.view().to_brief(reports::Style { colour: false, width: 100 }, None);

@@ -240,7 +240,7 @@ fn single_node_is_rejected_for_a_zone_outage_unless_downtime_is_allowed() {
     );
     let sized = run_size_on_node_groups(&[THREE_M5_LARGE_NODES], &workloads, "");
     sized.assert_value("/best/nodes", 2).assert_summary_contains("all its nodes are in one zone");
-    sized.assert_summary_contains("default/cache goes down at any size. Run `ekssim audit`");
+    sized.assert_summary_contains("default/cache goes down at any size");
     let rows = sized.json["rows"].as_array().expect("rows");
     // Fargate is rejected too, because it sometimes puts all replicas in the zone that fails.
     assert!(rows.iter().any(|row| row["name"] == "Fargate" && row["verdict"] == "missed"), "{rows:?}");
@@ -324,7 +324,7 @@ fn missing_resource_requests_give_a_range_of_sizes() {
         .assert_value("/range/low/nodes_before", 1)
         .assert_value("/range/high/nodes_before", 4)
         .assert_summary_contains("The pods need between 1 × m5.large")
-        .assert_summary_contains("from 100m CPU and 128 MiB to 500m CPU and 1024 MiB");
+        .assert_summary_contains("assumes 100m CPU and 128 MiB to 500m CPU and 1024 MiB");
 }
 
 #[test]

@@ -91,7 +91,7 @@ fn public_service_is_ranked_above_a_longer_outage() {
     let services = &result["blast_radius"]["limits"]["services"];
     assert_eq!((code, &services[0]["name"], &services[0]["limit_s"]), (99, &json!("default/web"), &json!(60.0)));
     assert_eq!(services[1]["name"], "default/db", "{screen}");
-    assert!(screen.contains("missed services over their limit always target <= 1 in 10"), "{screen}");
+    assert!(screen.contains("web (public) 5m30s 60 s always single replica"), "{screen}");
     assert!(screen.contains("Cause web has a single replica"), "{screen}");
 }
 
@@ -142,10 +142,7 @@ fn lockout_is_missed_for_a_declared_client_and_a_caveat_for_any_other() {
     let (code, screen, errors) =
         dir.run(&format!(r#"{switch} --set clients=[{{name="me",class="admin",place="internet"}}]"#));
     assert_eq!(code, 99, "{screen}{errors}");
-    assert!(
-        screen.starts_with("MISSED  The change locks a client out") && screen.contains("missed  clients locked out"),
-        "{screen}"
-    );
+    assert!(screen.starts_with("MISSED  The change locks a client out") && screen.contains("locked out\n"), "{screen}");
     let (code, screen, _) = dir.run(switch);
     assert!(code == 0 && screen.contains("lockout of admin and ci is no miss"), "{screen}");
 }
@@ -170,7 +167,7 @@ fn caller_needs_dns_only_if_it_opens_a_connection_for_each_request() {
 }
 
 #[test]
-fn long_fix_leaves_space_for_the_latency_and_a_warning() {
+fn long_fix_stays_whole_and_the_warnings_that_it_displaces_are_counted() {
     let name = |index| format!("backend-with-a-name-as-long-as-those-that-helm-generates-{index}");
     let mut objects: Vec<Value> = (0..5).map(|index| workload("Deployment", &name(index), "nginx:1", 1)).collect();
     objects[0]["spec"]["priorityClassName"] = json!("misplaced");
@@ -181,7 +178,8 @@ fn long_fix_leaves_space_for_the_latency_and_a_warning() {
     }));
     let command = "az-failure --replications 6 --set duration=20m --set faults.0.at=6m --set service_limits.other=1m";
     let (_, screen, _) = run_with_follow_up(command, &objects);
-    let parts = ["Fix ", "The extra pods use node capacity", "admin requests succeed; p99 latency", "unknown field"];
+    let parts =
+        ["Fix ", "The extra pods use node capacity", "helm-generates-1 and 3 others and spread them out", " warnings)"];
     assert!(parts.iter().all(|part| screen.contains(part)), "{screen}");
 }
 

@@ -36,7 +36,9 @@ pub fn by_interest<'r>(columns: usize, rows: impl Iterator<Item = &'r Row> + Clo
 fn frontier_chart(objective: &Objective, [column, price]: [usize; 2], rows: &[Row]) -> Option<Diagram> {
     let dot = |row: &Row| {
         let label = if rows.len() <= LABELED_ROWS_MAX || !row.is_minor { row.name.clone() } else { String::new() };
-        Some(Dot { label, ..Dot::of(row.cells[price].value?, &row.cells[column])? })
+        let dot = Dot::of(row.cells[price].value?, &row.cells[column])?;
+        // A row can be rejected although the runs leave this objective open.
+        Some(Dot { label, verdict: row.outcome.or(dot.verdict), ..dot })
     };
     let mut dots: Vec<Dot> = rows.iter().filter_map(dot).collect();
     let badness = |dot: &Dot| dot.y.map_or(f64::INFINITY, |y| if objective.is_upper() { y } else { -y });

@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 const LISTED_NAMES_MAX: usize = 3;
 
 impl BlastRadius {
-    /// Lists up to `limit` services that go down, with their downtimes: `shop/db (31m), shop/web (6m20s in 5 of 18 runs)
+    /// Lists up to `limit` services that go down, with their downtimes: `shop/db (31m), shop/web (6m20s, chance 28 %)
     /// and 2 more`. Returns an empty string if none goes down.
     pub fn names(&self, limit: usize) -> String {
         short_list(self.down.iter().map(format_service_with_downtime), limit, ListStyle::Commas)
@@ -60,8 +60,11 @@ impl Report {
         let others = variants.filter(|(_, radius)| names(radius) != names(&self.blast_radius));
         let (unaffected, affected): (Vec<_>, Vec<_>) = others.partition(|(_, radius)| names(radius).is_empty());
         let outages = |(variant, radius): &(&VariantFindings, &BlastRadius)| {
-            let verb = if radius.down.len() == 1 { "goes" } else { "go" };
-            format!("with \"{}\", {} {verb} down", variant.name, radius.names(1))
+            let first = radius.down.first().map(format_service_with_downtime).unwrap_or_default();
+            match radius.down.len() {
+                1 => format!("with \"{}\", {first} goes down", variant.name),
+                count => format!("with \"{}\", {count} services go down, such as {first}", variant.name),
+            }
         };
         let mut clauses: Vec<String> = affected.iter().map(outages).collect();
         if clauses.len() > LISTED_NAMES_MAX {
@@ -89,6 +92,11 @@ fn format_service_with_downtime(service: &DownService) -> String {
     if service.never_served {
         return format!("{} (not running)", service.name);
     }
-    let runs = service.format_runs_down().map_or_else(String::new, |runs| format!(" in {runs} runs"));
+    let chance = f64::from(service.runs_down) / f64::from(service.runs.max(1));
+    let runs = if chance > 0.0 && chance < 1.0 {
+        format!(", chance {}", crate::numbers::format_chance(chance))
+    } else {
+        String::new()
+    };
     format!("{} ({}{runs})", service.name, format_outage_duration(service.downtime_s, service.is_unfinished))
 }

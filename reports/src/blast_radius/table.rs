@@ -55,7 +55,7 @@ impl BlastRadius {
     }
 
     /// Returns the table of services and their limits if the scenario has limits, and otherwise [`Self::to_table`].
-    pub(crate) fn main_table(&self) -> Option<Detail> {
+    fn main_table(&self) -> Option<Detail> {
         self.limits.as_ref().map_or_else(|| self.to_table(), |limits| limits.to_table(self.zones))
     }
 
@@ -100,11 +100,11 @@ impl BlastRadius {
 impl DownService {
     /// Formats the number of runs with an outage, such as `5 of 18`. Returns `None` if the service goes down in all
     /// runs or in none.
-    pub(super) fn format_runs_down(&self) -> Option<String> {
+    fn format_runs_down(&self) -> Option<String> {
         (1..self.runs).contains(&self.runs_down).then(|| format!("{} of {}", self.runs_down, self.runs))
     }
 
-    fn is_dependency(&self) -> bool {
+    pub(crate) fn is_dependency(&self) -> bool {
         self.workloads.is_empty()
     }
 
@@ -129,13 +129,13 @@ impl DownService {
             runs,
             duration_cell(self.degraded_s, self.is_degraded_at_end),
             Cell::words(if self.never_served { String::new() } else { zones }),
-            Cell::words(self.cause_text()),
+            Cell::words(self.cause_text(true)),
         ];
         let name = if self.is_dependency() { format!("dependency {}", self.name) } else { self.name.clone() };
         Row { name, cells, ..Row::default() }
     }
 
-    fn cause_text(&self) -> String {
+    pub(crate) fn cause_text(&self, counts_shorter_outages: bool) -> String {
         let not_running = self.never_served.then(|| "not running even before the fault".to_owned());
         let behind = match &self.dependents[..] {
             [] => None,
@@ -144,7 +144,7 @@ impl DownService {
             [only] => Some(format!("{only} is behind it")),
             all => Some(format!("{} services are behind it", all.len())),
         };
-        let shorter = (self.runs_shorter > 0)
+        let shorter = (counts_shorter_outages && self.runs_shorter > 0)
             .then(|| format!("shorter outages in {}", count_with_noun(self.runs_shorter.into(), "more run")));
         not_running.into_iter().chain(self.cause.clone()).chain(behind).chain(shorter).collect::<Vec<_>>().join("; ")
     }

@@ -17,6 +17,7 @@ use sim_study::{Objective, Unit, VerdictStatus};
 
 /// The chart's dimensions and font sizes, in image pixels.
 const WIDTH: u32 = 1_800;
+const NARROW_WIDTH: u32 = 840;
 const MARGIN: u32 = 28;
 const HEADING_HEIGHT: u32 = 64;
 const TITLE_FONT_SIZE: f64 = 28.0;
@@ -171,8 +172,8 @@ impl super::Drawable for Diagram {
     fn draw<B: DrawingBackend>(&self, backend: B) -> DrawResult<B> {
         let root = backend.into_drawing_area();
         root.fill(&PaintRole::Background.colour())?;
-        let title =
-            font::truncate_to_width(&harmless(self.title()), TITLE_FONT_SIZE, true, f64::from(WIDTH - 2 * MARGIN));
+        let available = f64::from(root.dim_in_pixel().0 - 2 * MARGIN);
+        let title = font::truncate_to_width(&harmless(self.title()), TITLE_FONT_SIZE, true, available);
         root.draw_text(
             &title,
             &PaintRole::Foreground.text_style(TITLE_FONT_SIZE, true, HPos::Left, VPos::Top),
@@ -184,6 +185,23 @@ impl super::Drawable for Diagram {
             Diagram::Grid(grid) => grid::draw(grid, &area)?,
         }
         root.present()
+    }
+}
+
+/// A diagram at the width of a phone's screen.
+pub(super) struct Narrow<'a>(pub &'a Diagram);
+
+impl super::Drawable for Narrow<'_> {
+    fn title(&self) -> &str {
+        self.0.title()
+    }
+
+    fn size(&self) -> (u32, u32) {
+        (NARROW_WIDTH, self.0.size().1)
+    }
+
+    fn draw<B: DrawingBackend>(&self, backend: B) -> DrawResult<B> {
+        self.0.draw(backend)
     }
 }
 

@@ -1,6 +1,7 @@
 //! Renders charts as SVG: standalone files through plotters' own backend, and inline elements with CSS classes for the
 //! HTML report.
 
+use super::diagram::Narrow;
 use super::draw::{PIXELS_PER_CSS_PIXEL, alt_text, draw_chart, draw_figure, figure_size, required_margins};
 use super::paint::{LINE_STYLE_COUNT, PaintRole, TextMetrics};
 use super::{Chart, Diagram, Drawable, Figure, Gantt};
@@ -31,6 +32,11 @@ impl Diagram {
     /// Renders the diagram as an inline SVG element, colored by the page's style sheet.
     pub(crate) fn inline_svg(&self) -> String {
         render_inline_svg(self)
+    }
+
+    /// Like [`Diagram::inline_svg`], but for a phone. A grid needs its width, so it stays as it is.
+    pub(crate) fn narrow_svg(&self) -> String {
+        if matches!(self, Diagram::Scatter(_)) { render_inline_svg(&Narrow(self)) } else { self.inline_svg() }
     }
 }
 

@@ -3,8 +3,8 @@
 use super::events::format_percent_of;
 use super::{Diagnosis, RankedCause, Stage, Subject};
 use crate::numbers::show;
+use crate::sentence_format;
 use crate::summary::count_with_noun;
-use crate::view::sentence_format;
 use serde_json::{Value, json};
 use sim_study::{Estimate, Unit};
 

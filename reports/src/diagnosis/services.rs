@@ -6,7 +6,7 @@ use super::metrics::workload_part;
 use super::pods::IndexedRun;
 use super::rendering::describe_cause_with_location;
 use super::{Cause, Diagnosis, Part, Stage, Subject, averaging, dependencies, faults, main_outage_causes, pods};
-use crate::view::sentence_format::format_sentence;
+use crate::sentence_format::format_sentence;
 use sim_eks::Model;
 use sim_eks::record::{
     DOWNTIME, DetailedRecord, DownReason, LimitStatus, NeedKind, PUBLIC_DOWNTIME, SERVICE_DOWNTIME,

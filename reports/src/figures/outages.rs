@@ -1,7 +1,8 @@
 //! The outage chart: bars for the periods in which each service, dependency and API client was down or degraded in one
 //! run.
 //!
-//! A mean duration cannot be placed on a time axis, so the chart shows the stored run with the most downtime. If
+//! A mean duration cannot be placed on a time axis, so the chart shows one stored run: the one that is worst for the
+//! service that decides the verdict, or else the one with the most downtime. If
 //! nothing was down or degraded in any stored run, the chart shows the worst variant instead. A variant's bars come
 //! from its mean success rates over time, because its individual runs are not stored.
 
@@ -10,7 +11,7 @@ use crate::blast_radius::format_outage_duration;
 use crate::chart::{BarStyle, Gantt, GanttBar, GanttRow, MarkKind};
 use crate::summary::{self, count_with_noun};
 use sim_eks::Record;
-use sim_eks::record::{BlockedPath, DependencyRecord, ServiceImpact};
+use sim_eks::record::{BlockedPath, DependencyRecord, LimitStatus, ServiceDowntime, ServiceImpact};
 use sim_kernel::SimTime;
 use sim_kernel::internal::CompactSort;
 use sim_study::Findings;
@@ -44,6 +45,8 @@ struct OutageRow {
     down_s: f64,
     /// The degraded time in seconds, including the downtime.
     degraded_s: f64,
+    /// Whether this is the service that decides the verdict, and it exceeds its limit in this run.
+    decides: bool,
     /// Whether the service was already down before the first fault.
     was_down_before_fault: bool,
     /// Whether some bars are missing, because the run recorded only the service's longest down and degraded periods.
@@ -62,7 +65,10 @@ struct SuccessRateSeries<'a> {
 /// value is that run's replication number.
 pub(crate) fn outage_chart(report: &Report) -> Option<(Gantt, Option<u32>)> {
     let runs = || report.records.iter().chain(&report.follow_up.missed_runs);
-    if let Some((record, rows)) = select_most_downtime(runs().map(|record| (record, run_outage_rows(report, record)))) {
+    let rows_by_run = || runs().map(|record| (record, run_outage_rows(report, record)));
+    let shows_miss = |rows: &[OutageRow]| rows.iter().any(|row| row.decides && row.down_s > 0.0);
+    let deciding = select_most_downtime(rows_by_run().filter(|(_, rows)| shows_miss(rows)));
+    if let Some((record, rows)) = deciding.or_else(|| select_most_downtime(rows_by_run())) {
         let subtitle = run_subtitle(report, record, runs().count());
         return Some((build_gantt(report, subtitle, rows), Some(record.replication)));
     }
@@ -96,7 +102,8 @@ fn select_most_downtime<T>(
 
 fn build_gantt(report: &Report, subtitle: String, mut rows: Vec<OutageRow>) -> Gantt {
     rows.compact_sort_by(|a, b| {
-        let longer = b.down_s.total_cmp(&a.down_s).then(b.degraded_s.total_cmp(&a.degraded_s));
+        let longer =
+            b.decides.cmp(&a.decides).then(b.down_s.total_cmp(&a.down_s)).then(b.degraded_s.total_cmp(&a.degraded_s));
         let is_client = |row: &OutageRow| row.kind == RowKind::ApiClient;
         a.was_down_before_fault.cmp(&b.was_down_before_fault).then(is_client(a).cmp(&is_client(b))).then(longer)
     });
@@ -119,7 +126,7 @@ fn build_gantt(report: &Report, subtitle: String, mut rows: Vec<OutageRow>) -> G
         marks: super::warm_up_and_fault_marks(report).into_iter().filter(|mark| mark.kind == MarkKind::Fault).collect(),
         legend: match rows.iter().all(|row| row.kind == RowKind::Service) {
             true => {
-                vec![(BarStyle::Down, "down (no ready pod)"), (BarStyle::Degraded, "degraded (replicas missing)")]
+                vec![(BarStyle::Down, "down"), (BarStyle::Degraded, "degraded (replicas missing)")]
             }
             false => vec![(BarStyle::Down, "down"), (BarStyle::Degraded, "degraded")],
         },
@@ -152,6 +159,22 @@ fn run_outage_rows(report: &Report, record: &Record) -> Vec<OutageRow> {
     if let Some(details) = report.details_of(record) {
         rows.extend(details.services.iter().map(|impact| service_row(impact, end_s)));
         rows.extend(details.dependencies.iter().map(|found| dependency_row(found, end_s)));
+        let worst = report.blast_radius.limits.as_ref().and_then(|limits| limits.services.first());
+        let is_deciding =
+            |it: &&ServiceDowntime| it.status == LimitStatus::Over && worst.is_some_and(|w| w.name == it.service);
+        if let Some(downtime) = details.service_downtimes.iter().find(is_deciding) {
+            // A service can be down although it has ready pods, so its row comes from what the verdict counts.
+            let bars = downtime.periods.iter().map(|it| period_bar(BarStyle::Down, (it.from, it.until), end_s));
+            let row = row_from_spans(RowKind::Service, downtime.service.clone(), bars.collect());
+            let lacks_pods = |it: &OutageRow| it.row.name == downtime.service && it.down_s > 0.0;
+            match rows.iter_mut().find(|it| lacks_pods(it)) {
+                Some(own) => own.decides = true,
+                None => {
+                    rows.retain(|it| it.row.name != downtime.service);
+                    rows.push(OutageRow { decides: true, ..row });
+                }
+            }
+        }
     }
     // Skip the network paths from nodes to the API server. Nodes in a failed zone always lose API access, and the chart
     // already has a row for the kubelets.
@@ -213,6 +236,7 @@ fn service_row(impact: &ServiceImpact, end_s: f64) -> OutageRow {
         kind: RowKind::Service,
         down_s,
         degraded_s,
+        decides: false,
         was_down_before_fault: was_never_running,
         has_missing_periods: is_partial,
         row,
@@ -288,7 +312,15 @@ fn row_from_spans(kind: RowKind, name: String, spans: Vec<GanttBar>) -> OutageRo
         (degraded_s, is_ongoing(BarStyle::Degraded)),
     );
     let row = GanttRow { name, annotation: String::new(), duration_labels: values, is_bold: down_s > 0.0, bars: spans };
-    OutageRow { kind, down_s, degraded_s, was_down_before_fault: false, has_missing_periods: false, row }
+    OutageRow {
+        kind,
+        down_s,
+        degraded_s,
+        decides: false,
+        was_down_before_fault: false,
+        has_missing_periods: false,
+        row,
+    }
 }
 
 fn period_bar(style: BarStyle, (from, until): (SimTime, Option<SimTime>), end_s: f64) -> GanttBar {

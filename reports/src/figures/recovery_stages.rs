@@ -3,8 +3,8 @@
 use crate::blast_radius::format_outage_duration;
 use crate::chart::{BarStyle, Gantt, GanttBar, GanttRow, Mark, MarkKind};
 use crate::diagnosis::{Diagnosis, Stage};
+use crate::sentence_format;
 use crate::summary::{self, count_with_noun};
-use crate::view::sentence_format;
 use crate::{Report, Verdict};
 use sim_study::{Estimate, Objective, Unit};
 

@@ -2,7 +2,6 @@
 
 use super::{format_estimate, metric_display_name};
 use crate::numbers::{show, without_interval};
-use crate::view::sentence_format;
 use sim_eks::measures;
 use sim_study::{Better, Estimate, Unit};
 
@@ -180,7 +179,7 @@ fn clause_templates(metric: &str) -> Option<(String, String)> {
             }
             _ => return None,
         };
-        let object = sentence_format::shorten_name(object).replace("{}", "{ }");
+        let object = object.replace("{}", "{ }");
         Some((clause.replace('*', &object), best.replace('*', &object)))
     };
     CLAUSE_TEMPLATES.iter().find_map(find)

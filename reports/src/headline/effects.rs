@@ -3,9 +3,9 @@
 
 use super::{clause, explanation, format_cost_change, format_estimate, metric_display_name, run_explaining_verdict};
 use crate::numbers::without_interval;
+use crate::sentence_format;
 use crate::study_result::label::Label;
 use crate::variants::survivor_bias;
-use crate::view::sentence_format;
 use crate::{Report, Sentence, VariantFindings, Verdict, VerdictStatus, summary};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::{Change, ChaosFault as Fault, StorageChange};
@@ -62,16 +62,16 @@ pub(super) fn effect_and_variant_sentences(report: &Report, verdict: &Verdict) -
         .collect()
 }
 
-/// Returns the headline of a run without objectives: the effects of its faults and changes, the cause of the first
+/// Returns the sentences of a run without objectives: the effects of its faults and changes, the cause of the first
 /// effect, and a sentence for each variant.
-pub(super) fn headline_without_objectives(report: &Report) -> Vec<Sentence> {
-    let conclusion = describe_effects(report, &[]).map(|text| Sentence::answer(None, text));
+pub(super) fn sentences_without_objectives(report: &Report) -> Vec<Sentence> {
+    let effects = describe_effects(report, &[]).map(|text| Label::Effects.sentence(text));
     let reasons = effect_estimates(report)
         .first()
         .map(|first| explanation::metric_diagnosis_sentences(report, &first.name))
         .unwrap_or_default();
     let variants = report.variants.iter().map(|found| variant_sentence(report, found, &[]));
-    conclusion.into_iter().chain(reasons).chain(operation_outcome_sentence(report)).chain(variants).collect()
+    effects.into_iter().chain(reasons).chain(operation_outcome_sentence(report)).chain(variants).collect()
 }
 
 /// Describes how the faults and changes affect the base plan. Each metric that is not in `reported` gets one sentence,

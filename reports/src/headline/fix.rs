@@ -19,15 +19,19 @@ pub fn set_flags(sets: &[String]) -> String {
     sets.iter().map(|set| format!("--set {}", shell_quote(set))).collect::<Vec<_>>().join(" ")
 }
 
-/// Describes the result of the search for a fix, if a search was run. If API clients are locked out and no simulated
-/// fix exists, the sentence suggests a manual step.
-pub(super) fn suggested_fix_sentence(results: &RunResults, verdict: &Verdict) -> Option<Sentence> {
+/// Returns the manual step for API clients that are locked out, if no simulated fix lets them in.
+pub(crate) fn untested_fix(results: &RunResults, verdict: &Verdict) -> Option<&'static str> {
     let mut missed = verdict.objectives.iter().filter(|it| it.outcome == VerdictStatus::Missed);
     let is_lockout = |it: &Figure| it.estimate.name == LOCKED_OUT_CLIENTS && it.outcome == VerdictStatus::Missed;
     let has_fix =
         matches!(&results.follow_up.fix, Some(Fix::Found { change, .. }) if !change.figures.iter().any(is_lockout));
-    if !has_fix && missed.any(|it| it.objective.measure == LOCKED_OUT_CLIENTS) {
-        return Some(Sentence::fix(LOCKOUT_FIX));
+    (!has_fix && missed.any(|it| it.objective.measure == LOCKED_OUT_CLIENTS)).then_some(LOCKOUT_FIX)
+}
+
+/// Describes the result of the search for a fix, if a search was run.
+pub(super) fn suggested_fix_sentence(results: &RunResults, verdict: &Verdict) -> Option<Sentence> {
+    if let Some(step) = untested_fix(results, verdict) {
+        return Some(Sentence::fix(step));
     }
     let fix = results.follow_up.fix.as_ref()?;
     let next_step = match fix {

@@ -3,9 +3,9 @@
 
 use crate::blast_radius::{LimitResults, ServiceResult, format_outage_duration};
 use crate::numbers::{format_chance, format_longest_time, show};
+use crate::short_answer::format_names;
 use crate::study_result::label::Label;
 use crate::summary::{count_with_noun, find_estimate};
-use crate::view::sentence_format::shorten_name;
 use crate::{Report, Sentence, VerdictStatus};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::record::{LOCKED_OUT_CLIENTS, LimitStatus};
@@ -38,31 +38,32 @@ pub(crate) fn describe_unmet_limits(limits: &LimitResults, outcome: VerdictStatu
         return Some(format!("{} {verb} down {when}, so the limits cannot be judged", name_or_count(&undecided)));
     };
     let remark = if outcome == VerdictStatus::Open { " (too close to call)" } else { "" };
-    if let [only] = &over[..] {
-        let verb = if only.chance() < 1.0 { "can go" } else { "goes" };
-        let limit = show(Unit::Seconds, only.limit_s.unwrap_or_default());
-        let chance = match only.chance() < 1.0 {
-            true => format!(", with a chance of {}", format_chance(only.chance())),
-            false => String::new(),
-        };
-        let (name, time) = (name_or_count(&over), longest_downtime(&over));
-        return Some(format!("{name} {verb} down for {time}, over its limit of {limit}{chance}{remark}"));
-    }
-    let verb = if over.iter().any(|service| service.chance() < 1.0) { "can go" } else { "go" };
-    let public: Vec<&ServiceResult> = over.iter().copied().filter(|service| service.is_public).collect();
-    let others = &over[public.len()..];
-    Some(match first.is_public && !others.is_empty() {
-        true => format!(
-            "{} {verb} down for longer than their limits: {} public for {}, and {} for {}{remark}",
-            count_with_noun(over.len() as u64, "service"),
-            public.len(),
-            longest_downtime(&public),
-            count_with_noun(others.len() as u64, "other"),
-            longest_downtime(others),
-        ),
-        false => {
-            format!("{} {verb} down for {}, over their limits{remark}", name_or_count(&over), longest_downtime(&over))
-        }
+    let (verb, chance) = match first.chance() {
+        chance if chance < 1.0 => ("can go", format!(", with a chance of {}", format_chance(chance))),
+        _ => ("goes", String::new()),
+    };
+    let (name, time) = (name_or_count(&[first]), longest_downtime(&[first]));
+    let limit = show(Unit::Seconds, first.limit_s.unwrap_or_default());
+    Some(format!("{name} {verb} down for {time}, over its limit of {limit}{chance}{remark}"))
+}
+
+/// Counts the services that exceed their limits besides the first, and says how many of them are public.
+pub(super) fn describe_others_over_limit(limits: &LimitResults) -> Option<String> {
+    let over = limits.with_status(LimitStatus::Over);
+    let (first, others) = over.split_first()?;
+    let public = match others.iter().filter(|service| service.is_public).count() {
+        _ if !first.is_public && others.is_empty() => return Some("no public service exceeds its limit".to_owned()),
+        _ if others.is_empty() => return None,
+        0 if others.len() == 1 => "not ".to_owned(),
+        0 => "none ".to_owned(),
+        1 if others.len() == 1 => String::new(),
+        count => format!("{count} "),
+    };
+    let verb = if others.iter().any(|service| service.chance() < 1.0) { "can" } else { "also" };
+    Some(match others.len() {
+        1 if verb == "also" => format!("1 other service also exceeds its limit ({public}public)"),
+        1 => format!("1 other service can exceed its limit ({public}public)"),
+        count => format!("{count} other services {verb} exceed their limits ({public}public)"),
     })
 }
 
@@ -71,7 +72,7 @@ pub(crate) fn describe_met_limits(limits: &LimitResults) -> String {
     let paused: Vec<&ServiceResult> = limits.services.iter().filter(|service| !service.is_brief()).collect();
     match &paused[..] {
         _ if paused.iter().any(|service| service.status != LimitStatus::Within) => {
-            "services stay within their limits in at least 9 placements of 10".to_owned()
+            "services stay within their limits with a chance of at least 90 %".to_owned()
         }
         [] if limits.services.is_empty() => "every service keeps working".to_owned(),
         [] => "every service stays within its limit".to_owned(),
@@ -97,8 +98,8 @@ fn describe_limit_status(service: &ServiceResult) -> &'static str {
 fn name_or_count(services: &[&ServiceResult]) -> String {
     let noun = if services.iter().all(|service| service.is_public) { "public service" } else { "service" };
     match services {
-        [only] if only.is_dependency => format!("dependency {}", shorten_name(&only.name)),
-        [only] => format!("{noun} {}", shorten_name(&only.name)),
+        [only] if only.is_dependency => format!("dependency {}", only.name),
+        [only] => format!("{noun} {}", only.name),
         _ => count_with_noun(services.len() as u64, noun),
     }
 }
@@ -142,18 +143,18 @@ pub(super) fn lockout_caveat(report: &Report) -> Option<Sentence> {
     (!names.is_empty()).then(|| {
         Label::Caveat.sentence(format!(
             "the lockout of {} is no miss, because only clients that you declare in [[clients]] count",
-            short_list(names, LISTED_NAMES_MAX, ListStyle::And)
+            format_names(&names)
         ))
     })
 }
 
 /// Returns one short sentence each on the callers that are probably affected, the services within their limits, reduced
 /// redundancy, the Kubernetes API and the requests. Returns nothing for a scenario without limits.
-pub(crate) fn overview_sentences(report: &Report) -> Vec<Sentence> {
+pub(super) fn overview_sentences(report: &Report) -> Vec<Sentence> {
     let Some(limits) = &report.blast_radius.limits else { return Vec::new() };
     let texts = [
         (Label::ProbablyAffected, describe_guessed_callers(limits)),
-        (Label::WithinLimits, describe_services_within_limits(report, limits)),
+        (Label::WithinLimits, describe_services_within_limits(report, limits, true)),
         (Label::Redundancy, describe_reduced_redundancy(limits)),
         (Label::Api, API_CLIENT_CLASSES.into_iter().find_map(|class| describe_api(report, class))),
         (Label::Requests, describe_requests(report)),
@@ -166,14 +167,23 @@ fn describe_guessed_callers(limits: &LimitResults) -> Option<String> {
         limits.services.iter().filter(|it| !it.is_brief() && !it.probably_affected.is_empty()).collect();
     let calls = match &called[..] {
         [] => return None,
-        [only] => format!("a guessed call to {}", shorten_name(&only.name)),
+        [only] => format!("a guessed call to {}", only.name),
         _ => format!("guessed calls to {} services", called.len()),
     };
     let callers: BTreeSet<&String> = called.iter().flat_map(|service| &service.probably_affected).collect();
-    Some(format!("{}, by {calls}", short_list(callers, 2, ListStyle::And)))
+    Some(format!("{}, by {calls}", format_names(&Vec::from_iter(callers))))
 }
 
-fn describe_services_within_limits(report: &Report, limits: &LimitResults) -> Option<String> {
+/// Describes the services that the table of the short answer leaves out. It lists the pauses only if no service exceeds
+/// its limit.
+pub(crate) fn describe_services_not_in_table(report: &Report) -> Option<String> {
+    let limits = report.blast_radius.limits.as_ref()?;
+    let lists_pauses =
+        limits.services.iter().all(|it| it.status == LimitStatus::Within) && limits.has_outage_longer_than(0.0);
+    describe_services_within_limits(report, limits, !lists_pauses)
+}
+
+fn describe_services_within_limits(report: &Report, limits: &LimitResults, has_pauses: bool) -> Option<String> {
     let paused = limits.with_status(LimitStatus::Within);
     let callers = limits.services.iter().filter(|it| !it.is_brief()).flat_map(|it| &it.probably_affected);
     let names: BTreeSet<&String> = limits.services.iter().map(|service| &service.name).chain(callers).collect();
@@ -197,7 +207,7 @@ fn describe_services_within_limits(report: &Report, limits: &LimitResults) -> Op
                 (count_with_noun(lasting.len() as u64, "service"), if lasting.len() == 1 { "pauses" } else { "pause" });
             Some(format!("{count} {verb} for {}, and {} briefly", longest_downtime(&lasting), brief.len()))
         }
-        [only] => Some(format!("{} pauses for {}", shorten_name(&only.name), longest_downtime(&paused))),
+        [only] => Some(format!("{} pauses for {}", only.name, longest_downtime(&paused))),
         _ => Some(format!("{} services pause for {}", paused.len(), longest_downtime(&paused))),
     };
     let up = (up > 0).then(|| {
@@ -211,14 +221,23 @@ fn describe_services_within_limits(report: &Report, limits: &LimitResults) -> Op
         let state = if fails_requests { "running" } else { "working" };
         format!("{} {verb} {state}{fewer}", count_with_noun(up as u64, noun))
     });
-    paused.into_iter().chain(up).reduce(|paused, up| format!("{paused}; {up}")).map(|text| format!("{remark}{text}"))
+    paused
+        .filter(|_| has_pauses)
+        .into_iter()
+        .chain(up)
+        .reduce(|paused, up| format!("{paused}; {up}"))
+        .map(|text| format!("{remark}{text}"))
 }
 
 fn describe_reduced_redundancy(limits: &LimitResults) -> Option<String> {
     let (first, others) = limits.reduced_redundancy.split_first()?;
     let time = format_outage_duration(first.duration.as_secs_f64(), first.is_unfinished);
-    let more = if others.is_empty() { String::new() } else { format!("; likewise {} more", others.len()) };
-    let (name, verb) = (shorten_name(&first.workload), if first.waiting == 1 { "waits" } else { "wait" });
+    let more = if others.is_empty() {
+        String::new()
+    } else {
+        format!("; likewise {}", count_with_noun(others.len() as u64, "other workload"))
+    };
+    let (name, verb) = (&first.workload, if first.waiting == 1 { "waits" } else { "wait" });
     Some(format!("{} of {} {name} replicas {verb} up to {time} for a volume{more}", first.waiting, first.replicas))
 }
 

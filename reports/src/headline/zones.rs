@@ -32,7 +32,7 @@ pub(super) fn zone_comparison_sentences(report: &Report, verdict: &Verdict) -> V
 /// Returns the suffix that says to which zones the verdict sentence applies, such as `, if eu-west-1a fails`. The
 /// suffix is empty unless the fault was simulated in every zone. `if_met` is the suffix for an objective that is met in
 /// all zones.
-pub(crate) fn zone_scope_suffix(report: &Report, first: &Judgement, if_met: &str) -> String {
+pub(super) fn zone_scope_suffix(report: &Report, first: &Judgement, if_met: &str) -> String {
     let Some(zone) = report.worst_zone().filter(|_| first.objective.variant.is_none()) else { return String::new() };
     if is_by_placement(report, first) {
         let scope = match first.outcome {

@@ -15,15 +15,19 @@ use std::collections::BTreeMap;
 struct AuditSection {
     style: &'static str,
     script: &'static str,
+    /// The services and incidents that have findings, with like services folded.
+    findings: matrix::Matrix,
     matrix: matrix::Matrix,
-    weaknesses: Vec<WeaknessEntry>,
-    not_covered: Vec<String>,
+    /// The weaknesses of each cause, the most harmful first.
+    causes: Vec<Vec<WeaknessEntry>>,
     /// The HTML of the replay player, which the page's script moves into the weakness that is open.
     replay: String,
 }
 
 #[derive(Serialize)]
 struct WeaknessEntry {
+    number: usize,
+    cause: String,
     name: String,
     title: String,
     effect: String,
@@ -56,26 +60,38 @@ pub(super) fn render_audit_section(audit: &AuditData) -> String {
     for (index, finding) in audit.findings_by_cause().enumerate() {
         findings.entry(&finding.weakness).or_default().push(finding_entry(index, finding, &titles));
     }
-    let (mut weaknesses, mut runs) = (Vec::new(), Vec::new());
-    for weakness in &audit.weaknesses {
+    let (mut causes, mut runs) = (Vec::<Vec<WeaknessEntry>>::new(), Vec::new());
+    for (weakness, number) in audit.weaknesses.iter().zip(1..) {
         let run = weakness.replay.as_ref().and_then(replay::stored_run);
         let findings = findings.remove(weakness.name.as_str()).unwrap_or_default();
-        weaknesses.push(weakness_entry(weakness, run.is_some().then_some(runs.len()), findings));
+        let entry = weakness_entry(weakness, number, run.is_some().then_some(runs.len()), findings);
+        match causes.iter_mut().find(|it| (&it[0].cause, it[0].decides) == (&entry.cause, entry.decides)) {
+            Some(entries) => entries.push(entry),
+            None => causes.push(vec![entry]),
+        }
         runs.extend(run);
     }
+    let matrix = matrix::build_matrix(audit);
     let section = AuditSection {
         style: include_str!("../../templates/audit/style.css"),
         script: include_str!("../../templates/audit/script.js"),
-        matrix: matrix::build_matrix(audit),
-        weaknesses,
-        not_covered: audit.not_covered.iter().map(|gap| harmless(gap)).collect(),
+        findings: matrix.findings_only(),
+        matrix,
+        causes,
         replay: replay::render_player(&runs),
     };
     render_template("section.html", include_str!("../../templates/audit/section.html"), &section)
 }
 
-fn weakness_entry(weakness: &Weakness, run: Option<usize>, findings: Vec<FindingEntry>) -> WeaknessEntry {
+fn weakness_entry(
+    weakness: &Weakness,
+    number: usize,
+    run: Option<usize>,
+    findings: Vec<FindingEntry>,
+) -> WeaknessEntry {
     WeaknessEntry {
+        number,
+        cause: harmless(&weakness.cause),
         name: harmless(&weakness.name),
         title: harmless(&weakness.title),
         effect: harmless(&weakness.effect),

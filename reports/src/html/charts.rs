@@ -13,7 +13,7 @@ use sim_study::{Band, Findings};
 /// The size of a chart in CSS pixels, before it is scaled to its column.
 const CHART_SIZE: [u32; 2] = [540, 165];
 /// The size of a chart on a phone, where scaling down the wide chart would make its text unreadable.
-const NARROW_CHART_SIZE: [u32; 2] = [350, 165];
+pub(super) const NARROW_CHART_SIZE: [u32; 2] = [350, 165];
 /// The maximum number of time series charts that appear directly below the report's headline.
 const KEY_CHARTS_MAX: usize = 4;
 

@@ -1,6 +1,6 @@
 //! The HTML report: one self-contained, printable file that works offline and loads no external resources.
 //!
-//! Each section is plain data, built by its own module and laid out by `templates/report.html`. Text is sanitized
+//! Each section is plain data, built by its own module and laid out by `templates/report.html` inside the frame. Text is sanitized
 //! (control characters are replaced) when a section is built, and HTML-escaped by the template.
 
 mod api_requests;
@@ -9,8 +9,8 @@ mod audit;
 mod charts;
 mod control_plane_placements;
 mod costs;
+mod frame;
 mod network;
-mod overview;
 mod replay;
 mod sensitivity;
 mod study;
@@ -29,15 +29,9 @@ use minijinja::syntax::SyntaxConfig;
 use minijinja::value::{Serde, Value};
 use serde::Serialize;
 
-const STYLESHEET: &str = include_str!("../../templates/report.css");
-
-/// The data for the report template.
+/// The evidence on the page of a run.
 #[derive(Serialize)]
 struct ReportPage {
-    style: &'static str,
-    script: &'static str,
-    /// The HTML of the overview at the top of the page.
-    answer: String,
     summary: summary::SummarySection,
     replay: String,
     sensitivity: Option<sensitivity::SensitivitySection>,
@@ -50,27 +44,13 @@ struct ReportPage {
     timelines: Vec<timelines::Timeline>,
     requests: Vec<api_requests::ApiRequestTable>,
     assumptions: assumptions::AssumptionsSection,
-    reproduce: ReproductionInfo,
-}
-
-/// The information needed to reproduce the report.
-#[derive(Serialize)]
-struct ReproductionInfo {
-    command: String,
-    program: String,
-    plan_hash: String,
-    seed: String,
-    digests: Vec<String>,
 }
 
 impl Report {
     /// Renders the HTML report.
     pub fn to_html(&self) -> String {
         let charts = charts::charts_section(self);
-        let page = ReportPage {
-            style: STYLESHEET,
-            script: concat!(include_str!("../../templates/columns.js"), include_str!("../../templates/report.js")),
-            answer: overview::render_overview(&self.view()),
+        let evidence = ReportPage {
             summary: summary::summary_section(self),
             replay: replay::render_replay_section(self),
             sensitivity: self.sensitivity.as_ref().map(sensitivity::sensitivity_section),
@@ -83,19 +63,24 @@ impl Report {
             timelines: timelines::build_timelines(self),
             requests: api_requests::api_request_tables(self),
             assumptions: assumptions::assumptions_section(self),
-            reproduce: ReproductionInfo {
-                command: harmless(&self.command),
-                program: harmless(&self.program),
-                plan_hash: harmless(&self.plan_hash),
-                seed: self.seed.to_string(),
-                digests: self
-                    .records
-                    .iter()
-                    .map(|record| format!("replication {}: {}", record.replication, record.digest))
-                    .collect(),
-            },
         };
-        render_template("report.html", include_str!("../../templates/report.html"), &page)
+        let evidence = render_template("report.html", include_str!("../../templates/report.html"), &evidence);
+        let digests =
+            self.records.iter().map(|record| format!("replication {}: {}", record.replication, record.digest));
+        let answer = self.short_answer();
+        let page = frame::Page {
+            title: self.plan.title.clone(),
+            subject: self.plan.scenario.clone(),
+            program: self.program.clone(),
+            cluster: crate::scope::Scope::of_report(self).description,
+            not_covered: answer.not_covered.clone(),
+            seed: self.seed.to_string(),
+            hashes: vec![("Plan hash", self.plan_hash.clone()), ("Digests", digests.collect::<Vec<_>>().join("; "))],
+            data_file: "record.json",
+            command: self.command.clone(),
+            ..frame::Page::default()
+        };
+        frame::render(&page, &answer, &evidence, include_str!("../../templates/report.js"))
     }
 }
 

@@ -1,9 +1,10 @@
-//! The HTML report of a study, such as a parameter sweep. It shows the conclusion, the charts and the full tables. For
+//! The HTML report of a study, such as a parameter sweep. Its evidence is the charts and the full tables. For
 //! each setting that the study varies, an input control selects the value to show.
 
-use super::{STYLESHEET, render_template};
+use super::charts::NARROW_CHART_SIZE;
+use super::{frame, render_template};
 use crate::audit::AuditData;
-use crate::chart::render_inline_gantt;
+use crate::chart::{Gantt, render_inline_gantt};
 use crate::drill_timeline;
 use crate::study_result::{BorrowedTable, Cell, Row, StudyResult};
 use crate::text::harmless;
@@ -13,21 +14,12 @@ use sim_study::VerdictStatus;
 
 #[derive(Serialize)]
 struct StudyPage {
-    style: &'static str,
-    script: &'static str,
-    program: String,
-    study: String,
-    title: String,
-    command: String,
-    seed: String,
-    /// The HTML of the overview at the top of the page.
-    answer: String,
     /// The HTML of an audit's matrix and weaknesses; empty for other studies.
     audit: String,
-    charts: Vec<(String, String)>,
+    /// The title of each chart, and its SVG for wide and for narrow screens.
+    charts: Vec<(String, String, String)>,
     controls: Vec<SettingControl>,
     tables: Vec<Table>,
-    notes: Vec<String>,
 }
 
 /// An input control that selects one value of a setting that the study varies.
@@ -71,35 +63,43 @@ struct TableCell {
 impl StudyResult {
     /// Renders the result as a single HTML page that works offline.
     pub fn to_html(&self) -> String {
-        let setting_controls = build_setting_controls(&self.rows);
-        // A scorecard has one table, so the page repeats it neither in the overview nor as a chart.
-        let (mut view, mut charts) = (self.view(), &self.pictures[..]);
-        if self.is_scorecard() {
-            view.tables.clear();
-            charts = &[];
-        }
-        let pictures = charts.iter().map(|picture| (harmless(picture.title()), picture.inline_svg()));
-        let timeline =
-            drill_timeline::chart(self).map(|chart| (chart.title.clone(), render_inline_gantt(&chart, false)));
-        let audit = AuditData::of(self);
-        // Omit an audit's notes, because the audit section has the same content.
-        let notes = self.notes.iter().filter(|_| audit.is_none()).cloned();
-        let page = StudyPage {
-            style: STYLESHEET,
-            script: concat!(include_str!("../../templates/columns.js"), include_str!("../../templates/study.js")),
-            program: harmless(&self.program),
-            study: harmless(&self.study),
-            title: harmless(&self.title),
-            command: harmless(&self.command),
-            seed: self.seed.to_string(),
-            answer: super::overview::render_overview(&view),
+        let (answer, audit) = (self.short_answer(), AuditData::of(self));
+        // A scorecard's chart only repeats its table, and an audit's section has the contents of its tables.
+        let pictures = self.pictures.iter().filter(|_| !self.is_scorecard());
+        let pictures = pictures.map(|picture| (harmless(picture.title()), picture.inline_svg(), picture.narrow_svg()));
+        let timeline = drill_timeline::chart(self).map(|chart| {
+            let narrow = render_inline_gantt(&Gantt { width: NARROW_CHART_SIZE[0], ..chart.clone() }, false);
+            (chart.title.clone(), render_inline_gantt(&chart, false), narrow)
+        });
+        let controls = if audit.is_some() { Vec::new() } else { build_setting_controls(&self.rows) };
+        let shown = self.for_display();
+        let evidence = StudyPage {
             audit: audit.as_ref().map(super::audit::render_audit_section).unwrap_or_default(),
             charts: pictures.chain(timeline).collect(),
-            tables: self.for_display().tables().map(|table_ref| build_table(table_ref, &setting_controls)).collect(),
-            controls: setting_controls,
-            notes: self.omitted_warnings().chain(notes).map(|note| harmless(&note)).collect(),
+            tables: shown.tables().filter(|_| audit.is_none()).map(|table| build_table(table, &controls)).collect(),
+            controls,
         };
-        render_template("study.html", include_str!("../../templates/study.html"), &page)
+        let page = frame::Page {
+            title: self.title.clone(),
+            subject: self.study.clone(),
+            program: self.program.clone(),
+            cluster: self.scope().description,
+            // An audit's first note lists what it does not cover.
+            notes: self
+                .notes
+                .iter()
+                .skip(usize::from(audit.is_some()))
+                .cloned()
+                .chain(self.omitted_warnings())
+                .collect(),
+            not_covered: audit.map_or_else(|| answer.not_covered.clone(), |audit| audit.not_covered),
+            seed: self.seed.to_string(),
+            data_file: "result.json",
+            command: self.command.clone(),
+            ..frame::Page::default()
+        };
+        let evidence = render_template("study.html", include_str!("../../templates/study.html"), &evidence);
+        frame::render(&page, &answer, &evidence, include_str!("../../templates/study.js"))
     }
 }
 

@@ -11,10 +11,7 @@ use sim_study::Estimate;
 
 #[derive(Serialize)]
 pub struct SummarySection {
-    title: String,
     question: String,
-    scenario: String,
-    program: String,
     cluster: String,
     /// A description of the simulated duration, the number of replications and the seed.
     length: String,
@@ -59,10 +56,7 @@ pub fn summary_section(report: &Report) -> SummarySection {
     let verdict = verdict(results);
     let cell = |estimate: Option<&Estimate>| estimate.map_or_else(|| MISSING_VALUE.to_owned(), show_estimate);
     SummarySection {
-        title: harmless(&plan.title),
         question: harmless(&plan.question),
-        scenario: harmless(&plan.scenario),
-        program: harmless(&results.program),
         cluster: harmless(&report.describe_cluster()),
         length: format!(
             "{} simulated including a warm-up of {}, {}, seed {}",

@@ -2,9 +2,10 @@
 //! change it, and those that were not tested.
 
 use super::{Conclusion, Effect, Reference, Sensitivity, TestedAssumption, TestedEnd};
+use crate::sentence_format::capitalized;
+use crate::short_answer::{ShortAnswer, Topic, Weight};
 use crate::study_result::label::Label;
 use crate::summary::{count_with_noun, shell_quote};
-use crate::view::sentence_format::capitalized;
 use crate::{Sentence, VerdictStatus};
 use sim_eks::internal::{ListStyle, short_list};
 
@@ -28,6 +29,35 @@ impl Sensitivity {
         ];
         let others = others.into_iter().flatten().reduce(|text, next| format!("{text}. {}", capitalized(&next)));
         first.into_iter().chain(others).map(|text| Label::InputToVerify.sentence(text)).collect()
+    }
+
+    /// Adds the assumption that may change the verdict to a short answer, and counts the others. `subject` says
+    /// which configuration was tested, if there are several.
+    pub(crate) fn add_to(&self, answer: &mut ShortAnswer, subject: &str) {
+        let deciding = [Conclusion::Decides, Conclusion::MayDecide].map(|it| self.with_conclusion(it)).concat();
+        let count = |count: usize, noun| count_with_noun(count as u64, noun);
+        if let Some((first, end)) = deciding.first().and_then(|it| Some((it, self.most_decisive_range_end(it)?))) {
+            let result = self.describe_verdict_at(end).filter(|_| self.conclusion_at(end) == Conclusion::Decides);
+            let result = result.unwrap_or_else(|| "is too close to call".to_owned());
+            let others = match deciding.len() - 1 {
+                0 => String::new(),
+                others => format!(". It may also depend on {}", count(others, "other assumption")),
+            };
+            let text = format!(
+                "{subject}if {} is {} (assumed: {}), the verdict {result}{others}",
+                first.title, end.value, first.assumed
+            );
+            answer.add(Topic::Check, Weight::Essential, text);
+        } else if let holding @ 1.. = self.with_conclusion(Conclusion::Holds).len() {
+            let unknown = [Conclusion::Inconclusive, Conclusion::NotTested].map(|it| self.with_conclusion(it).len());
+            let rest = match unknown[0] + unknown[1] {
+                0 => String::new(),
+                unknown => format!("; {unknown} remain{} unresolved", if unknown == 1 { "s" } else { "" }),
+            };
+            let verb = if holding == 1 { "does" } else { "do" };
+            let text = format!("{} {verb} not change this verdict{rest}", count(holding, "assumption"));
+            answer.add(Topic::Trust, Weight::Useful, text);
+        }
     }
 
     /// Returns the end of an assumption's plausible range whose reruns contradict the original verdict most strongly.

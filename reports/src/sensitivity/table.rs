@@ -22,7 +22,10 @@ impl StudyResult {
         if let Some(first) = sentences.first_mut() {
             first.text.insert_str(0, "for the recommended configuration, ");
         }
-        self.sentences.extend(sentences);
+        self.edit_with_answer(|result, answer| {
+            result.sentences.extend(sentences);
+            sensitivity.add_to(answer, "with the recommendation, ");
+        });
         self.add_sensitivity_details(sensitivity);
         self
     }

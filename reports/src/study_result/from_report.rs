@@ -53,7 +53,7 @@ impl Report {
         result.add_json_warnings_from_report(self);
         crate::scope::Scope::of_report(self).store_in(&mut result);
         self.sensitivity.iter().for_each(|sensitivity| result.add_sensitivity_details(sensitivity));
-        result
+        result.with_short_answer(self.short_answer())
     }
 
     /// Returns the table of services that lose pods, and the table that compares downtimes with service limits. If

@@ -1,6 +1,7 @@
 //! Renders a result as GitHub Flavored Markdown, for pull requests, wikis and job summaries.
 
 use super::{BorrowedTable, Row, StudyResult};
+use crate::short_answer::{ShortAnswer, Topic, Weight};
 use crate::text::harmless;
 
 impl StudyResult {
@@ -10,10 +11,9 @@ impl StudyResult {
             return self.to_pull_request_comment();
         }
         let mut blocks = vec![format!("## {}", escape_markdown(&self.title))];
-        if let Some((first, others)) = self.sentences.split_first() {
-            blocks.push(format!("**{}**", escape_markdown(&first.told())));
-            blocks.push(render_list(others.iter().map(|sentence| sentence.told())));
-        }
+        blocks.extend(answer_blocks(&self.short_answer()));
+        blocks.push("### Details".to_owned());
+        blocks.push(render_list(self.sentences.iter().skip(1).map(|sentence| sentence.told())));
         for table_ref in self.for_display().tables().filter(|table_ref| table_ref.summary_rows().next().is_some()) {
             let row_remarks = |row: &Row| {
                 table_ref.cell_explanations(row).iter().map(|text| format!("{}, {text}", row.name)).collect::<Vec<_>>()
@@ -29,6 +29,28 @@ impl StudyResult {
         blocks.retain(|block| !block.is_empty());
         blocks.join("\n\n") + "\n"
     }
+}
+
+/// Renders the short answer. Its tables are left out, because the whole ones follow.
+fn answer_blocks(answer: &ShortAnswer) -> Vec<String> {
+    let verdict = answer.verdict.map_or_else(String::new, |verdict| format!("{}: ", verdict.word().to_uppercase()));
+    let entries = |problem: Option<usize>, indent: &str| {
+        let entries = answer.entries_of(problem, |_| true, |at| answer.remarks[at].weight < Weight::Useful);
+        let item =
+            |(topic, text): (Topic, String)| format!("{indent}- **{}** {}", topic.heading(), escape_markdown(&text));
+        entries.into_iter().map(item).collect::<Vec<_>>().join("\n")
+    };
+    let mut blocks = vec![format!("**{verdict}{}**", escape_markdown(&answer.conclusion_text()))];
+    for (index, problem) in answer.problems.iter().enumerate() {
+        let [title, harm] = [&problem.heading(), &problem.harm].map(|text| escape_markdown(text));
+        blocks.push(
+            format!("{}. **{title}** {harm}.\n{}", index + 1, entries(Some(index), "    ")).trim_end().to_owned(),
+        );
+    }
+    blocks.push(entries(None, ""));
+    blocks.extend(answer.scope_text().map(|text| escape_markdown(&text)));
+    blocks.extend(answer.next_command.iter().map(|command| format!("Next:\n\n    {}", harmless(command))));
+    blocks
 }
 
 fn render_list(items: impl Iterator<Item = String>) -> String {

@@ -1,12 +1,9 @@
 //! Renders the result of `ekssim diff` as a pull request comment.
 
-use super::label::Label;
 use super::markdown::escape_markdown;
 use super::{BorrowedTable, Row, StudyResult};
-use crate::Sentence;
+use crate::short_answer::{Remark, ShortAnswer, Topic};
 use crate::text::{harmless, truncate};
-use crate::view::sentence_format::capitalized;
-use crate::warnings::ASSUMED_TRAFFIC_FIELDS;
 use sim_study::VerdictStatus;
 
 /// The invisible first line of the comment. A CI workflow searches for this line to find the comment that it posted
@@ -23,29 +20,28 @@ const COMMAND_WIDTH_MAX: usize = 2_000;
 /// The maximum number of table rows and of items per list. This limit is halved repeatedly if the comment is too long.
 const LISTED_ITEMS_MAX: usize = 64;
 
-/// The part of the comment in which a sentence appears.
-#[derive(Clone, Copy, PartialEq)]
-enum Section {
-    AboveTable,
-    BelowTable,
-    Details,
-}
+/// The number of warnings that the comment shows outside its details.
+const SHOWN_WARNINGS_MAX: usize = 5;
 
-impl Section {
-    fn of(sentence: &Sentence) -> Option<Section> {
-        match Label::label_and_text(sentence) {
+/// Returns the remarks that go above the table, below it, and into the details.
+fn remarks_by_section(answer: &ShortAnswer) -> [Vec<String>; 3] {
+    let fixes = answer.actions.iter().map(|action| format!("Fix: {}", action.text));
+    let (mut sections, mut warnings) = ([Vec::new(), fixes.collect(), Vec::new()], 0..SHOWN_WARNINGS_MAX);
+    for Remark { topic, text, .. } in &answer.remarks {
+        let (section, heading) = match topic {
             // The table already lists the causes.
-            Some((Label::Why, _)) => None,
-            Some((Label::Broken | Label::Unchecked, _)) => Some(Section::AboveTable),
+            Topic::Cause => continue,
+            Topic::Broken => (0, topic.heading()),
+            Topic::Removed => (0, "Not checked".to_owned()),
             // The assumed traffic is the same in every comment.
-            Some((Label::Warning, text)) if is_about_assumed_traffic(text) => Some(Section::Details),
-            _ => Some(Section::BelowTable),
-        }
+            Topic::Assumed => (2, Topic::Warning.heading()),
+            Topic::Warning if warnings.next().is_none() => (2, topic.heading()),
+            _ => (1, topic.heading()),
+        };
+        sections[section].push(format!("{heading}: {text}"));
     }
-}
-
-fn is_about_assumed_traffic(warning: &str) -> bool {
-    warning.split_once(": ").is_some_and(|(field, _)| ASSUMED_TRAFFIC_FIELDS.contains(&field))
+    sections[2].extend(answer.scope_text());
+    sections
 }
 
 impl StudyResult {
@@ -75,21 +71,15 @@ impl StudyResult {
             Some(VerdictStatus::Met) => "✓ ",
             Some(VerdictStatus::Unknown) | None => "",
         };
-        let first = self
-            .sentences
-            .first()
-            .map(|first| truncate_and_escape(&first.told(), SENTENCE_WIDTH_MAX))
-            .unwrap_or_default();
-        let mut blocks = vec![COMMENT_MARKER.to_owned(), format!("**{mark}{first}.**")];
+        let answer = self.short_answer();
+        let first = truncate_and_escape(&answer.conclusion_text(), SENTENCE_WIDTH_MAX);
+        let mut blocks = vec![COMMENT_MARKER.to_owned(), format!("**{mark}{first}**")];
         let table_ref = BorrowedTable { heading: &self.heading, columns: &self.columns, rows: &self.rows };
-        let sentences = |section| {
-            let chosen = self.sentences.iter().skip(1).filter(|sentence| Section::of(sentence) == Some(section));
-            render_list(chosen.map(|sentence| capitalized(&sentence.told())).collect(), max_items)
-        };
-        blocks.push(sentences(Section::AboveTable));
+        let [above, below, details] = remarks_by_section(&answer).map(|remarks| render_list(remarks, max_items));
+        blocks.push(above);
         blocks.extend([render_table(table_ref, max_items), render_list(table_ref.row_explanations(), max_items)]);
-        blocks.push(sentences(Section::BelowTable));
-        blocks.extend(["<details><summary>Details</summary>".to_owned(), sentences(Section::Details)]);
+        blocks.push(below);
+        blocks.extend(["<details><summary>Details</summary>".to_owned(), details]);
         for changes in self.details.iter().filter(|detail| !detail.rows.is_empty()) {
             blocks.push("Changes to the model:".to_owned());
             blocks.push(render_list(changes.rows.iter().map(|row| row.name.clone()).collect(), max_items));
@@ -176,7 +166,7 @@ fn sanitize_and_truncate(text: &str, columns: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Cell, Column};
+    use crate::{Cell, Column, Sentence};
 
     fn diff_result(name: &str, rows: usize) -> StudyResult {
         let row = |index| Row {

@@ -14,7 +14,16 @@ impl StudyResult {
     }
 
     /// Returns the result with the tables that the terminal, Markdown and HTML show.
-    pub(crate) fn for_display(&self) -> Cow<'_, StudyResult> {
+    #[doc(hidden)]
+    pub fn for_display(&self) -> Cow<'_, StudyResult> {
+        if self.study == "availability" {
+            let mut shown = self.clone();
+            let causes = shown.details.iter_mut().flat_map(|table| &mut table.rows).flat_map(|row| &mut row.cells);
+            for name in shown.rows.iter_mut().map(|row| &mut row.name).chain(causes.map(|cell| &mut cell.text)) {
+                *name = incident_name(name).to_owned();
+            }
+            return Cow::Owned(shown);
+        }
         if !self.is_scorecard() {
             return Cow::Borrowed(self);
         }
@@ -48,6 +57,15 @@ impl StudyResult {
     fn runs_without_fault(&self, row: &Row, column: &Column) -> bool {
         let listed = self.named.get("not_exposed").and_then(|cells| cells.as_array());
         listed.is_some_and(|cells| cells.contains(&json!({ "row": row.name, "column": column.name })))
+    }
+}
+
+/// Returns the name that users read for an incident, given the name that `result.json` stores.
+pub fn incident_name(stored: &str) -> &str {
+    match stored {
+        "zone-lost" => "zone-outage",
+        "node-lost" => "node-failure",
+        other => other,
     }
 }
 

@@ -1,9 +1,10 @@
 //! Renders sentences, tables and notes for the detailed terminal output of runs and studies.
 
 use super::Style;
+use super::short_answer::wrap_command;
+use crate::short_answer::{Topic, Weight};
 use crate::table::{Table, Tone};
 use crate::text::{harmless, truncate, wrap, wrap_breaking_words};
-use crate::view::{Importance, importance_of};
 use crate::{Sentence, VerdictStatus};
 
 /// The minimum width of the detailed output, in terminal columns. The output has this width even on a narrower
@@ -50,13 +51,20 @@ impl TerminalBuffer {
     /// Writes sentences, each with its label.
     pub fn write_sentences<'s>(&mut self, sentences: impl IntoIterator<Item = &'s Sentence>) {
         for sentence in sentences {
-            let tone = match importance_of(sentence) {
-                Importance::Caveat => Tone::Warning,
-                Importance::KeyFinding => Tone::Strong,
-                Importance::Background => Tone::Plain,
+            let tone = match Topic::of(sentence) {
+                (topic, ..) if topic.is_caveat() => Tone::Warning,
+                (_, Weight::Essential | Weight::Important, _) => Tone::Strong,
+                _ => Tone::Plain,
             };
             self.write_paragraph(sentence.outcome.map_or(tone, verdict_tone), 0, &sentence.told());
         }
+    }
+
+    /// Writes the command to run next, so that it can be pasted.
+    pub fn write_next_command(&mut self, command: Option<&str>) {
+        let command = command.map(|command| format!("Next: {}", harmless(command)));
+        let lines = command.iter().flat_map(|command| wrap_command(command, self.style.width));
+        self.text.extend(lines.map(|line| line + "\n"));
     }
 
     /// Writes the footnotes below the tables.

@@ -33,6 +33,7 @@ impl StudyResult {
         }
         screen.text.push('\n');
         screen.write_footnotes(&self.notes);
+        screen.write_next_command(self.short_answer().next_command.as_deref());
         screen.text
     }
 }

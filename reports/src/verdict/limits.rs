@@ -10,7 +10,7 @@ use sim_study::{Decision, Findings, InterimAnalysis, Objective};
 pub(crate) const RECOVERY: &str = "workload.recovery";
 
 /// Returns whether an objective was derived from the service limits.
-pub(crate) fn is_limit(objective: &Objective) -> bool {
+pub fn is_limit(objective: &Objective) -> bool {
     objective.share_of_runs.is_some_and(|share| share < 1.0)
         && [SERVICES_OVER_LIMIT, DEADLOCKED_ROLLOUTS, FAILED_NODE_GROUP_UPDATES, LOCKED_OUT_CLIENTS, STRANDED_PODS]
             .contains(&objective.measure.as_str())

@@ -2,24 +2,22 @@
 
 function setUpFilter() {
   const search = /** @type {HTMLInputElement} */ (document.getElementById("matrix-search"));
-  const onlyFindings = /** @type {HTMLInputElement} */ (document.getElementById("matrix-findings"));
   const count = /** @type {HTMLOutputElement} */ (document.getElementById("matrix-count"));
-  const rows = Array.from(document.querySelectorAll(".matrix tbody tr"), (row) => ({
+  const rows = Array.from(document.querySelectorAll(".matrix.whole tr[data-service]"), (row) => ({
     row,
-    name: row.querySelector("span")?.textContent?.toLowerCase() ?? "",
+    name: row.getAttribute("data-service")?.toLowerCase() ?? "",
   }));
   const apply = () => {
     const text = search.value.trim().toLowerCase();
     let shown = 0;
     for (const { row, name } of rows) {
-      const matches = name.includes(text) && (!onlyFindings.checked || row.classList.contains("has-findings"));
+      const matches = name.includes(text);
       row.toggleAttribute("hidden", !matches);
       shown += Number(matches);
     }
     count.value = `${shown} of ${rows.length} shown`;
   };
-  for (const input of [search, onlyFindings]) input.addEventListener("input", apply);
-  document.getElementById("matrix-filter")?.removeAttribute("hidden");
+  search.addEventListener("input", apply);
   apply();
 }
 
@@ -37,6 +35,7 @@ function openTarget(hash) {
   const target = document.getElementById(hash.slice(1));
   const weakness = target?.closest(".weakness");
   if (!target || !(weakness instanceof HTMLDetailsElement)) return;
+  weakness.closest(".rest")?.setAttribute("open", "");
   openWeakness(weakness);
   if (target !== weakness) {
     for (const finding of weakness.querySelectorAll(".finding")) finding.toggleAttribute("open", finding === target);

@@ -58,8 +58,10 @@ fn sarif_results(audit: &AuditData) -> Value {
     serde_json::from_str::<Value>(&result_of(audit).to_sarif().unwrap()).unwrap()["runs"][0]["results"].take()
 }
 
-fn matrix_rows(page: &str) -> Vec<&str> {
-    page.lines().filter(|line| line.contains("<th scope=\"row\"><span>")).collect()
+fn matrix_rows<'p>(page: &'p str, matrix: &str) -> Vec<&'p str> {
+    let (_, rest) = page.split_once(&format!("<div class=\"matrix {matrix}")).expect("a matrix");
+    let table = rest.lines().take_while(|line| !line.starts_with("</table>"));
+    table.filter(|line| line.starts_with("<tr data-service")).collect()
 }
 
 #[test]
@@ -110,7 +112,7 @@ fn audit_directory_has_the_sarif_log_and_can_be_replaced() {
 #[test]
 fn matrix_lists_findings_first_and_stays_small_with_1000_services() {
     let page = result_of(&audit(1000)).to_html();
-    let rows = matrix_rows(&page);
+    let rows = matrix_rows(&page, "whole");
     assert_eq!(rows.len(), 1000);
     assert!(
         rows[0].contains("s999") && rows[0].contains("<td></td><td class=\"decides\"><a href=\"#finding-0\">5m40s")
@@ -122,11 +124,25 @@ fn matrix_lists_findings_first_and_stays_small_with_1000_services() {
 }
 
 #[test]
+fn matrix_of_findings_folds_like_services_and_leaves_out_the_others() {
+    let mut audit = audit(40);
+    let first = audit.findings[0].clone();
+    let like = |service: &AuditedService| AuditFinding { service: service.name.clone(), ..first.clone() };
+    audit.findings = audit.services.iter().filter(|service| !service.is_public).take(31).map(like).collect();
+    let page = result_of(&audit).to_html();
+    let rows = matrix_rows(&page, "folded");
+    assert!(
+        rows.len() == 1 && rows[0].contains("31 services, such as") && rows[0].matches("<td").count() == 2,
+        "{rows:?}"
+    );
+}
+
+#[test]
 fn matrix_has_a_row_for_a_blocking_workload_without_a_limit() {
     let mut audit = audit(4);
     (audit.findings[0].service, audit.findings[0].harm) = ("batch".to_owned(), Harm::BlockedOperation);
     let page = result_of(&audit).to_html();
-    let first = matrix_rows(&page)[0];
+    let first = matrix_rows(&page, "whole")[0];
     assert!(first.contains(">batch<") && first.contains(">blocks<"), "{first}");
 }
 

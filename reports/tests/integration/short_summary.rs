@@ -1,5 +1,5 @@
-//! Tests that the short summary stays within its size limits for any input, and that it reports the number of omitted
-//! caveats.
+//! Tests that the short summary stays within its size limits for any input, cuts nothing, and counts what it leaves
+//! out.
 
 use crate::common;
 use reports::{Cell, Column, Report, Row, Sentence, StudyResult, Style, VerdictStatus, View};
@@ -7,14 +7,11 @@ use sim_eks::plan::{Note, NoteKind};
 use std::path::Path;
 use unicode_width::UnicodeWidthStr;
 
+/// Returns the summary with single spaces between its words.
 fn render_within_limits(view: &View, width: usize) -> String {
     let text = view.to_brief(Style { colour: false, width }, Some(Path::new("out/report.html")));
-    assert!(text.lines().count() <= 25, "{text}");
+    assert!(text.lines().count() <= 25 && text.split_whitespace().count() <= 180, "{text}");
     assert!(text.lines().all(|line| line.width() <= width.clamp(40, 100)), "{width} columns:\n{text}");
-    text
-}
-
-fn collapse_whitespace(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
@@ -24,15 +21,12 @@ fn labeled_sentence(label: &'static str, text: impl Into<String>) -> Sentence {
 
 fn study_result(sentences: Vec<Sentence>) -> StudyResult {
     let first = Sentence::answer(Some(VerdictStatus::Met), "MET: the cluster is large enough");
-    StudyResult {
-        verdict: Some(VerdictStatus::Met),
-        sentences: [vec![first], sentences].concat(),
-        ..StudyResult::default()
-    }
+    let sentences = [vec![first], sentences].concat();
+    StudyResult { verdict: Some(VerdictStatus::Met), sentences, ..StudyResult::default() }
 }
 
 #[test]
-fn summary_of_hundreds_of_objectives_and_warnings_counts_omitted_items() {
+fn hundreds_of_objectives_and_warnings_are_shown_whole_or_counted() {
     let mut results = common::synthetic_results(8);
     results.plan.objectives = results.plan.objectives.iter().cycle().take(400).cloned().collect();
     let warning = |number| Note {
@@ -45,92 +39,60 @@ fn summary_of_hundreds_of_objectives_and_warnings_counts_omitted_items() {
     let view = Report::from(results).view();
     for width in [1, 40, 60, 80, 100, 500] {
         let text = render_within_limits(&view, width);
-        assert!(text.starts_with("MISSED  ") && text.contains("more warnings"), "{text}");
+        let (missed, warnings) = (200 - text.matches("(target ").count(), 300);
+        assert!(text.starts_with("MISSED ") && text.contains(&format!("{missed} missed objectives")), "{text}");
+        assert!(text.contains(&format!("{} warnings", warnings - text.matches(" is ignored").count())), "{text}");
     }
-    let text = render_within_limits(&view, 100);
-    let shown = text.lines().filter(|line| line.contains("  target ")).count();
-    assert!(
-        text.contains(&format!("and {} more ({} missed, 100 unknown, 100 met)", 400 - shown, 200 - shown)),
-        "{text}"
-    );
-    assert!(text.contains(&format!("{} more warnings", 300 - text.matches(" is ignored").count())), "{text}");
 }
 
 #[test]
-fn study_with_hundreds_of_rows_and_columns_keeps_the_recommended_row() {
+fn long_table_keeps_the_recommended_row_and_every_column() {
     let row = |number: usize| Row {
-        name: format!("{}-{number}", "東京\u{1b}[2J".repeat(40)),
+        name: format!("a-node-group-whose-name-is-much-longer-than-usual-{number}"),
         outcome: Some(if number < 250 { VerdictStatus::Missed } else { VerdictStatus::Met }),
+        cells: (0..6).map(|column| Cell::usd(f64::from(column) * 1e3)).collect(),
         is_chosen: number == 250,
-        cells: vec![Cell::usd(number as f64); 100],
         ..Row::default()
     };
-    let long = ["but", "why", "fix", "check", "Warning"].into_iter().cycle().take(200);
-    let study = StudyResult {
-        columns: (0..100).map(|number| Column::new("usd", format!("{} {number}", "heading".repeat(20)))).collect(),
-        rows: (0..300).map(row).collect(),
-        ..study_result(long.map(|label| labeled_sentence(label, "x".repeat(1000))).collect())
-    };
-    for width in [40, 60, 80, 100] {
+    let columns = (0..6).map(|number| Column::new("price", format!("architecture-{number}"))).collect();
+    let study = StudyResult { columns, rows: (0..500).map(row).collect(), ..study_result(Vec::new()) };
+    for width in [60, 80, 100] {
         let text = render_within_limits(&study.view(), width);
-        assert!(!text.contains('\u{1b}') && text.contains("more warnings"), "{text}");
+        assert!(
+            text.contains("architecture-5: 5,000 USD") && text.contains(" missed rows") && !text.contains('…'),
+            "{text}"
+        );
     }
-    let text = render_within_limits(&study.view(), 100);
-    assert!(text.contains("→ 東京") && text.contains("-250 ") && text.contains("columns not shown"), "{text}");
+    assert!(render_within_limits(&study.view(), 80).contains(&format!("met → {}", study.rows[250].name)));
 }
 
 #[test]
-fn many_warnings_do_not_displace_other_caveats_or_the_cause_and_fix() {
-    let filler = "and more words ".repeat(10);
-    let mut sentences: Vec<Sentence> =
-        (0..30).map(|number| labeled_sentence("Warning", format!("w{number} {filler}"))).collect();
-    sentences.extend([
-        labeled_sentence("stages", "detection 48 s"),
-        labeled_sentence("why", "the zone is down"),
-        labeled_sentence("fix", "add a replica"),
-        labeled_sentence("unhealthy", "2 web pods are unschedulable before the fault"),
-        labeled_sentence("but", "another zone is worse"),
-        labeled_sentence("down", "db goes down completely"),
-        labeled_sentence("check", "the boot time decides the verdict"),
-    ]);
-    let study = study_result(sentences);
-    let text = render_within_limits(&study.view(), 100);
-    assert!(text.starts_with("MET  The cluster is large enough.\n"), "{text}");
-    let expected =
-        ["But Another zone", "unschedulable", "Down db", "Check The boot", "Cause The zone", "Fix Add", "w0 "];
-    assert!(expected.iter().all(|part| collapse_whitespace(&text).contains(part)), "{text}");
-    assert_eq!(render_within_limits(&StudyResult::from_json(&study.to_json()).expect("a result").view(), 100), text);
+fn fix_keeps_its_drawback_and_is_not_displaced_by_caveats() {
+    let caveats =
+        (0..40).map(|number| labeled_sentence("but", format!("caveat {number} has two sentences. This one too")));
+    let study = study_result(caveats.chain([Sentence::fix("add a node. It costs more")]).collect());
+    let text = render_within_limits(&study.view(), 80);
+    let shown = text.matches("has two sentences. This one too.").count();
+    assert!(
+        text.contains("Fix Add a node. It costs more.") && text.contains(&format!("{} warnings", 40 - shown)),
+        "{text}"
+    );
+    assert_eq!(shown, text.matches("But ").count());
 }
 
 #[test]
-fn long_note_is_shortened_at_sentence_boundaries() {
-    let sentence = format!("The zone is down{}.", " and stays down".repeat(14));
-    let notes = (0..6).map(|_| labeled_sentence("why", [sentence.as_str(); 5].join(" ")));
-    let text = collapse_whitespace(&render_within_limits(&study_result(notes.collect()).view(), 100));
-    assert!(!text.contains('…'), "{text}");
-    assert_eq!(text.matches("The zone is down").count(), text.matches(&sentence).count());
+fn result_of_an_earlier_release_and_later_sentences_reach_the_summary() {
+    let mut study = study_result(vec![Sentence::why("the zone is down")]).with_warnings(&[]);
+    study.sentences.push(labeled_sentence("but", "a smaller size may be enough"));
+    let text = render_within_limits(&study.view(), 80);
+    assert!(text.starts_with("MET The cluster is large enough. Cause The zone is down. But A smaller size"), "{text}");
+    study.named.clear();
+    assert_eq!(render_within_limits(&StudyResult::from_json(&study.to_json()).expect("a result").view(), 80), text);
 }
 
 #[test]
-fn long_report_path_is_truncated_at_its_start() {
-    let path = Path::new(&"results/".repeat(40)).join("report.html");
-    let text = study_result(Vec::new()).view().to_brief(Style { colour: false, width: 100 }, Some(&path));
-    assert!(text.lines().all(|line| line.width() <= 100) && text.contains("results/report.html\n"), "{text}");
-}
-
-#[test]
-fn long_fix_is_abridged_only_to_make_space_and_then_points_to_its_drawbacks() {
-    let names = "a-workload-with-a-long-name, ".repeat(16);
-    let fix = format!("run 2 replicas of {names}for 102 USD a month more. Check first that {names}can run twice");
-    let with_other_fixes = |count: usize| {
-        let mut sentences = vec![labeled_sentence("fix", fix.as_str())];
-        sentences.extend((0..count).map(|_| labeled_sentence("fix", "add a node to a group ".repeat(12))));
-        sentences.extend((0..9).map(|number| labeled_sentence("Warning", format!("w{number} is ignored"))));
-        collapse_whitespace(&render_within_limits(&study_result(sentences).view(), 100))
-    };
-    let roomy = with_other_fixes(0);
-    assert!(roomy.contains("can run twice") && !roomy.contains("Before you apply"), "{roomy}");
-    let crowded = with_other_fixes(4);
-    let parts = ["Fix Run 2 replicas", "for 102 USD a month more. Before you apply this", "w0 is ignored"];
-    assert!(parts.iter().all(|part| crowded.contains(part)), "{crowded}");
+fn long_path_stays_whole_and_control_characters_are_replaced() {
+    let path = format!("{}/\u{1b}[31m/report.html", "folder/".repeat(30));
+    let text = study_result(Vec::new()).view().to_brief(Style { colour: false, width: 80 }, Some(Path::new(&path)));
+    assert!(text.contains(&path.replace('\u{1b}', "\u{fffd}")) && !text.contains('\u{1b}'), "{text}");
 }

@@ -12,6 +12,7 @@ use crate::trial::{Outcomes, Task};
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use reports::blast_radius::BlastRadius;
 use reports::diagnosis::{Cause, Diagnosis};
+use reports::internal::answer::Action;
 use reports::{Question, VerdictStatus, judge_all};
 use sim_eks::Model;
 use sim_eks::record::DetailedRecord;
@@ -107,7 +108,7 @@ pub struct Recommendation {
     pub has_other_costs: bool,
     /// The drawback, as a sentence without a final period.
     pub drawback: String,
-    /// The names of all objects that the change edits. `name` lists only the first few.
+    /// The names of all objects that the change edits.
     pub objects: Vec<String>,
     /// The checks and preparations to complete before making the change. Each entry names all workloads that it applies
     /// to.
@@ -116,6 +117,16 @@ pub struct Recommendation {
     pub serves_objectives: bool,
     /// All causes that this kind of change can remove.
     pub(in crate::studies) remedied_causes: &'static [Cause],
+    /// The same as `name`, unless that lists very many objects.
+    short_name: String,
+}
+
+impl Recommendation {
+    /// Returns the change as an entry of a short answer.
+    pub(in crate::studies) fn to_action(&self) -> Action {
+        let cost = super::format_cost(self.usd_a_month, self.has_other_costs);
+        Action { text: self.short_name.clone(), cost, check: self.drawback.clone(), ..Action::default() }
+    }
 }
 
 impl<'a> Advisor<'a> {
@@ -276,6 +287,7 @@ pub(super) fn recommendations(search: &Search<'_>) -> Vec<Recommendation> {
 pub(super) fn recommendation(change: &Proposal, effect: Option<&MarginalEffect>) -> Recommendation {
     Recommendation {
         name: change.description(),
+        short_name: change.short_description(),
         sets: change.sets(),
         cause: change.cause,
         usd_a_month: effect.map_or(0.0, |effect| effect.added_monthly_cost_usd),

@@ -14,8 +14,8 @@ use super::{Assessment, Recommendation, Remedy};
 use crate::studies::Runner;
 use crate::trial::{MultipleTestCorrection, ReportedOutages, Task, Trial, run_to_verdict};
 use crate::{Report, RunOptions, RunResults, StoppingRule};
+use reports::internal::answer::{ShortAnswer, format_names};
 use reports::{Figure, Fix, Question, TrialSummary, VerdictStatus, judge_all};
-use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::record::{SERVICES_DOWN, SERVICES_OVER_LIMIT};
 use sim_eks::{Model, Run};
 use sim_study::internal::RunStatus;
@@ -31,8 +31,6 @@ const EVENT_BUDGET: u64 = 12_000_000;
 const FOLLOW_UP_RUNS: u32 = 6;
 /// The number of drawbacks that the suggested fix states. A drawback with something to check first is always stated.
 const STATED_DRAWBACKS_MAX: usize = 2;
-/// The number of services that a caveat of the suggested fix names.
-const LISTED_SERVICES_MAX: usize = 2;
 /// The number of time slices into which a single run is divided. Cancellation and the event budget are checked once per
 /// slice.
 const TIME_SLICES: u32 = 100;
@@ -87,8 +85,10 @@ pub fn follow_up_report(
     }
     if needs_fix && affordable_runs > 2 * FOLLOW_UP_RUNS {
         let resolve = |sets: &[String]| resolve(&Remedy { name: sets.join(" "), sets: sets.to_vec() });
+        let mut steps = ShortAnswer::default();
         (report.document.follow_up.fix, report.questions) =
-            find_fix(report, &model, &resolve, affordable_runs / 2, options)?;
+            find_fix(report, &model, &resolve, affordable_runs / 2, options, &mut steps)?;
+        report.prepared_answer = steps;
     }
     Ok(())
 }
@@ -180,12 +180,14 @@ fn run_other_zones(
 ///
 /// If no fix is found, returns [`Fix::NotFound`] when an objective is missed and at least one change was tested, and
 /// `None` otherwise. The questions are about what the fix leaves, and get the same number of runs again.
+/// `steps` gets each change of the fix, and what is known about its result.
 fn find_fix(
     report: &Report,
     model: &Arc<Model>,
     resolve: &dyn Fn(&[String]) -> Option<Model>,
     affordable_runs: u32,
     options: &RunOptions<'_>,
+    steps: &mut ShortAnswer,
 ) -> Result<(Option<Fix>, Vec<Question>), StudyError> {
     let runner = Runner::new(options)?;
     let mut search = Search::new(model, resolve, &runner, affordable_runs);
@@ -237,20 +239,23 @@ fn find_fix(
     if prevents_outage && changes.iter().any(|change| !change.serves_objectives) {
         change.figures.extend(services_down_figure(&changed));
     }
-    let mut terms = describe_terms(&changes, search.added_monthly_cost_usd);
+    let mut caveats = Vec::new();
     if !(is_confirmed || prevents_outage) {
-        terms += ". These few runs cannot tell its benefit from chance";
+        caveats.push("These few runs cannot tell its benefit from chance".to_owned());
     }
-    let untested = comparison.untested_limits(over_limit);
+    let untested = Vec::from_iter(comparison.untested_limits(over_limit));
     if !untested.is_empty() {
         change.figures.retain(|it| it.estimate.name != SERVICES_OVER_LIMIT || it.outcome == VerdictStatus::Missed);
-        let names = short_list(untested, LISTED_SERVICES_MAX, ListStyle::And);
-        terms += &format!(". The rarer long outages of {names} were not retested, and may remain");
+        caveats
+            .push(format!("The rarer long outages of {} were not retested, and may remain", format_names(&untested)));
     }
     if !accepted.exposed_quorums.is_empty() {
-        terms += ". A quorum still needs nodes in a third zone";
+        caveats.push("A quorum still needs nodes in a third zone".to_owned());
     }
-    change.why = Some(terms);
+    change.why =
+        Some([vec![describe_terms(&changes, search.added_monthly_cost_usd)], caveats.clone()].concat().join(". "));
+    steps.actions = changes.iter().map(Recommendation::to_action).collect();
+    steps.add_result_of_fix(&change, caveats);
     let questions = search.find_questions(&changed.evidence(), changed.seed, affordable_runs)?;
     Ok((Some(Fix::Found { change, sets, usd_a_month: search.added_monthly_cost_usd }), questions))
 }

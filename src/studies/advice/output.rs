@@ -2,11 +2,12 @@
 
 use super::goals::Goal;
 use super::paired::Effect;
-use super::remedies::{MAX_LISTED_NAMES, format_names, quorums_in_too_few_zones};
+use super::remedies::{format_names, quorums_in_too_few_zones};
 use super::{Advice, Assessment, Recommendation};
 use crate::{PROGRAM, Report};
 use reports::diagnosis::{Cause, Diagnosis, Subject};
-use reports::internal::{Label, difference_of, format_verdict_value};
+use reports::internal::answer::format_chance;
+use reports::internal::{Label, difference_of, format_verdict_value, is_limit};
 use reports::{
     Cell, Column, Difference, Fix, Judgement, Question, Row, RunWarning, Sentence, StudyResult, VerdictStatus,
     judge_all, set_flags,
@@ -16,8 +17,10 @@ use serde_json::{Value, json};
 use sim_eks::Model;
 use sim_eks::internal::workloads_with_full_name;
 use sim_eks::quantity::counted;
+use sim_eks::record::LimitStatus;
 use sim_eks::spec::ServiceGraph;
 use sim_kernel::internal::SortedMap;
+use sim_study::Objective;
 
 /// The maximum number of `--set` arguments that the summary lists.
 const MAX_LISTED_SETS: usize = 12;
@@ -29,7 +32,8 @@ pub(super) fn build_result(advice: &Advice) -> StudyResult {
     "as it is".clone_into(&mut result.rows[0].name);
     result.rows.extend(advice.after.as_ref().map(|after| changed_cluster_row(advice, after, &result.rows[0])));
     result.pictures = reports::frontiers(&advice.before.model.objectives, &result.rows);
-    result.sentences = vec![Sentence::answer(advice.verdict(), verdict_summary(advice))];
+    let conclusion = conclusion(advice);
+    result.sentences = vec![first_sentence(advice, &conclusion)];
     result.sentences.extend(changes_by_need(advice).map(change_sentence));
     result.sentences.extend(set_flags_sentence(advice));
     result.sentences.extend(advice.questions.iter().map(Question::sentence));
@@ -49,7 +53,9 @@ pub(super) fn build_result(advice: &Advice) -> StudyResult {
     // The summary of the unchanged cluster can already contain some of these warnings. Remove those sentences, or the
     // warnings would appear twice.
     result.sentences.retain(|sentence| warnings.iter().all(|warning| warning.text != sentence.text));
-    result.with_run_warnings(&warnings).with_warnings(&[&model.plan])
+    let answer = super::answer::build(advice, &before, &result, conclusion);
+    let result = result.with_short_answer(answer).with_run_warnings(&warnings).with_warnings(&[&model.plan]);
+    result.with_scope(Some(&advice.before.model.plan))
 }
 
 fn report_for(assessment: &Assessment) -> Report {
@@ -63,36 +69,57 @@ fn judgements(assessment: &Assessment) -> Vec<Judgement> {
     judge_all(&assessment.model.objectives, &assessment.findings)
 }
 
+/// Returns the name and the target of an objective. The value of one that stands for a limit is the chance of a miss.
+pub(super) fn name_and_target(objective: &Objective) -> [String; 2] {
+    let heading = Column::of_measure(&objective.measure).heading;
+    match objective.share_of_runs.filter(|_| is_limit(objective)) {
+        Some(share) => [format!("chance of {heading}"), format!("<= {}", format_chance(1.0 - share))],
+        None => [heading, objective.text.clone()],
+    }
+}
+
 fn metric_heading(judgement: &Judgement) -> String {
     Column::of_measure(&judgement.objective.measure).heading
 }
 
-fn verdict_summary(advice: &Advice) -> String {
+/// Returns whether the changes meet the objectives, and what they cost.
+fn conclusion(advice: &Advice) -> String {
     let Some(after) = &advice.after else { return no_change_summary(advice) };
     let has_other_costs = advice.changes.iter().any(|change| change.has_other_costs);
     let changes =
         format!("{}, {}", counted(advice.changes.len(), "change"), format_cost(advice.usd_a_month, has_other_costs));
-    let serves_objectives = advice.changes.iter().any(|change| change.serves_objectives);
-    let results = describe_gains(advice, after);
-    let verdict = match (after.verdict, serves_objectives) {
-        (Some(VerdictStatus::Missed | VerdictStatus::Open), _) if results.is_empty() => {
-            format!("The objectives are not met with {changes}, and the runs cannot tell the benefit from chance")
+    match (after.verdict, advice.changes.iter().any(|change| change.serves_objectives)) {
+        (Some(VerdictStatus::Missed | VerdictStatus::Open), _) if describe_gains(advice, after).is_empty() => {
+            format!("the objectives are not met with {changes}, and the runs cannot tell the benefit from chance")
         }
-        (Some(VerdictStatus::Met), false) => format!("The objectives are met, but services go down. With {changes}"),
-        (Some(VerdictStatus::Met), true) => format!("MET: the objectives can be met with {changes}"),
+        (Some(VerdictStatus::Met), false) => {
+            format!("the objectives are met, but services go down. Fewer do with {changes}")
+        }
+        (Some(VerdictStatus::Met), true) => format!("the objectives can be met with {changes}"),
         (Some(VerdictStatus::Missed), false) => {
-            format!("No change meets the objectives, but fewer services go down with {changes}")
+            format!("no change meets the objectives, but fewer services go down with {changes}")
         }
         (Some(VerdictStatus::Missed), true) => {
-            format!("MISSED: the objectives are still missed, but the results improve with {changes}")
+            format!("the objectives are still missed, but the results improve with {changes}")
         }
         (_, false) if advice.before.verdict == Some(VerdictStatus::Missed) => {
-            format!("OPEN: an objective is missed today, and the verdict is inconclusive with {changes}")
+            format!("an objective is missed today, and the verdict is inconclusive with {changes}")
         }
-        (_, false) => format!("No objective is missed, but services go down. With {changes}"),
-        (_, true) => format!("OPEN: the verdict is inconclusive, but the results improve with {changes}"),
-    };
-    let gains = if results.is_empty() { verdict } else { format!("{verdict}: {}", results.join("; ")) };
+        (_, false) => format!("no objective is missed, but services go down. Fewer do with {changes}"),
+        (_, true) => format!("the verdict is inconclusive, but the results improve with {changes}"),
+    }
+}
+
+/// Returns the verdict and the conclusion, followed by what the changes improve and what they make worse.
+fn first_sentence(advice: &Advice, conclusion: &str) -> Sentence {
+    let word = advice.verdict().map_or_else(String::new, |verdict| format!("{}: ", verdict.word().to_uppercase()));
+    let effects = advice.after.as_ref().map_or_else(String::new, |after| describe_all_effects(advice, after));
+    Sentence::answer(advice.verdict(), format!("{word}{conclusion}{effects}"))
+}
+
+fn describe_all_effects(advice: &Advice, after: &Assessment) -> String {
+    let results = describe_gains(advice, after);
+    let gains = if results.is_empty() { String::new() } else { format!(": {}", results.join("; ")) };
     let is_regression = |old, new| (old, new) == (VerdictStatus::Met, VerdictStatus::Missed);
     match describe_effects(advice, after, Effect::Worse, is_regression).join("; ") {
         regressions if regressions.is_empty() => gains,
@@ -151,16 +178,16 @@ fn no_change_summary(advice: &Advice) -> String {
     let Assessment { model, findings, records, .. } = &advice.before;
     let has_caveat = RunWarning::of(model, findings, records).iter().any(RunWarning::is_about_verdict);
     match advice.before.verdict {
-        Some(VerdictStatus::Met) if goes_down => format!("Every objective is met, but services go down and {tried}"),
-        Some(VerdictStatus::Met) if has_caveat => "Every objective is already met, but see the caveat below".to_owned(),
-        Some(VerdictStatus::Met) => "Every objective is already met, so no change is needed".to_owned(),
-        Some(VerdictStatus::Missed) => format!("MISSED: no fix was found, because {tried}"),
-        _ => "No objective is missed, but some are inconclusive, and no change was found that helps".to_owned(),
+        Some(VerdictStatus::Met) if goes_down => format!("every objective is met, but services go down and {tried}"),
+        Some(VerdictStatus::Met) if has_caveat => "every objective is already met, but see the caveat below".to_owned(),
+        Some(VerdictStatus::Met) => "every objective is already met, so no change is needed".to_owned(),
+        Some(VerdictStatus::Missed) => format!("no fix was found, because {tried}"),
+        _ => "no objective is missed, but some are inconclusive, and no change was found that helps".to_owned(),
     }
 }
 
-/// Returns the changes that an objective needs, followed by the others, because the short summary may omit the last ones.
-fn changes_by_need(advice: &Advice) -> impl Iterator<Item = &Recommendation> {
+/// Returns the changes that an objective needs, followed by the others.
+pub(super) fn changes_by_need(advice: &Advice) -> impl Iterator<Item = &Recommendation> {
     let with = |is_needed: bool| advice.changes.iter().filter(move |change| change.serves_objectives == is_needed);
     with(true).chain(with(false))
 }
@@ -202,12 +229,8 @@ fn describe_exposed_quorums(model: &Model) -> Option<Sentence> {
 fn describe_remaining_misses(result: &Assessment) -> Vec<Sentence> {
     let missed = judgements(result).into_iter().filter(|judgement| judgement.outcome == VerdictStatus::Missed);
     let sentence = |judgement: Judgement| {
-        let mut text = format!(
-            "{}: {}, target {}",
-            metric_heading(&judgement),
-            format_verdict_value(&judgement),
-            judgement.objective.text
-        );
+        let [name, target] = name_and_target(&judgement.objective);
+        let mut text = format!("{name}: {}, target {target}", format_verdict_value(&judgement));
         let diagnosis = Diagnosis::find(&result.diagnoses, &judgement.objective.measure);
         if let Some(main) = diagnosis.and_then(Diagnosis::main_cause) {
             text += &format!(", because {}", main.text());
@@ -219,7 +242,7 @@ fn describe_remaining_misses(result: &Assessment) -> Vec<Sentence> {
 }
 
 /// Describes the services that still go down, grouped by cause.
-fn describe_remaining_outages(advice: &Advice) -> Vec<Sentence> {
+pub(super) fn describe_remaining_outages(advice: &Advice) -> Vec<Sentence> {
     let result = advice.result();
     let (model, graph) = (&*result.model, ServiceGraph::of(&result.model));
     let mut groups: SortedMap<(&str, Option<String>), Vec<String>> = SortedMap::new();
@@ -255,7 +278,12 @@ fn describe_remaining_outages(advice: &Advice) -> Vec<Sentence> {
         let verb = if names.len() == 1 { "goes" } else { "go" };
         let obstacle = unfixable.map_or_else(String::new, |obstacle| format!(". {obstacle}"));
         let still = if names.iter().all(|name| down_before.contains(name)) { " still" } else { "" };
-        Label::RemainingProblem.sentence(format!("{}{still} {verb} down ({cause}){obstacle}", format_names(&names)))
+        let is_within = |name: &String| {
+            result.outcomes.result_of(name).is_some_and(|it| it.status == LimitStatus::Within && it.limit_s.is_some())
+        };
+        let within = if names.iter().all(is_within) { ", within the limit" } else { "" };
+        Label::RemainingProblem
+            .sentence(format!("{}{still} {verb} down ({cause}){within}{obstacle}", format_names(&names)))
     };
     groups.into_iter().map(sentence).collect()
 }
@@ -352,16 +380,7 @@ fn notes(advice: &Advice) -> Vec<String> {
     );
     let rejected =
         (!advice.rejected.is_empty()).then(|| format!("Tested but not recommended: {}.", advice.rejected.join("; ")));
-    let patch =
-        advice.after.as_ref().map(|_| "Add --patch DIR to write the changes as patches for your files.".to_owned());
-    let changes = (1..).zip(changes_by_need(advice)).filter_map(|(number, change)| full_lists_note(number, change));
-    std::iter::once(basis).chain(changes).chain(rejected).chain(patch).collect()
-}
-
-/// Names all objects of a change whose description lists only some of them.
-fn full_lists_note(number: usize, change: &Recommendation) -> Option<String> {
-    let clauses = [vec![change.objects.join(", ")], change.check_first.clone()].concat();
-    (change.objects.len() > MAX_LISTED_NAMES).then(|| format!("Change {number} applies to {}.", clauses.join("; ")))
+    std::iter::once(basis).chain(rejected).collect()
 }
 
 fn change_as_json(change: &Recommendation) -> Value {

@@ -7,19 +7,21 @@ use super::harm::NO_FAILOVER;
 use super::location::locate;
 use super::margins::is_about_margin;
 use super::survey::Survey;
-use super::table;
 use super::weaknesses::Weakness;
-use super::wording::{self, list};
+use super::wording::{self, count_weaknesses, list};
+use super::{answer, incident_table, table};
 use crate::RunOptions;
 use crate::replays::record_for_audit;
 use crate::studies::diff::REGRESSION_PREFIX;
 use crate::studies::margins::{not_judged, thinnest_passing};
 use reports::internal::Label;
+use reports::internal::answer::{ShortAnswer, Topic, Weight};
 use reports::internal::audit::{
     self as data, AuditData, AuditFinding, AuditedIncident, AuditedService, FixEffect, Harm, OutageWithinLimit,
 };
 use reports::{Detail, Question, Sentence, StudyResult, VerdictStatus};
 use serde_json::json;
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
 use sim_kernel::internal::{SortedMap, SortedSet};
@@ -63,13 +65,15 @@ pub(super) fn build(
     };
     data.weaknesses.iter_mut().zip(replays).for_each(|(described, replay)| described.replay = replay);
     let verdict = verdict(survey, weaknesses);
+    let conclusion = answer::conclusion(verdict, assumed_findings(survey).next().is_some(), weaknesses, survey);
+    let headline = format!("{}: {}", verdict.word().to_uppercase(), conclusion.join(". "));
     let [deciding, others] = [true, false].map(|decides| {
         table::entries(weaknesses.iter().zip(&data.weaknesses).filter(|(it, _)| it.decides == decides), survey, fixes)
     });
     let mut result = StudyResult {
         title: "What can take each service down".to_owned(),
         verdict: Some(verdict),
-        sentences: vec![Sentence::answer(Some(verdict), headline(verdict, survey, weaknesses, data.services.len()))],
+        sentences: vec![Sentence::answer(Some(verdict), headline)],
         heading: "weakness".to_owned(),
         columns: table::columns(),
         rows: deciding.iter().map(|entry| table::row(entry, survey)).collect(),
@@ -81,12 +85,19 @@ pub(super) fn build(
         let detail = Detail { heading: heading.to_owned(), columns: table::columns(), rows };
         result.details.extend((!entries.is_empty()).then_some(detail));
     }
-    result.sentences.extend(explanations(weaknesses, &data, survey));
-    result.sentences.extend(fix_sentences(weaknesses, &data, survey, fixes));
-    result.sentences.extend(caveats(survey, weaknesses));
-    let on_margins = [not_judged, thinnest_passing].map(|say| say(&survey.cluster.model, &survey.cluster.margins));
-    result.sentences.extend(on_margins.into_iter().flatten().map(|text| Label::InputToVerify.sentence(text)));
+    let mut short = ShortAnswer::new(Some(verdict), conclusion);
+    short.input_hash = survey.cluster.model.hash().to_string();
+    answer::add_causes_and_fixes(&mut short, (weaknesses, &data.weaknesses), survey, fixes);
+    (short.incidents, short.not_covered) = (Some(incident_table::build(survey)), wording::main_gaps(&survey.cluster));
+    survey.cluster.model.objects.service_limits.iter().for_each(|limits| short.add_limits(limits));
+    add_sentences(&mut result, &mut short, (weaknesses, &data), survey, fixes);
+    // Without a fix to patch, the next step is to see the worst finding.
+    short.next_command = data.weaknesses.iter().find(|weakness| weakness.decides).map(|first| first.command.clone());
     result.notes.push(format!("Not covered: {}.", data.not_covered.join("; ")));
+    let pairs = survey.cluster.cases.iter().filter(|case| case.second.is_some()).count();
+    let (incidents, runs) =
+        (counted(survey.cluster.cases.len() - pairs - 1, "incident"), counted(survey.runs.len(), "run"));
+    result.notes.push(format!("{incidents} and {} took {runs}.", counted(pairs, "pair")));
     if !survey.empty_groups.is_empty() {
         let groups = list(&survey.empty_groups);
         result.notes.push(format!("No upgrade or failure is simulated for groups without nodes: {groups}."));
@@ -109,6 +120,7 @@ pub(super) fn build(
         (note.field != "deployments" || !note.place.is_empty()) && note.field != Spec::EPHEMERAL_DATA_FIELD
     });
     let lacks_workloads = audit.source.extras.imported.is_some_and(|imported| !imported.has_workloads());
+    let result = result.with_short_answer(short);
     if lacks_workloads { result.with_missing_workloads() } else { result }.with_warnings(&[&plan])
 }
 
@@ -156,65 +168,42 @@ fn undecided_limit(survey: &Survey) -> Option<String> {
     })
 }
 
-fn headline(verdict: VerdictStatus, survey: &Survey, weaknesses: &[Weakness], service_count: usize) -> String {
-    let deciding: Vec<&Weakness> = weaknesses.iter().filter(|weakness| weakness.decides).collect();
-    let findings = || deciding.iter().flat_map(|weakness| weakness.primary_findings(survey));
-    let outages = findings().filter(|finding| finding.impact.harm == Harm::Outage);
-    let down: SortedSet<&str> = outages.map(|finding| finding.impact.service.as_str()).collect();
-    let services = counted(service_count, "service");
-    let public = match down.iter().filter(|service| survey.cluster.audience_of(service).is_public).count() {
-        0 => "none public".to_owned(),
-        count => format!("{count} public"),
-    };
-    let outage = format!("take {} of {services} ({public}) down for too long", down.len());
-    let mut harms = Vec::from_iter((!down.is_empty()).then_some(outage));
-    let kinds: SortedSet<&str> = deciding.iter().map(|weakness| &weakness.main().impact.cause.kind[..]).collect();
-    let subject = match count_weaknesses(deciding.len()) {
-        all if kinds.len() < deciding.len() => format!("{all} of {}", counted(kinds.len(), "kind")),
-        all => all,
-    };
-    let others = [
-        (Harm::BlockedOperation, "block a routine operation"),
-        (Harm::StrandedPods, "leave pods Pending indefinitely"),
-        (Harm::LostRequests, "lose requests in normal or routine operation"),
-        (Harm::Restarts, "make containers restart"),
-    ];
-    let occurring = others.into_iter().filter(|(harm, _)| findings().any(|finding| finding.impact.harm == *harm));
-    harms.extend(occurring.map(|(_, text)| text.to_owned()));
-    let exceptions = [
-        (survey.findings.iter().any(|it| it.accepted.is_some()), "what you accept"),
-        (
-            weaknesses.iter().any(|it| it.main().is_background && it.accepted.is_none()),
-            "background work in a subnet cut",
-        ),
-    ];
-    let exceptions: Vec<&str> = exceptions.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text).collect();
-    let apart =
-        if exceptions.is_empty() { String::new() } else { format!(", apart from {}", exceptions.join(" and ")) };
-    let conclusion = match verdict {
-        VerdictStatus::Missed => format!("MISSED: {subject} can {}", harms.join(", and ")),
-        VerdictStatus::Met => format!("MET: No single incident takes any of {services} over its limit{apart}"),
-        _ if assumed_findings(survey).next().is_some() => {
-            "OPEN: The verdict depends on replica counts that are not in the input".to_owned()
-        }
-        _ => format!(
-            "{}: No weakness is likely among {services}, but some are not ruled out",
-            verdict.word().to_uppercase()
-        ),
-    };
-    let pairs = survey.cluster.cases.iter().filter(|case| case.second.is_some()).count();
-    let incidents = counted(survey.cluster.cases.len() - pairs - 1, "incident");
-    format!("{conclusion}. {incidents} and {} took {}", counted(pairs, "pair"), counted(survey.runs.len(), "run"))
+/// Adds the sentences of the detailed output. The short answer gets those that its causes do not already state.
+fn add_sentences(
+    result: &mut StudyResult,
+    short: &mut ShortAnswer,
+    (weaknesses, data): (&[Weakness], &AuditData),
+    survey: &Survey,
+    fixes: &Fixes,
+) {
+    let first = data.weaknesses.iter().find(|weakness| weakness.decides);
+    result.sentences.extend(first.map(|first| Sentence::why(format!("{}. {}", first.title, first.effect))));
+    let [urgent, other] =
+        if first.is_some() { [Weight::Important, Weight::Useful] } else { [Weight::Essential, Weight::Important] };
+    for (topic, text) in further_findings(weaknesses, survey) {
+        short.add(topic, other, &text);
+        result.sentences.push(Sentence::answer(None, text));
+    }
+    let on_fixes = fix_sentences(weaknesses, data, survey, fixes);
+    short.add_sentences(on_fixes.iter().filter(|sentence| Label::of(sentence) == Some(Label::Caveat)));
+    result.sentences.extend(on_fixes);
+    for sentence in caveats(survey, weaknesses) {
+        short.add(
+            if Label::of(&sentence) == Some(Label::Caveat) { Topic::But } else { Topic::Warning },
+            urgent,
+            &sentence.text,
+        );
+        result.sentences.push(sentence);
+    }
+    let [unjudged, thinnest] =
+        [not_judged, thinnest_passing].map(|say| say(&survey.cluster.model, &survey.cluster.margins));
+    thinnest.iter().for_each(|text| short.add(Topic::Check, other, text));
+    result.sentences.extend(unjudged.into_iter().chain(thinnest).map(|text| Label::InputToVerify.sentence(text)));
 }
 
-fn count_weaknesses(count: usize) -> String {
-    format!("{count} weakness{}", if count == 1 { "" } else { "es" })
-}
-
-fn explanations(weaknesses: &[Weakness], data: &AuditData, survey: &Survey) -> Vec<Sentence> {
-    let why =
-        data.weaknesses.iter().find(|weakness| weakness.decides).map(|first| Sentence::why(cause_and_effect(first)));
-    let others = weaknesses.iter().zip(&data.weaknesses).filter(|(it, _)| {
+/// Describes the harm that does not decide the verdict.
+fn further_findings(weaknesses: &[Weakness], survey: &Survey) -> Vec<(Topic, String)> {
+    let others = weaknesses.iter().filter(|it| {
         !it.decides && it.accepted.is_none() && it.main().is_confirmed && (it.is_secondary || it.stays_within_limits)
     });
     let in_background =
@@ -222,33 +211,25 @@ fn explanations(weaknesses: &[Weakness], data: &AuditData, survey: &Survey) -> V
     let stopped: SortedSet<&str> = in_background.flat_map(|weakness| weakness.services(survey)).collect();
     let background = (!stopped.is_empty()).then(|| {
         let (count, names) = (counted(stopped.len(), "background service"), list(stopped.iter()));
-        Sentence::answer(None, format!("A subnet cut can stop {count}, which does not decide: {names}"))
+        format!("A subnet cut can stop {count}, which does not decide: {names}")
     });
-    let select = |harm_within_limits: Option<Harm>| -> Vec<&data::Weakness> {
+    let select = |harm_within_limits: Option<Harm>| -> Vec<&Weakness> {
         let harm_of = |weakness: &Weakness| weakness.stays_within_limits.then(|| weakness.main().impact.harm);
-        others.clone().filter(|(weakness, _)| harm_of(weakness) == harm_within_limits).map(|(_, it)| it).collect()
+        others.clone().filter(|weakness| harm_of(weakness) == harm_within_limits).collect()
     };
     let [pairs, drops, ephemeral] = [None, Some(Harm::LostRequests), Some(Harm::LostData)].map(select);
-    let stores = ephemeral.iter().filter_map(|weakness| Some(weakness.name.split_once(':')?.1));
-    let lost_data = (!ephemeral.is_empty())
-        .then(|| Sentence::answer(None, format!("Data is lost whenever a pod of {} is replaced", list(stores))));
+    let stores = ephemeral.iter().filter_map(|weakness| weakness.main().impact.cause.object.as_ref());
+    let lost_data =
+        (!ephemeral.is_empty()).then(|| format!("Data is lost whenever a pod of {} is replaced", list(stores)));
     let dropped = drops.first().map(|first| {
         let more = if drops.len() > 1 { format!(" ({} in all)", count_weaknesses(drops.len())) } else { String::new() };
-        Sentence::answer(None, format!("Rollouts or drains drop requests{more}: {}", first.title))
+        format!("Rollouts or drains drop requests{more}: {}", first.main().impact.cause.text)
     });
-    let also = pairs.first().map(|first| {
-        let count = count_weaknesses(pairs.len());
-        Sentence::answer(None, format!("Two failures, or the loss of a node group, expose {count}. {}", first.effect))
+    let rarer = pairs.first().map(|first| {
+        let (count, harm) = (count_weaknesses(pairs.len()), answer::describe_harm(first, survey));
+        (Topic::Rarer, format!("Two failures, or the loss of a node group, expose {count}. {harm}"))
     });
-    why.into_iter().chain(lost_data).chain(background).chain(dropped).chain(also).collect()
-}
-
-/// Joins the title and the effect of a weakness into one sentence. If only one service is affected, it is named once.
-fn cause_and_effect(weakness: &data::Weakness) -> String {
-    let effect = weakness.effect.trim_start_matches("In ");
-    let object = weakness.name.split_once(':').map(|(_, object)| object).filter(|it| weakness.title.contains(it));
-    let effect = object.map_or_else(|| effect.to_owned(), |it| effect.replace(&format!(", {it} can "), ", it can "));
-    format!("{}; in {effect}", weakness.title)
+    lost_data.into_iter().chain(background).chain(dropped).map(|text| (Topic::Also, text)).chain(rarer).collect()
 }
 
 fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, survey: &Survey, fixes: &Fixes) -> Vec<Sentence> {
@@ -266,7 +247,7 @@ fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, survey: &Survey, fix
             [(verb, count)] if *count == total => format!("{verb}{ending} all of them"),
             some => {
                 let clauses = some.iter().map(|(verb, count)| format!("{verb}{ending} {count}"));
-                format!("{} of the {}", list(clauses), count_weaknesses(total))
+                format!("{} of the {}", short_list(clauses, usize::MAX, ListStyle::And), count_weaknesses(total))
             }
         };
         let usd: f64 = changes.iter().map(|change| change.usd_a_month).sum();
@@ -277,7 +258,7 @@ fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, survey: &Survey, fix
             cautions => format!("{} ({})", change.name, cautions.join("; ")),
         });
         let (subject, steps) = (counted(changes.len(), "change"), steps.collect::<Vec<_>>().join("; "));
-        sentences.push(Sentence::fix(format!("{subject} {result}, {cost} (add --patch DIR). To do: {steps}")));
+        sentences.push(Sentence::fix(format!("{subject} {result}, {cost}. To do: {steps}")));
     }
     sentences.extend(fixes.questions.iter().map(Question::sentence));
     for effect in [FixEffect::Improved, FixEffect::Masked] {
@@ -289,7 +270,7 @@ fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, survey: &Survey, fix
     let is_unanswered = |weakness: &&Weakness| !fixes.is_skipped && fixes.question_for(weakness, survey).is_none();
     let unfixed: Vec<&Weakness> = with_effect(FixEffect::Unchanged).map(|(it, _)| it).filter(is_unanswered).collect();
     sentences.extend(unfixed.first().map(|first| {
-        let (count, reason) = (count_weaknesses(unfixed.len()), wording::why_not_fixed(first, survey, fixes));
+        let (count, reason) = (count_weaknesses(unfixed.len()), wording::obstacle(first, survey, fixes).text);
         let which = if unfixed.len() == 1 { "," } else { ", such as" };
         Label::RemainingProblem.sentence(format!("{count} without a fix{which} {}: {reason}", first.name))
     }));

@@ -62,7 +62,7 @@ pub(super) fn row(entry: &[Described<'_>], survey: &Survey) -> Row {
             Cell::figure(Unit::Count, services.len() as f64, services.len().to_string()),
             Cell::words(wording::harm(wording::reproduced(weakness, survey))),
             Cell::words(source.rsplit('/').next().unwrap_or_default()),
-            Cell::words(format!("{}{more}", incident.trim_start_matches("a ").trim_start_matches("an "))),
+            Cell::words(format!("{incident}{more}")),
         ],
         why: Some(format!(
             "{}. {effect}.{accepted}{doubt}{others} Fix: {fix}. Reproduce: {command}",

@@ -1,15 +1,16 @@
 //! Builds the sentences that describe a weakness, and those that list what an audit does not cover.
 
 use super::findings::Finding;
-use super::fixes::{Fixes, display_names};
-use super::harm::{EPHEMERAL_DATA, NO_FAILOVER, RootCause, WRITE_COPIES};
+use super::fixes::Fixes;
+use super::harm::{EPHEMERAL_DATA, Impact, NO_FAILOVER, RootCause, WRITE_COPIES};
 use super::margins::is_about_margin;
 use super::naming::NODES_IN_ONE_ZONE;
 use super::survey::{Cluster, Survey};
 use super::weaknesses::Weakness;
-use crate::studies::Recommendation;
 use crate::studies::cluster_incidents::{Kind, Scope, groups_with_nodes, running_workloads};
+use crate::studies::margins::unjudged_resources;
 use reports::diagnosis::Cause;
+use reports::internal::answer::{format_chance, format_names};
 use reports::internal::audit::{FixEffect, Harm};
 use reports::show_value;
 use scenarios::internal::ReplicaSafety;
@@ -25,9 +26,13 @@ const LISTED_INCIDENTS_MAX: usize = 3;
 /// The probability with which the screening misses the rarest harm that an audit claims to cover.
 const MISS_PROBABILITY: f64 = 0.01;
 
-/// Formats names as `a, b and c`, or `a, b and 9 more`.
+/// Formats names as `a, b and c`. Of very many, it counts most.
 pub(super) fn list<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
-    short_list(names, 2, ListStyle::AndAllowingOneExtra)
+    format_names(&Vec::from_iter(names))
+}
+
+pub(super) fn count_weaknesses(count: usize) -> String {
+    format!("{count} weakness{}", if count == 1 { "" } else { "es" })
 }
 
 /// Returns the finding with the longest outage among those that the weakness's own command reproduces.
@@ -71,8 +76,22 @@ pub(super) fn effect(weakness: &Weakness, survey: &Survey) -> String {
     for finding in same.clone().filter(|it| it.impact.harm == main.impact.harm) {
         services.extend(Some(&finding.impact.service[..]).filter(|service| !services.contains(service)));
     }
-    let (services, worst) = (list(services), &reproduced(weakness, survey).impact);
-    let impact = match main.impact.harm {
+    let impact = impact(&list(services), main, &reproduced(weakness, survey).impact);
+    let chance = same.map(|finding| finding.chance).fold(0.0, f64::max);
+    let likelihood =
+        if chance < 0.95 { format!(", with a chance of {}", format_chance(chance)) } else { String::new() };
+    let others = in_other_incidents(weakness, survey);
+    let described = others.iter().map(|it| format!("{} ({})", survey.case_of(it).title(), harm(it)));
+    let also = match others.is_empty() {
+        true => String::new(),
+        false => format!(". It also does harm in {}", short_list(described, LISTED_INCIDENTS_MAX, ListStyle::And)),
+    };
+    format!("In {}, {impact}{likelihood}{also}", survey.case_of(main).title())
+}
+
+/// Says what happens to `services` in the finding `main`. `worst` has the longest downtime among them.
+pub(super) fn impact(services: &str, main: &Finding, worst: &Impact) -> String {
+    match main.impact.harm {
         Harm::Outage if worst.is_unfinished => format!("{services} can go down and stay down"),
         Harm::Outage => {
             format!("{services} can go down for up to {}", show_value(Unit::Seconds, worst.downtime_s.round()))
@@ -84,30 +103,14 @@ pub(super) fn effect(weakness: &Weakness, survey: &Survey) -> String {
         Harm::LostRequests => format!("requests to {services} fail"),
         Harm::LostData => format!("{services} starts again without its data"),
         Harm::Restarts => format!("the containers of {services} restart"),
-    };
-    let chance = same.map(|finding| finding.chance).fold(0.0, f64::max);
-    let likelihood =
-        if chance < 0.95 { format!(", in about {:.0} % of placements", 100.0 * chance) } else { String::new() };
-    let others = in_other_incidents(weakness, survey);
-    let described = others.iter().map(|it| format!("{} ({})", survey.case_of(it).title(), harm(it)));
-    let also = match others.is_empty() {
-        true => String::new(),
-        false => format!(". It also does harm in {}", short_list(described, LISTED_INCIDENTS_MAX, ListStyle::And)),
-    };
-    format!("In {}, {impact}{likelihood}{also}", survey.case_of(main).title())
+    }
 }
 
 /// Returns the changes that address a weakness and what they leave, or the reason why there are none.
 pub(super) fn fix(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String {
     let changes = fixes.changes_for(weakness, survey);
     let cautions = changes.iter().flat_map(|change| &change.check_first).map(|caution| format!("; {caution}"));
-    let own = display_names(&weakness.main().impact.root, &survey.cluster);
-    // The name of a change lists only its first few objects.
-    let name = |change: &&Recommendation| match change.objects.iter().find(|object| own.contains(*object)) {
-        Some(object) if !change.name.contains(object.as_str()) => format!("{} (including {object})", change.name),
-        _ => change.name.clone(),
-    };
-    let names: Vec<String> = changes.iter().map(name).collect();
+    let names: Vec<&str> = changes.iter().map(|change| &change.name[..]).collect();
     let described = match changes.is_empty() {
         true => "make the changes for the other weaknesses".to_owned(),
         false => format!("{}{}", names.join(", and "), cautions.collect::<String>()),
@@ -117,7 +120,7 @@ pub(super) fn fix(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String
         FixEffect::Masked | FixEffect::Improved => format!("{described}. Then {}", remainder(weakness, survey, fixes)),
         FixEffect::Unchanged => match why_not_searched(weakness, fixes) {
             Some(text) => text,
-            None => format!("none: {}", why_not_fixed(weakness, survey, fixes)),
+            None => format!("none: {}", obstacle(weakness, survey, fixes).text),
         },
     }
 }
@@ -133,7 +136,7 @@ pub(super) fn remainder(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> 
     let is_same = |old: &&Finding| old.impact.root == worst.impact.root && survey.case_of(old).title() == incident;
     let (old, services) = (weakness.primary_findings(survey).find(is_same), weakness.services(survey).len());
     let harmed: SortedSet<&str> = left.iter().map(|finding| &finding.impact.service[..]).collect();
-    let describe = |it: &Finding| format!("{} (chance {:.0} %)", harm(it), 100.0 * it.chance);
+    let describe = |it: &Finding| format!("{} (chance {})", harm(it), format_chance(it.chance));
     let change = match old {
         _ if harmed.len() < services => format!("it still harms {} of its {services} services", harmed.len()),
         Some(old) => format!("it improves from {} to {}", describe(old), describe(worst)),
@@ -163,41 +166,53 @@ fn why_not_searched(weakness: &Weakness, fixes: &Fixes) -> Option<String> {
     Some(format!("none was searched for{reason}"))
 }
 
-pub(super) fn why_not_fixed(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String {
-    let (Cluster { model, graph, .. }, root) = (&survey.cluster, &weakness.main().impact.root);
-    if let Some(reason) = manual_fix(model, &weakness.main().impact.cause) {
-        return reason;
-    }
-    if fixes.leaves_quorum_exposed(weakness, survey) {
-        return format!("the quorum of {root} needs nodes in a third zone");
-    }
-    let cause = &weakness.main().impact.cause;
+/// The reason why a weakness has no fix.
+pub(super) struct Obstacle {
+    /// A clause that holds for every weakness with this kind of obstacle.
+    pub summary: &'static str,
+    /// A clause on this weakness.
+    pub text: String,
+}
+
+pub(super) fn obstacle(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> Obstacle {
+    let (Cluster { model, graph, .. }, Impact { root, cause, .. }) = (&survey.cluster, &weakness.main().impact);
     let workload = survey.cluster.workloads_of(root).first().copied().filter(|_| cause.object.as_ref() == Some(root));
     let safety =
         workload.filter(|_| cause.kind == Cause::SingleReplica.name()).map(|it| ReplicaSafety::of(model, graph, it));
-    if let Some(question) = fixes.question_for(weakness, survey) {
-        return match safety {
-            Some(ReplicaSafety::Unknown(reason)) => {
-                format!("a second replica would help, but may not be safe, because {reason}")
-            }
-            _ => format!("it would help to {}, but {}", question.name, question.condition),
-        };
-    }
-    if let Some(ReplicaSafety::Unsafe(reason)) = safety {
-        return format!("more replicas of {root} are not safe, because {reason}");
-    }
-    match workload.map(|index| Spec::of(model).workload(index)) {
-        Some(workload) if !workload.shared_volume_claims().is_empty() => {
-            format!("give each pod of {root} its own volume, or use a shared file system such as EFS")
+    let workload = workload.map(|index| Spec::of(model).workload(index));
+    let (summary, text) = match (manual_fix(model, cause), fixes.question_for(weakness, survey), safety) {
+        (Some(step), ..) => ("each needs a change by hand, which the report describes", step),
+        _ if fixes.leaves_quorum_exposed(weakness, survey) => {
+            ("each quorum needs nodes in a third zone", format!("the quorum of {root} needs nodes in a third zone"))
         }
-        Some(workload) if workload.has_zonal_volume() => {
-            format!("{root} keeps its data on an EBS volume in one zone, so the application itself must replicate it")
+        (_, Some(_), Some(ReplicaSafety::Unknown(reason))) => (
+            "a second replica would help, but check first that each can run twice",
+            format!("a second replica would help, but may not be safe, because {reason}"),
+        ),
+        (_, Some(question), _) => (
+            "a tested change would help, but only you can tell that it is safe",
+            format!("it would help to {}", question.summary),
+        ),
+        (_, _, Some(ReplicaSafety::Unsafe(reason))) => {
+            ("simply adding a replica is not safe", format!("more replicas of {root} are not safe, because {reason}"))
         }
+        _ if workload.as_ref().is_some_and(|it| !it.shared_volume_claims().is_empty()) => (
+            "give each pod its own volume, or use EFS",
+            format!("give each pod of {root} its own volume, or use a shared file system such as EFS"),
+        ),
+        _ if workload.as_ref().is_some_and(|it| it.has_zonal_volume()) => (
+            "the data is on EBS in one zone, so the application must replicate it",
+            format!("{root} keeps its data on an EBS volume in one zone, so the application itself must replicate it"),
+        ),
         _ if weakness.findings.iter().any(|finding| fixes.searched.contains_key(&finding.run.sets)) => {
-            "no tested change removes it".to_owned()
+            ("no tested change helps", "no tested change removes it".to_owned())
         }
-        _ => "the search reached its limit; run `ekssim advise` with the arguments of the command".to_owned(),
-    }
+        _ => (
+            "the search for fixes reached its limit",
+            "the search reached its limit; run `ekssim advise` with the arguments of the command".to_owned(),
+        ),
+    };
+    Obstacle { summary, text }
 }
 
 /// Returns instructions for a fix that the automatic search could not apply.
@@ -262,6 +277,15 @@ fn manual_fix(model: &Model, cause: &RootCause) -> Option<String> {
         }
         _ => None,
     }
+}
+
+/// Returns the main things that the audit did not test, for its short answer.
+pub(super) fn main_gaps(Cluster { model, margins, .. }: &Cluster) -> Vec<String> {
+    let overload = (!model.has_traffic()).then(|| "overload (no traffic is stated)".to_owned());
+    let margins =
+        unjudged_resources(model, margins).map(|it| format!("margins of {it} (ekssim snapshot measures them)"));
+    let others = ["how long lost replicas take to return", "slow or partial failures", "bad releases"];
+    overload.into_iter().chain(margins).chain(others.map(str::to_owned)).collect()
 }
 
 /// Returns what the audit did not test.

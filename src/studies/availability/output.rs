@@ -4,7 +4,8 @@
 use super::services::ServiceYear;
 use super::{Availability, Incident, REQUEST_AVAILABILITY};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
-use reports::internal::Label;
+use reports::internal::answer::{ShortAnswer, Topic, Weight};
+use reports::internal::{Label, incident_name};
 use reports::{Cell, Column, Detail, Row, Sentence, StudyResult, show_value, significant};
 use serde_json::json;
 use sim_eks::quantity::counted;
@@ -53,7 +54,7 @@ pub(super) fn build_result(
         Sentence::answer(
             None,
             format!(
-                "A typical year has {} of downtime, and a bad year (1 in 20) has {}",
+                "A typical year has {} of downtime, and a bad year (chance 5 %) has {}",
                 format_minutes(typical),
                 format_minutes(bad)
             ),
@@ -73,7 +74,9 @@ pub(super) fn build_result(
                 "{percent:.0} % of the downtime occurs without any incident. For details, run `ekssim run \
                  incidents/none`"
             ),
-            _ => format!("{} causes {percent:.0} % of the downtime", availability.incidents[worst].name),
+            _ => {
+                format!("{} causes {percent:.0} % of the downtime", incident_name(&availability.incidents[worst].name))
+            }
         })
     }));
     sentences.extend(caveat(availability, by_metric, mean.value).map(|text| Label::Caveat.sentence(text)));
@@ -91,7 +94,7 @@ pub(super) fn build_result(
         ("a_year", "downtime a year"),
         ("chance_without", "chance without it"),
     ];
-    StudyResult {
+    let result = StudyResult {
         title: "Availability over a year".to_owned(),
         sentences,
         named: named.into_iter().chain(worst_service).map(|(name, value)| (name.to_owned(), value)).collect(),
@@ -102,7 +105,25 @@ pub(super) fn build_result(
         notes: notes(availability, &order),
         pictures: vec![downtime_exceedance_chart(causes, (allowed, &target), bad)],
         ..empty
-    }
+    };
+    let figures = [
+        (format!("chance of {target}"), format_probability(probability.value)),
+        ("downtime in a typical year".to_owned(), format_minutes(typical)),
+        ("downtime in a bad year".to_owned(), format_minutes(bad)),
+    ];
+    let answer = ShortAnswer { figures: figures.into(), ..short_answer(&result.for_display()) };
+    result.with_short_answer(answer)
+}
+
+/// The conclusion is the chance and the years. The long-term average and the chances without a cause are details.
+fn short_answer(result: &StudyResult) -> ShortAnswer {
+    let (conclusion, others) = result.sentences.split_at(2);
+    let mut answer = ShortAnswer::new(None, conclusion.iter().map(|sentence| sentence.text.clone()));
+    answer.add_rows("incident", &result.heading, &result.columns[..3], &result.rows);
+    result.details.iter().for_each(|it| answer.add_rows("service", &it.heading, &it.columns, &it.rows));
+    answer.add(Topic::Also, Weight::Background, &others[0].text);
+    answer.add_sentences(&others[1..]);
+    answer
 }
 
 /// Returns the end of the headline, which names the service that it is about.
@@ -190,8 +211,9 @@ fn notes(availability: &Availability, order: &[usize]) -> Vec<String> {
         ),
     };
     let method = format!("{definition}. Ranges in parentheses are 95 % confidence intervals.");
-    let sources =
-        order.iter().map(|at| format!("{}: {}.", availability.incidents[*at].name, availability.incidents[*at].source));
+    let sources = order.iter().map(|at| {
+        format!("{}: {}.", incident_name(&availability.incidents[*at].name), availability.incidents[*at].source)
+    });
     let exclusions = "Each event is assumed to affect a whole zone. Not included: bad releases and other human errors (which \
          cause more outages than AWS does), events that AWS does not publish, other AWS services, Spot \
          interruptions, and rollouts unless you pass --rollouts.";

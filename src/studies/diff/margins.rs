@@ -9,13 +9,10 @@ use super::table_lines::TableLine;
 use crate::studies::advice::remedy_for_margin;
 use crate::studies::margins::{Margin, Resource, main_container, service_of};
 use reports::Cell;
+use reports::internal::answer::format_names;
 use sim_eks::Model;
-use sim_eks::internal::{ListStyle, short_list};
 use sim_kernel::internal::{CompactSort, SortedMap};
 use sim_study::{Unit, VerdictStatus};
-
-/// The number of workloads that a caveat names.
-const LISTED_WORKLOADS_MAX: usize = 3;
 
 /// A margin that is thin on one side, and that the change alters.
 struct ChangedMargin {
@@ -140,7 +137,7 @@ impl Diff<'_> {
         let names: Vec<String> =
             (0..after.deployments.len()).filter(is_unjudged).map(|it| after.workload_full_name(it)).collect();
         (!names.is_empty()).then(|| {
-            let names = short_list(names, LISTED_WORKLOADS_MAX, ListStyle::And);
+            let names = format_names(&names);
             format!("the smaller memory or startup margin of {names} was not judged: ekssim snapshot measures it")
         })
     }

@@ -10,6 +10,7 @@ use super::incidents::Incident;
 use super::limits::format_percent;
 use super::table_lines::TableLine;
 use crate::RunOptions;
+use reports::internal::answer::ShortAnswer;
 use reports::{Cell, Column, Detail, RunWarning, Sentence, StudyResult};
 use serde_json::{Value, json};
 use sim_eks::internal::{ListStyle, short_list};
@@ -46,13 +47,34 @@ impl Diff<'_> {
         let warnings = self.incidents.iter().zip(rows).flat_map(|(incident, row)| {
             row.warnings.iter().map(|warning| warning.clone().in_configuration(&incident.title))
         });
-        let result = result.with_run_warnings(&warnings.collect::<Vec<RunWarning>>());
+        let answer = self.short_answer(&result, rows);
+        let result = result.with_short_answer(answer).with_run_warnings(&warnings.collect::<Vec<RunWarning>>());
         // The model's warnings are about assumptions that apply both before and after the change. Such assumptions
         // affect only simulated results, so omit the warnings if nothing was simulated.
         match self.model_with_preexisting_warnings() {
             Some(model) if rows.iter().any(|row| row.total_runs > 0) => result.with_warnings(&[&model.plan]),
             model => result.with_scope(model.as_ref().map(|model| &model.plan)),
         }
+    }
+
+    /// The table leaves out the causes, which have their own sentence.
+    fn short_answer(&self, result: &StudyResult, rows: &[IncidentResult]) -> ShortAnswer {
+        let mut answer = ShortAnswer::new(result.verdict, result.sentences.first().map(|first| first.text.clone()));
+        answer.add_rows("row", &result.heading, &result.columns[..4], &result.rows);
+        answer.add_sentences(result.sentences.iter().skip(1));
+        if let Some([before, after]) = self.monthly_costs(rows) {
+            let count = |finding| rows.iter().filter(|row| row.most_severe_finding() == finding).count().to_string();
+            let figures = [
+                ("regressions", count(MetricFinding::Worse)),
+                ("improvements", count(MetricFinding::Better)),
+                ("a month before", Cell::usd(before).text),
+                ("a month after", Cell::usd(after).text),
+            ];
+            answer.figures = figures.map(|(caption, value)| (caption.to_owned(), value)).into();
+        }
+        answer.not_covered =
+            ["weaknesses that the cluster already has", "changes to application code"].map(str::to_owned).into();
+        answer
     }
 
     fn table_rows(&self, incident: &Incident, row: &IncidentResult) -> Vec<reports::Row> {
@@ -205,6 +227,6 @@ fn regression_causes_sentence(rows: &[IncidentResult]) -> Option<Sentence> {
         }
     }
     let more = causes.split_off(causes.len().min(MAX_LISTED)).len();
-    let rest = if more > 0 { format!("; and {more} more") } else { String::new() };
+    let rest = if more > 0 { format!("; and {}", counted(more, "other change")) } else { String::new() };
     (!causes.is_empty()).then(|| Sentence::why(causes.join("; ") + &rest))
 }

@@ -9,15 +9,13 @@ use super::metric::ValueSource;
 use super::runs::RunsByZone;
 use super::table_lines::ComparedMetric;
 use crate::studies::Runner;
+use reports::internal::answer::format_names;
 use scenarios::{Transition, TransitionVariant};
 use sim_eks::Model;
-use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::spec::{ServiceGraph, Spec};
 use sim_kernel::internal::SortedSet;
 use sim_study::StudyError;
 
-/// The maximum number of services that the advice names.
-const NAMED_SERVICES_MAX: usize = 3;
 const GRADUAL_DRAIN_ADVICE: &str =
     "add the new nodes first, and drain the old ones with kubectl before they are removed";
 
@@ -67,7 +65,7 @@ fn workloads_without_budget(model: &Model, services: &SortedSet<String>) -> Sort
 }
 
 fn names(all: &SortedSet<String>) -> String {
-    short_list(all, NAMED_SERVICES_MAX, ListStyle::AndAllowingOneExtra)
+    format_names(&Vec::from_iter(all))
 }
 
 impl Diff<'_> {

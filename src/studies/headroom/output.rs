@@ -9,6 +9,7 @@ use super::{Headroom, fix};
 use crate::studies::advice::remedy_for_margin;
 use crate::studies::margins::{Margin, unjudged_resources};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
+use reports::internal::answer::{Action, Remark, ShortAnswer, Topic, Weight};
 use reports::internal::{Label, TIER_LABEL};
 use reports::{Cell, Column, Detail, Row, Sentence, StudyResult, set_flags, show_value, significant};
 use serde_json::{Value, json};
@@ -84,21 +85,27 @@ pub(super) fn build_result(
         text,
         outcome: None,
     }));
-    let thinnest = margins.first().filter(|it| it.is_missed);
-    sentences.extend(thinnest.and_then(|it| remedy_for_margin(&study.model, &it.margin)).map(|remedy| {
-        Label::Fix.sentence(format!("To widen the margin, {}. Try it with {}", remedy.name, set_flags(&remedy.sets)))
-    }));
-    sentences.extend(fix.iter().map(|fix| {
-        let reach =
-            fix.next_limit.map(|growth| format!(", to reach about {}", format_factor(growth))).unwrap_or_default();
-        let is_short = fix.next_limit.is_some_and(|growth| growth <= study.required_growth);
-        let reach = if is_short { reach + ", where the next limit breaks" } else { reach };
-        let flags = if fix.sets.is_empty() { String::new() } else { format!(". Try it with {}", set_flags(&fix.sets)) };
-        Label::Fix.sentence(format!("{}{reach}{flags}", fix.text))
-    }));
-    sentences.extend(next_command(study, nearest).map(|command| Label::NextStep.sentence(command)));
+    let fixes = describe_fixes(study, margins, fix.as_ref());
+    let (next, unmeasured) = (next_command(study, nearest), describe_unmeasured(study, limits, margins, etcd));
+    let mut answer = ShortAnswer::new(Some(verdict), [headline]);
+    answer.add_sentences(&sentences[1..]);
+    for (text, sets) in fixes {
+        let flags = if sets.is_empty() { String::new() } else { format!(". Try it with {}", set_flags(&sets)) };
+        sentences.push(Sentence::fix(format!("{text}{flags}")));
+        answer.actions.push(Action { text, ..Action::default() });
+        answer.remarks.extend((!sets.is_empty()).then(|| Remark {
+            topic: Topic::Change,
+            text: set_flags(&sets),
+            weight: Weight::Useful,
+            problem: None,
+        }));
+    }
+    sentences.extend(next.iter().map(|command| Label::NextStep.sentence(format!("to see it break: {command}"))));
+    let first_unanswered = sentences.len();
     sentences.extend(busiest.as_ref().map(|busiest| Label::PeakLoad.sentence(describe_load(study, &streams, busiest))));
-    sentences.extend(describe_unmeasured(study, limits, margins, etcd).map(|text| Label::InputToVerify.sentence(text)));
+    sentences.extend(unmeasured.map(|text| Label::InputToVerify.sentence(text)));
+    answer.add_sentences(&sentences[first_unanswered..]);
+    (answer.next_command, answer.not_covered) = (next, vec!["failures, for which ekssim size plans".to_owned()]);
     let named = json!({
         "growth": nearest.and_then(|limit| limit.breaks_at),
         "required_growth": study.required_growth,
@@ -114,13 +121,15 @@ pub(super) fn build_result(
     rows.extend(margins.iter().map(|it| it.row(&study.model)));
     rows.compact_sort_by_key(|row| (row.is_minor, row.outcome != Some(VerdictStatus::Missed)));
     let columns = [("used", "used"), ("breaks_at", "breaks at"), ("effect", "what happens")];
-    StudyResult {
+    let columns: Vec<Column> = columns.map(|(name, heading)| Column::new(name, heading)).into();
+    answer.add_rows("limit", "limit", &columns, &rows);
+    let result = StudyResult {
         title: format!("Headroom of {}", study.model.cluster.name),
         verdict: Some(verdict),
         sentences,
         named: [("headroom".to_owned(), named)].into(),
         heading: "limit".to_owned(),
-        columns: columns.map(|(name, heading)| Column::new(name, heading)).into(),
+        columns,
         rows,
         details: [tiers_table(study, tiers)]
             .into_iter()
@@ -129,7 +138,31 @@ pub(super) fn build_result(
         notes: notes(study),
         pictures: charts(study, tiers),
         ..empty
-    }
+    };
+    result.with_short_answer(answer)
+}
+
+/// Returns the fix for the thinnest margin if it is missed, and that for the nearest limit, each with its settings.
+fn describe_fixes(
+    study: &Headroom<'_>,
+    margins: &[ServiceMargin],
+    fix: Option<&fix::Fix>,
+) -> Vec<(String, Vec<String>)> {
+    let remedy = margins.first().filter(|it| it.is_missed).and_then(|it| remedy_for_margin(&study.model, &it.margin));
+    let of_limit = fix.map(|fix| {
+        let reach =
+            fix.next_limit.map(|growth| format!(", to reach about {}", format_factor(growth))).unwrap_or_default();
+        let is_short = fix.next_limit.is_some_and(|growth| growth <= study.required_growth);
+        (
+            format!("{}{reach}{}", fix.text, if is_short { ", where the next limit breaks" } else { "" }),
+            fix.sets.clone(),
+        )
+    });
+    remedy
+        .map(|remedy| (format!("To widen the margin, {}", remedy.name), remedy.sets))
+        .into_iter()
+        .chain(of_limit)
+        .collect()
 }
 
 fn conclusion(
@@ -288,7 +321,7 @@ fn next_command(study: &Headroom<'_>, nearest: Option<&Limit>) -> Option<String>
     let mut sets = study.sets.clone();
     sets.push(format!("growth={}", if growth > 1.0 { significant(growth * 1.25, 2) } else { "1".to_owned() }));
     sets.extend(may_be_enlarged(study, kind).then(|| "scaling.enabled=false".to_owned()));
-    Some(format!("to see it break: {}", (study.format_command)(&sets)))
+    Some((study.format_command)(&sets))
 }
 
 /// Returns whether EKS may move a limit by enlarging a standard control plane. It does not publish when, or how far.

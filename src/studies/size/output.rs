@@ -14,9 +14,9 @@ use super::running_nodes::RunningNodes;
 use super::search::{CandidateState, ComparisonResults, FargateOption, SearchState, SizeCandidate, SizeSearch};
 use super::size_sequence::has_zone_failure;
 use crate::studies::pod_limit::lacks_addresses;
-use crate::trial::Trial;
+use crate::trial::{Trial, replications_that_miss};
 use reports::internal::Label;
-use reports::{Cell, Column, Detail, Row, Sentence, StudyResult};
+use reports::{Cell, Column, Detail, Row, RunWarning, Sentence, StudyResult};
 use serde_json::{Value, json};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::quantity::counted;
@@ -76,6 +76,10 @@ pub(super) fn build_result(
     let mut sentences =
         chosen.as_ref().map_or_else(|| explain_no_sufficient_size(searcher), |chosen| chosen.sentences(comparisons));
     let is_met = searcher.are_objectives_met();
+    let rejection = match &chosen {
+        Some(chosen) => chosen.explain_next_smaller_size().filter(|it| Label::of(it) != Some(Label::Caveat)),
+        None => entries.last().and_then(explain_rejection),
+    };
     sentences.extend(inconclusive_candidates_sentence(
         &entries[..chosen.as_ref().filter(|_| is_met).map_or(entries.len(), |it| it.state_index)],
     ));
@@ -103,7 +107,7 @@ pub(super) fn build_result(
             json!({ "pods": missing.pod_count, "of": missing.total_pod_count, "workloads": missing.workloads });
         ("missing_requests".to_owned(), fields)
     }));
-    StudyResult {
+    let result = StudyResult {
         verdict: sentences[0].outcome,
         sentences,
         named,
@@ -119,7 +123,9 @@ pub(super) fn build_result(
             .chain((entries.len() > 1).then(|| candidate_counts_note(entries)))
             .collect(),
         ..empty
-    }
+    };
+    let answer = super::answer::build(&result, searcher, rejection.as_ref());
+    result.with_short_answer(answer)
 }
 
 /// Builds the table row of a candidate that was simulated. `rejection_reason` is the reason why the candidate is rejected, if it
@@ -326,12 +332,22 @@ impl<'c> ChosenSize<'c> {
     fn frequent_failures_caveat(&self) -> Option<Sentence> {
         let failing = FailingRuns::of(self.trial, self.searcher.size_independent_metrics(self.state_index))?;
         let family = self.searcher.family_of(self.state_index);
+        let heading = Column::of_measure(failing.metric()).heading;
         let reason = match family.is_some_and(|it| it.often_missed_metrics.iter().any(|it| it == failing.metric())) {
-            true => "Every larger size that was tried often misses it too, so it is judged only on its mean",
-            false if failing.are_frequent() => "No larger size that was tried does better",
+            true => {
+                format!("larger sizes often miss the target for the {heading} too, so it is judged only on its mean")
+            }
+            false if failing.are_frequent() => format!("no larger size that was tried does better on the {heading}"),
             false => return None,
         };
-        Some(Label::Caveat.sentence(format!("{}. {reason}. Run `ekssim advise` to find a fix", failing.describe())))
+        // The warning that a target is met only on average already counts the runs, if it is about this target.
+        let warnings = RunWarning::of(&self.trial.model, &self.trial.findings, &self.trial.records);
+        let has_other_misses = self.trial.model.objectives.iter().any(|it| {
+            it.measure != failing.metric()
+                && replications_that_miss(it, &self.trial.findings).into_iter().next().is_some()
+        });
+        let is_counted = !has_other_misses && warnings.iter().any(|it| it.kind == "met_on_average");
+        Some(Label::Caveat.sentence(if is_counted { reason } else { format!("{}, and {reason}", failing.describe()) }))
     }
 
     /// Returns a headline that says that the size meets every objective, and names the services that still go down.
@@ -480,7 +496,7 @@ impl<'c> ChosenSize<'c> {
         let size = if is_compared { "at any size" } else { "at this size, which the search allowed" };
         let verb = if names.len() == 1 { "goes" } else { "go" };
         (!names.is_empty())
-            .then(|| Label::ServicesDown.sentence(format!("{} {verb} down {size}. {AUDIT}", format_name_list(&names))))
+            .then(|| Label::ServicesDown.sentence(format!("{} {verb} down {size}", format_name_list(&names))))
     }
 
     fn json(&self) -> Value {

@@ -130,11 +130,14 @@ impl PeakLoad {
     pub fn add_to(&self, result: &mut StudyResult) {
         let load = if self.has_measured_peaks { "the measured peak" } else { "the measured load" };
         let times = self.growth.map(|factor| format!("{} times ", significant(factor, 3))).unwrap_or_default();
-        if let Some(first) = result.sentences.first_mut() {
-            let mut letters = first.text.chars();
-            let initial = letters.next().map(|letter| letter.to_lowercase().to_string()).unwrap_or_default();
-            first.text = format!("At {times}{load}, {initial}{}", letters.as_str());
-        }
+        result.edit_with_answer(|result, answer| {
+            let texts = result.sentences.first_mut().map(|first| &mut first.text);
+            for text in texts.into_iter().chain(answer.conclusion.first_mut()) {
+                let mut letters = text.chars();
+                let initial = letters.next().map(|letter| letter.to_lowercase().to_string()).unwrap_or_default();
+                *text = format!("At {times}{load}, {initial}{}", letters.as_str());
+            }
+        });
         result.sentences.extend(self.describe().map(|text| Label::PeakLoad.sentence(text)));
         let [milli_cpu, memory_mib] = self.usage;
         let fields = json!({

@@ -1,6 +1,6 @@
 //! The reason why a cluster size is too small, and the formatting of resource amounts for that reason.
 
-use sim_eks::internal::{ListStyle, short_list};
+pub(super) use reports::internal::answer::format_names as format_name_list;
 use sim_eks::quantity::counted;
 
 /// A node resource, in the order of the scheduler's resource vector.
@@ -21,10 +21,9 @@ pub(super) struct RejectionReason {
     pub key: &'static str,
     /// A clause that describes the shortage.
     pub text: String,
+    /// The same without the cause of the shortage.
+    pub brief: String,
 }
-
-/// The maximum number of names in a list. Any others are summarized as "N more".
-const MAX_LISTED: usize = 3;
 
 impl Resource {
     /// The resources of the scheduler's resource vector.
@@ -65,7 +64,13 @@ impl Resource {
 
 impl RejectionReason {
     pub fn new(key: &'static str, text: impl Into<String>) -> RejectionReason {
-        RejectionReason { key, text: text.into() }
+        let text = text.into();
+        RejectionReason { key, brief: text.clone(), text }
+    }
+
+    /// Adds the diagnosed cause of the shortage.
+    pub fn because(self, cause: &str) -> RejectionReason {
+        RejectionReason { text: format!("{} ({cause})", self.text), ..self }
     }
 }
 
@@ -76,9 +81,4 @@ fn format_one_decimal(value: f64) -> String {
 /// Formats a fraction as a whole percentage.
 pub(super) fn format_percent(fraction: f64) -> String {
     format!("{:.0} %", fraction * 100.0)
-}
-
-/// Formats names as `a, b and c`, or `a, b, c and 5 more`.
-pub(super) fn format_name_list(names: &[impl AsRef<str>]) -> String {
-    short_list(names, MAX_LISTED, ListStyle::AndAllowingOneExtra)
 }

@@ -55,7 +55,7 @@ impl SizeRange {
             None => format!("{low} or more"),
         };
         let [small, large] = ASSUMED_REQUESTS.map(AssumedRequests::describe);
-        Some(format!("The pods need {range}, if each pod without requests needs from {small} to {large}"))
+        Some(format!("The pods need {range}. That assumes {small} to {large} for each pod without requests"))
     }
 
     pub fn json(&self) -> Value {

@@ -194,10 +194,10 @@ impl MissedObjective<'_> {
     pub fn rejection_reason(&self, candidate: &SizeCandidate) -> RejectionReason {
         let bottleneck = self.describe_bottleneck(candidate);
         match (count_unfinished_runs(self.objective, self.findings), self.findings.replications) {
-            (unfinished, runs) if (1..runs).contains(&unfinished) => RejectionReason::new(
-                bottleneck.key,
-                format!("{}. {unfinished} of {runs} runs end before the cluster recovers", bottleneck.text),
-            ),
+            (unfinished, runs) if (1..runs).contains(&unfinished) => RejectionReason {
+                text: format!("{}. {unfinished} of {runs} runs end before the cluster recovers", bottleneck.text),
+                ..bottleneck
+            },
             _ => bottleneck,
         }
     }
@@ -256,14 +256,12 @@ fn rejection_reason_for_capacity_shortage(
         Some(RejectionReason::new(shortage.key, format!("at peak replicas, {}", shortage.text)))
     });
     match shortage {
-        Some(shortage) => RejectionReason::new(shortage.key, format!("{} ({cause})", shortage.text)),
+        Some(shortage) => shortage.because(cause),
         None => {
             let pending = findings.bands.iter().filter(|band| band.name == "pods.pending");
             let count = pending.flat_map(|band| band.mean.iter().flatten().copied()).fold(1.0, f64::max);
-            RejectionReason::new(
-                "spare-capacity",
-                format!("no free capacity for about {} ({cause})", counted(count.ceil() as usize, "pod")),
-            )
+            let pods = counted(count.ceil() as usize, "pod");
+            RejectionReason::new("spare-capacity", format!("no free capacity for about {pods}")).because(cause)
         }
     }
 }

@@ -208,7 +208,8 @@ impl StudyDefinition for Sizing<'_> {
                 result = result.with_sensitivity(&sensitivity);
             }
         }
-        Ok(result.with_warnings(&candidate.iter().map(|candidate| &candidate.model.plan).collect::<Vec<_>>()))
+        let result = result.with_warnings(&candidate.iter().map(|candidate| &candidate.model.plan).collect::<Vec<_>>());
+        Ok(result.with_scope(self.search.current_model.as_ref().map(|model| &model.plan)))
     }
 }
 

@@ -60,7 +60,7 @@ fn met_verdict_mentions_always_unschedulable_pods() {
     let text = summary_headline(&format!(
         "deployments = [{UNSCHEDULABLE_WORKLOAD}]\nobjectives = {{ 'api.availability' = '>= 10%' }}"
     ));
-    assert_contains_all(&text, &["MET", ">= 10% unhealthy: 4 pods of shop/web"]);
+    assert_contains_all(&text, &["MET", "unhealthy: 4 pods of shop/web"]);
 }
 
 #[test]

@@ -61,7 +61,12 @@ fn run_restricts_its_verdict_and_names_a_broken_route_or_call() {
             "Apart from 1 broken",
             "match its pod template",
         ),
-        ("http://cart", "http://planted", "No service", "shop/storefront has the address of a Service that is not in"),
+        (
+            "http://cart",
+            "http://planted",
+            "Every service",
+            "shop/storefront has the address of a Service that is not in",
+        ),
     ] {
         let run = "run steady-state -f new.yaml -f cluster.yaml --set duration=1m --replications 2 --brief";
         let (_, out, err) = shop_with_edit(from, to).run(run);

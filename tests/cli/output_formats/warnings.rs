@@ -38,14 +38,14 @@ fn warnings_after_a_met_verdict_are_grouped_and_counted() {
     let lines: Vec<&str> = text.lines().skip(1).filter(|line| !is_other(line)).take(6).collect();
     assert!(lines[0].starts_with("MET: ") && lines[0].contains("for example pods only"), "{text}");
     let expected =
-        ["workloads: none was read", "a and 1 more: ignored", "c: third"].map(|text| format!("Warning: {text}"));
+        ["workloads: none was read", "a and 1 other: ignored", "c: third"].map(|text| format!("Warning: {text}"));
     assert!(lines[1].starts_with("why: "), "{text}");
     assert_eq!(lines[2..5], expected);
     assert!(lines[5].starts_with("Warning: 1 more warning"), "{text}");
     let result = report.answer();
-    assert!(report.to_html().contains("Warning</dt><dd>A and 1 more: ignored"));
+    assert!(report.to_html().contains("Warning</dt><dd>A and 1 other: ignored"));
     for format in [result.to_markdown(), result.to_junit(), result.to_json()] {
-        assert!(format.contains("Warning: a and 1 more: ignored"), "{format}");
+        assert!(format.contains("Warning: a and 1 other: ignored"), "{format}");
     }
     assert_eq!(result.named["warnings"].as_array().map(Vec::len), Some(warnings.len()));
 }

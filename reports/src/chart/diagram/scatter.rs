@@ -29,7 +29,7 @@ pub(super) fn draw<B: DrawingBackend>(scatter: &Scatter, area: &Area<B>) -> Draw
         .margin_right(60)
         .y_label_area_size(left as i32 + 12)
         .x_label_area_size(76)
-        .build_cartesian_2d(horizontal_scale(&scatter.x, &dots), y_axis)?;
+        .build_cartesian_2d(horizontal_scale(&scatter.x, &dots, area.dim_in_pixel().0), y_axis)?;
     draw_axes(&mut plot)?;
     let (x_axis, y_axis) = (plot.x_range(), plot.y_range());
     let (x0, y0) = area.get_base_pixel();
@@ -62,14 +62,14 @@ pub(super) fn draw<B: DrawingBackend>(scatter: &Scatter, area: &Area<B>) -> Draw
     draw_legend(&scatter.curves, &dots, area)
 }
 
-fn horizontal_scale(axis: &Axis, dots: &[&Dot]) -> AxisScale {
+fn horizontal_scale(axis: &Axis, dots: &[&Dot], width: u32) -> AxisScale {
     let values = dots.iter().map(|dot| dot.x).chain(axis.limit.iter().map(|(value, _)| *value));
     if axis.ticks.is_empty() {
         return linear_scale_for_values(axis.unit, values);
     }
     let (low, high) = axis.ticks.iter().fold((f64::MAX, f64::MIN), |(low, high), (x, _)| (low.min(*x), high.max(*x)));
     let ticks = axis.ticks.iter().step_by(axis.ticks.len().div_ceil(TICKS_MAX));
-    let available = 1_500.0 / ticks.len() as f64;
+    let available = f64::from(width.min(1_500)) / ticks.len() as f64;
     let ticks = ticks
         .map(|(x, name)| (*x, font::truncate_to_width(&harmless(name), TEXT_FONT_SIZE, false, available)))
         .collect();

@@ -18,19 +18,22 @@ const COLUMNS_PER_KIND_MAX: usize = 2;
 pub(super) struct Matrix {
     /// The single incidents, and then the pairs that have a finding.
     columns: Vec<Column>,
-    pair_count: usize,
     rows: Vec<Row>,
 }
 
-#[derive(Serialize)]
+#[derive(Clone, Serialize)]
 struct Column {
+    is_pair: bool,
     heading: String,
     tooltip: String,
 }
 
-#[derive(Serialize)]
+#[derive(Clone, Serialize)]
 struct Row {
-    service: String,
+    /// The namespace; empty for a dependency or a DaemonSet.
+    namespace: String,
+    /// The name within the namespace, followed by those of the services that are folded into this row.
+    names: Vec<String>,
     is_public: bool,
     limit: String,
     has_findings: bool,
@@ -59,7 +62,6 @@ enum Severity {
 
 pub(super) fn build_matrix(audit: &AuditData) -> Matrix {
     let mut columns = Columns::of_single_incidents(audit);
-    let single_count = columns.list.len();
     let deciding: BTreeSet<&str> =
         audit.weaknesses.iter().filter(|weakness| weakness.decides).map(|weakness| weakness.name.as_str()).collect();
     let pauses = audit.within_limit.iter().map(|outage| {
@@ -90,12 +92,48 @@ pub(super) fn build_matrix(audit: &AuditData) -> Matrix {
     rows.compact_sort_by_key(|row| {
         (Reverse(row.cells.iter().flatten().map(|cell| cell.severity).max()), !row.is_public)
     });
-    Matrix { pair_count: columns.list.len() - single_count, columns: columns.list, rows }
+    // A namespace comes as early as its most harmed service.
+    let order: Vec<String> = rows.iter().map(|row| row.namespace.clone()).collect();
+    rows.compact_sort_by_cached_key(|row| order.iter().position(|namespace| *namespace == row.namespace));
+    Matrix { columns: columns.list, rows }
+}
+
+impl Matrix {
+    /// Returns the rows and columns that have findings. Services of a namespace with the same kinds of findings share a
+    /// row, which shows the longest downtimes.
+    pub fn findings_only(&self) -> Matrix {
+        let has_finding = |row: &Row, column: usize| row.cells[column].as_ref().is_some_and(|it| it.finding.is_some());
+        let kept: Vec<usize> =
+            (0..self.columns.len()).filter(|at| self.rows.iter().any(|row| has_finding(row, *at))).collect();
+        let pattern = |row: &Row| {
+            let severities = row.cells.iter().map(|cell| cell.as_ref().and_then(|it| it.finding.map(|_| it.severity)));
+            (row.namespace.clone(), row.limit.clone(), severities.collect::<Vec<_>>())
+        };
+        let mut rows: Vec<Row> = Vec::new();
+        for row in self.rows.iter().filter(|row| row.has_findings) {
+            let row = Row { cells: kept.iter().map(|at| row.cells[*at].clone()).collect(), ..row.clone() };
+            let Some(like) =
+                rows.iter_mut().find(|it| !(it.is_public || row.is_public) && pattern(it) == pattern(&row))
+            else {
+                rows.push(row);
+                continue;
+            };
+            like.names.extend(row.names);
+            for (cell, other) in like.cells.iter_mut().zip(row.cells) {
+                if other.as_ref().map(|it| it.downtime_s) > cell.as_ref().map(|it| it.downtime_s) {
+                    *cell = other;
+                }
+            }
+        }
+        Matrix { columns: kept.iter().map(|at| self.columns[*at].clone()).collect(), rows }
+    }
 }
 
 fn build_row(name: &str, service: Option<&AuditedService>, mut cells: BTreeMap<usize, Cell>, width: usize) -> Row {
+    let (namespace, name) = name.split_once('/').unwrap_or(("", name));
     Row {
-        service: harmless(name),
+        namespace: harmless(namespace),
+        names: vec![harmless(name)],
         is_public: service.is_some_and(|service| service.is_public),
         limit: service.map_or_else(String::new, |service| show(Unit::Seconds, service.limit_s)),
         has_findings: cells.values().any(|cell| cell.finding.is_some()),
@@ -163,7 +201,7 @@ impl<'a> Columns<'a> {
         };
         let heading = harmless(&keys.iter().map(describe).collect::<Vec<_>>().join(" + "));
         self.indices.insert(keys, self.list.len());
-        self.list.push(Column { tooltip: heading.clone(), heading });
+        self.list.push(Column { is_pair: incidents.len() > 1, tooltip: heading.clone(), heading });
         self.list.len() - 1
     }
 }

@@ -3,6 +3,7 @@
 use super::target::Workload;
 use super::{Remedy, RemedyKind, quote_path_segment};
 use reports::diagnosis::Cause;
+use reports::internal::answer::format_names;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
@@ -99,9 +100,6 @@ pub(in crate::studies::advice) struct Proposal {
     pub cause: Cause,
     edits: Vec<Edit>,
 }
-
-/// The maximum number of names that a list shows in full.
-pub(in crate::studies::advice) const MAX_LISTED_NAMES: usize = 4;
 
 impl Edit {
     /// Creates an edit of cluster-wide settings.
@@ -201,8 +199,17 @@ impl Proposal {
         Proposal::new(self.kind, self.cause, self.edits.iter().filter(|edit| keeps(edit)).cloned().collect())
     }
 
-    /// Returns the proposal as an instruction: `set a higher CPU limit for web (1000m)`.
+    /// Returns the proposal as an instruction: `set a higher CPU limit for web (1000m)`. It names every object.
     pub fn description(&self) -> String {
+        self.describe(|names| short_list(names, usize::MAX, ListStyle::And))
+    }
+
+    /// Like [`Proposal::description`], but counts most objects of a very long list.
+    pub fn short_description(&self) -> String {
+        self.describe(format_names)
+    }
+
+    fn describe(&self, format_names: fn(&[String]) -> String) -> String {
         let labels: Vec<String> = self.edits.iter().map(Edit::label).filter(|label| !label.is_empty()).collect();
         let objects = format_names(&labels);
         match self.kind.title.split_once("{}") {
@@ -217,7 +224,7 @@ impl Proposal {
     }
 
     /// Returns each caution as a clause. `format_names` formats the list of the workloads that a caution is about.
-    pub fn cautions(&self, format_names: fn(&[String]) -> String) -> Vec<String> {
+    pub fn cautions(&self, format_names: impl Fn(&[String]) -> String) -> Vec<String> {
         let mut names: SortedMap<Caution, Vec<String>> = SortedMap::new();
         for (caution, name) in self.edits.iter().flat_map(|edit| &edit.cautions) {
             let known = names.entry(*caution).or_default();
@@ -285,9 +292,4 @@ fn without_overridden_settings(sets: Vec<String>) -> Vec<String> {
     let mut kept: Vec<String> = sets.into_iter().rev().filter(is_last).collect();
     kept.reverse();
     kept
-}
-
-/// Formats names as `a, b and c`, or `a, b, c and 9 more`.
-pub(in crate::studies::advice) fn format_names(names: &[String]) -> String {
-    short_list(names, MAX_LISTED_NAMES - 1, ListStyle::AndAllowingOneExtra)
 }

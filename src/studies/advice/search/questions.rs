@@ -40,6 +40,10 @@ pub(in crate::studies::advice) fn to_questions(
         question.objects = asked.object_names();
         question.check_first = asked.cautions(|names| names.join(", "));
         question.condition = asked.cautions(format_names).join(", and ");
+        let change = parts().map(Proposal::short_description).collect::<Vec<_>>().join(", and ");
+        let is_all = |names: &[String]| names.len() > 1 && names.len() == question.objects.len();
+        let conditions = asked.cautions(|names| if is_all(names) { "each".to_owned() } else { format_names(names) });
+        question.summary = format!("{change}, but {}", conditions.join(", and "));
         question.drawback = asked.kind.drawback.to_owned();
         let effects = parts().filter_map(|part| effects_by_kind.get(part.kind.title));
         question.usd_a_month = effects.fold(0.0, |sum, effect| sum + effect.added_monthly_cost_usd);

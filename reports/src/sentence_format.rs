@@ -1,18 +1,16 @@
-//! Text helpers for sentences: capitalization, punctuation, and the points at which a text can be shortened.
+//! Text helpers for sentences: capitalization, punctuation, and the shortening of names in detailed tables.
 
 use crate::text::{truncate, width};
 
-/// The maximum width of a name within a sentence, in columns.
-const NAME_WIDTH_MAX: usize = 40;
 /// The minimum width of a shortened namespace, including the ellipsis.
 const NAMESPACE_WIDTH_MIN: usize = 4;
 
 /// Words that are capitalized at the start of a sentence. Any other word may be a name, whose case must not change.
-const CAPITALIZABLE_WORDS: &str = "a add after all already also an another application as at because before both calls \
-    change clients containers control controllers create delete detection disk drop each enable every exclude fewer \
-    for from give healthy if images in instance it its keep larger latency load longest lower monthly more most new \
-    no node nodes none nothing on one only over peak pod pods private public pull raise recovery remove replica replicas \
-    request requests restoring retries retry run running scheduling set some spread subnet suspend the there these \
+const CAPITALIZABLE_WORDS: &str = "a add after all already also an another apart application as at because before both calls \
+    chance change clients containers control controllers create delete dependency detection disk drop each enable every exclude fewer \
+    for from give harmless healthy if images in instance it its keep larger latency load longest lower monthly more most new \
+    no node nodes none nothing on one only over peak pod pods private public probably pull raise recovery remove replica replicas \
+    request requests restoring retries retry run running scale-in scheduling set some service services spread stores subnet suspend the there these \
     this time to two under until use what when while with without your zone";
 
 /// Terms that are never capitalized.
@@ -22,14 +20,19 @@ const LOWERCASE_TERMS: [&str; 2] = ["eksctl ", "p99 "];
 /// ends in a command line.
 pub(crate) fn format_sentence(text: &str) -> String {
     let text = text.trim();
-    let first = text.split([' ', ',']).next().unwrap_or_default();
-    let is_common = CAPITALIZABLE_WORDS.split_whitespace().any(|word| word == first);
-    let mut sentence = if is_common { capitalized(text) } else { text.to_owned() };
+    let mut sentence = capitalized_unless_a_name(text);
     let ends_in_command = text.rsplit(' ').take(2).any(|word| word.starts_with("--")) && !text.ends_with(')');
     if !(text.is_empty() || ends_in_command || text.ends_with(['.', '?', '…'])) {
         sentence.push('.');
     }
     sentence
+}
+
+/// Capitalizes the first word if it is a common one. Any other may be a name.
+pub fn capitalized_unless_a_name(text: &str) -> String {
+    let first = text.split([' ', ',']).next().unwrap_or_default();
+    let is_common = CAPITALIZABLE_WORDS.split_whitespace().any(|word| word == first);
+    if is_common { capitalized(text) } else { text.to_owned() }
 }
 
 /// Joins clauses with periods, and capitalizes every clause except the first. The result has no final period. Returns
@@ -38,17 +41,13 @@ pub(crate) fn join_as_sentences(clauses: impl IntoIterator<Item = String>) -> Op
     clauses.into_iter().reduce(|text, next| format!("{text}. {}", capitalized(&next)))
 }
 
-pub(crate) fn capitalized(text: &str) -> String {
+/// Capitalizes the first letter, unless the text starts with a term that is always in lowercase.
+pub fn capitalized(text: &str) -> String {
     if LOWERCASE_TERMS.iter().any(|term| text.starts_with(term)) {
         return text.to_owned();
     }
     let mut letters = text.chars();
     letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
-}
-
-/// Shortens a long name to [`NAME_WIDTH_MAX`] columns, to leave space for the rest of the sentence.
-pub(crate) fn shorten_name(name: &str) -> String {
-    elide_middle(name, NAME_WIDTH_MAX)
 }
 
 /// Shortens `text` to `columns` by replacing its middle with an ellipsis. The end is kept, because generated names
@@ -74,36 +73,9 @@ pub(crate) fn elide_middle(text: &str, columns: usize) -> String {
 }
 
 /// Returns the longest suffix of `text` that fits in `columns`.
-pub(crate) fn suffix_within_width(text: &str, columns: usize) -> &str {
+fn suffix_within_width(text: &str, columns: usize) -> &str {
     let ends = text.char_indices().rev().map(|(at, _)| &text[at..]);
     ends.take_while(|end| width(end) <= columns).last().unwrap_or_default()
-}
-
-/// Returns the prefixes of `text` that end with a whole sentence, from the shortest to the longest. The last prefix is
-/// the whole text.
-pub(crate) fn sentence_prefixes(text: &str) -> Vec<&str> {
-    let ends = separator_positions(text, ". ").into_iter().map(|at| &text[..=at]);
-    ends.chain([text]).collect()
-}
-
-/// Returns the prefixes of a sentence that end before a semicolon, from the shortest to the longest.
-pub(crate) fn clause_prefixes(sentence: &str) -> Vec<&str> {
-    separator_positions(sentence, "; ").into_iter().map(|at| &sentence[..at]).collect()
-}
-
-/// Returns the positions of `separator` outside brackets and quotes.
-fn separator_positions(text: &str, separator: &str) -> Vec<usize> {
-    let (mut depth, mut is_quoted, mut found) = (0_u32, false, Vec::new());
-    for (at, letter) in text.char_indices() {
-        match letter {
-            '(' | '[' => depth += 1,
-            ')' | ']' => depth = depth.saturating_sub(1),
-            '"' => is_quoted = !is_quoted,
-            _ if depth == 0 && !is_quoted && text[at..].starts_with(separator) => found.push(at),
-            _ => {}
-        }
-    }
-    found
 }
 
 #[cfg(test)]
@@ -115,13 +87,6 @@ mod tests {
         assert_eq!(format_sentence("the zone is down"), "The zone is down.");
         assert_eq!(format_sentence("web has one replica"), "web has one replica.");
         assert_eq!(format_sentence("then pass --set a.b=1"), "then pass --set a.b=1");
-    }
-
-    #[test]
-    fn sentences_do_not_end_inside_quotes_or_brackets() {
-        let text = "It says \"No. Later\" (a. b). Next one.";
-        assert_eq!(sentence_prefixes(text), ["It says \"No. Later\" (a. b).", text]);
-        assert_eq!(clause_prefixes("a (b; c); d"), ["a (b; c)"]);
     }
 
     #[test]

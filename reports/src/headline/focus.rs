@@ -1,4 +1,4 @@
-//! Infers a scenario's topic and key metrics from its faults, changes and objectives. The scenario's free-text
+//! Infers a scenario's subject and key metrics from its faults, changes and objectives. The scenario's free-text
 //! `question` field is not used.
 
 use crate::headline::{self, clause};
@@ -9,9 +9,9 @@ use sim_eks::record::is_about_requests;
 use sim_kernel::internal::CompactSort;
 use sim_study::{Estimate, Findings};
 
-/// The topic of a scenario. It determines which table the view shows.
+/// The subject of a scenario. It determines which table the short answer shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Topic {
+pub(crate) enum Subject {
     /// Workloads, their replicas, and the time that they take to recover or scale out.
     Services,
     /// Application requests.
@@ -20,19 +20,21 @@ pub(super) enum Topic {
     Api,
 }
 
-/// The topic of a scenario, and the objective and metrics that its summary focuses on.
-pub(super) struct SummaryFocus<'r> {
+/// The subject of a scenario, and the objective and metrics that its summary focuses on.
+pub(crate) struct Focus<'r> {
     /// The most important of the objectives that determine the overall verdict.
     pub deciding_objective: Option<&'r Judgement>,
     /// The estimate of the metric that best shows the effect of the scenario's faults and changes.
     pub main_effect_metric: Option<&'r Estimate>,
     /// The estimates of the objectives' metrics, the most important first. Empty unless all objectives are met.
     pub met_objective_estimates: Vec<&'r Estimate>,
-    pub topic: Topic,
+    pub subject: Subject,
+    /// The objective on the main effect, or else the first that is not a limit. `None` unless all objectives are met.
+    main_met_objective: Option<&'r Judgement>,
 }
 
-impl<'r> SummaryFocus<'r> {
-    pub fn infer(report: &'r Report, verdict: &'r Verdict) -> SummaryFocus<'r> {
+impl<'r> Focus<'r> {
+    pub fn infer(report: &'r Report, verdict: &'r Verdict) -> Focus<'r> {
         let deciding = verdict.deciding().first().copied();
         let has_steps = !report.schedule().is_empty();
         let effect = headline::effect_estimates(report).into_iter().next().filter(|_| has_steps || deciding.is_none());
@@ -40,25 +42,43 @@ impl<'r> SummaryFocus<'r> {
         let effect_metric = effect.map(|effect| effect.name.as_str());
         let is_met = deciding.is_none_or(|first| first.outcome == VerdictStatus::Met);
         let lead = if is_met { effect_metric.or(objective_metric) } else { objective_metric };
-        let topic = match lead.map(topic_of_metric) {
-            Some(Topic::Services) | None if effect_metric.map(topic_of_metric) == Some(Topic::Api) => Topic::Api,
-            Some(Topic::Services) | None if report.plan.has_traffic() => Topic::Requests,
-            topic => topic.unwrap_or(Topic::Services),
+        let subject = match lead.map(subject_of_metric) {
+            Some(Subject::Services) | None if effect_metric.map(subject_of_metric) == Some(Subject::Api) => {
+                Subject::Api
+            }
+            Some(Subject::Services) | None if report.plan.has_traffic() => Subject::Requests,
+            subject => subject.unwrap_or(Subject::Services),
         };
         let met = verdict.deciding().into_iter().filter(|entry| {
             is_met && entry.objective.variant.is_none() && !crate::verdict::limits::is_limit(&entry.objective)
         });
-        SummaryFocus {
+        let met: Vec<&Judgement> = met.collect();
+        let on_effect = met.iter().find(|entry| Some(entry.objective.measure.as_str()) == effect_metric);
+        Focus {
+            main_met_objective: on_effect
+                .or(met.first())
+                .copied()
+                .or(deciding.filter(|first| first.objective.variant.is_some())),
             deciding_objective: deciding,
             main_effect_metric: effect,
-            met_objective_estimates: met.filter_map(|entry| entry.estimate.as_ref()).collect(),
-            topic,
+            met_objective_estimates: met.iter().filter_map(|entry| entry.estimate.as_ref()).collect(),
+            subject,
         }
     }
 
     /// Returns the objective that determines the overall verdict, or `None` if that objective is met.
     pub fn unmet_objective(&self) -> Option<&'r Judgement> {
         self.deciding_objective.filter(|first| first.outcome != VerdictStatus::Met)
+    }
+
+    /// Returns whether the conclusion starts with the services and their limits, because nothing is unmet.
+    pub fn leads_with_services(&self, report: &Report) -> bool {
+        self.unmet_objective().is_none() && report.blast_radius.limits.is_some() && self.subject == Subject::Services
+    }
+
+    /// Returns the objective that the conclusion states.
+    pub fn stated_objective(&self) -> Option<&'r Judgement> {
+        self.unmet_objective().or(self.main_met_objective)
     }
 
     /// Returns the names of the metrics on which to compare the variants. The metric of an unmet objective comes first.
@@ -100,26 +120,26 @@ impl<'r> SummaryFocus<'r> {
     }
 }
 
-fn topic_of_metric(metric: &str) -> Topic {
+fn subject_of_metric(metric: &str) -> Subject {
     let api_prefixes = ["api.", "client.", "etcd.", "slo.", "controllers.", "control_plane.", "ci.", "exec."];
     match () {
-        () if is_about_requests(metric) => Topic::Requests,
-        () if api_prefixes.iter().any(|family| metric.starts_with(family)) => Topic::Api,
-        () => Topic::Services,
+        () if is_about_requests(metric) => Subject::Requests,
+        () if api_prefixes.iter().any(|family| metric.starts_with(family)) => Subject::Api,
+        () => Subject::Services,
     }
 }
 
-pub(super) fn is_client_outage_metric(metric: &str) -> bool {
+pub(crate) fn is_client_outage_metric(metric: &str) -> bool {
     metric.starts_with("api.outage.") || metric.starts_with("client.") && metric.ends_with(".outage")
 }
 
 /// Returns whether a run's faults and changes affect API clients.
-pub(super) fn affects_api_clients(report: &Report) -> bool {
+fn affects_api_clients(report: &Report) -> bool {
     headline::effect_estimates(report).iter().any(|effect| is_client_outage_metric(&effect.name))
 }
 
 /// Returns each API client with the estimate of its longest outage. The client with the longest outage comes first.
-pub(super) fn longest_outage_per_client(findings: &Findings) -> Vec<(&str, &Estimate)> {
+pub(crate) fn longest_outage_per_client(findings: &Findings) -> Vec<(&str, &Estimate)> {
     let mut clients: Vec<(&str, &Estimate)> = Vec::new();
     for estimate in findings.total.iter().filter(|estimate| estimate.mean.is_some()) {
         clients.extend(headline::client_of_outage_metric(&estimate.name).map(|name| (name, estimate)));
@@ -137,7 +157,7 @@ fn worst_client_outage_metric(report: &Report) -> Option<&str> {
 
 /// Returns whether any variant differs from the base plan in `metric`. The difference must be statistically significant
 /// and visible after rounding. A latency that is lower only because more requests fail does not count.
-pub(super) fn has_variant_difference(report: &Report, metric: &str) -> bool {
+pub(crate) fn has_variant_difference(report: &Report, metric: &str) -> bool {
     let Some(base) = summary::find_estimate(&report.findings.total, metric) else { return false };
     report.variants.iter().any(|variant| {
         let (in_variant, change) = (

@@ -1,0 +1,319 @@
+//! Builds the short answer of an audit: one entry for each cause, with its harm, its fix and what the fix leaves.
+
+use super::findings::Finding;
+use super::fixes::Fixes;
+use super::survey::Survey;
+use super::weaknesses::Weakness;
+use super::wording::{self, Obstacle};
+use crate::studies::Recommendation;
+use crate::studies::advice::format_cost;
+use reports::internal::answer::{
+    Action, Problem, Remark, ShortAnswer, Topic, Weight, capitalized, capitalized_unless_a_name, format_chance,
+    format_grouped_names,
+};
+use reports::internal::audit::{self as data, FixEffect, Harm};
+use reports::{Cell, VerdictStatus, show_value};
+use sim_eks::quantity::counted;
+use sim_kernel::internal::{CompactSort, SortedSet};
+use sim_study::Unit;
+
+/// The chance from which harm is stated without it.
+const CERTAIN_CHANCE: f64 = 0.95;
+
+/// The deciding weaknesses of one kind, each with its description in the result.
+type Cause<'w> = Vec<(&'w Weakness, &'w data::Weakness)>;
+
+/// Adds the causes, the changes and their result to `answer`.
+pub(super) fn add_causes_and_fixes(
+    answer: &mut ShortAnswer,
+    (weaknesses, described): (&[Weakness], &[data::Weakness]),
+    survey: &Survey,
+    fixes: &Fixes,
+) {
+    let causes = causes(weaknesses, described, survey);
+    answer.problems = causes.iter().map(|cause| problem(cause, survey, fixes)).collect();
+    let all: Cause<'_> = weaknesses.iter().zip(described).collect();
+    answer.actions = fixes.changes.iter().map(|change| action(change, (&causes, &all), survey, fixes)).collect();
+    for (index, cause) in causes.iter().enumerate() {
+        let addresses = |at: &usize| cause.iter().any(|it| is_addressed(&fixes.changes[*at], *it, survey, fixes));
+        let owners = (0..fixes.changes.len()).filter(addresses).filter_map(|at| answer.actions[at].problem);
+        let is_masked = cause.iter().all(|(_, it)| it.with_changes == FixEffect::Masked);
+        let earlier = owners.max().filter(|owner| *owner < index && !is_masked);
+        let shared = earlier.map(|owner| (Topic::Fix, format!("as for {}", owner + 1)));
+        for (number, (topic, text)) in shared.into_iter().chain(remainders(cause, survey, fixes)).enumerate() {
+            let weight = if number == 0 { Problem::weight_at(index) } else { Weight::Important };
+            answer.remarks.push(Remark { topic, text, weight, problem: Some(index) });
+        }
+    }
+    if let Some(after) = &fixes.after {
+        let weight = if causes.is_empty() { Weight::Useful } else { Weight::Essential };
+        answer.add(Topic::After, weight, describe_result(after, fixes));
+    }
+    for weakness in described {
+        let reason = weakness.accepted.as_ref().map(|reason| format!("{}: {reason}", weakness.name));
+        reason.into_iter().for_each(|text| answer.add(Topic::Accepted, Weight::Useful, text));
+    }
+    answer.figures = figures(weaknesses, survey, fixes);
+}
+
+/// Groups the deciding weaknesses by their kind. Those that harm a public service come first.
+fn causes<'w>(weaknesses: &'w [Weakness], described: &'w [data::Weakness], survey: &Survey) -> Vec<Cause<'w>> {
+    let mut deciding: Cause<'w> = weaknesses.iter().zip(described).filter(|(it, _)| it.decides).collect();
+    deciding.compact_sort_by_key(|(weakness, _)| !is_public(&weakness.main().impact.service, survey));
+    let mut causes: Vec<Cause<'w>> = Vec::new();
+    for member in deciding {
+        match causes.iter_mut().find(|cause| cause[0].1.cause == member.1.cause) {
+            Some(cause) => cause.push(member),
+            None => causes.push(vec![member]),
+        }
+    }
+    causes
+}
+
+fn is_public(service: &str, survey: &Survey) -> bool {
+    survey.cluster.audience_of(service).is_public
+}
+
+/// Returns the object of a weakness, or the service in which it originates.
+fn object(weakness: &Weakness) -> &str {
+    let impact = &weakness.main().impact;
+    impact.cause.object.as_deref().unwrap_or(&impact.root)
+}
+
+fn problem(cause: &Cause<'_>, survey: &Survey, fixes: &Fixes) -> Problem {
+    let (first, described) = cause[0];
+    let services: SortedSet<&str> = cause.iter().flat_map(|(weakness, _)| weakness.services(survey)).collect();
+    let mut harm = describe_harm(first, survey);
+    if services.len() > cause.len() {
+        harm += &format!(". It harms {} in all", counted(services.len(), "service"));
+    }
+    // Otherwise the fix and what it leaves name the other objects.
+    if fixes.is_skipped && cause.len() > 1 {
+        harm += &format!(
+            ". Likewise: {}",
+            format_grouped_names(&Vec::from_iter(cause[1..].iter().map(|(it, _)| object(it))))
+        );
+    }
+    Problem {
+        title: match cause.len() {
+            1 => capitalized_unless_a_name(&described.title),
+            count => {
+                let noun = if survey.cluster.workloads_of(object(first)).is_empty() { "case" } else { "workload" };
+                format!("{}: {}", capitalized(&described.cause.replace('-', " ")), counted(count, noun))
+            }
+        },
+        source: described.source.clone().unwrap_or_default(),
+        harm,
+    }
+}
+
+/// Describes what a weakness does to its main service in the most frequent incident, and in a worse one if there is one.
+pub(super) fn describe_harm(weakness: &Weakness, survey: &Survey) -> String {
+    let main = weakness.main();
+    let service = &main.impact.service;
+    let subject = if is_public(service, survey) { format!("{service} (public)") } else { service.clone() };
+    let incident = |finding: &Finding| match finding.chance {
+        chance if chance < CERTAIN_CHANCE => {
+            format!("{} (chance {})", survey.case_of(finding).title(), format_chance(chance))
+        }
+        _ => survey.case_of(finding).title(),
+    };
+    let mut text = format!("{} in {}", wording::impact(&subject, main, &main.impact), incident(main));
+    let same =
+        weakness.primary_findings(survey).filter(|it| it.impact.service == *service && it.run.case != main.run.case);
+    let longest = same.max_by(|a, b| a.impact.downtime_s.total_cmp(&b.impact.downtime_s));
+    if let Some(worse) =
+        longest.filter(|it| main.impact.harm == Harm::Outage && it.impact.downtime_s > 1.5 * main.impact.downtime_s)
+    {
+        let bound = if worse.impact.is_unfinished { "more than " } else { "" };
+        text += &format!(
+            ", and for {bound}{} in {}",
+            show_value(Unit::Seconds, worse.impact.downtime_s.round()),
+            incident(worse)
+        );
+    }
+    let graph = &survey.cluster.graph;
+    let limit = graph
+        .find(service)
+        .and_then(|index| graph.services()[index].limit)
+        .filter(|_| main.impact.harm == Harm::Outage);
+    text + &limit
+        .map_or_else(String::new, |limit| format!("; limit {}", show_value(Unit::Seconds, limit.as_secs_f64())))
+}
+
+fn is_addressed(
+    change: &Recommendation,
+    (weakness, described): (&Weakness, &data::Weakness),
+    survey: &Survey,
+    fixes: &Fixes,
+) -> bool {
+    described.with_changes != FixEffect::Unchanged
+        && fixes.changes_for(weakness, survey).iter().any(|it| std::ptr::eq(*it, change))
+}
+
+fn action(
+    change: &Recommendation,
+    (causes, all): (&[Cause<'_>], &Cause<'_>),
+    survey: &Survey,
+    fixes: &Fixes,
+) -> Action {
+    let members = |cause: &Cause<'_>| cause.iter().any(|member| is_addressed(change, *member, survey, fixes));
+    let is_remedy = |cause: &Cause<'_>| members(cause) && change.cause.name() == cause[0].1.cause;
+    // A change gets the credit for a weakness of another kind only if it is the remedy for none.
+    let mut helped: Vec<&Weakness> =
+        all.iter().filter(|it| is_addressed(change, **it, survey, fixes)).map(|it| it.0).collect();
+    let has_kind =
+        |it: &&Weakness| change.remedied_causes.iter().any(|kind| kind.name() == it.main().impact.cause.kind);
+    if helped.iter().any(has_kind) {
+        helped.retain(has_kind);
+    }
+    let mut services = Vec::from_iter(helped.iter().flat_map(|it| it.services(survey)).collect::<SortedSet<_>>());
+    services.compact_sort_by_key(|service| !is_public(service, survey));
+    let worst = |findings: Vec<&Finding>, survey: &Survey| {
+        let worst = findings.into_iter().max_by(|a, b| a.impact.downtime_s.total_cmp(&b.impact.downtime_s))?;
+        Some(format!("{} in {}", wording::harm(worst), survey.case_of(worst).title()))
+    };
+    let before = worst(helped.iter().flat_map(|it| it.primary_findings(survey)).collect(), survey);
+    let left = helped.iter().flat_map(|it| fixes.findings_left(it, survey)).collect();
+    let after = before.as_ref().zip(fixes.after.as_ref());
+    let problem = causes.iter().position(is_remedy).or_else(|| causes.iter().position(members));
+    Action {
+        weight: problem.map_or(Weight::Useful, Problem::weight_at),
+        protects: format_grouped_names(&services),
+        after: after.map(|(_, after)| worst(left, after).unwrap_or("gone".to_owned())).unwrap_or_default(),
+        before: before.unwrap_or_default(),
+        problem,
+        ..change.to_action()
+    }
+}
+
+/// Describes what the changes leave of a cause. Weaknesses that stay for the same reason share a sentence.
+fn remainders(cause: &Cause<'_>, survey: &Survey, fixes: &Fixes) -> Vec<(Topic, String)> {
+    let mut groups: Vec<(&str, Vec<&str>, String)> = Vec::new();
+    for (weakness, described) in cause.iter().filter(|_| !fixes.is_skipped) {
+        let (reason, own_text) = match described.with_changes {
+            FixEffect::Removed => continue,
+            FixEffect::Masked => ("harmless with the other changes, but still there", None),
+            FixEffect::Improved => ("the harm is smaller, but not gone", None),
+            FixEffect::Unchanged => {
+                let Obstacle { summary, text } = wording::obstacle(weakness, survey, fixes);
+                (summary, Some(text))
+            }
+        };
+        let own_text = own_text.unwrap_or_else(|| reason.to_owned());
+        match groups.iter_mut().find(|(known, ..)| *known == reason) {
+            Some((_, names, _)) => names.push(object(weakness)),
+            None => groups.push((reason, vec![object(weakness)], own_text)),
+        }
+    }
+    let describe = |(reason, names, own_text): (&str, Vec<&str>, String)| match names[..] {
+        [only] if cause.len() == 1 || own_text.contains(only) => (Topic::Left, own_text),
+        [only] => (Topic::Left, format!("{only}: {own_text}")),
+        _ => (Topic::Left, format!("{}: {reason}", format_grouped_names(&names))),
+    };
+    groups.into_iter().map(describe).collect()
+}
+
+/// Returns the services that the deciding weaknesses take down for too long, and how many of them are public.
+pub(super) fn services_down<'w>(weaknesses: &'w [Weakness], survey: &'w Survey) -> (SortedSet<&'w str>, usize) {
+    let findings = weaknesses.iter().filter(|it| it.decides).flat_map(|weakness| weakness.primary_findings(survey));
+    let down: SortedSet<&str> =
+        findings.filter(|it| it.impact.harm == Harm::Outage).map(|it| &it.impact.service[..]).collect();
+    let public = down.iter().filter(|service| is_public(service, survey)).count();
+    (down, public)
+}
+
+fn total_cost(fixes: &Fixes) -> (f64, bool) {
+    (fixes.changes.iter().map(|it| it.usd_a_month).sum(), fixes.changes.iter().any(|it| it.has_other_costs))
+}
+
+fn describe_result(after: &Survey, fixes: &Fixes) -> String {
+    let (down, public) = services_down(&fixes.remaining, after);
+    let result = match (down.len(), fixes.remaining.iter().filter(|it| it.decides).count()) {
+        (_, 0) => "a second audit finds no miss".to_owned(),
+        (0, count) => format!("a second audit still finds {}", wording::count_weaknesses(count)),
+        (count, _) if public == 0 => {
+            format!("{} (none public) can still be down for too long", counted(count, "service"))
+        }
+        (count, _) => format!("{} ({public} public) can still be down for too long", counted(count, "service")),
+    };
+    let (usd, has_other_costs) = total_cost(fixes);
+    format!("with {}, {}, {result}", counted(fixes.changes.len(), "change"), format_cost(usd, has_other_costs))
+}
+
+fn figures(weaknesses: &[Weakness], survey: &Survey, fixes: &Fixes) -> Vec<(String, String)> {
+    let (down, public) = services_down(weaknesses, survey);
+    let all = |is_public| survey.cluster.judged_services().filter(|(_, it)| it.is_public == is_public).count();
+    let mut figures = vec![
+        ("public services over their limit", format!("{public} of {}", all(true))),
+        ("other services over their limit", format!("{} of {}", down.len() - public, all(false))),
+    ];
+    if let Some(after) = &fixes.after {
+        let (usd, has_other_costs) = total_cost(fixes);
+        figures
+            .push(("over their limit after the changes", services_down(&fixes.remaining, after).0.len().to_string()));
+        let caption =
+            if has_other_costs { "a month, plus costs that are not simulated" } else { "a month for the changes" };
+        figures.push((caption, format!("{}{}", if usd >= 0.5 { "+" } else { "" }, Cell::usd(usd).text)));
+    }
+    figures.into_iter().map(|(caption, value)| (caption.to_owned(), value)).collect()
+}
+
+/// Returns the conclusion: what the deciding weaknesses do, or what was not found.
+pub(super) fn conclusion(
+    verdict: VerdictStatus,
+    rests_on_replicas: bool,
+    weaknesses: &[Weakness],
+    survey: &Survey,
+) -> Vec<String> {
+    let services = counted(survey.cluster.judged_services().filter(|(_, it)| it.limit.is_some()).count(), "service");
+    let exceptions = [
+        (survey.findings.iter().any(|it| it.accepted.is_some()), "what you accept"),
+        (
+            weaknesses.iter().any(|it| it.main().is_background && it.accepted.is_none()),
+            "background work in a subnet cut",
+        ),
+    ];
+    let exceptions: Vec<&str> = exceptions.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text).collect();
+    let apart =
+        if exceptions.is_empty() { String::new() } else { format!(", apart from {}", exceptions.join(" and ")) };
+    match verdict {
+        VerdictStatus::Missed => describe_misses(&services, weaknesses, survey),
+        VerdictStatus::Met => vec![format!("No single incident takes any of {services} over its limit{apart}")],
+        _ if rests_on_replicas => vec!["The verdict depends on replica counts that are not in the input".to_owned()],
+        _ => vec![format!("No weakness is likely among {services}, but some are not ruled out")],
+    }
+}
+
+fn describe_misses(services: &str, weaknesses: &[Weakness], survey: &Survey) -> Vec<String> {
+    let deciding = || weaknesses.iter().filter(|weakness| weakness.decides);
+    let findings = || deciding().flat_map(|weakness| weakness.primary_findings(survey));
+    let (down, public) = services_down(weaknesses, survey);
+    let public = if public == 0 { "none".to_owned() } else { public.to_string() };
+    let outages = format!("{} of {services} ({public} public) can be down for too long", down.len());
+    let mut sentences = Vec::from_iter((!down.is_empty()).then_some(outages));
+    let others = [
+        (Harm::BlockedOperation, "block a routine operation"),
+        (Harm::StrandedPods, "leave pods Pending indefinitely"),
+        (Harm::LostRequests, "lose requests in normal or routine operation"),
+        (Harm::Restarts, "make containers restart"),
+    ];
+    let others: Vec<(Harm, &str)> =
+        others.into_iter().filter(|(harm, _)| findings().any(|it| it.impact.harm == *harm)).collect();
+    if !others.is_empty() {
+        let has_other = |finding: &Finding| others.iter().any(|(harm, _)| finding.impact.harm == *harm);
+        let count = deciding().filter(|weakness| weakness.primary_findings(survey).any(has_other)).count();
+        let harms: Vec<&str> = others.iter().map(|(_, text)| *text).collect();
+        sentences.push(format!("{} can {}", wording::count_weaknesses(count), harms.join(", and ")));
+    }
+    let harmed: SortedSet<&String> = findings().map(|finding| &finding.impact.service).collect();
+    let all = survey.findings.iter().filter(|finding| harmed.contains(&&finding.impact.service));
+    let cases: SortedSet<usize> = all.map(|finding| finding.run.case).collect();
+    if let [only] = Vec::from_iter(cases)[..] {
+        let case = &survey.cluster.cases[only];
+        let happens =
+            if case.second.is_none() { format!(": {}", case.first.event.what_happens()) } else { String::new() };
+        sentences.push(format!("That happens only in {}{happens}", case.title()));
+    }
+    sentences
+}

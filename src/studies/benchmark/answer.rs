@@ -1,0 +1,85 @@
+//! Builds the short answer of `ekssim benchmark`: a row for every architecture, and an entry for each scenario in which
+//! one misses an objective.
+
+use reports::internal::answer::{Problem, Remark, ShortAnswer, Table, TableRow, Topic, Weight, capitalized};
+use reports::{Cell, Column, Row, StudyResult, VerdictStatus};
+use serde_json::json;
+use sim_kernel::internal::CompactSort;
+
+/// The last row of `result` must hold the prices.
+pub(super) fn build(result: &StudyResult) -> ShortAnswer {
+    let mut answer = ShortAnswer::new(None, result.sentences.first().map(|first| first.text.clone()));
+    let Some((prices, scenarios)) = result.rows.split_last() else { return answer };
+    // A pass in a scenario whose fault does not apply says nothing about the architecture.
+    let outcome = |row: &Row, column: usize| {
+        let cell = json!({ "row": row.name, "column": result.columns[column].name });
+        let is_spared = result.named["not_exposed"].as_array().is_some_and(|cells| cells.contains(&cell));
+        row.cells[column].outcome.filter(|outcome| !(is_spared && *outcome == VerdictStatus::Met))
+    };
+    let row = |(column, architecture): (usize, &Column)| {
+        let count = |verdicts: &[VerdictStatus]| {
+            scenarios
+                .iter()
+                .filter(|row| outcome(row, column).is_some_and(|it| verdicts.contains(&it)))
+                .count()
+                .to_string()
+        };
+        let cells = vec![
+            architecture.name.clone(),
+            count(&[VerdictStatus::Missed]),
+            count(&[VerdictStatus::Open, VerdictStatus::Unknown]),
+            count(&[VerdictStatus::Met]),
+            prices.cells[column].brief().to_owned(),
+        ];
+        // An architecture is never left out for a scenario.
+        TableRow::new(None, Weight::Essential, cells)
+    };
+    let rows = result.columns.iter().enumerate().map(row).collect();
+    answer.add_table(Table::new("architecture", &["architecture", "missed", "open", "met", "a month"], 1..5, rows));
+    let tally = |column: usize, verdict| scenarios.iter().filter(|row| outcome(row, column) == Some(verdict)).count();
+    let beats = |one: usize, other: usize| {
+        tally(one, VerdictStatus::Missed) < tally(other, VerdictStatus::Missed)
+            && tally(one, VerdictStatus::Met) > tally(other, VerdictStatus::Met)
+    };
+    let all = 0..result.columns.len();
+    let best = all.clone().find(|one| all.len() > 1 && all.clone().all(|other| other == *one || beats(*one, other)));
+    answer.conclusion.extend(best.map(|best| format!("The most scenarios are met with {}", result.columns[best].name)));
+    let has = |row: &Row, verdict| row.cells.iter().any(|cell| cell.outcome == Some(verdict));
+    let mut missed: Vec<&Row> = scenarios.iter().filter(|row| has(row, VerdictStatus::Missed)).collect();
+    missed.compact_sort_by_key(|row| !has(row, VerdictStatus::Met));
+    for (index, row) in missed.into_iter().enumerate() {
+        answer.problems.push(problem(row, &result.columns));
+        let mut cells = row.cells.iter().zip(&result.columns);
+        let fix = cells.find_map(|(cell, column)| Some(format!("For {}: {}", column.name, cell.fix.as_ref()?)));
+        answer.remarks.extend(fix.map(|text| Remark {
+            topic: Topic::Fix,
+            text,
+            weight: Weight::Important,
+            problem: Some(index),
+        }));
+    }
+    answer
+}
+
+/// Gives the value of each architecture that misses the objective, and that of the first one that meets it.
+fn problem(row: &Row, architectures: &[Column]) -> Problem {
+    let with = |verdict| row.cells.iter().zip(architectures).filter(move |(cell, _)| cell.outcome == Some(verdict));
+    let first = with(VerdictStatus::Missed).next().map(|(cell, _)| cell);
+    let target =
+        |cell: &Cell| Some(format!("{} {}", Column::of_measure(cell.measure.as_ref()?).heading, cell.wanted.as_ref()?));
+    let value = |(cell, architecture): (&Cell, &Column)| match target(cell) {
+        own if own == first.and_then(target) => format!("{} {}", architecture.name, cell.brief()),
+        own => format!("{} {} ({})", architecture.name, cell.brief(), own.unwrap_or_default()),
+    };
+    let misses: Vec<String> = with(VerdictStatus::Missed).map(value).collect();
+    let passing = with(VerdictStatus::Met).find(|(cell, _)| target(cell) == first.and_then(target));
+    Problem {
+        title: capitalized(&row.name),
+        source: first.and_then(target).unwrap_or_default(),
+        harm: format!(
+            "Missed: {}{}",
+            misses.join(", "),
+            passing.map_or_else(String::new, |it| format!(". Met: {}", value(it)))
+        ),
+    }
+}

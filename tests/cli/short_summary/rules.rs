@@ -1,0 +1,147 @@
+//! Renders every study on a small and on a large cluster, at 80 and 100 columns, and checks the rules of a first screen.
+
+use crate::support::TestDir;
+use reports::{StudyResult, Style};
+use serde_json::Value;
+use std::path::Path;
+
+const CLUSTER: &str = "
+apiVersion: eksctl.io/v1alpha5
+kind: ClusterConfig
+metadata: { name: rules, region: eu-west-1, version: '1.35' }
+availabilityZones: [eu-west-1a, eu-west-1b, eu-west-1c]
+vpc: { nat: { gateway: HighlyAvailable } }
+managedNodeGroups: [{ name: general, instanceType: m5.large, desiredCapacity: 6, minSize: 3, maxSize: 9 }]
+";
+const NAMESPACE: &str = "customer-notification-platform";
+const FILES: &str = "-f cluster.yaml -f apps.yaml";
+
+/// The names differ only in their middle, where a shortened name would lose the difference.
+fn name(number: usize) -> String {
+    format!("delivery-receipts-{number:02}-api-for-burst-traffic")
+}
+
+/// Writes `count` services with one replica each. Only the last one is public.
+fn cluster_with_services(count: usize) -> TestDir {
+    cluster_with_public_services(count, 1)
+}
+
+fn cluster_with_public_services(count: usize, public: usize) -> TestDir {
+    let service = |number: usize| {
+        let (name, kind) = (name(number), if number + public >= count { "LoadBalancer" } else { "ClusterIP" });
+        format!(
+            "apiVersion: apps/v1\nkind: Deployment\nmetadata: {{ name: {name}, namespace: {NAMESPACE} }}\nspec:\n  \
+             replicas: 1\n  selector: {{ matchLabels: {{ app: {name} }} }}\n  template:\n    metadata: {{ labels: {{ app: \
+             {name} }} }}\n    spec: {{ containers: [{{ name: app, image: app, resources: {{ requests: {{ cpu: 100m, \
+             memory: 128Mi }} }} }}] }}\n---\napiVersion: v1\nkind: Service\nmetadata: {{ name: {name}, namespace: \
+             {NAMESPACE} }}\nspec: {{ type: {kind}, selector: {{ app: {name} }}, ports: [{{ port: 80 }}] }}\n"
+        )
+    };
+    let dir = TestDir::new();
+    dir.write("cluster.yaml", CLUSTER);
+    dir.write("larger.yaml", &CLUSTER.replace("m5.large", "m5.xlarge"));
+    dir.write("apps.yaml", &(0..count).map(service).collect::<Vec<_>>().join("---\n"));
+    dir
+}
+
+/// Runs a command, checks its screens, and returns its stored answer and the words of its screen.
+fn checked_answer(dir: &TestDir, command: &str) -> (Value, String) {
+    let (code, printed, errors) = dir.run(&format!("{command} --brief --out out"));
+    assert!(matches!(code, 0 | 99), "{command}: {errors}");
+    let result = StudyResult::from_json(&dir.read("out/result.json")).expect("a result");
+    let screens = [80, 100].map(|width| {
+        let screen = result.view().to_brief(Style { colour: false, width }, Some(Path::new("out/report.html")));
+        assert!(screen.lines().count() <= 25 && screen.split_whitespace().count() <= 180, "{command}:\n{screen}");
+        assert!(screen.lines().all(|line| line.chars().count() <= width), "{command}:\n{screen}");
+        screen
+    });
+    assert_eq!(printed, screens[1], "{command}");
+    let (answer, words) = (result.named["short_answer"].clone(), Vec::from_iter(printed.split_whitespace()));
+    let is_number = |word: &str| word.parse::<u32>().is_ok();
+    let has_odds = words.windows(3).any(|it| {
+        is_number(it[0]) && it[1] == "in" && is_number(it[2].trim_end_matches([',', '.', ')'])) && it[0] == "1"
+    });
+    assert!(!printed.contains('…') && !has_odds, "{printed}");
+    let is_cut = |word: &&&str| word.contains("receipts-") && !word.contains("-api-for-burst-traffic");
+    assert_eq!(words.iter().find(is_cut), None, "{printed}");
+    assert!(
+        printed.contains("\nNext     ") && printed.starts_with("MET") == printed.contains("\nScope    Not covered: "),
+        "{printed}"
+    );
+    let conclusion = answer["conclusion"].as_array().expect("sentences").iter().filter_map(Value::as_str);
+    assert!(conclusion.flat_map(|it| it.split(". ")).all(|it| it.split(' ').count() <= 30), "{printed}");
+    (answer, words.join(" "))
+}
+
+fn check_every_study(dir: &TestDir) {
+    for command in [
+        "run zone-outage --replications 6 --sensitivity off",
+        "run rollout --replications 2 --sensitivity off",
+        "advise zone-outage --replications 2",
+        "size zone-outage --nodes 3..6 --replications 2",
+        "sweep zone-outage nodes=3,6 --replications 2",
+        "compare zone-outage --try network.nat=Single --replications 2",
+        "headroom",
+        "availability --target 99.9% --replications 2",
+        "calibrate zone-outage 9m --replications 2",
+    ] {
+        let (answer, _) = checked_answer(dir, &format!("{command} {FILES}"));
+        assert!(answer["next_command"].as_str().is_none_or(|next| next.contains(FILES)), "{command}: {answer}");
+    }
+    checked_answer(dir, "diff cluster.yaml larger.yaml -f apps.yaml --scenario zone-outage --replications 2");
+}
+
+#[test]
+fn every_study_of_a_small_cluster_follows_the_rules() {
+    check_every_study(&cluster_with_services(2));
+}
+
+#[test]
+fn every_study_of_a_large_cluster_follows_the_rules() {
+    check_every_study(&cluster_with_services(24));
+}
+
+#[test]
+fn audit_has_one_entry_for_a_cause_and_leads_with_the_public_service() {
+    for count in [2, 12] {
+        let dir = cluster_with_services(count);
+        let (answer, screen) = checked_answer(&dir, &format!("audit {FILES} --replications 6"));
+        let problems = answer["problems"].as_array().expect("problems");
+        let is_single_replica =
+            |problem: &&Value| problem["title"].to_string().to_lowercase().contains("single replica");
+        assert_eq!(problems.iter().filter(is_single_replica).count(), 1, "{screen}");
+        assert!(screen.contains(&format!("{NAMESPACE}/{} (public) can go down", name(count - 1))), "{screen}");
+        assert!(screen.contains("Fix Run 2 replicas of ") && screen.contains("After With "), "{screen}");
+    }
+}
+
+#[test]
+fn next_commands_lead_from_a_miss_to_its_patch() {
+    let dir = cluster_with_services(2);
+    let mut command = format!("run zone-outage {FILES} --replications 6 --sensitivity off");
+    for expected in [format!("ekssim advise zone-outage {FILES} --patch fix/"), "cat fix/README.md".to_owned()] {
+        assert_eq!(checked_answer(&dir, &command).0["next_command"], expected);
+        command = expected.replace("ekssim ", "");
+    }
+    assert!(dir.read("fix/README.md").contains(&name(1)));
+}
+
+#[test]
+fn name_of_a_remedy_lists_every_workload() {
+    let dir = cluster_with_public_services(12, 12);
+    checked_answer(&dir, &format!("advise zone-outage {FILES} --replications 2"));
+    let result: Value = serde_json::from_str(&dir.read("out/result.json")).expect("JSON");
+    let remedy = &result["remedies"][0];
+    let objects = remedy["objects"].as_array().expect("objects");
+    let is_named =
+        |object: &Value| remedy["name"].as_str().zip(object.as_str()).is_some_and(|(it, name)| it.contains(name));
+    assert!(objects.len() > 8 && objects.iter().all(is_named), "{remedy}");
+}
+
+#[test]
+fn benchmark_shows_every_architecture() {
+    let architectures = ["three-zones", "single-nat", "karpenter", "cluster.yaml", "larger.yaml"];
+    let (_, screen) =
+        checked_answer(&cluster_with_services(2), &format!("benchmark {} --replications 1", architectures.join(" ")));
+    assert!(architectures.iter().all(|it| screen.contains(&format!(" {} ", it.trim_end_matches(".yaml")))), "{screen}");
+}
