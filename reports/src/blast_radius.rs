@@ -11,7 +11,7 @@ mod table;
 
 pub use impacts::Impacts;
 pub use limits::{LimitResults, ServiceResult};
-pub(crate) use table::{CAUSE_HEADING, TextTable, format_outage_duration};
+pub(crate) use table::{CAUSE_HEADING, format_outage_duration};
 
 use crate::diagnosis::{Diagnosis, outage_cause};
 use impacts::{AffectedRuns, OutageTotals};

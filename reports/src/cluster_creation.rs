@@ -77,7 +77,6 @@ fn title_lines(plan: &Plan, seed: u64, first: &CreationRun, style: Style) -> Vec
 fn timeline_lines(record: &CreationRecord, style: Style) -> Vec<String> {
     let mut table = Table::new(&[Align::Right, Align::Right, Align::Right, Align::Left]);
     table.set_header(["Start", "End", "Took", "What"].map(str::to_owned).to_vec());
-    table.enable_wrapping(3);
     for task in record.tasks.iter().filter(|task| task.begun.is_some()) {
         let tone = if task.state == "failed" { Tone::Bad } else { Tone::Strong };
         let description = match task.state.as_str() {
@@ -206,7 +205,6 @@ fn duration_statistics_lines(creations: &[CreationRun], style: Style) -> Vec<Str
     let head = format!("{} cluster creations, {failed} failed", creations.len());
     let mut table = Table::new(&[Align::Right, Align::Right, Align::Right, Align::Left]);
     table.set_header(["Shortest", "Median", "Longest", "What"].map(str::to_owned).to_vec());
-    table.enable_wrapping(3);
     let tasks = creations[0].record.tasks.len();
     for task in 0..tasks {
         let duration_in = |run: &CreationRun| run.record.tasks.get(task).and_then(task_duration);

@@ -3,13 +3,11 @@
 use crate::Report;
 use crate::numbers::{MISSING_VALUE, show, significant};
 use crate::summary::count_with_noun;
+use crate::table::TextTable;
 use crate::text::harmless;
 use sim_eks::Plan;
 use sim_eks::record::{CpuRecord, NodeLoad, WorkloadLoad};
 use sim_study::Unit;
-
-/// The headings and rows of a table.
-pub(crate) type HeadingsAndRows = (Vec<String>, Vec<Vec<String>>);
 
 /// A function that checks a run for one kind of problem, and returns the warning text if it finds the problem.
 type WarningCheck<'f> = &'f dyn Fn(&CpuRecord) -> Option<String>;
@@ -257,7 +255,7 @@ pub(crate) fn cpu_and_bandwidth_warnings(
 }
 
 /// Returns the table of the busiest nodes.
-pub(crate) fn node_cpu_table(cpu: &CpuRecord, max_rows: usize) -> HeadingsAndRows {
+pub(crate) fn node_cpu_table(cpu: &CpuRecord, max_rows: usize) -> TextTable {
     let title = format!(
         "CPU of {} of {} (one run)",
         cpu.nodes.len().min(max_rows),
@@ -274,11 +272,11 @@ pub(crate) fn node_cpu_table(cpu: &CpuRecord, max_rows: usize) -> HeadingsAndRow
             describe_consumers(node),
         ]
     });
-    (headings.map(str::to_owned).into(), rows.collect())
+    TextTable::of_numbers(headings, rows.collect()).with_text_in(&["used by"])
 }
 
 /// Returns the table of per-pod CPU usage for the busiest workloads.
-pub(crate) fn pod_cpu_table(cpu: &CpuRecord, max_rows: usize) -> HeadingsAndRows {
+pub(crate) fn pod_cpu_table(cpu: &CpuRecord, max_rows: usize) -> TextTable {
     let headings = ["CPU per pod", "request", "limit", "mean", "busiest", "its traffic", "throttled", "starved"];
     let rows = cpu.workloads.iter().take(max_rows).map(|workload| {
         let busiest = workload.pods.first();
@@ -300,5 +298,5 @@ pub(crate) fn pod_cpu_table(cpu: &CpuRecord, max_rows: usize) -> HeadingsAndRows
             format_percent(workload.starved),
         ]
     });
-    (headings.map(str::to_owned).into(), rows.collect())
+    TextTable::of_numbers(headings, rows.collect())
 }

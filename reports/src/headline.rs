@@ -16,12 +16,12 @@ pub(crate) use explanation::run_explaining_verdict;
 pub use fix::set_flags;
 pub(crate) use fix::untested_fix;
 
-use crate::numbers::{format_compact_estimate, show};
+use crate::numbers::format_estimate;
 use crate::scope::Scope;
 use crate::short_answer::ShortAnswer;
 use crate::{Judgement, Report, Sentence, VerdictStatus, summary, verdict};
 use sim_eks::record::SERVICES_OVER_LIMIT;
-use sim_study::{Estimate, Objective, Unit};
+use sim_study::Objective;
 
 impl Report {
     /// Returns the overall verdict, or `None` without objectives. It is that of [`crate::verdict()`], except that MET
@@ -160,20 +160,5 @@ pub(crate) fn metric_display_name(metric: &str) -> String {
         "cost.total" => "cost of the run".to_owned(),
         "cost.month.total" => "monthly cost".to_owned(),
         _ => summary::metric_heading(metric),
-    }
-}
-
-/// Formats an estimate. The confidence interval is omitted if all runs have the same value.
-fn format_estimate(estimate: &Estimate) -> String {
-    format_compact_estimate(estimate)
-}
-
-/// Formats a change in the monthly cost.
-fn format_cost_change(usd: f64) -> String {
-    let amount = show(Unit::Count, usd.abs().round());
-    match usd {
-        usd if usd.abs() < 0.5 => "at no extra cost".to_owned(),
-        usd if usd > 0.0 => format!("for {amount} USD a month more"),
-        _ => format!("for {amount} USD a month less"),
     }
 }

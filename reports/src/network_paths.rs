@@ -137,7 +137,6 @@ fn render_snapshot(plan: &Plan, moment: &PathsAt, style: Style) -> Vec<String> {
     }
     let mut table = Table::new(&[Align::Left, Align::Left, Align::Left, Align::Left, Align::Left, Align::Right]);
     table.set_header(["From", "To", "IP", "State", "Reachable", "Round trip"].map(str::to_owned).to_vec());
-    table.enable_wrapping(1);
     for row in &rows {
         let state = if row.path.open { (Tone::Good, "open") } else { (Tone::Bad, "closed") };
         let reachable = row.path.addresses.map(|(all, open)| format!("{open} of {all}")).unwrap_or_default();

@@ -32,7 +32,7 @@ pub fn show_estimate(estimate: &Estimate) -> String {
 }
 
 /// Like [`show_estimate`], but omits the `±0` if all runs have the same value.
-pub(crate) fn format_compact_estimate(estimate: &Estimate) -> String {
+pub(crate) fn format_estimate(estimate: &Estimate) -> String {
     estimate_text(estimate, false)
 }
 
@@ -116,15 +116,6 @@ fn format_with_range(unit: Unit, mean: f64, [low, high]: [f64; 2]) -> String {
         _ => significant(value * factor, 2),
     };
     format!("{}{suffix} [{}–{}]", short(mean), short(low), short(high))
-}
-
-/// Removes the minimum and maximum in square brackets from a formatted value, so that the value fits a narrow column.
-pub(crate) fn without_range(shown: &str) -> String {
-    let parts = shown.split_once(" [").and_then(|(number, rest)| Some((number, rest.split_once(']')?)));
-    match parts.filter(|(_, (range, _))| range.contains('–')) {
-        Some((number, (_, mark))) => format!("{number}{mark}"),
-        None => shown.to_owned(),
-    }
 }
 
 /// Formats a value and its confidence interval as two strings, such as `5m25s` and `(4m50s to 6m01s)`. A narrower

@@ -131,11 +131,12 @@ fn describe_clusters(plans: &[&Plan], workloads: usize, uses_examples: bool) -> 
         let cluster = &plan.cluster;
         let pools = cluster.node_groups.iter().filter(|group| group.pool.is_some()).count() as u64;
         let pools = if pools > 0 { format!(" and {}", count_with_noun(pools, "NodePool")) } else { String::new() };
+        let scaling = if plan.autoscaler.is_some() && pools.is_empty() { " before autoscaling" } else { "" };
         [
-            format!("Cluster {}", cluster.name),
+            if cluster.name == "cluster" { "Cluster".to_owned() } else { format!("Cluster {}", cluster.name) },
             cluster.region.clone(),
             format!("Kubernetes {}.{}", cluster.version.major, cluster.version.minor),
-            count_with_noun(cluster.nodes().into(), "node") + &pools,
+            count_with_noun(cluster.nodes().into(), "node") + &pools + scaling,
         ]
     };
     let all: Vec<[String; 4]> = plans.iter().map(|plan| facts(plan)).collect();

@@ -1,9 +1,4 @@
-//! Text helpers for sentences: capitalization, punctuation, and the shortening of names in detailed tables.
-
-use crate::text::{truncate, width};
-
-/// The minimum width of a shortened namespace, including the ellipsis.
-const NAMESPACE_WIDTH_MIN: usize = 4;
+//! Capitalizes and punctuates sentences.
 
 /// Words that are capitalized at the start of a sentence. Any other word may be a name, whose case must not change.
 const CAPITALIZABLE_WORDS: &str = "a add after all already also an another apart application as at because before both calls \
@@ -50,34 +45,6 @@ pub fn capitalized(text: &str) -> String {
     letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
 }
 
-/// Shortens `text` to `columns` by replacing its middle with an ellipsis. The end is kept, because generated names
-/// often differ only in their last characters. In `namespace/name`, the namespace is shortened first.
-pub(crate) fn elide_middle(text: &str, columns: usize) -> String {
-    if width(text) <= columns {
-        return text.to_owned();
-    }
-    // In a weakness such as `single-replica:shop/web`, the kind matters more than the namespace.
-    if let Some((kind, object)) = text.split_once(':').filter(|_| !text.contains(' '))
-        && let Some((_, name)) = object.split_once('/')
-        && let Some(left) = columns.checked_sub(width(kind) + ":…/".chars().count()).filter(|left| *left >= columns / 3)
-    {
-        return format!("{kind}:…/{}", elide_middle(name, left));
-    }
-    if let Some((namespace, name)) = text.split_once('/').filter(|_| !text.contains(' '))
-        && let Some(left) = columns.checked_sub(width(name) + 1).filter(|left| *left >= NAMESPACE_WIDTH_MIN)
-    {
-        return format!("{}/{name}", truncate(namespace, left));
-    }
-    let end = suffix_within_width(text, columns / 3);
-    truncate(text, columns - width(end)) + end
-}
-
-/// Returns the longest suffix of `text` that fits in `columns`.
-fn suffix_within_width(text: &str, columns: usize) -> &str {
-    let ends = text.char_indices().rev().map(|(at, _)| &text[at..]);
-    ends.take_while(|end| width(end) <= columns).last().unwrap_or_default()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -87,14 +54,5 @@ mod tests {
         assert_eq!(format_sentence("the zone is down"), "The zone is down.");
         assert_eq!(format_sentence("web has one replica"), "web has one replica.");
         assert_eq!(format_sentence("then pass --set a.b=1"), "then pass --set a.b=1");
-    }
-
-    #[test]
-    fn long_names_keep_both_ends() {
-        assert_eq!(elide_middle("payments-gateway-canary-7", 12), "payment…ry-7");
-        assert_eq!(elide_middle("notification/email-send", 16), "noti…/email-send");
-        assert_eq!(elide_middle("notification/email-send", 12), "notific…send");
-        assert_eq!(elide_middle("quorum:notification/email-send", 20), "quorum:…/email-send");
-        assert_eq!(elide_middle("東京東京東京東京", 9), "東京東…京");
     }
 }

@@ -1,6 +1,7 @@
 //! Helpers that all report formats share. They describe the run, name the metrics, find the control plane placement
 //! with the worst results, and select the major events of a timeline.
 
+use crate::table::TextTable;
 use crate::text::harmless;
 use crate::{Report, RunResults, numbers};
 use sim_eks::measures::{self, MetricVisibility};
@@ -138,13 +139,10 @@ pub const CLIENT_CLASS_METRICS: [(&str, &str); 4] = [
     ("api.outage.", "longest outage"),
 ];
 
-/// A row of the client table: the client's name, and an estimate for each of [`CLIENT_CLASS_METRICS`].
-pub type ClientRow<'a> = (String, [Option<&'a Estimate>; CLIENT_CLASS_METRICS.len()]);
-
-/// Returns the rows of the API client table. Each kind of client that has data, such as kubelets, gets a row. If the
+/// Returns the table of API clients. Each kind of client that has data, such as kubelets, gets a row. If the
 /// plan has several API load generators (`Plan::workloads`), each of them also gets a row. The last row covers all
 /// clients together.
-pub fn client_rows<'a>(plan: &Plan, estimates: &'a [Estimate]) -> Vec<ClientRow<'a>> {
+pub(crate) fn client_table(plan: &Plan, estimates: &[Estimate], title: &str) -> TextTable {
     let mut classes: Vec<&str> = Vec::new();
     for estimate in estimates.iter().filter(|estimate| estimate.mean.is_some()) {
         let class = CLIENT_CLASS_METRICS.iter().find_map(|(family, _)| estimate.name.strip_prefix(family));
@@ -156,7 +154,7 @@ pub fn client_rows<'a>(plan: &Plan, estimates: &'a [Estimate]) -> Vec<ClientRow<
         let estimate_for = |(family, _)| find_estimate(estimates, format!("{family}{class}").trim_end_matches('.'));
         (client_class_display_name(class), CLIENT_CLASS_METRICS.map(estimate_for))
     };
-    let mut rows: Vec<ClientRow<'_>> = classes.iter().map(|class| class_row(class)).collect();
+    let mut rows: Vec<_> = classes.iter().map(|class| class_row(class)).collect();
     for workload in plan.workloads.iter().filter(|_| plan.workloads.len() > 1) {
         let estimate_for = |suffix| find_estimate(estimates, &format!("client.{}.{suffix}", workload.name));
         rows.push((
@@ -168,7 +166,9 @@ pub fn client_rows<'a>(plan: &Plan, estimates: &'a [Estimate]) -> Vec<ClientRow<
     if !classes.is_empty() && all.1.iter().any(Option::is_some) {
         rows.push(all);
     }
-    rows
+    let cell = |it: Option<&Estimate>| it.map_or_else(|| numbers::MISSING_VALUE.to_owned(), numbers::show_estimate);
+    let rows = rows.into_iter().map(|(name, values)| [name].into_iter().chain(values.map(cell)).collect());
+    TextTable::of_numbers([title].into_iter().chain(CLIENT_CLASS_METRICS.map(|(_, heading)| heading)), rows.collect())
 }
 
 /// Returns the display name of a kind of API client, such as `kubelet`. An empty `class` stands for all clients.

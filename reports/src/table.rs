@@ -1,9 +1,8 @@
 //! Terminal tables and text styles.
 
 use crate::Style;
-use crate::numbers::without_range;
-use crate::sentence_format::elide_middle;
-use crate::text::{truncate, width, wrap, wrap_breaking_words};
+use crate::text::{width, wrap, wrap_breaking_words};
+use serde::Serialize;
 
 /// The emphasis or color of a piece of text.
 #[derive(Clone, Copy)]
@@ -39,7 +38,7 @@ impl Tone {
 }
 
 /// The alignment of a column.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 pub enum Align {
     /// Left-aligned, for text.
     Left,
@@ -47,51 +46,65 @@ pub enum Align {
     Right,
 }
 
-/// A table with aligned columns.
+/// A table of strings that are safe to print, for a terminal or a page.
+#[derive(Default, Serialize)]
+pub(crate) struct TextTable {
+    /// Each column heading, and whether the column holds text rather than numbers.
+    pub headings: Vec<(String, bool)>,
+    pub rows: Vec<Vec<String>>,
+}
+
+impl TextTable {
+    /// Creates a table whose first column names the rows, and whose other columns hold numbers.
+    pub fn of_numbers(headings: impl IntoIterator<Item = impl Into<String>>, rows: Vec<Vec<String>>) -> TextTable {
+        TextTable { headings: headings.into_iter().enumerate().map(|(at, it)| (it.into(), at == 0)).collect(), rows }
+    }
+
+    /// Marks the columns with these headings as text.
+    pub fn with_text_in(mut self, headings: &[&str]) -> TextTable {
+        self.headings.iter_mut().for_each(|(heading, is_text)| *is_text |= headings.contains(&heading.as_str()));
+        self
+    }
+
+    pub fn to_table(&self) -> Table {
+        let alignments = self.headings.iter().map(|(_, is_text)| if *is_text { Align::Left } else { Align::Right });
+        let mut table = Table::new(&alignments.collect::<Vec<_>>());
+        table.set_header(self.headings.iter().map(|(heading, _)| heading.clone()).collect());
+        self.rows.iter().for_each(|row| table.add_row(row.iter().map(|text| (Tone::Plain, text.clone())).collect()));
+        table
+    }
+}
+
+/// A table with aligned columns. Nothing is cut: a cell that is too wide continues on the next line.
 pub struct Table {
     alignments: Vec<Align>,
     rows: Vec<Vec<(Tone, String)>>,
     has_header: bool,
-    wrapping_columns: Vec<usize>,
-    /// The indices of the wrapping columns in which words are never truncated.
-    untruncated_columns: Vec<usize>,
+    /// Whether the header is dim, is indented like the rows, and folds to about two lines at most.
+    has_quiet_header: bool,
 }
 
-/// The indent of rows, in characters. The header is not indented.
-const INDENT: usize = 2;
-/// The gap between two cells, in characters.
+/// The gap before each column, in characters.
 const GAP: usize = 2;
+/// The width below which a text is wrapped only as a last resort, and to which a heading may widen a column of numbers.
+const TEXT_WIDTH_MIN: usize = 16;
 
 impl Table {
     /// Creates an empty table with one column for each of `alignments`.
     pub fn new(alignments: &[Align]) -> Table {
-        Table {
-            alignments: alignments.to_vec(),
-            rows: Vec::new(),
-            has_header: false,
-            wrapping_columns: Vec::new(),
-            untruncated_columns: Vec::new(),
-        }
+        Table { alignments: alignments.to_vec(), rows: Vec::new(), has_header: false, has_quiet_header: false }
     }
 
-    /// Enables line wrapping for a column.
-    pub fn enable_wrapping(&mut self, column: usize) {
-        self.wrapping_columns.push(column);
-    }
-
-    /// Enables line wrapping for a column whose long words, such as Terraform resource addresses, must not be
-    /// truncated. If the table is too wide, other columns shrink first. A word that still does not fit continues on the
-    /// next line.
-    pub(crate) fn enable_wrapping_without_truncation(&mut self, column: usize) {
-        self.enable_wrapping(column);
-        self.untruncated_columns.push(column);
-    }
-
-    /// Adds the header, and enables line wrapping for the first column. Call this method before adding any row.
+    /// Adds the header, whose first cell is the title of the table. Call this method before adding any row.
     pub fn set_header(&mut self, cells: Vec<String>) {
         self.has_header = true;
-        self.wrapping_columns.push(0);
         self.rows.push(cells.into_iter().map(|cell| (Tone::Strong, cell)).collect());
+    }
+
+    /// Adds a header that draws less attention than the rows. Call this method before adding any row.
+    pub fn set_quiet_header(&mut self, cells: Vec<String>) {
+        (self.has_header, self.has_quiet_header) = (true, true);
+        self.rows.push(cells.into_iter().map(|cell| (Tone::Dim, cell)).collect());
     }
 
     /// Adds a row, with a cell for each column. A cell may have several lines.
@@ -99,8 +112,12 @@ impl Table {
         self.rows.push(cells);
     }
 
-    /// Renders the table as lines without trailing spaces. Long text wraps in the header and in the columns that were
-    /// passed to `enable_wrapping`. Elsewhere, long text is truncated.
+    /// Returns whether the table fits in `columns` without a wrapped number, a broken word or a very narrow text.
+    pub fn fits(&self, columns: usize) -> bool {
+        (0..self.alignments.len()).map(|column| GAP + self.width_steps(column)[1]).sum::<usize>() <= columns
+    }
+
+    /// Renders the table as lines without trailing spaces.
     pub fn lines(&self, style: Style) -> Vec<String> {
         self.rows(style).into_iter().flatten().collect()
     }
@@ -113,95 +130,83 @@ impl Table {
     }
 
     fn render_row(&self, row: &[(Tone, String)], is_header: bool, widths: &[usize], colour: bool) -> Vec<String> {
-        let indent = if is_header { 0 } else { INDENT };
-        let available = |column: usize| if column == 0 { widths[0] + INDENT - indent } else { widths[column] };
-        let parts = |(column, (_, cell)): (usize, &(Tone, String))| match is_header
-            || self.wrapping_columns.contains(&column)
-        {
-            true if !is_header && self.untruncated_columns.contains(&column) => {
-                cell.lines().flat_map(|line| wrap_breaking_words(line, available(column))).collect()
-            }
-            true => cell.lines().flat_map(|line| wrap(line, available(column))).collect(),
-            false => cell.split('\n').map(str::to_owned).collect(),
+        let outdent = |column: usize| if is_header { self.heading_outdent(column) } else { 0 };
+        let wrap_line = |line: &str, columns: usize| match width(line) <= columns {
+            true => vec![line.to_owned()],
+            false => wrap_breaking_words(line, columns),
+        };
+        let parts = |(column, (_, cell)): (usize, &(Tone, String))| {
+            cell.lines().flat_map(|line| wrap_line(line, widths[column] + outdent(column))).collect()
         };
         let cells: Vec<Vec<String>> = row.iter().enumerate().map(parts).collect();
         let height = cells.iter().map(Vec::len).max().unwrap_or(0);
         let line = |part: usize| {
-            let mut line = " ".repeat(indent);
+            let mut line = String::new();
             for (column, cell) in cells.iter().enumerate() {
-                // Align multi-line headings at the bottom.
+                // The lines of the headings end on the same line.
                 let at = if is_header { (part + cell.len()).checked_sub(height) } else { Some(part) };
                 let text = at.and_then(|at| cell.get(at)).map_or("", String::as_str);
-                line.push_str(&self.render_cell(text, row[column].0, column, available(column), colour));
+                let padding = " ".repeat((widths[column] + outdent(column)).saturating_sub(width(text)));
+                let text = row[column].0.paint(text, colour && !text.is_empty());
+                line += &" ".repeat(GAP - outdent(column));
+                line += &if self.alignments[column] == Align::Left { text + &padding } else { padding + &text };
             }
             line.trim_end().to_owned()
         };
         (0..height).map(line).collect()
     }
 
-    fn render_cell(&self, text: &str, tone: Tone, column: usize, available: usize, colour: bool) -> String {
-        let text = match width(text) > available {
-            // Objects of one namespace differ only in the end of their names.
-            true if column == 0 && text.contains('/') && !text.contains(' ') => elide_middle(text, available),
-            true => truncate(&without_range(text), available),
-            false => text.to_owned(),
-        };
-        let pad = " ".repeat(available.saturating_sub(width(&text)));
-        let shown = if text.is_empty() { text } else { tone.paint(&text, colour) };
-        let gap = " ".repeat(GAP);
-        match self.alignments[column] {
-            Align::Left => format!("{shown}{pad}{gap}"),
-            Align::Right => format!("{pad}{shown}{gap}"),
-        }
+    fn heading_outdent(&self, column: usize) -> usize {
+        if column == 0 && !self.has_quiet_header { GAP } else { 0 }
     }
 
-    /// Returns the width of each table column for a terminal that is `terminal_width` characters wide. If the table is too
-    /// wide, each heading is first wrapped to the width of its longest word. Next, the widest column that allows
-    /// wrapping is narrowed. Finally, the widest of all columns is narrowed.
-    fn column_widths(&self, terminal_width: usize) -> Vec<usize> {
-        let available = terminal_width.saturating_sub(INDENT + GAP * self.alignments.len().saturating_sub(1));
-        let mut widths = self.unwrapped_column_widths(max_line_width);
-        if widths.iter().sum::<usize>() > available {
-            widths = self.unwrapped_column_widths(|heading| heading.split_whitespace().map(width).max().unwrap_or(0));
-        }
-        let whole_words: Vec<usize> =
-            (0..widths.len()).map(|column| self.longest_untruncated_word_width(column)).collect();
-        while widths.iter().sum::<usize>() > available {
-            let columns = || widths.iter().copied().enumerate().map(|(column, width)| (width, column));
-            let wraps = columns().filter(|(width, column)| *width > 14 && self.wrapping_columns.contains(column));
-            let wraps = wraps.max_by_key(|&(width, column)| (width > whole_words[column], width, column));
-            match wraps.or_else(|| columns().max().filter(|(width, _)| *width > 8)) {
-                Some((_, widest)) => widths[widest] -= 1,
-                None => break,
-            }
-        }
-        widths
-    }
-
-    /// Returns the width of the longest word in a column. Returns 0 for a column that is not in `untruncated_columns`.
-    fn longest_untruncated_word_width(&self, column: usize) -> usize {
-        let cells =
-            self.rows.iter().filter(|_| self.untruncated_columns.contains(&column)).filter_map(|row| row.get(column));
-        cells.flat_map(|(_, cell)| cell.split_whitespace()).map(width).max().unwrap_or(0)
-    }
-
-    /// Returns the width that each column needs without wrapping its cells. `heading_width` measures the headings.
-    fn unwrapped_column_widths(&self, heading_width: impl Fn(&str) -> usize) -> Vec<usize> {
-        let mut widths = vec![0; self.alignments.len()];
-        for (n, row) in self.rows.iter().enumerate() {
-            for (column, (_, cell)) in row.iter().enumerate() {
-                let natural = match self.has_header && n == 0 {
-                    true if column == 0 => heading_width(cell).saturating_sub(INDENT),
-                    true => heading_width(cell),
-                    false => max_line_width(cell),
+    /// Narrows the columns until the table fits in `available` characters, through each of their steps in turn.
+    fn column_widths(&self, available: usize) -> Vec<usize> {
+        let steps: Vec<[usize; 4]> = (0..self.alignments.len()).map(|column| self.width_steps(column)).collect();
+        let mut widths: Vec<usize> = steps.iter().map(|steps| steps[0]).collect();
+        // Words are broken only if that makes the table fit.
+        let can_fit = steps.iter().map(|steps| GAP + steps[3]).sum::<usize>() <= available;
+        for step in [1, 2].into_iter().chain(can_fit.then_some(3)) {
+            while widths.iter().map(|width| GAP + width).sum::<usize>() > available {
+                // Wrapping a heading takes one line, and wrapping a cell may take one in every row.
+                let is_cheap = |at: usize| (self.alignments[at] == Align::Right) == (step == 1);
+                let can_shrink = (0..widths.len()).filter(|at| widths[*at] > steps[*at][step]);
+                let Some(at) = can_shrink.max_by_key(|at| (is_cheap(*at), widths[*at] - steps[*at][step])) else {
+                    break;
                 };
-                widths[column] = widths[column].max(natural);
+                widths[at] -= 1;
             }
         }
         widths
+    }
+
+    /// Returns the widths that a column needs: without wrapping, to read well, for whole words, and at the least.
+    fn width_steps(&self, column: usize) -> [usize; 4] {
+        let mut texts = self.rows.iter().map(|row| row.get(column).map_or("", |(_, text)| text.as_str()));
+        let heading = if self.has_header { texts.next().unwrap_or_default() } else { "" };
+        let widest = |text: &str| text.lines().map(width).max().unwrap_or(0);
+        let longest_word = |text: &str| wrap(text, 0).iter().map(|word| width(word)).max().unwrap_or(0);
+        let [title, title_word] =
+            [widest(heading), longest_word(heading)].map(|it| it.saturating_sub(self.heading_outdent(column)));
+        let cells = texts.clone().map(widest).max().unwrap_or(0);
+        let word = texts.map(longest_word).fold(title_word, usize::max);
+        let folded = title.div_ceil(2).clamp(title.min(TEXT_WIDTH_MIN / 2), TEXT_WIDTH_MIN);
+        let readable = if self.alignments[column] == Align::Right { cells } else { cells.min(TEXT_WIDTH_MIN) };
+        let readable = readable.max(word).max(if self.has_quiet_header { folded } else { 0 });
+        [cells.max(title), readable, word, word.min(TEXT_WIDTH_MIN / 2)]
     }
 }
 
-fn max_line_width(cell: &str) -> usize {
-    cell.lines().map(width).max().unwrap_or(0)
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_wraps_before_a_number_and_nothing_is_cut() {
+        let row = ["shop/checkout-worker in zone a", "5m [4m–6m]"].map(str::to_owned).to_vec();
+        let table = TextTable::of_numbers(["service", "down for"], vec![row]).to_table();
+        let lines = |width| table.rows(Style { colour: false, width }).remove(1);
+        assert_eq!(lines(34), ["  shop/checkout-worker  5m [4m–6m]", "  in zone a"]);
+        assert_eq!(lines(24), ["  shop/checkout       5m", "  -worker        [4m–6m]", "  in zone a"]);
+    }
 }

@@ -1,4 +1,4 @@
-//! Renders the detailed summary of a run for a terminal. The short summary is in `short_summary`.
+//! Renders the detailed summary of a run for a terminal. The short summary is in `short_answer`.
 
 mod buffer;
 mod fit;
@@ -13,7 +13,7 @@ use crate::numbers::{
     MISSING_VALUE, describe_unfinished_runs, format_probability, missing_interval_note, show_estimate,
 };
 use crate::study_result::label::Label;
-use crate::summary::{self, CLIENT_CLASS_METRICS};
+use crate::summary;
 use crate::table::{Align, Table, Tone};
 use crate::text::{harmless, truncate, width, wrap};
 use crate::variants::{self, Change, survivor_bias};
@@ -124,9 +124,7 @@ pub fn comparison(results: &RunResults, differences: &[Vec<String>], style: Styl
             [] => format!("{name} has the same plan as {}", names[0]),
             some => format!("{name} differs from {} by: {}", names[0], some.join("; ")),
         };
-        for line in wrap_and_truncate(&harmless(&caption), screen.style.width, PLAN_DIFFERENCE_LINES_MAX) {
-            screen.write_line(Tone::Plain, &line);
-        }
+        screen.write_wrapped(Tone::Plain, &caption, PLAN_DIFFERENCE_LINES_MAX);
     }
     screen.write_newline();
     screen.write_variant_comparison(results);
@@ -139,17 +137,6 @@ pub fn warning_lines(result: &crate::StudyResult, style: Style) -> String {
     let mut screen = TerminalBuffer::new(style);
     screen.write_sentences(result.warning_sentences());
     screen.text
-}
-
-/// Wraps `text` to at most `max_lines` lines. If text had to be dropped, the last line ends with an ellipsis.
-pub(crate) fn wrap_and_truncate(text: &str, width: usize, max_lines: usize) -> Vec<String> {
-    let mut lines = wrap(text, width);
-    if lines.len() > max_lines {
-        lines.truncate(max_lines);
-        let last = lines.pop().unwrap_or_default();
-        lines.push(format!("{} …", truncate(&last, width.saturating_sub(2)).trim_end()));
-    }
-    lines
 }
 
 /// Returns the last line of the summary, which lists the output directory and its files.
@@ -173,24 +160,15 @@ impl TerminalBuffer {
         let seed = format!("{}, seed {}", harmless(&plan.scenario), results.seed);
         let title = truncate(&title, self.style.width.saturating_sub(width(&seed) + 2));
         let gap = self.style.width.saturating_sub(width(&title) + width(&seed)).max(2);
-        let line = format!(
-            "{}{}{}",
-            Tone::Strong.paint(&title, self.style.colour),
-            " ".repeat(gap),
-            Tone::Dim.paint(&seed, self.style.colour)
-        );
-        self.text.push_str(&line);
-        self.write_newline();
+        let [title, seed] =
+            [(Tone::Strong, title), (Tone::Dim, seed)].map(|(tone, it)| tone.paint(&it, self.style.colour));
+        self.text += &format!("{title}{}{seed}\n", " ".repeat(gap));
     }
 
     fn write_scenario_setup(&mut self, report: &Report) {
         let plan = &report.plan;
-        for line in wrap_and_truncate(&harmless(&plan.question), self.style.width, QUESTION_LINES_MAX) {
-            self.write_line(Tone::Plain, &line);
-        }
-        for line in wrap_and_truncate(&harmless(&report.describe_cluster()), self.style.width, 2) {
-            self.write_line(Tone::Dim, &line);
-        }
+        self.write_wrapped(Tone::Plain, &plan.question, QUESTION_LINES_MAX);
+        self.write_wrapped(Tone::Dim, &report.describe_cluster(), 2);
         let replications = summary::count_with_noun(u64::from(report.findings.replications), "replication");
         let length = format!("{} simulated, {replications}", sim_eks::quantity::show_duration(plan.duration));
         let schedule = report.schedule();
@@ -200,9 +178,7 @@ impl TerminalBuffer {
             0 => String::new(),
             more => format!("; {}", summary::count_with_noun(more as u64, "more step")),
         };
-        for line in wrap(&harmless(&format!("{length}{steps}{more}")), self.style.width).iter().take(3) {
-            self.write_line(Tone::Dim, line);
-        }
+        self.write_wrapped(Tone::Dim, &format!("{length}{steps}{more}"), 3);
     }
 
     fn write_objectives(&mut self, results: &RunResults) {
@@ -214,7 +190,6 @@ impl TerminalBuffer {
             return self.write_newline();
         }
         let mut table = Table::new(&[Align::Left; 5]);
-        table.enable_wrapping(4);
         // If there are too many objectives to list, list the objectives that are not met before the others.
         let mut listed: Vec<&Judgement> = verdict.objectives.iter().collect();
         if listed.len() > OBJECTIVES_MAX {
@@ -240,13 +215,7 @@ impl TerminalBuffer {
     fn write_warnings(&mut self, results: &RunResults) {
         let all = summary::recording_warnings(results);
         for warning in all.iter().take(WARNINGS_MAX) {
-            for line in wrap_and_truncate(
-                &harmless(&Label::Warning.sentence(warning).told()),
-                self.style.width,
-                WARNING_LINES_MAX,
-            ) {
-                self.write_line(Tone::Warning, &line);
-            }
+            self.write_wrapped(Tone::Warning, &Label::Warning.sentence(warning).told(), WARNING_LINES_MAX);
         }
         if all.len() > WARNINGS_MAX {
             let more = summary::count_with_noun((all.len() - WARNINGS_MAX) as u64, "more warning");
@@ -258,30 +227,26 @@ impl TerminalBuffer {
     }
 
     fn write_api_clients(&mut self, plan: &Plan, findings: &Findings) {
-        let rows = summary::client_rows(plan, &findings.total);
+        let table = summary::client_table(
+            plan,
+            &findings.total,
+            &format!("API clients {}", confidence_interval_legend(findings)),
+        );
         let is_about_requests = plan.has_traffic()
             && plan.objectives.iter().all(|entry| sim_eks::record::is_about_requests(&entry.measure));
-        if rows.is_empty() || is_about_requests {
+        if table.rows.is_empty() || is_about_requests {
             return;
         }
-        let mut table = Table::new(&[Align::Left, Align::Right, Align::Right, Align::Right, Align::Right]);
-        let mut head = vec![format!("API clients {}", confidence_interval_legend(findings))];
-        head.extend(CLIENT_CLASS_METRICS.iter().map(|(_, heading)| (*heading).to_owned()));
-        table.set_header(head);
-        for (client_name, values) in rows {
-            let shown = |value: Option<&Estimate>| value.map_or_else(|| MISSING_VALUE.to_owned(), show_estimate);
-            let values = values.map(|value| (Tone::Plain, shown(value)));
-            table.add_row(std::iter::once((Tone::Plain, client_name)).chain(values).collect());
-        }
-        self.write_table(&table);
+        self.write_table(&table.to_table());
         self.write_newline();
     }
 
     fn write_application_requests(&mut self, report: &Report) {
-        if let Some(table) = crate::traffic::request_table(report) {
-            self.write_table(&table);
+        let table = crate::traffic::request_table(report, crate::traffic::SUMMARY_ROWS_MAX);
+        if !table.rows.is_empty() {
+            self.write_table(&table.to_table());
             for path in crate::traffic::proxies::describe_paths(report, crate::traffic::SUMMARY_ROWS_MAX) {
-                wrap(&path, self.style.width).iter().for_each(|line| self.write_line(Tone::Plain, line));
+                self.write_wrapped(Tone::Plain, &path, usize::MAX);
             }
             self.write_newline();
         }
@@ -292,15 +257,8 @@ impl TerminalBuffer {
         let Some(cpu) = crate::cpu::worst_cpu_record(report).filter(|cpu| crate::cpu::had_cpu_shortage(cpu)) else {
             return;
         };
-        let tables = [
-            (crate::cpu::node_cpu_table(cpu, CPU_ROWS_MAX), Align::Left),
-            (crate::cpu::pod_cpu_table(cpu, CPU_ROWS_MAX), Align::Right),
-        ];
-        for ((heads, rows), last) in tables {
-            let mut table = Table::new(&[vec![Align::Left], vec![Align::Right; heads.len() - 2], vec![last]].concat());
-            table.set_header(heads);
-            rows.into_iter().for_each(|row| table.add_row(row.into_iter().map(|cell| (Tone::Plain, cell)).collect()));
-            self.write_table(&table);
+        for table in [crate::cpu::node_cpu_table(cpu, CPU_ROWS_MAX), crate::cpu::pod_cpu_table(cpu, CPU_ROWS_MAX)] {
+            self.write_table(&table.to_table());
             self.write_newline();
         }
     }
@@ -357,7 +315,6 @@ impl TerminalBuffer {
         }
         self.write_line(Tone::Strong, "Cluster and workloads");
         let mut table = Table::new(&[Align::Left, Align::Left, Align::Left, Align::Left]);
-        [0, 2].into_iter().for_each(|column| table.enable_wrapping(column));
         let half = listed.len().div_ceil(2);
         let cell = |estimate: Option<&&Estimate>| match estimate {
             Some(estimate) => {
@@ -428,9 +385,7 @@ impl TerminalBuffer {
                     harmless(&case.case.label),
                     format_probability(probability)
                 );
-                for line in wrap(&line, self.style.width) {
-                    self.write_line(Tone::Strong, &line);
-                }
+                self.write_wrapped(Tone::Strong, &line, usize::MAX);
             }
             _ => self.write_table(&placement_table(findings)),
         }
@@ -485,10 +440,7 @@ impl TerminalBuffer {
             caption
         };
         self.write_line(Tone::Strong, &truncate(&harmless(&caption), self.style.width));
-        for line in lines {
-            self.text.push_str(&line);
-            self.write_newline();
-        }
+        self.text.extend(lines.into_iter().map(|line| line + "\n"));
         self.write_newline();
     }
 }
@@ -518,7 +470,6 @@ fn footnotes(report: &Report) -> Vec<String> {
 /// cause, if that cause is also in the table.
 fn major_event_table(report: &Report, record: &Record, milestones: &[TimelineEvent]) -> Option<Table> {
     let mut table = Table::new(&[Align::Right, Align::Left, Align::Right, Align::Left, Align::Right, Align::Left]);
-    table.enable_wrapping(5);
     for (index, event) in milestones.iter().enumerate() {
         let shown = |other: &TimelineEvent| milestones.iter().any(|point| point.id == other.id);
         let cause = summary::nearest_shown_cause(&record.timeline, event, shown);

@@ -5,7 +5,7 @@ pub(crate) mod proxies;
 use crate::RunResults;
 use crate::numbers::{MISSING_VALUE, show};
 use crate::summary;
-use crate::table::{Align, Table, Tone};
+use crate::table::TextTable;
 use crate::text::harmless;
 use sim_kernel::internal::CompactSort;
 use std::cmp::Reverse;
@@ -27,7 +27,7 @@ pub(crate) const SUMMARY_ROWS_MAX: usize = 3;
 /// failures come first.
 ///
 /// At most `limit` sources and `limit` services are listed. A run without traffic has no rows.
-pub(crate) fn request_table_cells(results: &RunResults, limit: usize) -> (Vec<String>, Vec<Vec<String>>) {
+pub(crate) fn request_table(results: &RunResults, limit: usize) -> TextTable {
     let traffic = &results.plan.traffic;
     let mean = |name: String| {
         summary::find_estimate(&results.findings.total, &name).and_then(|found| Some((found.unit, found.mean?)))
@@ -61,14 +61,5 @@ pub(crate) fn request_table_cells(results: &RunResults, limit: usize) -> (Vec<St
         .take(limit)
         .map(|name| row(format!("calls to {}", harmless(name)), &format!("service.{name}"), ""));
     let headings = std::iter::once("Requests (mean of the runs)").chain(REQUEST_COLUMNS.map(|(_, heading)| heading));
-    (headings.map(str::to_owned).collect(), sources.chain(phases).chain(called).flatten().collect())
-}
-
-/// Returns the request table for the terminal summary, or `None` if the run has no traffic.
-pub(crate) fn request_table(results: &RunResults) -> Option<Table> {
-    let (headings, rows) = Some(request_table_cells(results, SUMMARY_ROWS_MAX)).filter(|(_, rows)| !rows.is_empty())?;
-    let mut table = Table::new(&[&[Align::Left][..], &[Align::Right; REQUEST_COLUMNS.len()]].concat());
-    table.set_header(headings);
-    rows.into_iter().for_each(|row| table.add_row(row.into_iter().map(|cell| (Tone::Plain, cell)).collect()));
-    Some(table)
+    TextTable::of_numbers(headings, sources.chain(phases).chain(called).flatten().collect())
 }

@@ -13,7 +13,8 @@ use sim_kernel::internal::CompactSort;
 use sim_study::{Better, Estimate, Findings};
 
 /// The result of comparing a variant's metric with the base plan's.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Change {
     /// The difference is not statistically significant: its confidence interval includes zero, or is unknown.
     Insignificant,
@@ -27,6 +28,7 @@ pub enum Change {
 }
 
 /// One metric's values in the base plan and in each variant.
+#[derive(serde::Serialize)]
 pub struct Row {
     /// The metric's name.
     pub name: String,

@@ -22,7 +22,7 @@
     rows.forEach(function (other) { other.classList.toggle("picked", other === row); });
     picked.replaceChildren();
     if (!row) { return add("not run", ["The result does not depend on this combination."]); }
-    Array.from(row.cells).slice(1).forEach(function (cell) { add(heads[cell.cellIndex].textContent, cell.cloneNode(true).childNodes); });
+    Array.from(row.cells).slice(1).filter(function (cell) { return cell.textContent; }).forEach(function (cell) { add(heads[cell.cellIndex].textContent, cell.cloneNode(true).childNodes); });
   }
   function pick(row) {
     row.dataset.key.split(",").forEach(function (position, at) { knobs[at].selectedIndex = Number(position); });

@@ -44,7 +44,7 @@ pub fn advise(arguments: &Advise) -> Result<Completion, Failure> {
     let outcome = execute_custom_study(
         &arguments.common,
         &fit,
-        Request { scenario: Some(&arguments.scenario), patch: arguments.patch.as_deref() },
+        Request { scenario: Some(&arguments.scenario), patch: arguments.patch.as_deref(), sides: &[] },
         |options| advisor.work(options),
         |options, _| search(options),
     )?;

@@ -65,7 +65,7 @@ pub fn audit(arguments: &arguments::Audit) -> Result<Completion, Failure> {
     let completion = execute_custom_study(
         common,
         &loader.load_fit_check(),
-        Request { scenario: None, patch: arguments.patch.as_deref() },
+        Request { scenario: None, patch: arguments.patch.as_deref(), sides: &[] },
         |options| if is_sharded { audit.work(options) } else { audit.identity(options) },
         |options, display| {
             let on_phase = |phase| show_phase(display, phase);

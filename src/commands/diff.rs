@@ -1,10 +1,11 @@
 //! `ekssim diff`: reports how a configuration change affects a cluster's cost and its behavior during incidents.
 
-use super::execution::execute_study;
+use super::execution::execute_custom_study;
 use super::model_loader::ModelLoader;
+use super::next_step::Request;
 use crate::arguments::{Diff, env_lookup};
 use crate::exit::{Completion, Failure};
-use ekssim::studies::{self, DiffScenarios, FitCheck, Limits};
+use ekssim::studies::{self, DiffScenarios, FitCheck, Limits, StudyDefinition};
 use scenarios::{Comparison, Filenames, Suite};
 use std::path::{Path, PathBuf};
 
@@ -40,7 +41,15 @@ pub fn diff(arguments: &Diff) -> Result<Completion, Failure> {
     let loader = ModelLoader::with_imported(&scenario_args, comparison.before().cloned())?;
     let diff = studies::Diff::new(&comparison, loader.source(), &scenarios, limits)?;
     let fit = if diff.needs_runs() { loader.load_fit_check() } else { FitCheck::default() };
-    execute_study(&arguments.common, &fit, &diff)
+    let sides = [&arguments.sides[..], &arguments.before, &arguments.after].concat();
+    let request = Request { sides: &sides, ..Request::default() };
+    execute_custom_study(
+        &arguments.common,
+        &fit,
+        request,
+        |options| diff.work(options),
+        |options, _| diff.answer(options),
+    )
 }
 
 fn validate_arguments(Diff { sides, before, after, scenarios, common, .. }: &Diff) -> Result<(), Failure> {

@@ -46,7 +46,7 @@ pub(super) fn execute_scenario_study(
     execute_custom_study(
         common,
         fit,
-        Request { scenario, patch: None },
+        Request { scenario, ..Request::default() },
         |options| definition.work(options),
         |options, _| definition.answer(options),
     )
@@ -61,7 +61,7 @@ pub(super) fn execute_variant_study(
     compute_result: impl FnOnce(&RunOptions<'_>) -> Result<StudyResult, StudyError>,
 ) -> Result<Completion, Failure> {
     let plan_runs = |options: &RunOptions<'_>| PlannedRuns::of_models(models, options);
-    let request = Request { scenario: Some(scenario), patch: None };
+    let request = Request { scenario: Some(scenario), ..Request::default() };
     execute_custom_study(common, fit, request, plan_runs, |options, _| compute_result(options))
 }
 
@@ -86,7 +86,7 @@ pub(super) fn execute_custom_study(
     let mut result = StudyResult { command: shell::reproduction_command(&arguments), ..result };
     result.edit_with_answer(|result, answer| {
         answer.next_command = next_step::after_study((result, answer), &common.inputs, request, &arguments);
-        next_step::describe_input(answer, &common.inputs, &execution.study_hash);
+        next_step::describe_input(answer, request.sides, &common.inputs, &execution.study_hash);
     });
     let digest =
         sim_kernel::Digest::of_bytes(format!("{} {}", execution.study_hash, result.command).as_bytes()).to_string();

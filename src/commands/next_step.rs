@@ -6,7 +6,7 @@ use crate::shell;
 use ekssim::{RunOptions, StoppingRule};
 use reports::internal::answer::{ShortAnswer, Topic};
 use reports::{Report, StudyResult, VerdictStatus};
-use std::path::{Component, Path};
+use std::path::{Component, Path, PathBuf};
 
 /// The directory that a suggested `--patch` writes to.
 const PATCH_DIR: &str = "fix/";
@@ -22,11 +22,14 @@ pub(super) struct Request<'a> {
     pub scenario: Option<&'a str>,
     /// The directory that `--patch` writes to.
     pub patch: Option<&'a Path>,
+    /// The files that `diff` compares.
+    pub sides: &'a [PathBuf],
 }
 
 /// Names the input files in `answer`, and gives it `hash` unless the study has hashed its own model.
-pub(super) fn describe_input(answer: &mut ShortAnswer, inputs: &Inputs, hash: &str) {
-    let files = inputs.input_files.filenames.iter().chain(&inputs.cluster).map(|path| path.to_string_lossy());
+pub(super) fn describe_input(answer: &mut ShortAnswer, sides: &[PathBuf], inputs: &Inputs, hash: &str) {
+    let files =
+        sides.iter().chain(&inputs.input_files.filenames).chain(&inputs.cluster).map(|path| path.to_string_lossy());
     answer.input_files = files.collect::<Vec<_>>().join(", ");
     if answer.input_hash.is_empty() {
         hash.clone_into(&mut answer.input_hash);
@@ -68,6 +71,8 @@ pub(super) fn after_study(
     let verdict = answer.verdict;
     let has_changes = result.named.get("remedies").and_then(|all| all.as_array()).is_some_and(|all| !all.is_empty());
     let skips_fixes = arguments.iter().any(|word| word == "--no-fixes") && verdict == Some(VerdictStatus::Missed);
+    // `run` and `advise` lack these options, so they would simulate today's load.
+    let grows = arguments.iter().any(|word| ["--traffic-grows", "--load"].iter().any(|flag| word.starts_with(flag)));
     let missed = result.rows.iter().find(|row| row.outcome == Some(VerdictStatus::Missed));
     let has_outage = answer.remarks.iter().any(|remark| remark.topic == Topic::Down);
     match (result.study.as_str(), request) {
@@ -86,6 +91,7 @@ pub(super) fn after_study(
             let changes = result.named.get("remedies")?.as_array()?.iter();
             run_with(scenario, inputs, changes.filter_map(|change| change["set"].as_array()).flatten())
         }
+        ("size", _) if grows => None,
         ("size", Request { scenario: Some(scenario), .. }) if verdict == Some(VerdictStatus::Met) && !has_outage => {
             run_with(scenario, inputs, result.named.get("best")?["set"].as_array()?.iter())
         }
@@ -110,7 +116,7 @@ pub(super) fn after_study(
 /// Returns whether there are files to patch, and the suggested directory is apart from them.
 fn can_patch(inputs: &Inputs) -> bool {
     let files = &inputs.input_files;
-    let is_apart = |path: &std::path::PathBuf| match path.components().find(|it| matches!(it, Component::Normal(_))) {
+    let is_apart = |path: &PathBuf| match path.components().find(|it| matches!(it, Component::Normal(_))) {
         Some(first) => Path::new(PATCH_DIR) != Path::new(&first),
         None => !files.recursive,
     };

@@ -84,7 +84,7 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     report.document.command = reproduction_command(arguments);
     let has_own_workloads = loader.source().extras.imported.is_some_and(scenarios::Imported::has_workloads);
     report.prepared_answer.next_command = next_step::after_run(&report, arguments, has_own_workloads);
-    next_step::describe_input(&mut report.prepared_answer, &common.inputs, &report.document.plan_hash);
+    next_step::describe_input(&mut report.prepared_answer, &[], &common.inputs, &report.document.plan_hash);
     if let Some(interrupted) = signals.interruption() {
         return Err(interrupted);
     }

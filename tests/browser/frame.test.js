@@ -43,7 +43,7 @@ for (const { command, parts } of PAGES) {
     assert.match(await page.locator("#reproduce").innerText(), /No real zone outage has been compared with the model/);
 
     const scrolling = () => page.locator("html, #verdict .scroll, #actions .scroll, #incidents .scroll, .matrix.folded, #pictures figure")
-      .evaluateAll((all) => all.filter((it) => it.scrollWidth > it.clientWidth + 1).map((it) => it.outerHTML.slice(0, 80)));
+      .evaluateAll((all) => all.filter((it) => it.scrollWidth > it.clientWidth + 1).map((it) => it.closest("section")?.id ?? it.tagName));
     assert.deepEqual(await scrolling(), []);
     await page.setViewportSize(PHONE);
     assert.deepEqual(await scrolling(), []);

@@ -3,9 +3,9 @@
 use super::{BlastRadius, DownService};
 use crate::numbers::{MISSING_VALUE, show};
 use crate::summary::count_with_noun;
+use crate::table::TextTable;
 use crate::text::harmless;
 use crate::{Cell, Column, Detail, Row};
-use serde::Serialize;
 use sim_study::Unit;
 
 /// The maximum number of services and dependencies that the summary lists.
@@ -21,14 +21,6 @@ const COLUMNS: [(&str, &str); 6] = [
     ("zones", "zone"),
     ("cause", CAUSE_HEADING),
 ];
-
-/// A table of plain strings. Control characters have been replaced, so the table is safe to print.
-#[derive(Default, Serialize)]
-pub(crate) struct TextTable {
-    /// Each column heading, and whether the column holds text rather than numbers.
-    pub headings: Vec<(String, bool)>,
-    pub rows: Vec<Vec<String>>,
-}
 
 impl BlastRadius {
     /// Returns a table with a row for every affected service and dependency. Rows that the short summary omits have
@@ -71,16 +63,12 @@ impl BlastRadius {
         });
         let used: Vec<usize> =
             (0..columns.len()).filter(|index| rows.iter().any(|row| !row.cells[*index].text.is_empty())).collect();
-        let is_text = |index: usize| ["zones", "cause"].contains(&columns[index].name.as_str());
-        let headings = used.iter().map(|index| (columns[*index].heading.clone(), is_text(*index)));
+        let headings = std::iter::once(&heading).chain(used.iter().map(|index| &columns[*index].heading));
         let texts = |row: &Row| {
             let cells = used.iter().map(|index| &row.cells[*index].text);
             std::iter::once(&row.name).chain(cells).map(|text| harmless(text)).collect()
         };
-        TextTable {
-            headings: std::iter::once((heading, true)).chain(headings).collect(),
-            rows: rows.iter().map(texts).collect(),
-        }
+        TextTable::of_numbers(headings, rows.iter().map(texts).collect()).with_text_in(&["zone", CAUSE_HEADING])
     }
 
     /// Returns the outages that the summary lists, and the remaining outages. Brief outages are never listed. Up to

@@ -92,7 +92,10 @@ pub(crate) fn describe_objective(report: &Report, judgement: &Judgement) -> Stri
     let longest = rare.filter(|_| estimate.unit == Unit::Seconds).map(|[_, high]| show(Unit::Seconds, high));
     let with_value = |value: &str| clause::clause_with_value(&estimate, value);
     let result = match (estimate.unfinished, &longest) {
-        (1.., _) => with_value(&format!("more than {}", show(estimate.unit, estimate.mean.unwrap_or_default()))),
+        (unfinished @ 1.., _) => {
+            with_value(&format!("more than {}", show(estimate.unit, estimate.mean.unwrap_or_default())))
+                + if unfinished < estimate.n { " on average" } else { "" }
+        }
         (_, Some(longest)) => with_value(&format!("up to {longest}")),
         _ if clause::has_best_possible_value(&estimate) => clause::clause_with_mean(&estimate),
         _ => with_value(&value) + if is_spread(&estimate) { " on average" } else { "" },

@@ -1,7 +1,7 @@
 //! Headline sentences about the effects of a run's faults and changes, and about how each variant differs from the base
 //! plan.
 
-use super::{clause, explanation, format_cost_change, format_estimate, metric_display_name, run_explaining_verdict};
+use super::{clause, explanation, format_estimate, metric_display_name, run_explaining_verdict};
 use crate::numbers::without_interval;
 use crate::sentence_format;
 use crate::study_result::label::Label;
@@ -300,7 +300,7 @@ fn variant_sentence(report: &Report, variant: &VariantFindings, reported: &[&str
     let extra_cost_usd = summary::find_estimate(&variant.differences, "cost.month.total").and_then(|found| found.mean);
     let price = extra_cost_usd
         .filter(|usd| usd.abs() >= 0.5)
-        .map_or_else(String::new, |usd| format!(", {}", format_cost_change(usd)));
+        .map_or_else(String::new, |usd| format!(", {}", crate::Fix::price(usd)));
     let first = format!("\"{}\" {verdict_text}{price}", variant.name);
     Label::Variant
         .sentence(sentence_format::join_as_sentences(std::iter::once(first).chain(values)).unwrap_or_default())

@@ -1,11 +1,12 @@
 //! The `fix` sentence, which names the change that would help most.
 
-use super::{clause, format_cost_change};
-use crate::numbers::format_run_count;
+use super::clause;
+use crate::numbers::{format_run_count, show};
 use crate::summary::{count_with_noun, shell_quote};
 use crate::{Figure, Fix, RunResults, Sentence, Verdict, VerdictStatus};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::record::LOCKED_OUT_CLIENTS;
+use sim_study::Unit;
 
 /// The maximum number of `--set` flags that the `fix` sentence lists. If the fix needs more flags, the sentence refers
 /// to `ekssim advise` instead.
@@ -45,7 +46,12 @@ pub(super) fn suggested_fix_sentence(results: &RunResults, verdict: &Verdict) ->
 impl Fix {
     /// Formats a change in the monthly bill: `at no extra cost`, `for 68 USD a month more`.
     pub fn price(usd_a_month: f64) -> String {
-        format_cost_change(usd_a_month)
+        let amount = show(Unit::Count, usd_a_month.abs().round());
+        match usd_a_month {
+            usd if usd.abs() < 0.5 => "at no extra cost".to_owned(),
+            usd if usd > 0.0 => format!("for {amount} USD a month more"),
+            _ => format!("for {amount} USD a month less"),
+        }
     }
 
     /// Describes the suggested change, its cost, its drawbacks and its effect on the objectives, without a final period. If no change
@@ -60,7 +66,7 @@ impl Fix {
                         + if is_mixed && is_missed(figure) { " (misses the target)" } else { "" }
                 };
                 let caveat = if change.figures.iter().any(is_missed) { " (this helps, but is not enough)" } else { "" };
-                let terms = change.why.clone().unwrap_or_else(|| format_cost_change(*usd_a_month));
+                let terms = change.why.clone().unwrap_or_else(|| Fix::price(*usd_a_month));
                 let first = format!("{}{caveat}, {terms}", change.name);
                 match change.figures.is_empty() {
                     true => first,

@@ -3,34 +3,25 @@
 
 use super::placement_label;
 use crate::numbers::{MISSING_VALUE, show};
+use crate::table::TextTable;
 use crate::text::harmless;
 use crate::{RunResults, summary};
 use serde::Serialize;
-use sim_eks::record::{Balance, VerbRecord};
+use sim_eks::record::{Balance, ClientRecord};
 use sim_study::Unit;
 
 #[derive(Serialize)]
 pub struct ApiRequestTable {
     label: String,
     is_expanded: bool,
-    rows: Vec<VerbRow>,
-    /// For each component: its name, its counts (arrived, left, refused, lost, in progress), and whether they add up.
-    accounting_checks: Vec<(String, [String; 5], bool)>,
+    verbs: TextTable,
+    /// The counts of each component, and whether they add up.
+    accounting: TextTable,
 }
 
-#[derive(Serialize)]
-struct VerbRow {
-    class: String,
-    verb: String,
-    sent: String,
-    succeeded: String,
-    failed: String,
-    errors: Vec<String>,
-    abandoned: String,
-    in_flight: String,
-    /// The mean, median, 99th percentile and maximum of the latency.
-    latency: [String; 4],
-}
+const VERB_HEADINGS: [&str; 12] =
+    ["Client", "Verb", "Sent", "Succeeded", "Failed", "Errors", "Abandoned", "In flight", "Mean", "p50", "p99", "Max"];
+const ACCOUNTING_HEADINGS: [&str; 7] = ["Component", "Arrived", "Completed", "Rejected", "Lost", "In flight", "Check"];
 
 /// Builds one table of API requests for each stored run. The table for the control plane placement with the worst
 /// results starts expanded.
@@ -39,12 +30,10 @@ pub fn api_request_tables(results: &RunResults) -> Vec<ApiRequestTable> {
     let requests = results.records.iter().enumerate().map(|(at, record)| ApiRequestTable {
         label: placement_label(results, at),
         is_expanded: at == worst_case,
-        rows: record
-            .clients
-            .iter()
-            .flat_map(|client| client.verbs.iter().map(|verb| verb_row(&client.class, verb)))
-            .collect(),
-        accounting_checks: record.balances.iter().map(accounting_row).collect(),
+        verbs: TextTable::of_numbers(VERB_HEADINGS, record.clients.iter().flat_map(verb_rows).collect())
+            .with_text_in(&["Verb", "Errors"]),
+        accounting: TextTable::of_numbers(ACCOUNTING_HEADINGS, record.balances.iter().map(accounting_row).collect())
+            .with_text_in(&["Check"]),
     });
     requests.collect()
 }
@@ -53,28 +42,21 @@ fn format_count(count: u64) -> String {
     show(Unit::Count, count as f64)
 }
 
-fn verb_row(class: &str, verb: &VerbRecord) -> VerbRow {
-    let failed = verb.failed.iter().map(|(_, failures)| failures).sum();
-    VerbRow {
-        class: harmless(class),
-        verb: harmless(&verb.verb),
-        sent: format_count(verb.sent),
-        succeeded: format_count(verb.succeeded),
-        failed: format_count(failed),
-        errors: verb
-            .failed
-            .iter()
-            .map(|(error, failures)| format!("{} × {}", format_count(*failures), harmless(error)))
-            .collect(),
-        abandoned: format_count(verb.abandoned),
-        in_flight: format_count(verb.inside),
-        latency: verb
-            .latency_s
-            .map_or([MISSING_VALUE; 4].map(str::to_owned), |all| all.map(|s| show(Unit::Seconds, s))),
-    }
+fn verb_rows(client: &ClientRecord) -> impl Iterator<Item = Vec<String>> {
+    client.verbs.iter().map(|verb| {
+        let failed = verb.failed.iter().map(|(_, failures)| failures).sum();
+        let errors = verb.failed.iter().map(|(error, count)| format!("{} × {}", format_count(*count), harmless(error)));
+        let latency = verb.latency_s.map(|all| all.map(|seconds| show(Unit::Seconds, seconds)));
+        let mut row = vec![harmless(&client.class), harmless(&verb.verb)];
+        row.extend([verb.sent, verb.succeeded, failed].map(format_count));
+        row.extend([errors.collect::<Vec<_>>().join("; "), format_count(verb.abandoned), format_count(verb.inside)]);
+        row.extend(latency.unwrap_or([MISSING_VALUE; 4].map(str::to_owned)));
+        row
+    })
 }
 
-fn accounting_row(balance: &Balance) -> (String, [String; 5], bool) {
-    let counts = [balance.arrived, balance.left, balance.refused, balance.lost, balance.inside];
-    (harmless(&balance.station), counts.map(format_count), balance.holds())
+fn accounting_row(balance: &Balance) -> Vec<String> {
+    let counts = [balance.arrived, balance.left, balance.refused, balance.lost, balance.inside].map(format_count);
+    let check = if balance.holds() { "passed" } else { "FAILED" };
+    [harmless(&balance.station)].into_iter().chain(counts).chain([check.to_owned()]).collect()
 }

@@ -13,8 +13,6 @@ pub struct PlacementsSection {
     rows: Vec<PlacementRow>,
     total: PlacementRow,
     uncovered_probability: Option<String>,
-    /// The number of the control plane placement with the worst results, counting from 1.
-    worst_case_number: usize,
     metrics: Vec<MetricRow>,
 }
 
@@ -67,7 +65,6 @@ pub fn placements_section(results: &RunResults) -> PlacementsSection {
             note: missing_interval_note(findings.replications),
         },
         uncovered_probability: (covered_probability < 0.999).then(|| format_probability(1.0 - covered_probability)),
-        worst_case_number: summary::worst_placement_index(findings) + 1,
         metrics: findings.total.iter().map(|estimate| metric_row(results, estimate)).collect(),
     }
 }

@@ -4,6 +4,7 @@
 use super::placement_label;
 use crate::cost::{cost_item_heading, format_cost_estimate, monthly_cost_items};
 use crate::numbers::{MISSING_VALUE, show, significant};
+use crate::table::TextTable;
 use crate::text::harmless;
 use crate::{RunResults, summary};
 use serde::Serialize;
@@ -16,7 +17,7 @@ pub struct CostSection {
     total: CostRow,
     /// The name of the run whose bill is listed.
     run: String,
-    lines: Vec<BillRow>,
+    bill: TextTable,
 }
 
 #[derive(Serialize)]
@@ -26,16 +27,6 @@ struct CostRow {
     definition: String,
     run: String,
     month: String,
-}
-
-#[derive(Serialize)]
-struct BillRow {
-    part: String,
-    description: String,
-    quantity: String,
-    price: String,
-    usd: String,
-    source: String,
 }
 
 /// Builds the cost section of the HTML report; `None` if the run's results have no cost metrics.
@@ -62,21 +53,23 @@ pub fn cost_section(results: &RunResults) -> Option<CostSection> {
     let incident = ["incident", "incident.saved"].into_iter().filter(has_cost);
     let worst_case = summary::worst_placement_index(findings);
     let record = results.records.get(worst_case);
+    let headings = ["Category", "Item", "Quantity", "Price", "USD", "Price source"];
+    let lines = record.iter().flat_map(|record| &record.bill).map(bill_row).collect();
     Some(CostSection {
         parts: listed.chain(incident.filter_map(cost_row)).collect(),
         total: cost_row("total")?,
         run: record.map_or_else(String::new, |_| placement_label(results, worst_case)),
-        lines: record.map_or(&[][..], |record| &record.bill).iter().map(bill_row).collect(),
+        bill: TextTable::of_numbers(headings, lines).with_text_in(&["Item", "Price source"]),
     })
 }
 
-fn bill_row(line: &BillLine) -> BillRow {
-    BillRow {
-        part: harmless(&cost_item_heading(&line.part)),
-        description: harmless(&line.what),
-        quantity: format!("{} {}", significant(line.quantity, 4), harmless(&line.unit)),
-        price: line.usd_per_unit.map_or_else(|| MISSING_VALUE.to_owned(), |usd| format!("{} USD", significant(usd, 6))),
-        usd: line.usd().map_or_else(|| MISSING_VALUE.to_owned(), |usd| show(Unit::Usd, usd)),
-        source: harmless(&line.source),
-    }
+fn bill_row(line: &BillLine) -> Vec<String> {
+    vec![
+        harmless(&cost_item_heading(&line.part)),
+        harmless(&line.what),
+        format!("{} {}", significant(line.quantity, 4), harmless(&line.unit)),
+        line.usd_per_unit.map_or_else(|| MISSING_VALUE.to_owned(), |usd| format!("{} USD", significant(usd, 6))),
+        line.usd().map_or_else(|| MISSING_VALUE.to_owned(), |usd| show(Unit::Usd, usd)),
+        harmless(&line.source),
+    ]
 }

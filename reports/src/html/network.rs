@@ -3,8 +3,9 @@
 
 use super::{placement_label, vpc_diagram};
 use crate::RunResults;
-use crate::client_locations;
+use crate::client_locations::{self, HEADINGS, client_row};
 use crate::network_paths;
+use crate::table::TextTable;
 use crate::text::harmless;
 use serde::Serialize;
 
@@ -27,8 +28,7 @@ struct TitledDiagram {
 struct ClientLocationTable {
     label: String,
     is_expanded: bool,
-    headings: [&'static str; 8],
-    rows: Vec<[String; 8]>,
+    table: TextTable,
     blocked_paths: Vec<String>,
 }
 
@@ -69,8 +69,8 @@ fn client_locations(results: &RunResults) -> Vec<ClientLocationTable> {
     let to_table = |(at, record): (usize, &sim_eks::Record)| ClientLocationTable {
         label: placement_label(results, at),
         is_expanded: at == worst_case,
-        headings: client_locations::HEADINGS,
-        rows: record.places.iter().map(client_locations::client_row).collect(),
+        table: TextTable::of_numbers(HEADINGS, record.places.iter().map(|it| client_row(it).into()).collect())
+            .with_text_in(&HEADINGS),
         blocked_paths: client_locations::describe_blocked_paths(&results.plan, record),
     };
     results.records.iter().enumerate().map(to_table).collect()

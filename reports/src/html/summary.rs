@@ -1,13 +1,13 @@
 //! The summary section of the HTML report. It shows the question that the scenario asks and the scenario's setup. It
 //! also has the full tables of objectives, services, requests and API clients.
 
-use crate::numbers::{MISSING_VALUE, format_probability, missing_interval_note, show_estimate};
-use crate::summary::{self, CLIENT_CLASS_METRICS};
+use crate::numbers::{format_probability, missing_interval_note};
+use crate::summary;
+use crate::table::TextTable;
 use crate::text::harmless;
 use crate::{Cell, Judgement, Report, RunResults, month, verdict};
 use serde::Serialize;
 use sim_eks::quantity::show_duration;
-use sim_study::Estimate;
 
 #[derive(Serialize)]
 pub struct SummarySection {
@@ -18,19 +18,16 @@ pub struct SummarySection {
     steps: Vec<String>,
     relative_time_heading: &'static str,
     /// Two tables: the services that go down, and all other affected services.
-    services: [crate::blast_radius::TextTable; 2],
+    services: [TextTable; 2],
     monthly_cost: Option<String>,
     objectives: Vec<ObjectiveRow>,
-    /// Headings and rows of the table of application requests.
-    traffic: (Vec<String>, Vec<Vec<String>>),
+    traffic: TextTable,
     /// The CPU usage tables for nodes and for pods.
-    cpu: Vec<crate::cpu::HeadingsAndRows>,
+    cpu: Vec<TextTable>,
     /// Descriptions of the routes that requests take through proxies.
     paths: Vec<String>,
     interval_note: String,
-    client_headings: Vec<&'static str>,
-    /// The rows of the API client table, as the client's name and its cells.
-    classes: Vec<(String, Vec<String>)>,
+    clients: TextTable,
 }
 
 #[derive(Serialize)]
@@ -54,7 +51,6 @@ pub fn summary_section(report: &Report) -> SummarySection {
     let plan = &results.plan;
     let findings = &results.findings;
     let verdict = verdict(results);
-    let cell = |estimate: Option<&Estimate>| estimate.map_or_else(|| MISSING_VALUE.to_owned(), show_estimate);
     SummarySection {
         question: harmless(&plan.question),
         cluster: harmless(&report.describe_cluster()),
@@ -74,18 +70,14 @@ pub fn summary_section(report: &Report) -> SummarySection {
         services: [true, false].map(|is_summary| report.blast_radius.text_table(is_summary)),
         monthly_cost: month(findings).map(|usd| Cell::usd(usd).text),
         objectives: verdict.objectives.iter().map(|judgement| objective_row(judgement, results)).collect(),
-        traffic: crate::traffic::request_table_cells(results, TABLE_ROWS_MAX),
+        traffic: crate::traffic::request_table(results, TABLE_ROWS_MAX),
         cpu: crate::cpu::worst_cpu_record(report).filter(|cpu| !cpu.nodes.is_empty()).map_or_else(Vec::new, |cpu| {
             vec![crate::cpu::node_cpu_table(cpu, TABLE_ROWS_MAX), crate::cpu::pod_cpu_table(cpu, TABLE_ROWS_MAX)]
         }),
         paths: crate::traffic::proxies::describe_paths(report, TABLE_ROWS_MAX),
         interval_note: missing_interval_note(findings.replications)
             .unwrap_or_else(|| "values are means over all replications with their 95 % confidence interval (±), or with [the range of the runs] where that interval would include impossible values".to_owned()),
-        client_headings: CLIENT_CLASS_METRICS.iter().map(|(_, heading)| *heading).collect(),
-        classes: summary::client_rows(&results.plan, &findings.total)
-            .into_iter()
-            .map(|(client, estimates)| (client, estimates.map(cell).to_vec()))
-            .collect(),
+        clients: summary::client_table(plan, &findings.total, "Client class"),
     }
 }
 

@@ -24,7 +24,6 @@ pub struct Timeline {
     /// The number of rows that are major events (milestones).
     milestone_count: usize,
     intermediate_event_count: usize,
-    minor_event_count: usize,
     omitted_events_note: Option<String>,
 }
 
@@ -90,7 +89,6 @@ fn build_timeline(report: &Report, index: usize, budget: usize, is_expanded: boo
         is_expanded,
         milestone_count: count_with("turn"),
         intermediate_event_count: count_with("step"),
-        minor_event_count: count_with("detail"),
         omitted_events_note: (omitted_count > 0).then(|| {
             format!("See record.json for {}", summary::count_with_noun(omitted_count, "less important event"))
         }),

@@ -3,7 +3,7 @@
 
 use crate::run_results::VariantFindings;
 use crate::text::harmless;
-use crate::variants::{self as side_by_side, Change, Row};
+use crate::variants::{self as side_by_side, Row};
 use crate::{Report, summary};
 use serde::Serialize;
 use sim_eks::Model;
@@ -14,25 +14,9 @@ pub struct VariantsSection {
     names: Vec<String>,
     objectives: Option<Vec<String>>,
     /// The rows of the table of key metrics.
-    key_metrics: Vec<MetricRow>,
-    all_metrics: Vec<MetricRow>,
+    key_metrics: Vec<Row>,
+    all_metrics: Vec<Row>,
     details: Vec<VariantDetails>,
-}
-
-#[derive(Serialize)]
-struct MetricRow {
-    name: String,
-    heading: String,
-    definition: String,
-    base: String,
-    cells: Vec<VariantCell>,
-}
-
-#[derive(Serialize)]
-struct VariantCell {
-    figure: String,
-    difference: String,
-    change: &'static str,
 }
 
 /// The settings that a variant changes, and the major events of its timeline.
@@ -54,30 +38,10 @@ pub fn variants_section(report: &Report) -> Option<VariantsSection> {
     (!results.variants.is_empty()).then(|| VariantsSection {
         names: side_by_side::names(results),
         objectives: side_by_side::objectives(results),
-        key_metrics: side_by_side::key_rows(results, KEY_ROWS_MAX).into_iter().map(metric_row).collect(),
-        all_metrics: side_by_side::all_rows(results).into_iter().map(metric_row).collect(),
+        key_metrics: side_by_side::key_rows(results, KEY_ROWS_MAX),
+        all_metrics: side_by_side::all_rows(results),
         details: all_variant_details(report),
     })
-}
-
-fn metric_row(row: Row) -> MetricRow {
-    let cell = |(figure, change, difference)| VariantCell {
-        figure,
-        difference,
-        change: match change {
-            Change::Insignificant => "unsure",
-            Change::Better => "better",
-            Change::Worse => "worse",
-            Change::Different => "different",
-        },
-    };
-    MetricRow {
-        heading: if row.heading == row.name { String::new() } else { row.heading },
-        name: row.name,
-        definition: row.definition,
-        base: row.base,
-        cells: row.cells.into_iter().map(cell).collect(),
-    }
 }
 
 fn all_variant_details(report: &Report) -> Vec<VariantDetails> {

@@ -50,10 +50,8 @@ impl Sensitivity {
             answer.add(Topic::Check, Weight::Essential, text);
         } else if let holding @ 1.. = self.with_conclusion(Conclusion::Holds).len() {
             let unknown = [Conclusion::Inconclusive, Conclusion::NotTested].map(|it| self.with_conclusion(it).len());
-            let rest = match unknown[0] + unknown[1] {
-                0 => String::new(),
-                unknown => format!("; {unknown} remain{} unresolved", if unknown == 1 { "s" } else { "" }),
-            };
+            let rest = unknown.iter().zip(["inconclusive", "not tested"]).filter(|(count, _)| **count > 0);
+            let rest: String = rest.map(|(count, state)| format!("; {count} {state}")).collect();
             let verb = if holding == 1 { "does" } else { "do" };
             let text = format!("{} {verb} not change this verdict{rest}", count(holding, "assumption"));
             answer.add(Topic::Trust, Weight::Useful, text);

@@ -41,10 +41,10 @@ fn format_mean(estimate: Option<&Estimate>) -> String {
 }
 
 fn requests_table(report: &Report) -> Table {
-    let (headings, rows) = crate::traffic::request_table_cells(report, IMPORTANT_ROWS_MAX);
+    let crate::table::TextTable { headings, rows } = crate::traffic::request_table(report, IMPORTANT_ROWS_MAX);
     // The name, the success rate, the failures, p50 and p99.
     let pick = |cells: &[String]| [0, 1, 2, 4, 6].map(|at| cells.get(at).cloned().unwrap_or_default());
-    let [_, success, failed, median, tail] = pick(&headings);
+    let [_, success, failed, median, tail] = pick(&Vec::from_iter(headings.into_iter().map(|(text, _)| text)));
     let rows = rows.iter().map(|cells| pick(cells).to_vec()).enumerate().map(ranked_row).collect();
     Table::new("row", &["requests", &success, &failed, &median, &tail], 1..5, rows)
 }

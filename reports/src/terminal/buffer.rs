@@ -35,6 +35,15 @@ impl TerminalBuffer {
         self.text.push('\n');
     }
 
+    /// Writes at most `max_lines` lines of `text`. If text is dropped, the last line ends with an ellipsis.
+    pub fn write_wrapped(&mut self, tone: Tone, text: &str, max_lines: usize) {
+        let mut lines = wrap(&harmless(text), self.style.width);
+        if lines.len() > max_lines {
+            lines[max_lines - 1] = format!("{} …", truncate(&lines[max_lines - 1], self.style.width - 2).trim_end());
+        }
+        lines.iter().take(max_lines).for_each(|line| self.write_line(tone, line));
+    }
+
     /// Writes a wrapped paragraph with a hanging indent.
     pub fn write_paragraph(&mut self, tone: Tone, indent: usize, text: &str) {
         let (text, columns) = (harmless(text), self.style.width - indent);
@@ -73,10 +82,7 @@ impl TerminalBuffer {
     }
 
     pub fn write_table(&mut self, table: &Table) {
-        for line in table.lines(self.style) {
-            self.text.push_str(&line);
-            self.write_newline();
-        }
+        self.text.extend(table.lines(self.style).into_iter().map(|line| line + "\n"));
     }
 }
 

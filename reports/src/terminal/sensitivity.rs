@@ -15,7 +15,6 @@ impl TerminalBuffer {
         let Some(sensitivity) = report.sensitivity.as_ref().filter(|sensitivity| sensitivity.is_full) else { return };
         let (detail, shown) = (sensitivity.table(), sensitivity.objectives.len().min(OBJECTIVE_COLUMNS_MAX));
         let mut table = Table::new(&[vec![Align::Left; 2], vec![Align::Right; shown]].concat());
-        table.enable_wrapping(1);
         let metrics = detail.columns[..shown].iter().map(|column| harmless(&column.name));
         table.set_header([String::new(), detail.heading.clone()].into_iter().chain(metrics).collect());
         for row in detail.rows.iter().filter(|row| !row.is_minor) {

@@ -1,9 +1,9 @@
 //! The terminal sections on service outages and workload recovery times.
 
-use super::{Style, TerminalBuffer, wrap_and_truncate};
+use super::{Style, TerminalBuffer};
 use crate::numbers::show_estimate;
-use crate::table::{Align, Table, Tone};
-use crate::text::{harmless, width, wrap};
+use crate::table::Tone;
+use crate::text::{width, wrap};
 use crate::{Report, RunResults, blast_radius};
 use sim_kernel::internal::CompactSort;
 use sim_study::Estimate;
@@ -14,19 +14,18 @@ const RECOVERY_LINES_MAX: usize = 6;
 impl TerminalBuffer {
     /// Writes the services and dependencies that go down.
     pub(super) fn write_blast_radius(&mut self, report: &Report) {
-        let blast_radius::TextTable { mut headings, mut rows } = report.blast_radius.text_table(true);
-        if rows.is_empty() {
+        let mut table = report.blast_radius.text_table(true);
+        if table.rows.is_empty() {
             return;
         }
         let unlimited = Style { colour: false, width: usize::MAX };
-        let is_too_wide =
-            build_table(&headings, &rows).lines(unlimited).iter().any(|line| width(line) > self.style.width);
-        // If the table is too wide, print each cause below its row instead of truncating the service names.
+        let is_too_wide = table.to_table().lines(unlimited).iter().any(|line| width(line) > self.style.width);
+        // If the table is too wide, print each cause below its row instead of in a narrow column.
         let mut causes = vec![String::new()];
-        if is_too_wide && headings.pop_if(|(heading, _)| heading == blast_radius::CAUSE_HEADING).is_some() {
-            causes.extend(rows.iter_mut().filter_map(Vec::pop));
+        if is_too_wide && table.headings.pop_if(|(heading, _)| heading == blast_radius::CAUSE_HEADING).is_some() {
+            causes.extend(table.rows.iter_mut().filter_map(Vec::pop));
         }
-        for (index, lines) in build_table(&headings, &rows).rows(self.style).iter().enumerate() {
+        for (index, lines) in table.to_table().rows(self.style).iter().enumerate() {
             lines.iter().for_each(|line| self.text.push_str(&format!("{line}\n")));
             let Some(cause) = causes.get(index).filter(|cause| !cause.is_empty()) else { continue };
             if causes.get(index + 1) != Some(cause) {
@@ -56,22 +55,7 @@ impl TerminalBuffer {
             let names = unaffected.into_iter().map(|(name, _)| name).collect::<Vec<_>>().join(", ");
             text.push_str(&format!(". No replica lost: {names}"));
         }
-        for line in wrap_and_truncate(&harmless(&text), self.style.width, RECOVERY_LINES_MAX) {
-            self.write_line(Tone::Plain, &line);
-        }
+        self.write_wrapped(Tone::Plain, &text, RECOVERY_LINES_MAX);
         self.write_newline();
     }
-}
-
-/// Builds the table of services. The headings are added as an ordinary row, because `Table::set_header` would enable
-/// wrapping of the service names.
-fn build_table(headings: &[(String, bool)], rows: &[Vec<String>]) -> Table {
-    let alignments: Vec<Align> =
-        headings.iter().map(|(_, is_text)| if *is_text { Align::Left } else { Align::Right }).collect();
-    let mut table = Table::new(&alignments);
-    table.add_row(headings.iter().map(|(heading, _)| (Tone::Strong, heading.clone())).collect());
-    for row in rows {
-        table.add_row(row.iter().map(|text| (Tone::Plain, text.clone())).collect());
-    }
-    table
 }

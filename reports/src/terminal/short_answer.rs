@@ -110,7 +110,11 @@ impl Screen<'_> {
         let mut closed: Vec<(Weight, Entry)> = Vec::new();
         for (weight, _, entry) in ranked {
             // Context does not take the place of a part of the answer.
-            let is_displacing = weight == Weight::Useful && closed.iter().any(|(other, _)| *other == Weight::Essential);
+            let is_part = |(it, entry): &(Weight, Entry)| match entry {
+                Entry::Row { .. } => *it == Weight::Essential,
+                _ => *it <= Weight::Important,
+            };
+            let is_displacing = weight == Weight::Useful && closed.iter().any(is_part);
             if is_displacing
                 || !self.has_subject(entry)
                 || closed.iter().any(|(_, other)| self.share_a_list(*other, entry))
@@ -132,8 +136,9 @@ impl Screen<'_> {
     /// Returns the first remark on what the changes leave, if `entry` is a change. It is never shown without that.
     fn caveat_on(&self, entry: Entry) -> Option<Entry> {
         let Entry::Action(at) = entry else { return None };
-        let action = Some(&self.answer.actions[at]).filter(|action| action.problem.is_none())?;
-        let is_caveat = |it: &Remark| it.topic == Topic::Left && it.problem.is_none() && it.weight <= action.weight;
+        let action = &self.answer.actions[at];
+        let is_caveat =
+            |it: &Remark| it.topic == Topic::Left && it.problem == action.problem && it.weight <= action.weight;
         self.answer.remarks.iter().position(is_caveat).map(Entry::Remark)
     }
 

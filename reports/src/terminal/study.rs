@@ -127,9 +127,6 @@ impl TableLayout<'_> {
             part.clone().map(|index| if source.is_text_column(index) { Align::Left } else { Align::Right });
         let mut table =
             Table::new(&vec![Align::Left; leading_columns].into_iter().chain(alignments).collect::<Vec<_>>());
-        part.clone()
-            .filter(|index| source.is_text_column(*index))
-            .for_each(|index| table.enable_wrapping_without_truncation(leading_columns + index - part.start));
         let headings = part.clone().map(|index| self.heading_lines(index).join("\n"));
         table.set_header(
             [harmless(source.heading), String::new()].into_iter().take(leading_columns).chain(headings).collect(),

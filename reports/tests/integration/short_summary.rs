@@ -63,7 +63,7 @@ fn long_table_keeps_the_recommended_row_and_every_column() {
             "{text}"
         );
     }
-    assert!(render_within_limits(&study.view(), 80).contains(&format!("met → {}", study.rows[250].name)));
+    assert!(render_within_limits(&study.view(), 80).contains(&format!("met: → {}", study.rows[250].name)));
 }
 
 #[test]

@@ -10,7 +10,8 @@ pub(super) fn build(advice: &Advice, before: &Report, result: &StudyResult, conc
     let (today, mut answer) =
         (before.short_answer(), ShortAnswer::new(result.verdict.or(advice.verdict()), [conclusion]));
     if advice.before.verdict != Some(VerdictStatus::Met) {
-        answer.conclusion.extend(today.conclusion.first().map(|first| format!("Today, {first}")));
+        let verdict = advice.before.verdict.map_or_else(String::new, |it| format!(" {}", it.word().to_uppercase()));
+        answer.conclusion.extend(today.conclusion.first().map(|first| format!("Today{verdict}: {first}")));
     }
     answer.add_table(objectives_table(advice, result));
     let helped = format_grouped_names(&[&advice.brought_within_limit[..], &advice.kept_up].concat());
@@ -46,8 +47,10 @@ pub(super) fn build(advice: &Advice, before: &Report, result: &StudyResult, conc
         today.remarks.into_iter().filter(|it| matches!(it.topic, Topic::Cause | Topic::Tested | Topic::Limits)),
     );
     let change = format!("{}{}", if advice.usd_a_month >= 0.5 { "+" } else { "" }, Cell::usd(advice.usd_a_month).text);
-    answer.figures =
-        vec![("changes".to_owned(), advice.changes.len().to_string()), ("a month for the changes".to_owned(), change)];
+    answer.figures = vec![
+        ("changes to make".to_owned(), advice.changes.len().to_string()),
+        ("a month for the changes".to_owned(), change),
+    ];
     let mut incidents = today.incidents;
     incidents.iter_mut().flat_map(|table| &mut table.rows).for_each(|row| row.cells[0] += ", today");
     ShortAnswer { not_covered: today.not_covered, incidents, ..answer }

@@ -45,6 +45,7 @@ pub(super) fn add_causes_and_fixes(
             answer.remarks.push(Remark { topic, text, weight, problem: Some(index) });
         }
     }
+    answer.actions.compact_sort_by_key(|action| action.problem.unwrap_or(usize::MAX));
     if let Some(after) = &fixes.after {
         let weight = if causes.is_empty() { Weight::Useful } else { Weight::Essential };
         answer.add(Topic::After, weight, describe_result(after, fixes));
@@ -166,6 +167,9 @@ fn action(
         |it: &&Weakness| change.remedied_causes.iter().any(|kind| kind.name() == it.main().impact.cause.kind);
     if helped.iter().any(has_kind) {
         helped.retain(has_kind);
+    } else if helped.iter().any(|it| it.main().impact.cause.kind != helped[0].main().impact.cause.kind) {
+        // Its share in the result of all changes is unknown.
+        helped.clear();
     }
     let mut services = Vec::from_iter(helped.iter().flat_map(|it| it.services(survey)).collect::<SortedSet<_>>());
     services.compact_sort_by_key(|service| !is_public(service, survey));

@@ -211,7 +211,7 @@ fn further_findings(weaknesses: &[Weakness], survey: &Survey) -> Vec<(Topic, Str
     let stopped: SortedSet<&str> = in_background.flat_map(|weakness| weakness.services(survey)).collect();
     let background = (!stopped.is_empty()).then(|| {
         let (count, names) = (counted(stopped.len(), "background service"), list(stopped.iter()));
-        format!("A subnet cut can stop {count}, which does not decide: {names}")
+        format!("A subnet cut can stop {count}, which is no miss: {names}")
     });
     let select = |harm_within_limits: Option<Harm>| -> Vec<&Weakness> {
         let harm_of = |weakness: &Weakness| weakness.stays_within_limits.then(|| weakness.main().impact.harm);

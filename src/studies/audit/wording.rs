@@ -99,7 +99,7 @@ pub(super) fn impact(services: &str, main: &Finding, worst: &Impact) -> String {
         Harm::BlockedOperation if worst.is_blocked_by_webhook() => format!("the release of {services} fails"),
         Harm::StrandedPods => format!("{services} can have a pod that stays Pending indefinitely"),
         Harm::BlockedOperation if is_about_margin(&main.impact.cause) => format!("new pods of {services} never start"),
-        Harm::BlockedOperation => format!("{services} keeps the operation from finishing"),
+        Harm::BlockedOperation => format!("{services} can block progress"),
         Harm::LostRequests => format!("requests to {services} fail"),
         Harm::LostData => format!("{services} starts again without its data"),
         Harm::Restarts => format!("the containers of {services} restart"),
@@ -193,9 +193,10 @@ pub(super) fn obstacle(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> O
             "a tested change would help, but only you can tell that it is safe",
             format!("it would help to {}", question.summary),
         ),
-        (_, _, Some(ReplicaSafety::Unsafe(reason))) => {
-            ("simply adding a replica is not safe", format!("more replicas of {root} are not safe, because {reason}"))
-        }
+        (_, _, Some(ReplicaSafety::Unsafe(reason))) => (
+            "a second replica needs replication or leader election first",
+            format!("more replicas of {root} are not safe, because {reason}"),
+        ),
         _ if workload.as_ref().is_some_and(|it| !it.shared_volume_claims().is_empty()) => (
             "give each pod its own volume, or use EFS",
             format!("give each pod of {root} its own volume, or use a shared file system such as EFS"),

@@ -48,7 +48,8 @@ pub(super) fn for_limit(study: &Headroom<'_>, nearest: &Limit, limits: &[Limit],
             } else {
                 &["desired"]
             };
-            let verb = if is_autoscaled { "Raise the maximum of" } else { "No autoscaler adds nodes, so scale" };
+            let verb =
+                if is_autoscaled { "Raise the maximum of" } else { "No autoscaler resizes this group, so scale" };
             let sets = keys.iter().map(|key| node_group_setting(group, key, &amount.to_string())).collect();
             (format!("{verb} {} to {amount} nodes", group.name), sets)
         }

@@ -92,6 +92,7 @@ pub(super) fn build_result(
     for (text, sets) in fixes {
         let flags = if sets.is_empty() { String::new() } else { format!(". Try it with {}", set_flags(&sets)) };
         sentences.push(Sentence::fix(format!("{text}{flags}")));
+        let text = if verdict == VerdictStatus::Met { format!("Only to grow further: {text}") } else { text };
         answer.actions.push(Action { text, ..Action::default() });
         answer.remarks.extend((!sets.is_empty()).then(|| Remark {
             topic: Topic::Change,

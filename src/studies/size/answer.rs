@@ -2,7 +2,7 @@
 //! reason why it is rejected.
 
 use super::output::format_usd;
-use super::search::SearchState;
+use super::search::{CandidateState, SearchState};
 use reports::internal::Label;
 use reports::internal::answer::{ShortAnswer, Table, TableRow, Topic, Weight};
 use reports::{Cell, Column, Row, Sentence, StudyResult, VerdictStatus};
@@ -22,8 +22,9 @@ pub(super) fn build(result: &StudyResult, searcher: &SearchState<'_>, rejection:
             _ if index + 1 == rows.len() => Weight::Important,
             _ => Weight::Useful,
         };
+        let is_unchanged = state_of(row, searcher).is_some_and(|it| it.candidate.changes.display_lines.is_empty());
         let cells = vec![
-            row.name.clone(),
+            row.name.clone() + if is_unchanged { " (today)" } else { "" },
             price(row).map(|it| it.brief().to_owned()).unwrap_or_default(),
             describe(row, searcher),
         ];
@@ -54,6 +55,10 @@ pub(super) fn build(result: &StudyResult, searcher: &SearchState<'_>, rejection:
     answer
 }
 
+fn state_of<'s, 'c>(row: &Row, searcher: &'s SearchState<'c>) -> Option<&'s CandidateState<'c>> {
+    searcher.candidate_states.iter().find(|state| state.candidate.name == row.name)
+}
+
 fn price(row: &Row) -> Option<&Cell> {
     row.cells.iter().rfind(|cell| cell.unit == Some(Unit::Usd))
 }
@@ -66,8 +71,7 @@ fn describe(row: &Row, searcher: &SearchState<'_>) -> String {
     };
     let value = |cell: &Cell| Some(format!("{}: {}", Column::of_measure(cell.measure.as_ref()?).heading, cell.brief()));
     let values = row.cells.iter().filter(is_shown).filter_map(value).take(STATED_OBJECTIVES_MAX);
-    let state = searcher.candidate_states.iter().find(|state| state.candidate.name == row.name);
-    let reason = state.and_then(|state| Some(state.rejection_reason.as_ref()?.brief.clone()));
+    let reason = state_of(row, searcher).and_then(|state| Some(state.rejection_reason.as_ref()?.brief.clone()));
     reason
         .or_else(|| row.why.clone())
         .filter(|_| !row.is_chosen)

@@ -315,7 +315,7 @@ impl<'c> ChosenSize<'c> {
             ),
             (true, Some(range)) => format!("{range}. The results below are for {size}{kept}"),
             (false, Some(range)) => {
-                format!("{range}. {none} every objective. The results below are for {size}{kept}")
+                format!("{none} every objective. {range}. The results below are for {size}{kept}")
             }
             (true, None) if lacks_requests => format!("Every objective is met with {size}, but {unsure}"),
             (false, None) if lacks_requests => {
@@ -495,8 +495,14 @@ impl<'c> ChosenSize<'c> {
         let is_compared = search.rejects_avoidable_outages || replicated.is_empty();
         let size = if is_compared { "at any size" } else { "at this size, which the search allowed" };
         let verb = if names.len() == 1 { "goes" } else { "go" };
+        let worst = trial.outcomes.over_limit().next().map_or_else(String::new, |service| {
+            let time = reports::show_value(Unit::Seconds, service.downtime_s.round());
+            let bound = if service.is_unfinished { "more than " } else { "" };
+            let cause = if service.cause.is_empty() { String::new() } else { format!(" ({})", service.cause) };
+            format!(". {} is down for {bound}{time}, over its limit{cause}", service.name)
+        });
         (!names.is_empty())
-            .then(|| Label::ServicesDown.sentence(format!("{} {verb} down {size}", format_name_list(&names))))
+            .then(|| Label::ServicesDown.sentence(format!("{} {verb} down {size}{worst}", format_name_list(&names))))
     }
 
     fn json(&self) -> Value {

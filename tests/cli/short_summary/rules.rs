@@ -88,7 +88,22 @@ fn check_every_study(dir: &TestDir) {
         let (answer, _) = checked_answer(dir, &format!("{command} {FILES}"));
         assert!(answer["next_command"].as_str().is_none_or(|next| next.contains(FILES)), "{command}: {answer}");
     }
-    checked_answer(dir, "diff cluster.yaml larger.yaml -f apps.yaml --scenario zone-outage --replications 2");
+    let (diff, _) =
+        checked_answer(dir, "diff cluster.yaml larger.yaml -f apps.yaml --scenario zone-outage --replications 2");
+    assert_eq!(diff["input_files"], "cluster.yaml, larger.yaml, apps.yaml");
+}
+
+#[test]
+fn size_marks_the_size_of_today_and_gives_the_outage_that_no_size_prevents() {
+    let command = format!("size zone-outage --nodes 6..6 --replications 2 {FILES}");
+    let (_, screen) = checked_answer(&cluster_with_services(2), &command);
+    assert!(screen.contains("(today)") && screen.contains(&format!("{} is down for ", name(1))), "{screen}");
+}
+
+#[test]
+fn size_for_growth_suggests_no_command_that_would_leave_the_growth_out() {
+    let command = format!("size zone-outage --nodes 3..6 --replications 2 --traffic-grows 2x {FILES}");
+    assert_eq!(checked_answer(&cluster_with_services(2), &command).0["next_command"], Value::Null);
 }
 
 #[test]
