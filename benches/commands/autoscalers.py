@@ -1,7 +1,7 @@
 """Compares two builds of ekssim on a family of clusters with Karpenter, EKS Auto Mode or the Cluster Autoscaler.
 
 The builds take turns. Prints each pair to stderr, and then a Markdown table that also says whether they gave the same
-results: the bytes of a run's record apart from the program's name, and the findings of an audit.
+results: the bytes of a run's record apart from the program's name, the findings of an audit, or a study's rows.
 """
 
 import argparse
@@ -13,6 +13,7 @@ from pathlib import Path
 
 from autoscaled_inputs import AUTOSCALERS, autoscaled_cluster
 from compare import Cost, measure_into
+from family import COMMANDS
 
 # The Deployments, and the NodePools or node groups, of each cluster.
 SIZES = {
@@ -20,14 +21,13 @@ SIZES = {
     "auto-mode": ((20, 3), (80, 12), (300, 80)),
     "cluster-autoscaler": ((80, 40), (300, 40)),
 }
-COMMANDS = {"run": "run az-failure", "audit": "audit --no-fixes --replications 6"}
 
 
 def results_in(out: Path) -> object:
     if (out / "record.json").exists():
         return re.sub(rb'"program":"[^"]*"', b"", (out / "record.json").read_bytes())
     result = json.loads((out / "result.json").read_text())
-    return result["verdict"], result["audit"]["findings"]
+    return result["verdict"], result["audit"]["findings"] if "audit" in result else result["rows"]
 
 
 def compare(programs: tuple[Path, Path], command: str, directory: Path) -> tuple[Cost, Cost, bool]:

@@ -134,7 +134,9 @@ fn evaluate_objective(findings: &Findings, objective: &Objective) -> Judgement {
 /// `decision` or from the range of `estimate`.
 fn missed_placements(decision: &Decision, estimate: &Estimate) -> Option<(u32, u32)> {
     if decision.objective.share_of_runs.is_some() {
-        return Some((((1.0 - decision.value?) * f64::from(decision.runs)).round() as u32, decision.runs));
+        let missed = ((1.0 - decision.value?) * f64::from(decision.runs)).round() as u32;
+        // An objective is decided once, but the runs that other objectives need afterwards may miss it.
+        return (missed > 0 || decision.objective.keeps(estimate.range?[1])).then_some((missed, decision.runs));
     }
     (!decision.objective.keeps(estimate.range?[0])).then_some((estimate.n, estimate.n))
 }
@@ -193,6 +195,7 @@ impl Judgement {
         let suffix = if is_fraction_of_runs { " of runs" } else { "" };
         let never_ends = estimate.unfinished > 0 && estimate.unfinished >= estimate.n;
         let at_least = if estimate.unfinished > 0 && !is_fraction_of_runs { "> " } else { "" };
+        let (missed, runs) = self.missed_runs;
         match (self.decision.value, self.decision.interval) {
             (None, _) => ("no value in any run".to_owned(), None),
             (Some(passed), _)
@@ -203,7 +206,7 @@ impl Judgement {
             {
                 ("undecided".to_owned(), None)
             }
-            (Some(passed), _) if is_limit(&self.objective) => (format_chance(1.0 - passed), None),
+            _ if is_limit(&self.objective) => (format_chance(f64::from(missed) / f64::from(runs.max(1))), None),
             _ if never_ends && !is_fraction_of_runs => (format_unfinished_period(estimate, estimate.mean), None),
             _ if self.objective.share_of_runs == Some(1.0) => (self.format_worst_run(estimate), None),
             (Some(value), _) if self.range_if_it_decides_verdict().is_some() => {

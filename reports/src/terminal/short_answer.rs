@@ -160,7 +160,7 @@ impl Screen<'_> {
             (Entry::Row { table: one, .. }, Entry::Row { table: other, .. }) => one == other,
             (Entry::Remark(one), Entry::Remark(other)) => {
                 let [one, other] = [one, other].map(|at| &self.answer.remarks[at]);
-                one.topic == other.topic && one.weight < other.weight
+                one.topic == other.topic && (one.weight < other.weight || one.topic == Topic::Change)
             }
             (Entry::Problem(_), Entry::Problem(_)) => true,
             _ => false,
@@ -282,6 +282,7 @@ impl Screen<'_> {
             match remark.topic {
                 topic if topic.is_caveat() => count(Entry::Remark(at), "warning", 1),
                 _ if remark.weight == Weight::Background => {}
+                Topic::Change => count(Entry::Remark(at), "edit", 1),
                 _ => count(Entry::Remark(at), "note", 1),
             }
         }

@@ -7,7 +7,7 @@ use super::{Advice, Assessment, Recommendation};
 use crate::{PROGRAM, Report};
 use reports::diagnosis::{Cause, Diagnosis, Subject};
 use reports::internal::answer::format_chance;
-use reports::internal::{Label, difference_of, format_verdict_value, is_limit};
+use reports::internal::{Label, chance_of_outage, difference_of, format_verdict_value, is_limit};
 use reports::{
     Cell, Column, Difference, Fix, Judgement, Question, Row, RunWarning, Sentence, StudyResult, VerdictStatus,
     judge_all, set_flags,
@@ -273,17 +273,26 @@ pub(super) fn describe_remaining_outages(advice: &Advice) -> Vec<Sentence> {
         };
         groups.entry((service.cause.as_deref().unwrap_or(UNKNOWN_CAUSE), unfixable)).or_default().push(name);
     }
-    let down_before = advice.before.outcomes.services_down();
+    let (down_before, outages) = (advice.before.outcomes.services_down(), result.outcomes.significant_outages());
     let sentence = |((cause, unfixable), names): ((&str, Option<String>), Vec<String>)| {
         let verb = if names.len() == 1 { "goes" } else { "go" };
         let obstacle = unfixable.map_or_else(String::new, |obstacle| format!(". {obstacle}"));
         let still = if names.iter().all(|name| down_before.contains(name)) { " still" } else { "" };
+        let own = || outages.iter().filter(|outage| names.contains(&outage.name));
         let is_within = |name: &String| {
             result.outcomes.result_of(name).is_some_and(|it| it.status == LimitStatus::Within && it.limit_s.is_some())
         };
-        let within = if names.iter().all(is_within) { ", within the limit" } else { "" };
+        let over = result.outcomes.over_limit().filter(|service| names.contains(&service.name));
+        let within = match over.map(chance_of_outage).reduce(f64::max) {
+            Some(chance) if chance < 1.0 => format!(", over the limit with a chance of {}", format_chance(chance)),
+            Some(_) => ", over the limit".to_owned(),
+            None => if names.iter().all(is_within) { ", within the limit" } else { "" }.to_owned(),
+        };
+        let seconds = own().map(|outage| outage.downtime_s.round()).fold(0.0, f64::max);
+        let bound = if own().any(|outage| outage.is_unfinished) { "more than" } else { "about" };
+        let time = format!("{bound} {}", reports::show_value(sim_study::Unit::Seconds, seconds));
         Label::RemainingProblem
-            .sentence(format!("{}{still} {verb} down ({cause}){within}{obstacle}", format_names(&names)))
+            .sentence(format!("{}{still} {verb} down for {time} ({cause}){within}{obstacle}", format_names(&names)))
     };
     groups.into_iter().map(sentence).collect()
 }

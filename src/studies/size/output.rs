@@ -75,7 +75,8 @@ pub(super) fn build_result(
     let chosen = searcher.chosen.as_ref().map(|(at, trial)| ChosenSize::new(searcher, *at, trial));
     let mut sentences =
         chosen.as_ref().map_or_else(|| explain_no_sufficient_size(searcher), |chosen| chosen.sentences(comparisons));
-    let is_met = searcher.are_objectives_met();
+    let (is_met, current) =
+        (searcher.are_objectives_met(), chosen.as_ref().and_then(|it| it.describe_current(comparisons)));
     let rejection = match &chosen {
         Some(chosen) => chosen.explain_next_smaller_size().filter(|it| Label::of(it) != Some(Label::Caveat)),
         None => entries.last().and_then(explain_rejection),
@@ -124,7 +125,8 @@ pub(super) fn build_result(
             .collect(),
         ..empty
     };
-    let answer = super::answer::build(&result, searcher, rejection.as_ref());
+    let mut answer = super::answer::build(&result, searcher, rejection.as_ref());
+    answer.conclusion.extend(current);
     result.with_short_answer(answer)
 }
 
@@ -427,16 +429,16 @@ impl<'c> ChosenSize<'c> {
         }
     }
 
+    /// Describes the cluster as it is, unless it has this size.
+    fn describe_current(&self, comparisons: &ComparisonResults<'_>) -> Option<String> {
+        let trial = comparisons.current_cluster.as_ref().filter(|_| !self.changes.display_lines.is_empty())?;
+        let nodes = counted(RunningNodes::of(trial)?.count_before_fault() as usize, "node");
+        Some(format!("The cluster currently has {nodes}, at {} a month", format_usd(monthly_cost(&trial.findings))))
+    }
+
     fn node_count_sentence(&self, running: &RunningNodes<'_>, comparisons: &ComparisonResults<'_>) -> Option<Sentence> {
-        let current = comparisons
-            .current_cluster
-            .as_ref()
-            .and_then(|trial| Some((RunningNodes::of(trial)?.count_before_fault(), monthly_cost(&trial.findings))));
-        let current = current.filter(|_| !self.changes.display_lines.is_empty());
-        let current = current.map(|(nodes, price)| {
-            format!(". The cluster currently has {}, at {} a month", counted(nodes as usize, "node"), format_usd(price))
-        });
-        (running.peak_count > 0).then(|| Label::Nodes.sentence(running.describe() + &current.unwrap_or_default()))
+        let current = self.describe_current(comparisons).map_or_else(String::new, |text| format!(". {text}"));
+        (running.peak_count > 0).then(|| Label::Nodes.sentence(running.describe() + &current))
     }
 
     /// Describes the nodes' utilization, and whether the other zones can absorb a zone failure without new nodes.

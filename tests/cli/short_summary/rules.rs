@@ -160,3 +160,22 @@ fn benchmark_shows_every_architecture() {
         checked_answer(&cluster_with_services(2), &format!("benchmark {} --replications 1", architectures.join(" ")));
     assert!(architectures.iter().all(|it| screen.contains(&format!(" {} ", it.trim_end_matches(".yaml")))), "{screen}");
 }
+
+#[test]
+fn chance_of_a_miss_counts_the_runs_after_the_objective_was_decided() {
+    let dir = cluster_with_services(2);
+    let limits = "--set service_limits.public=1h --set service_limits.other=1h";
+    dir.run(&format!("run zone-outage {FILES} {limits} --replications 6 --sensitivity off --out out"));
+    let mut report = reports::Report::from_json(&dir.read("out/record.json")).expect("a record");
+    let chance = |report: &reports::Report| {
+        let all = reports::verdict(report).objectives;
+        all.iter().find(|it| it.objective.measure == "service.over_limit").expect("the limits").figure()
+    };
+    assert_eq!(chance(&report), "never");
+    let findings = &mut report.document.findings;
+    let column = findings.total.iter().position(|it| it.name == "service.over_limit").expect("the metric");
+    findings.total[column].range = Some([0.0, 1.0]);
+    findings.runs.push(findings.runs[0].clone());
+    findings.runs[6].values[column] = Some(1.0);
+    assert_eq!(chance(&report), "14 %");
+}
