@@ -151,7 +151,7 @@ impl ShortAnswer {
         let result = missed.or(trial.figures.first()).map(|figure| clause::clause_with_mean(&figure.estimate));
         match (result, missed) {
             (Some(result), Some(_)) => {
-                self.add(Topic::Left, Weight::Essential, format!("not enough: in an average run, {result}"))
+                self.add(Topic::Left, Weight::Essential, format!("Not enough: in an average run, {result}"))
             }
             (Some(result), None) => self.add(Topic::After, Weight::Important, format!("in a quick trial, {result}")),
             (None, _) => {}

@@ -294,7 +294,9 @@ pub(super) fn describe_remaining_outages(advice: &Advice) -> Vec<Sentence> {
         Label::RemainingProblem
             .sentence(format!("{}{still} {verb} down for {time} ({cause}){within}{obstacle}", format_names(&names)))
     };
-    groups.into_iter().map(sentence).collect()
+    let is_over = |names: &[String]| result.outcomes.over_limit().any(|service| names.contains(&service.name));
+    let (over, others): (Vec<_>, Vec<_>) = groups.into_iter().partition(|(_, names)| is_over(names));
+    over.into_iter().chain(others).map(sentence).collect()
 }
 
 /// Explains why no setting removes a cause, and what the cluster owner can do instead.
