@@ -67,18 +67,8 @@ pub(super) fn build_result(
             ),
         ),
     ];
-    sentences.extend(order.first().filter(|_| mean.value > 0.0).map(|&worst| {
-        let percent = 100.0 * causes[worst].minutes() / mean.value;
-        Sentence::why(match worst {
-            0 => format!(
-                "{percent:.0} % of the downtime occurs without any incident. For details, run `ekssim run \
-                 incidents/none`"
-            ),
-            _ => {
-                format!("{} causes {percent:.0} % of the downtime", incident_name(&availability.incidents[worst].name))
-            }
-        })
-    }));
+    let worst = order.first().filter(|_| mean.value > 0.0);
+    sentences.extend(worst.map(|&at| main_cause_sentence(availability, at, 100.0 * causes[at].minutes() / mean.value)));
     sentences.extend(caveat(availability, by_metric, mean.value).map(|text| Label::Caveat.sentence(text)));
     let named = [
         ("chance", json!(probability)),
@@ -113,6 +103,15 @@ pub(super) fn build_result(
     ];
     let answer = ShortAnswer { figures: figures.into(), ..short_answer(&result.for_display()) };
     result.with_short_answer(answer)
+}
+
+fn main_cause_sentence(availability: &Availability, incident: usize, percent: f64) -> Sentence {
+    Sentence::why(match incident {
+        0 => format!(
+            "{percent:.0} % of the downtime occurs without any incident. For details, run `ekssim run incidents/none`"
+        ),
+        _ => format!("{} causes {percent:.0} % of the downtime", incident_name(&availability.incidents[incident].name)),
+    })
 }
 
 /// The conclusion is the chance and the years. The long-term average and the chances without a cause are details.

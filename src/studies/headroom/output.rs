@@ -9,7 +9,7 @@ use super::{Headroom, fix};
 use crate::studies::advice::remedy_for_margin;
 use crate::studies::margins::{Margin, unjudged_resources};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
-use reports::internal::answer::{Action, Remark, ShortAnswer, Topic, Weight};
+use reports::internal::answer::{Action, ShortAnswer, Topic, Weight};
 use reports::internal::{Label, TIER_LABEL};
 use reports::{Cell, Column, Detail, Row, Sentence, StudyResult, set_flags, show_value, significant};
 use serde_json::{Value, json};
@@ -77,30 +77,13 @@ pub(super) fn build_result(
     let cheapest = tiers.iter().find(|tier| tier.reach() > study.required_growth).filter(|_| is_load_known);
 
     let mut sentences = vec![Sentence::answer(Some(verdict), format!("{}: {headline}", verdict.word().to_uppercase()))];
-    sentences.extend(latency_caveat(&streams, today).map(|text| Label::Caveat.sentence(text)));
-    sentences.extend(margin_caveat(study, limits).map(|text| Label::Caveat.sentence(text)));
-    sentences.extend(fixed_size_caveat(study, limits).map(|text| Label::Caveat.sentence(text)));
-    sentences.extend(describe_tiers(study, tiers).map(|text| Sentence {
-        label: Some(TIER_LABEL),
-        text,
-        outcome: None,
-    }));
+    sentences.extend(caveats_and_tiers(study, limits, tiers, latency_caveat(&streams, today)));
     let fixes = describe_fixes(study, margins, fix.as_ref());
     let (next, unmeasured) = (next_command(study, nearest), describe_unmeasured(study, limits, margins, etcd));
     let mut answer = ShortAnswer::new(Some(verdict), [headline]);
     answer.add_sentences(&sentences[1..]);
-    for (text, sets) in fixes {
-        let flags = if sets.is_empty() { String::new() } else { format!(". Try it with {}", set_flags(&sets)) };
-        sentences.push(Sentence::fix(format!("{text}{flags}")));
-        let text = if verdict == VerdictStatus::Met { format!("Only to grow further: {text}") } else { text };
-        answer.actions.push(Action { text, ..Action::default() });
-        answer.remarks.extend((!sets.is_empty()).then(|| Remark {
-            topic: Topic::Change,
-            text: set_flags(&sets),
-            weight: Weight::Useful,
-            problem: None,
-        }));
-    }
+    sentences.extend(fixes.iter().map(|(text, sets)| fix_sentence(text, sets)));
+    fixes.into_iter().for_each(|(text, sets)| add_fix(&mut answer, text, &sets));
     sentences.extend(next.iter().map(|command| Label::NextStep.sentence(format!("to see it break: {command}"))));
     let first_unanswered = sentences.len();
     sentences.extend(busiest.as_ref().map(|busiest| Label::PeakLoad.sentence(describe_load(study, &streams, busiest))));
@@ -141,6 +124,29 @@ pub(super) fn build_result(
         ..empty
     };
     result.with_short_answer(answer)
+}
+
+fn caveats_and_tiers(
+    study: &Headroom<'_>,
+    limits: &[Limit],
+    tiers: &[TierReach],
+    on_latency: Option<String>,
+) -> Vec<Sentence> {
+    let caveats = [on_latency, margin_caveat(study, limits), fixed_size_caveat(study, limits)].into_iter().flatten();
+    let on_tiers = describe_tiers(study, tiers).map(|text| Sentence { label: Some(TIER_LABEL), text, outcome: None });
+    caveats.map(|text| Label::Caveat.sentence(text)).chain(on_tiers).collect()
+}
+
+fn fix_sentence(text: &str, sets: &[String]) -> Sentence {
+    Sentence::fix(if sets.is_empty() { text.to_owned() } else { format!("{text}. Try it with {}", set_flags(sets)) })
+}
+
+fn add_fix(answer: &mut ShortAnswer, text: String, sets: &[String]) {
+    let text = if answer.verdict == Some(VerdictStatus::Met) { format!("Only to grow further: {text}") } else { text };
+    answer.actions.push(Action { text, ..Action::default() });
+    if !sets.is_empty() {
+        answer.add(Topic::Change, Weight::Useful, set_flags(sets));
+    }
 }
 
 /// Returns the fix for the thinnest margin if it is missed, and that for the nearest limit, each with its settings.
