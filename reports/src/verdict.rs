@@ -206,6 +206,7 @@ impl Judgement {
             {
                 ("undecided".to_owned(), None)
             }
+            (Some(passed @ ..1.0), _) if is_limit(&self.objective) => (format_chance(1.0 - passed), None),
             _ if is_limit(&self.objective) => (format_chance(f64::from(missed) / f64::from(runs.max(1))), None),
             _ if never_ends && !is_fraction_of_runs => (format_unfinished_period(estimate, estimate.mean), None),
             _ if self.objective.share_of_runs == Some(1.0) => (self.format_worst_run(estimate), None),
