@@ -15,8 +15,8 @@ use crate::summary::count_with_noun;
 use crate::{Report, Sentence, StudyResult, VerdictStatus};
 use serde_json::{Value, json};
 use sim_eks::Plan;
+use sim_eks::internal::NoteTopic;
 use sim_eks::plan::{Note, NoteKind};
-use sim_eks::spec::Spec;
 use sim_kernel::internal::CompactSort;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -30,72 +30,33 @@ const SHOWN_WARNINGS_MAX: usize = 3;
 const SHOWN_TRAFFIC_WARNINGS_MAX: usize = 6;
 /// If at least this many other configurations have the same run warning, the text counts them instead of naming them.
 const LISTED_CONFIGURATIONS_LIMIT: usize = 3;
-/// The `Note::field` value of the warning that the user's files contain no workload.
-const NO_WORKLOADS_FIELD: &str = "workloads";
-/// The `Note::field` value of the warnings about routes and calls that lead to no pod. The model leaves these out.
-const BROKEN_REFERENCE_FIELD: &str = "broken reference";
-/// The `Note::field` value of the warnings about service limits that contradict each other.
-const LIMITS_FIELD: &str = "service_limits";
-/// The `Note::field` value of the warning that names the stores whose replication is assumed.
-const REPLICATION_FIELD: &str = "replication";
-/// The `Note::field` value of the note saying that the scenario's example cluster or workloads were simulated instead
-/// of the user's. A study shows this note as a warning, because nothing else in a study report describes the cluster.
-const EXAMPLE_INPUT_FIELD: &str = "example";
-/// The `Note::field` value of the warnings that concern several workloads.
-const MULTIPLE_WORKLOADS_FIELD: &str = "deployments";
-/// The `Note::field` value of the warnings about the Kubernetes version.
-const VERSION_FIELD: &str = "version";
-/// The `Note::field` values of the warning that no file describes the NAT gateways.
-const ASSUMED_NAT_FIELDS: [&str; 2] = ["network.nat", "network"];
-/// The `Note::field` values of the warnings about assumed traffic, with the most serious first:
-///
-/// - `traffic`: the workload that receives the requests and the request rate are guessed.
-/// - `entry`: it is unknown how requests enter the cluster.
-/// - `calls`: the calls between services are guessed.
-/// - `dependencies`: no file describes a database that is in use.
-/// - `service_time`: the distribution of service times was not measured.
-const ASSUMED_TRAFFIC_FIELDS: [&str; 5] = ["traffic", "entry", "calls", "dependencies", "service_time"];
-/// The `Note::field` prefix of the warnings about the user's measurements. They say that the simulation matches the
-/// measurements poorly, or that the simulated load is outside the measured range. Such problems affect every result, so
-/// these warnings come first and are always shown in full.
-const MEASUREMENT_FIELD_PREFIX: &str = "measured.";
-
-fn warnings_of(plan: &Plan) -> impl Iterator<Item = &Note> {
-    plan.notes.iter().filter(|note| note.kind == NoteKind::Warning)
-}
 
 /// Returns whether the scenario's example pods ran because the user's files held no workload.
 pub(crate) fn uses_example_workloads(plan: &Plan) -> bool {
-    warnings_of(plan).any(|note| note.field == NO_WORKLOADS_FIELD)
+    NoteTopic::NoWorkloads.is_among(&plan.notes)
 }
 
 /// Returns whether the scenario's example cluster or pods ran instead of the user's.
 pub(crate) fn uses_examples(plan: &Plan) -> bool {
-    uses_example_workloads(plan) || plan.notes.iter().any(|note| note.field == EXAMPLE_INPUT_FIELD)
+    uses_example_workloads(plan) || NoteTopic::ExampleInput.is_among(&plan.notes)
 }
 
 /// Returns the caveat to add to a MET verdict if routes or calls of the input lead to no pod.
 pub(crate) fn broken_reference_caveat(plan: &Plan, outcome: Option<VerdictStatus>) -> Option<String> {
-    let count = warnings_of(plan).filter(|note| note.field == BROKEN_REFERENCE_FIELD).count();
+    let count = plan.notes.iter().filter(|note| NoteTopic::of(note) == NoteTopic::BrokenReference).count();
     (count > 0 && outcome == Some(VerdictStatus::Met))
         .then(|| format!("apart from {}", count_with_noun(count as u64, "broken reference")))
 }
 
-/// Returns whether the warnings about `field` are essential to a short answer.
-fn is_pinned(field: &str) -> bool {
-    [MEASUREMENT_FIELD_PREFIX, Spec::UNRENDERED_FIELD_PREFIX].iter().any(|prefix| field.starts_with(prefix))
-        || [BROKEN_REFERENCE_FIELD, LIMITS_FIELD, REPLICATION_FIELD].contains(&field)
-}
-
-/// Returns whether a warning lists the single-replica workloads. Of the warnings whose field is
-/// `MULTIPLE_WORKLOADS_FIELD`, it is the one without a file location.
-fn lists_single_replicas(note: &Note) -> bool {
-    note.field == MULTIPLE_WORKLOADS_FIELD && note.place.is_empty()
+/// Returns whether the warnings on a topic are essential to a short answer.
+fn is_pinned(topic: NoteTopic<'_>) -> bool {
+    use NoteTopic::{BrokenReference, Fit, Replication, ServiceLimits, Unrendered};
+    matches!(topic, Fit | Unrendered(..) | BrokenReference | ServiceLimits | Replication)
 }
 
 /// Returns whether the plan's NAT gateway layout is an assumption, because no file describes it.
 pub(crate) fn is_nat_assumed(plan: &Plan) -> bool {
-    warnings_of(plan).any(|note| ASSUMED_NAT_FIELDS.contains(&note.field.as_str()))
+    NoteTopic::AssumedNat.is_among(&plan.notes)
 }
 
 /// A warning about the input, with the number of plans in a study that produce it.
@@ -110,9 +71,8 @@ struct InputWarning<'p> {
 /// version's support period. The support period affects only the cost, so that warning matters only if the plan has a
 /// cost objective.
 fn can_change_verdict(note: &Note, plan: &Plan) -> bool {
-    // Unlike the other version warnings, the warning about the support period has no file location.
-    let is_about_support = note.field == VERSION_FIELD && note.place.is_empty();
-    !is_about_support || plan.objectives.iter().any(|objective| objective.measure.starts_with("cost."))
+    NoteTopic::of(note) != NoteTopic::SupportPeriod
+        || plan.objectives.iter().any(|objective| objective.measure.starts_with("cost."))
 }
 
 /// Returns the distinct warnings of `plans`. Warnings that concern the whole cluster or all requests come first. The
@@ -122,7 +82,8 @@ fn can_change_verdict(note: &Note, plan: &Plan) -> bool {
 /// Warnings of different plans count as the same if they have the same location and field. Their texts are not
 /// compared, because they may contain different numbers. The text of the first plan is kept.
 fn distinct_warnings<'p>(plans: &[&'p Plan], is_study: bool) -> Vec<InputWarning<'p>> {
-    let is_included = |note: &&Note| note.kind == NoteKind::Warning || is_study && note.field == EXAMPLE_INPUT_FIELD;
+    let is_included =
+        |note: &&Note| note.kind == NoteKind::Warning || is_study && NoteTopic::of(note) == NoteTopic::ExampleInput;
     let mut warnings: Vec<InputWarning<'p>> = Vec::new();
     let mut positions: BTreeMap<(&str, &str, usize), usize> = BTreeMap::new();
     for &plan in plans {
@@ -139,15 +100,15 @@ fn distinct_warnings<'p>(plans: &[&'p Plan], is_study: bool) -> Vec<InputWarning
         }
     }
     warnings.compact_sort_by_key(|warning| {
-        let field = warning.note.field.as_str();
-        (
-            field.rsplit('.').next() == Some(VERSION_FIELD),
-            ![NO_WORKLOADS_FIELD, EXAMPLE_INPUT_FIELD].contains(&field),
-            !is_pinned(field),
-            !ASSUMED_NAT_FIELDS.contains(&field),
-            ASSUMED_TRAFFIC_FIELDS.iter().position(|assumed| *assumed == field).unwrap_or(usize::MAX),
-            Reverse(warning.plan_count),
-        )
+        let (rank, guess) = match NoteTopic::of(warning.note) {
+            NoteTopic::NoWorkloads | NoteTopic::ExampleInput => (0, None),
+            topic if is_pinned(topic) => (1, None),
+            NoteTopic::AssumedNat => (2, None),
+            NoteTopic::AssumedTraffic(guess) => (3, Some(guess)),
+            NoteTopic::Version | NoteTopic::SupportPeriod => (5, None),
+            _ => (4, None),
+        };
+        (rank, guess, Reverse(warning.plan_count))
     });
     warnings
 }
@@ -165,12 +126,13 @@ fn input_warning_texts<'p>(warnings: &[InputWarning<'p>], plans: usize) -> Vec<(
     }
     let describe = |(warning, others): (&InputWarning<'p>, usize)| {
         let note = warning.note;
-        let text = match (note.field.as_str(), others) {
+        let text = match (NoteTopic::of(note), others) {
             // These warnings already say what they are about, so they need no field prefix.
-            ("" | EXAMPLE_INPUT_FIELD | MULTIPLE_WORKLOADS_FIELD, _) => note.text.clone(),
-            (field, _) if field.starts_with(MEASUREMENT_FIELD_PREFIX) => note.text.clone(),
-            (field, 0) => format!("{field}: {}", note.text),
-            (field, others) => format!("{field} and {}: {}", count_with_noun(others as u64, "other"), note.text),
+            (NoteTopic::General | NoteTopic::ExampleInput | NoteTopic::SingleReplicas | NoteTopic::Fit, _) => {
+                note.text.clone()
+            }
+            (_, 0) => format!("{}: {}", note.field, note.text),
+            (_, others) => format!("{} and {}: {}", note.field, count_with_noun(others as u64, "other"), note.text),
         };
         match warning.plan_count < plans {
             true => (note, format!("in {} of {plans} configurations, {text}", warning.plan_count)),
@@ -185,8 +147,9 @@ fn input_warning_sentences(warnings: &[(&Note, String)]) -> Vec<Sentence> {
     let (mut on_traffic, mut others, mut sentences) =
         (0..SHOWN_TRAFFIC_WARNINGS_MAX, 0..SHOWN_WARNINGS_MAX, Vec::new());
     for (note, text) in warnings {
-        let slots = if ASSUMED_TRAFFIC_FIELDS.contains(&note.field.as_str()) { &mut on_traffic } else { &mut others };
-        if note.field.starts_with(MEASUREMENT_FIELD_PREFIX) || slots.next().is_some() {
+        let slots =
+            if matches!(NoteTopic::of(note), NoteTopic::AssumedTraffic(_)) { &mut on_traffic } else { &mut others };
+        if NoteTopic::of(note) == NoteTopic::Fit || slots.next().is_some() {
             sentences.push(Label::Warning.sentence(text));
         }
     }
@@ -201,12 +164,12 @@ impl ShortAnswer {
     fn add_input_warnings(&mut self, warnings: Vec<(&Note, String)>, plays_a_part: impl Fn(&Note) -> bool) {
         for (note, text) in warnings {
             let weight = match self.verdict {
-                _ if is_pinned(&note.field) => Weight::Essential,
+                _ if is_pinned(NoteTopic::of(note)) => Weight::Essential,
                 _ if !plays_a_part(note) => Weight::Background,
                 Some(VerdictStatus::Missed) => Weight::Useful,
                 _ => Weight::Important,
             };
-            let is_about_traffic = ASSUMED_TRAFFIC_FIELDS.contains(&note.field.as_str());
+            let is_about_traffic = matches!(NoteTopic::of(note), NoteTopic::AssumedTraffic(_));
             self.add(if is_about_traffic { Topic::Assumed } else { Topic::Warning }, weight, text);
         }
     }
@@ -283,7 +246,8 @@ impl Report {
         let shows_single_replicas = self.blast_radius.down.iter().any(|it| it.replicas == 1 && !it.is_brief());
         let mut warnings = input_warning_texts(&distinct_warnings(&[&self.plan], false), 1);
         warnings.retain(|(note, _)| {
-            note.field != Spec::SUBJECT_FIELD && !(shows_single_replicas && lists_single_replicas(note))
+            NoteTopic::of(note) != NoteTopic::ScenarioTargets
+                && !(shows_single_replicas && NoteTopic::of(note) == NoteTopic::SingleReplicas)
         });
         answer.add_input_warnings(warnings, |note| relevance::is_relevant(note, self));
     }
@@ -307,7 +271,8 @@ impl StudyResult {
         self.edit_with_answer(|result, answer| {
             result.sentences.extend(input_warning_sentences(&texts));
             let names_outages = answer.remarks.iter().any(|it| matches!(it.topic, Topic::Down | Topic::Left));
-            answer.add_input_warnings(texts, |note| !(names_outages && lists_single_replicas(note)));
+            answer
+                .add_input_warnings(texts, |note| !(names_outages && NoteTopic::of(note) == NoteTopic::SingleReplicas));
         });
         self.add_json_warnings(warnings.iter().map(input_warning_json));
         self

@@ -75,6 +75,7 @@ use node_group_discovery::GroupTags;
 use resolved_cluster::{ResolvedCluster, UnresolvedCluster};
 use set_overrides::KeyOverride;
 use sim_eks::internal::Memo;
+use sim_eks::internal::NoteTopic;
 use sim_eks::objects::ScoringStrategy;
 use sim_eks::plan::{
     Change, Client, Cluster, Creation, CreationOptions, Modes, Note, NoteKind, PlannedWorkload, PodTrace, Step, Support,
@@ -286,7 +287,7 @@ impl Overrides<'_> {
     /// workloads without a cluster, or a cluster without workloads.
     fn example_input_note(&self, plan: &Plan) -> Option<Note> {
         let has_pods = self.has_workloads() || plan.pod_trace.is_some();
-        let is_warned = plan.notes.iter().any(|note| note.kind == NoteKind::Warning && note.field == "workloads");
+        let is_warned = NoteTopic::NoWorkloads.is_among(&plan.notes);
         let text = match (self.replaces_cluster, has_pods) {
             (false, true) => {
                 "no input file describes a cluster, so the scenario's example cluster is used; add your cluster with -f"
@@ -296,7 +297,12 @@ impl Overrides<'_> {
             }
             _ => return None,
         };
-        Some(Note { kind: NoteKind::Filled, place: String::new(), field: "example".to_owned(), text: text.to_owned() })
+        Some(Note {
+            kind: NoteKind::Filled,
+            place: String::new(),
+            field: NoteTopic::EXAMPLE_FIELD.to_owned(),
+            text: text.to_owned(),
+        })
     }
 
     /// Returns whether the sizes of the node groups come from an eksctl file or from the scenario. Sizes that `--set`

@@ -16,6 +16,7 @@ use scenarios::internal::SKIPPED_FILE_PLACE;
 use scenarios::{Filenames, Finding, Imported, Request, findings};
 use serde_json::json;
 use sim_eks::Model;
+use sim_eks::internal::NoteTopic;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::objects::Availability;
 use sim_eks::plan::{Cluster, Note, NoteKind};
@@ -158,7 +159,7 @@ fn compare_with_measurements(model: &Model, check: &FitCheck) -> Result<Option<F
     }
     // The input may have measurements that match none of the model's workloads. In that case, report the loader's
     // warning about them, which is more helpful than [`NO_MEASUREMENTS_ERROR`].
-    let unused = model.notes.iter().find(|note| note.kind == NoteKind::Warning && note.field.starts_with("measured["));
+    let unused = model.notes.iter().find(|note| NoteTopic::of(note) == NoteTopic::UnusedMeasurement);
     if let Some(note) = unused.filter(|_| model.objects.measured.workloads.is_empty()) {
         return Err(Failure::Usage(format!("--fit: {}: {}", note.place, note.text)));
     }

@@ -12,6 +12,7 @@ use reports::chart::{Diagram, Grid, Tile};
 use reports::{Cell, Column, Detail, Row, RunWarning, Sentence, StudyResult, judge_all};
 use scenarios::{BuiltIn, InputErrors, Suite};
 use serde_json::{Value, json};
+use sim_eks::internal::NoteTopic;
 use sim_eks::quantity::counted;
 use sim_eks::{Collection, Model, Plan};
 use sim_kernel::internal::CompactSort;
@@ -265,7 +266,7 @@ impl StudyDefinition for Benchmark<'_> {
         let mut plans: Vec<_> = first.map(|model| model.plan.clone()).collect();
         // The pods of suite 3 are its load, and stand for none of the user's.
         if self.suite.number == Suite::third().number {
-            plans.iter_mut().for_each(|plan| plan.notes.retain(|note| note.field != "example"));
+            plans.iter_mut().for_each(|plan| plan.notes.retain(|note| NoteTopic::of(note) != NoteTopic::ExampleInput));
         }
         let short = answer::build(&result);
         Ok(result.with_short_answer(short).with_run_warnings(&warnings).with_warnings(&Vec::from_iter(&plans)))

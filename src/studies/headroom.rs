@@ -30,6 +30,8 @@ use scenarios::InputErrors;
 use scenarios::internal::GrowingWorkloads;
 use sim_eks::Model;
 use sim_eks::internal::ClusterSize;
+use sim_eks::internal::NoteTopic;
+use sim_eks::internal::TrafficGuess;
 use sim_eks::plan::Note;
 use sim_eks::quantity::Tier;
 use sim_study::StudyError;
@@ -146,14 +148,15 @@ impl StudyDefinition for Headroom<'_> {
         let result = output::build_result(self, &limits, &margins, &tiers, options.empty_result("headroom"));
         let mut plan = self.model.plan.clone();
         // Example pods and nodes are not judged.
-        plan.notes.retain(|note| !is_about_failures(note) && note.field != "example");
+        plan.notes.retain(|note| !is_about_failures(note) && NoteTopic::of(note) != NoteTopic::ExampleInput);
         Ok(result.with_warnings(&[&plan]))
     }
 }
 
 /// Returns whether a warning matters only when something fails, or only in other studies.
 fn is_about_failures(note: &Note) -> bool {
-    note.field == "deployments" && note.place.is_empty()
-        || ["replication", "network.nat", "calls", "addresses", "dependencies", "ec2_quotas"]
-            .contains(&note.field.as_str())
+    use NoteTopic::{AssumedNat, AssumedTraffic, Ec2Quotas, Replication, SingleReplicas, UnknownAddresses};
+    let topic = NoteTopic::of(note);
+    matches!(topic, SingleReplicas | Replication | AssumedNat | UnknownAddresses | Ec2Quotas)
+        || matches!(topic, AssumedTraffic(TrafficGuess::Calls | TrafficGuess::Dependencies))
 }

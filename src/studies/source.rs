@@ -4,7 +4,8 @@
 use scenarios::assumptions::{self, AppliedAssumption};
 use scenarios::price_file::CustomPrices;
 use scenarios::{Extras, InputErrors, Request, SourceValue, size_of_group};
-use sim_eks::plan::{NoteKind, PlannedWorkload};
+use sim_eks::internal::NoteTopic;
+use sim_eks::plan::PlannedWorkload;
 use sim_eks::{Model, Plan};
 use std::path::Path;
 
@@ -110,7 +111,7 @@ impl Source<'_> {
 }
 
 fn has_example_pods(plan: &Plan) -> bool {
-    plan.pod_trace.is_none() && plan.notes.iter().any(|note| note.kind == NoteKind::Filled && note.field == "workload")
+    plan.pod_trace.is_none() && NoteTopic::ExamplePods.is_among(&plan.notes)
 }
 
 /// Returns the `--set` arguments that replace a plan's generated example workload with an explicit list of the same

@@ -3,8 +3,8 @@
 //! The input field of a warning says which mechanism it concerns. The warning is relevant if a step of the scenario can
 //! set off that mechanism, or if the runs show that the mechanism acted. A warning about any other field is relevant.
 
-use super::lists_single_replicas;
 use crate::{Report, summary};
+use sim_eks::internal::NoteTopic;
 use sim_eks::plan::{Change, Note};
 use sim_eks::record::EventKind;
 use sim_eks::spec::{Spec, StepSpec};
@@ -44,14 +44,12 @@ enum WarningTopic {
 
 /// Returns the topic of a warning, or `None` if the warning can matter in any scenario.
 fn topic_of(note: &Note) -> Option<WarningTopic> {
-    match note.field.as_str() {
-        _ if lists_single_replicas(note) => Some(WarningTopic::PodDisruption),
-        "disruption_budgets" | "do_not_disrupt_for" | "replication" | Spec::EPHEMERAL_DATA_FIELD => {
-            Some(WarningTopic::PodDisruption)
-        }
-        "HorizontalPodAutoscaler" => Some(WarningTopic::PodAutoscaling),
-        Spec::BLOCKED_ROLLOUT_FIELD | "max_unavailable" => Some(WarningTopic::Rollout),
-        path if path.split(['.', '[']).any(|key| key == "startup_taints") => Some(WarningTopic::NodeLaunch),
+    use NoteTopic::{EphemeralData, Eviction, Replication, SingleReplicas};
+    match NoteTopic::of(note) {
+        SingleReplicas | Eviction | Replication | EphemeralData => Some(WarningTopic::PodDisruption),
+        NoteTopic::PodAutoscaler => Some(WarningTopic::PodAutoscaling),
+        NoteTopic::Rollout => Some(WarningTopic::Rollout),
+        NoteTopic::StartupTaints => Some(WarningTopic::NodeLaunch),
         _ => None,
     }
 }

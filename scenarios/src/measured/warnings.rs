@@ -4,6 +4,7 @@ use super::rates::RequestFlows;
 use super::{AT_PEAK, measured_workloads};
 use crate::quantity::show_memory;
 use sim_eks::Model;
+use sim_eks::internal::NoteTopic;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::objects::{CpuBasis, MeasuredLoad, MeasuredWorkload};
 use sim_eks::plan::{Change, ChaosFault, FaultTargets, Note, NoteKind};
@@ -12,8 +13,6 @@ use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::SimDuration;
 use sim_kernel::internal::{CompactSort, SortedMap};
 
-/// The prefix of `Note::field` in the warnings about measurements. Reports show these warnings first.
-const WARNING_FIELD_PREFIX: &str = "measured.";
 /// The factor by which a scenario's load may exceed the measured load without causing a warning. The value is an
 /// assumption.
 const EXTRAPOLATION_WARNING_FACTOR: f64 = 1.1;
@@ -44,11 +43,11 @@ pub fn update_warnings(model: &mut Model) {
         Some(Note {
             kind: NoteKind::Warning,
             place: String::new(),
-            field: format!("{WARNING_FIELD_PREFIX}{key}"),
+            field: format!("{}{key}", NoteTopic::FIT_FIELD_PREFIX),
             text: text?,
         })
     };
-    model.notes.retain(|note| !(note.place.is_empty() && note.field.starts_with(WARNING_FIELD_PREFIX)));
+    model.notes.retain(|note| !(note.place.is_empty() && NoteTopic::of(note) == NoteTopic::Fit));
     model.notes.splice(..0, warnings.into_iter().filter_map(note));
 }
 

@@ -4,8 +4,8 @@
 use super::fields::Fields;
 use super::table_builder::Table;
 use super::tree::Line;
+use sim_eks::internal::NoteTopic;
 use sim_eks::plan::{Note, NoteKind};
-use sim_eks::spec::Spec;
 
 /// The name of each kind of note in a scenario file.
 const NOTE_KINDS: [(&str, NoteKind); 3] =
@@ -73,11 +73,9 @@ pub(super) fn read_notes(file: &Fields) -> Vec<Note> {
 
 /// Whether a note is about a release that the key `rendered` lists, by its name or as `namespace/name`.
 fn is_declared_rendered(note: &Note, file: &Fields) -> bool {
-    let release = note.field.strip_prefix(Spec::UNRENDERED_FIELD_PREFIX).and_then(|rest| rest.split_once(' '));
-    release.is_some_and(|(_, full_name)| {
-        let names = [full_name, full_name.rsplit('/').next().unwrap_or(full_name)];
-        file.texts("rendered").into_iter().flatten().any(|listed| names.contains(&listed.text.as_str()))
-    })
+    let NoteTopic::Unrendered(_, full_name) = NoteTopic::of(note) else { return false };
+    let names = [full_name, full_name.rsplit('/').next().unwrap_or(full_name)];
+    file.texts("rendered").into_iter().flatten().any(|listed| names.contains(&listed.text.as_str()))
 }
 
 /// Whether a note about missing databases or caches is obsolete. The note is obsolete once `[[dependencies]]` lists as

@@ -8,6 +8,7 @@ use super::cluster::cluster_zone_names;
 use super::fields::{Errors, Fields, LocatedText, unknown_name_message};
 use crate::problem::quoted;
 use ipnet::{IpNet, Ipv4Net, Ipv6Net};
+use sim_eks::internal::NoteTopic;
 use sim_eks::plan::{
     AwsService, Client, ClientLocation, Cluster, ConnectedNetwork, Connection, EndpointAccess, Family, NatMode,
     Network, NodeGroup, Note, NoteKind, Peer, Rule, Subnet, VpcLayout,
@@ -138,7 +139,7 @@ pub(crate) fn complete_after_node_pools(
     notes: &mut Vec<Note>,
     errors: &mut Errors,
 ) {
-    notes.retain(|note| note.kind != NoteKind::Warning || note.field != unknown_settings::NAT_NOTE_FIELD);
+    notes.retain(|note| note.kind != NoteKind::Warning || note.field != NoteTopic::NAT_FIELD);
     let Some(network) = file.table("network") else { return };
     let vpc = &mut cluster.network;
     let tables = network.tables("security_groups").map_or(&[][..], Vec::as_slice);

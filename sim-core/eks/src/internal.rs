@@ -37,3 +37,4 @@ pub use crate::record::trace::{BlockReason, Hop};
 pub use crate::recorder::history::{History, Occurrence, Transition, record_history};
 pub use crate::run::placement::{ServingPod, instances, serving_pods, serving_pods_with_ordinals};
 pub use crate::run::settling::settled_sizes;
+pub use crate::spec::notes::{NoteTopic, TrafficGuess};

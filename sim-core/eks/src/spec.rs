@@ -20,6 +20,7 @@
 mod conflicts;
 mod disruption_budget;
 mod node_autoscaling;
+pub(crate) mod notes;
 mod own_cluster;
 mod pod_owner;
 mod releases;

@@ -9,6 +9,7 @@ use reports::internal::Label;
 use reports::{Sentence, show_value};
 use scenarios::UnsimulatedChange;
 use sim_eks::Model;
+use sim_eks::internal::NoteTopic;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::{Note, NoteKind};
 use sim_eks::quantity::counted;
@@ -18,9 +19,6 @@ use sim_study::Unit;
 /// The maximum number of unsimulated changes, and of new warnings, that each get their own sentence. Any others are
 /// summarized as a count.
 const LISTED_CAVEATS_MAX: usize = 5;
-/// The keys that the importer ignores, with a warning, when a scenario file is passed with `-f`. If the two compared
-/// files are scenario files, the diff does simulate these keys, so it omits that warning.
-const SCENARIO_ONLY_KEYS: [&str; 2] = ["faults", "changes"];
 
 impl Diff<'_> {
     /// Describes the parts of the change that could matter but were not simulated. If there are any, the diff cannot
@@ -112,7 +110,8 @@ impl Diff<'_> {
         let new: SortedSet<String> = self.new_warnings().into_iter().map(warning_key).collect();
         let runs_own_scenario =
             self.incidents.iter().any(|it| it.kind == IncidentKind::Fault && it.pinned_scenario.is_none());
-        let is_outdated = |note: &Note| runs_own_scenario && SCENARIO_ONLY_KEYS.contains(&note.field.as_str());
+        // If the compared files are scenarios, their faults and changes are simulated after all.
+        let is_outdated = |note: &Note| runs_own_scenario && NoteTopic::of(note) == NoteTopic::IgnoredSteps;
         model.notes.retain(|note| !new.contains(&warning_key(note)) && !is_outdated(note));
         Some(model)
     }
@@ -165,9 +164,9 @@ fn warning_key(note: &Note) -> String {
 /// Formats a warning, prefixed with the input field that it concerns. The prefix is omitted for `deployments`, whose
 /// warnings already name the workload.
 fn warning_text(note: &Note) -> String {
-    match note.field.as_str() {
-        "" | "deployments" => note.text.clone(),
-        field => format!("{field}: {}", note.text),
+    match NoteTopic::of(note) {
+        NoteTopic::General | NoteTopic::SingleReplicas => note.text.clone(),
+        _ => format!("{}: {}", note.field, note.text),
     }
 }
 

@@ -5,6 +5,8 @@ use super::incidents::IncidentKind;
 use crate::studies::Source;
 use scenarios::{Extras, Imported, InputErrors};
 use sim_eks::Model;
+use sim_eks::internal::NoteTopic;
+use sim_eks::internal::TrafficGuess;
 use sim_eks::objects::ServiceLimits;
 use sim_eks::plan::Note;
 use sim_eks::record::SERVICES_OVER_LIMIT;
@@ -78,8 +80,12 @@ impl PinnedScenario {
             // Keep sending traffic to the same workload as before the change. Setting any key of a traffic source makes
             // the scenario use that source, so set `file=null`, which has no other effect.
             self.sets.push(format!("traffic.{name:?}.file=null"));
-            self.automatic_choice_warnings =
-                before.notes.iter().filter(|note| note.field == "traffic").cloned().collect();
+            self.automatic_choice_warnings = before
+                .notes
+                .iter()
+                .filter(|note| NoteTopic::of(note) == NoteTopic::AssumedTraffic(TrafficGuess::Load))
+                .cloned()
+                .collect();
         }
     }
 

@@ -5,6 +5,7 @@ use reports::diagnosis::Cause;
 use reports::show_value;
 use scenarios::internal::show_memory;
 use sim_eks::Model;
+use sim_eks::internal::NoteTopic;
 use sim_eks::objects::ContainerHistory;
 use sim_eks::quantity::counted;
 use sim_study::Unit;
@@ -170,7 +171,7 @@ pub(crate) fn unjudged_resources(model: &Model, margins: &[Margin]) -> Option<&'
     let has = |resource| margins.iter().any(|margin| margin.resource == resource);
     let has_memory = has(Resource::Memory)
         || model.objects.measured.workloads.values().any(|measured| measured.memory_mib.highest().is_some());
-    let has_unknown_startup = model.notes.iter().any(|note| note.field == "answers_after");
+    let has_unknown_startup = NoteTopic::StartupTime.is_among(&model.notes);
     match (has_memory, has(Resource::Startup) || !has_unknown_startup) {
         (true, true) => None,
         (false, true) => Some("memory"),

@@ -23,6 +23,7 @@ use crate::scenario::tree::Line;
 use crate::yaml::{Node, Value, parse_fragment};
 use egress::DefaultRoute;
 use resources::Resources;
+use sim_eks::internal::NoteTopic;
 use sim_eks::plan::EndpointAccess;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use std::path::Path;
@@ -258,7 +259,7 @@ impl Network {
                 false => self.subnet_usage.has_private_node(),
             };
             if is_assumed && has_private_nodes {
-                warn(diagnostics, line, unknown_settings::NAT_NOTE_FIELD, unknown_settings::NAT_WARNING.to_owned());
+                warn(diagnostics, line, NoteTopic::NAT_FIELD, unknown_settings::NAT_WARNING.to_owned());
             }
         }
         table

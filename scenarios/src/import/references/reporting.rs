@@ -7,12 +7,9 @@ use crate::object_references::{LISTED_SOURCES_MAX, Problem, Reference, Reference
 use crate::problem::nearest;
 use crate::scenario::table_builder::Table;
 use crate::scenario::tree::Line;
+use sim_eks::internal::NoteTopic;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_kernel::internal::{SortedMap, SortedSet};
-
-/// The `Note::field` of the warnings about routes and calls that reach no pod. Reports show these warnings as a caveat
-/// next to a MET verdict.
-const BROKEN_REFERENCE_FIELD: &str = "broken reference";
 
 /// Adds one warning for each target of a broken reference. Missing ConfigMaps, classes and controllers cause no
 /// warning, because most inputs omit some of these objects. Autoscalers and NodePools have their own warnings.
@@ -38,7 +35,11 @@ pub(in crate::import) fn warn_of_broken_references(references: &References, diag
         let text = with_sources(problem.predicate(), &sources);
         match problem {
             Problem::NoPublicAddress => Diagnostic { line, subject: target.to_owned(), text },
-            _ => Diagnostic { line, subject: BROKEN_REFERENCE_FIELD.to_owned(), text: format!("{target} {text}") },
+            _ => Diagnostic {
+                line,
+                subject: NoteTopic::BROKEN_REFERENCE_FIELD.to_owned(),
+                text: format!("{target} {text}"),
+            },
         }
     });
     // Put these warnings first, because reports show only the first few.

@@ -1,13 +1,9 @@
 //! Assumptions and warnings for the parts of a real cluster's network that no input file describes.
 
 use super::super::fields::{Errors, Fields, unknown_name_message};
+use sim_eks::internal::NoteTopic;
 use sim_eks::plan::{Cluster, NatMode, Note, NoteKind};
 
-/// The `Note::field` value of the warning about unknown NAT gateways.
-///
-/// The importer writes a warning with the same `field`. Loading the scenario removes the importer's warning, and adds a
-/// new warning if the NAT gateways are still unknown.
-pub(crate) const NAT_NOTE_FIELD: &str = "network.nat";
 const ACCESS_NOTE_FIELD: &str = "network.access";
 
 /// The text of the warning about unknown NAT gateways. Keep this text and `ACCESS_WARNING` short, because the terminal
@@ -57,7 +53,7 @@ pub(super) fn apply_assumptions(
         notes.push(Note { kind, place: String::new(), field: field.to_owned(), text: text.to_owned() });
     };
     if unknown.nat && has_private_nodes {
-        note(NoteKind::Warning, NAT_NOTE_FIELD, NAT_WARNING);
+        note(NoteKind::Warning, NoteTopic::NAT_FIELD, NAT_WARNING);
     } else if unknown.nat {
         // No node needs a NAT gateway. Assume a single gateway, so the cost estimate does not include one per zone.
         cluster.network.set_nat(NatMode::Single);

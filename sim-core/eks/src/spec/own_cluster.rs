@@ -2,6 +2,7 @@
 //! applies to that cluster.
 
 use super::Spec;
+use super::notes::NoteTopic;
 use crate::plan::Client;
 
 impl<'m> Spec<'m> {
@@ -21,20 +22,17 @@ impl<'m> Spec<'m> {
 
     /// Returns the warning about a policy that may change one of `fields`, which are fields of Kubernetes objects.
     pub fn warning_about_mutation_of(self, fields: &[&str]) -> Option<&'m str> {
-        let changes_any = |field: &str| {
-            field
-                .strip_prefix(Self::MUTATED_FIELD_PREFIX)
-                .is_some_and(|all| all.split(' ').any(|it| fields.contains(&it)))
-        };
-        self.plan.notes.iter().find(|note| changes_any(&note.field)).map(|note| note.text.as_str())
+        let changes_any =
+            |topic| matches!(topic, NoteTopic::Mutated(all) if all.split(' ').any(|it| fields.contains(&it)));
+        self.plan.notes.iter().find(|note| changes_any(NoteTopic::of(note))).map(|note| note.text.as_str())
     }
 
     /// Returns the kind and the name of each release, such as a Flux HelmRelease, whose workloads are not in the input.
     pub fn unrendered_releases(self) -> impl Iterator<Item = (&'m str, &'m str)> {
-        self.plan
-            .notes
-            .iter()
-            .filter_map(|note| note.field.strip_prefix(Self::UNRENDERED_FIELD_PREFIX)?.split_once(' '))
+        self.plan.notes.iter().filter_map(|note| match NoteTopic::of(note) {
+            NoteTopic::Unrendered(kind, name) => Some((kind, name)),
+            _ => None,
+        })
     }
 
     /// Returns whether a report shows the variants only in its details, because the main result is for the user's
