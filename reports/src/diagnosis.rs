@@ -16,7 +16,7 @@ mod api;
 mod averaging;
 pub(crate) mod baseline;
 mod bill;
-mod cause;
+pub(crate) mod cause;
 mod cpu;
 pub(crate) mod dependencies;
 pub(crate) mod events;

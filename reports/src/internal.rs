@@ -15,6 +15,11 @@ pub mod audit {
     pub use crate::audit::*;
 }
 
+/// The table of causes.
+pub mod causes {
+    pub use crate::diagnosis::cause::{Area, CAUSES, CauseInfo, RemedyId, Role, Trait};
+}
+
 /// The short answer that each command builds.
 pub mod answer {
     pub use crate::numbers::format_chance;

@@ -2,7 +2,6 @@
 
 mod entry;
 mod incidents;
-mod weaknesses;
 
 pub(super) use entry::Topic;
 

@@ -36,6 +36,6 @@ pub use follow_up::follow_up_report;
 pub(super) use hypotheses::remedies_for_misses;
 pub(super) use objectives_only::AccumulatedChanges;
 pub(super) use output::format_cost;
-pub(super) use remedies::{PeakDemand, SharedRoot, remedy_for_margin};
+pub(super) use remedies::{EditedObject, PeakDemand, remedy_for_margin};
 pub use remedies::{Remedy, remedies_for};
 pub use variant_ranking::{advice_of, runs_of_advice};

@@ -32,6 +32,7 @@ mod node_batches;
 mod policies;
 mod progress;
 mod result;
+mod root_cause;
 mod schedule;
 mod survey;
 mod table;
@@ -175,7 +176,7 @@ impl<'a> Audit<'a> {
             rules: self.rules,
         };
         let survey = Survey::run(&self.cluster, &simulator)?;
-        let weaknesses = weaknesses::group(&survey);
+        let weaknesses = weaknesses::group(&survey.findings, &survey.dropped);
         let no_fixes = fixes::Fixes { remaining: weaknesses.clone(), is_skipped: true, ..fixes::Fixes::default() };
         if let Some(on_findings) = observer.on_findings.filter(|_| self.searches_fixes) {
             on_findings(&result::build(self, &survey, &weaknesses, (&no_fixes, Vec::new()), options));
@@ -189,8 +190,9 @@ impl<'a> Audit<'a> {
         let changed_model = Arc::clone(&fixes.after.as_ref().unwrap_or(&survey).cluster.model);
         let is_new = |finding: &findings::Finding| finding.accepted.as_deref() == Some(Audit::REASON_OF_ACCEPT_ALL);
         let new = weaknesses.iter().filter(|weakness| self.rules.accepts_all && weakness.findings.iter().any(is_new));
-        let newly_accepted = new.map(|weakness| weakness.name.clone()).collect();
-        Ok(AuditReport { result, changes: fixes.changes, changed_model, questions: fixes.questions, newly_accepted })
+        let newly_accepted = new.map(|weakness| weakness.id.name()).collect();
+        let questions = fixes.questions.into_iter().map(|(question, _)| question).collect();
+        Ok(AuditReport { result, changes: fixes.changes, changed_model, questions, newly_accepted })
     }
 }
 

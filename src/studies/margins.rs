@@ -108,6 +108,13 @@ impl Margin {
         margins
     }
 
+    /// Returns what the margin is about, which is the same in every version of a cluster.
+    pub fn identity(&self, model: &Model) -> (String, Resource, bool, Option<String>) {
+        let (is_of_node, sidecar) =
+            (matches!(self.bound, Bound::SharedNode(_)), self.container.clone().filter(|_| self.is_sidecar));
+        (model.workload_full_name(self.workload), self.resource, is_of_node, sidecar)
+    }
+
     /// Returns the fraction by which the need can grow. It is negative if the need exceeds the ceiling.
     pub fn spare(&self) -> f64 {
         self.ceiling / self.need - 1.0

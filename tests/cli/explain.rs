@@ -1,9 +1,7 @@
 //! Tests the entries of weaknesses and incidents, and the other commands that list or describe things.
 
 use crate::support::TestDir;
-use reports::diagnosis::Cause;
-use serde::Deserialize;
-use serde::de::value::{Error, U32Deserializer};
+use reports::internal::causes::CAUSES;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fs;
@@ -33,19 +31,8 @@ fn names_after(prefix: &str, source: &str) -> Vec<String> {
 }
 
 #[test]
-fn entries_of_weaknesses_are_the_causes_and_the_kinds_that_the_audit_adds() {
-    let causes = (0..).map_while(|index| Cause::deserialize(U32Deserializer::<Error>::new(index)).ok());
-    let mut kinds: BTreeSet<String> = causes.take_while(|it| *it != Cause::Other).map(Cause::name).collect();
-    kinds.insert(Cause::Other.name());
-    // The audit's own kinds are strings, so only its source lists them.
-    for file in fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/studies/audit")).expect("a directory") {
-        let path = file.expect("an entry").path();
-        let source = if path.is_file() { read_source(path) } else { String::new() };
-        kinds.extend(["own(", "kind:", ": &str ="].iter().flat_map(|prefix| names_after(prefix, &source)));
-    }
-    let entries = entries_of("weaknesses");
-    let differing: Vec<_> = kinds.symmetric_difference(&entries).collect();
-    assert!(differing.is_empty(), "add to src/commands/explain/weaknesses.rs, or remove from it: {differing:?}");
+fn reference_has_an_entry_for_every_cause() {
+    assert_eq!(entries_of("weaknesses"), CAUSES.iter().map(|cause| cause.name()).collect());
 }
 
 #[test]

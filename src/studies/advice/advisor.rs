@@ -5,7 +5,7 @@ use super::acceptance::TestedFix;
 use super::goals::Goal;
 use super::modified_cluster::ModifiedCluster;
 use super::paired::{Comparison, Effect, MIN_PAIRS_FOR_INTERVAL};
-use super::remedies::Proposal;
+use super::remedies::{EditedObject, Proposal, Trait};
 use super::search::{Alternative, FullRunResults, MarginalEffect, ModelLoader, Search};
 use crate::studies::{Runner, StudyDefinition, StudyResult};
 use crate::trial::{Outcomes, Task};
@@ -13,6 +13,7 @@ use crate::{PlannedRuns, RunOptions, StoppingRule};
 use reports::blast_radius::BlastRadius;
 use reports::diagnosis::{Cause, Diagnosis};
 use reports::internal::answer::Action;
+use reports::internal::causes::RemedyId;
 use reports::{Question, VerdictStatus, judge_all};
 use sim_eks::Model;
 use sim_eks::record::DetailedRecord;
@@ -115,13 +116,18 @@ pub struct Recommendation {
     pub check_first: Vec<String>,
     /// Whether the change is needed to meet an objective. If false, the change only prevents service outages.
     pub serves_objectives: bool,
-    /// All causes that this kind of change can remove.
-    pub(in crate::studies) remedied_causes: &'static [Cause],
+    remedy: RemedyId,
+    pub(in crate::studies) edited: Vec<EditedObject>,
     /// The same as `name`, unless that lists very many objects.
     short_name: String,
 }
 
 impl Recommendation {
+    /// Returns whether this kind of change can remove `cause`.
+    pub(in crate::studies) fn is_remedy_for(&self, cause: Cause) -> bool {
+        cause.info().remedies.contains(&self.remedy)
+    }
+
     /// Returns the change as an entry of a short answer.
     pub(in crate::studies) fn to_action(&self) -> Action {
         let cost = super::format_cost(self.usd_a_month, self.has_other_costs);
@@ -177,7 +183,7 @@ impl<'a> Advisor<'a> {
                 }
             }
         }
-        let is_applied = |title: &str| search.current_version.changes.iter().any(|change| change.kind.title == title);
+        let is_applied = |remedy: &RemedyId| search.current_version.changes.iter().any(|it| it.remedy == *remedy);
         let (mut effects, mut kept_up, mut brought_within_limit) = (Vec::new(), Vec::new(), Vec::new());
         let mut differences = Vec::new();
         if let (Some(unchanged), Some(changed)) = (&unchanged, &after) {
@@ -207,13 +213,14 @@ impl<'a> Advisor<'a> {
             rejected: search
                 .last_tested_by_kind
                 .iter()
-                .filter(|(title, _)| !is_applied(title))
+                .filter(|(remedy, _)| !is_applied(remedy))
                 .map(|(_, name)| name.clone())
                 .collect(),
             study_result: StudyResult::default(),
             before,
             after,
         };
+        advice.rejected.compact_sort();
         advice.study_result = super::output::build_result(&advice);
         Ok(advice)
     }
@@ -281,7 +288,7 @@ fn evaluate_changes(
 
 pub(super) fn recommendations(search: &Search<'_>) -> Vec<Recommendation> {
     let changes = search.current_version.changes.iter();
-    changes.map(|change| recommendation(change, search.effects_by_kind.get(change.kind.title))).collect()
+    changes.map(|change| recommendation(change, search.effects_by_kind.get(&change.remedy))).collect()
 }
 
 pub(super) fn recommendation(change: &Proposal, effect: Option<&MarginalEffect>) -> Recommendation {
@@ -291,12 +298,13 @@ pub(super) fn recommendation(change: &Proposal, effect: Option<&MarginalEffect>)
         sets: change.sets(),
         cause: change.cause,
         usd_a_month: effect.map_or(0.0, |effect| effect.added_monthly_cost_usd),
-        has_other_costs: change.kind.has_unsimulated_costs(),
+        has_other_costs: change.kind().has(Trait::UnsimulatedCost),
         drawback: change.drawback(),
         objects: change.object_names(),
         check_first: change.cautions(|names| names.join(", ")),
         serves_objectives: effect.is_none_or(|effect| effect.is_required_by_objective),
-        remedied_causes: change.kind.causes,
+        remedy: change.remedy,
+        edited: change.edited_objects(),
     }
 }
 

@@ -231,7 +231,7 @@ impl Hypotheses {
                 // Put the remedies that add capacity and those that need engineering work into one batch. The search
                 // then compares them by price.
                 let effort =
-                    if proposal.kind.effort == Effort::Rework { Effort::Capacity } else { proposal.kind.effort };
+                    if proposal.kind().effort == Effort::Rework { Effort::Capacity } else { proposal.kind().effort };
                 by_effort.entry(effort).or_default().push(proposal);
             }
             for (effort, proposals) in by_effort {

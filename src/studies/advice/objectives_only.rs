@@ -3,7 +3,7 @@
 
 use super::advisor::recommendation;
 use super::modified_cluster::{ModifiedCluster, set_arguments_of};
-use super::remedies::{Proposal, SharedRoot, proposals_for_margins, propose, remedy_for_shared_root};
+use super::remedies::{EditedObject, Proposal, proposals_for_margins, propose};
 use super::search::{FullRunResults, MarginalEffect, ModelLoader, Search, to_questions};
 use super::{Assessment, Recommendation};
 use crate::studies::Runner;
@@ -11,6 +11,7 @@ use crate::studies::margins::Margin;
 use crate::trial::Task;
 use reports::Question;
 use reports::diagnosis::Cause;
+use reports::internal::causes::RemedyId;
 use sim_eks::Model;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::StudyError;
@@ -26,7 +27,7 @@ const PLACEMENTS_FOR_COSTLY_CHANGES: u32 = 12;
 #[derive(Default)]
 pub(in crate::studies) struct AccumulatedChanges {
     proposals: Vec<Proposal>,
-    effects_by_kind: SortedMap<&'static str, MarginalEffect>,
+    effects_by_kind: SortedMap<RemedyId, MarginalEffect>,
     /// Whether the changes are questions instead of safe ones.
     are_questions: bool,
 }
@@ -36,20 +37,21 @@ impl AccumulatedChanges {
         AccumulatedChanges { are_questions: true, ..AccumulatedChanges::default() }
     }
 
-    pub fn questions(&self) -> Vec<Question> {
-        to_questions(&self.proposals, &self.effects_by_kind)
+    /// Returns each question with the objects that it edits.
+    pub fn questions(&self) -> Vec<(Question, Vec<EditedObject>)> {
+        let edited = self.proposals.iter().filter(|change| change.is_question()).map(Proposal::edited_objects);
+        to_questions(&self.proposals, &self.effects_by_kind).into_iter().zip(edited).collect()
     }
 
-    /// Adds the remedy for a root that takes `services` down. A search could prefer cheaper changes that only mask it.
-    /// `load` loads the model with a zone outage.
-    pub fn remove_shared_root(
+    /// Adds the first remedy of a cause that takes `services` down. `load` loads the model with a zone outage.
+    pub fn apply_evident_remedy(
         &mut self,
-        root: SharedRoot,
+        cause: Cause,
         services: &SortedSet<String>,
         load: ModelLoader<'_>,
         runner: &Runner<'_>,
     ) -> Result<(), StudyError> {
-        self.apply(&|model| Vec::from_iter(propose(remedy_for_shared_root(root), model, services)), load, runner)
+        self.apply(&|model| Vec::from_iter(propose(cause.info().remedies[0], cause, model, services)), load, runner)
     }
 
     /// Adds the remedies for thin margins of `model`.
@@ -94,10 +96,7 @@ impl AccumulatedChanges {
     }
 
     pub fn recommendations(&self) -> Vec<Recommendation> {
-        self.proposals
-            .iter()
-            .map(|change| recommendation(change, self.effects_by_kind.get(change.kind.title)))
-            .collect()
+        self.proposals.iter().map(|change| recommendation(change, self.effects_by_kind.get(&change.remedy))).collect()
     }
 
     /// Runs `placements` replications of the cluster with the changes so far, and searches for more changes if an
@@ -106,7 +105,7 @@ impl AccumulatedChanges {
     pub fn extend(
         &mut self,
         load: ModelLoader<'_>,
-        is_exempt: &dyn Fn(Cause, &str) -> bool,
+        is_exempt: &dyn Fn(Cause, &EditedObject) -> bool,
         placements: u32,
         runner: &Runner<'_>,
     ) -> Result<(), StudyError> {

@@ -234,7 +234,7 @@ fn describe_remaining_misses(result: &Assessment) -> Vec<Sentence> {
         let diagnosis = Diagnosis::find(&result.diagnoses, &judgement.objective.measure);
         if let Some(main) = diagnosis.and_then(Diagnosis::main_cause) {
             text += &format!(", because {}", main.text());
-            text.extend(explain_unfixable(main.cause).map(|obstacle| format!(". {obstacle}")));
+            text.extend(Some(main.cause.info().obstacle).filter(|it| !it.is_empty()).map(|it| format!(". {it}")));
         }
         Label::RemainingProblem.sentence(text)
     };
@@ -262,7 +262,7 @@ pub(super) fn describe_remaining_outages(advice: &Advice) -> Vec<Sentence> {
             })
         };
         let workloads = || service.workloads.iter().flat_map(|name| workloads_with_full_name(model, name));
-        let of_data = [Cause::ZonalVolume, Cause::SingleReplica].into_iter().find(has).and_then(explain_unfixable);
+        let of_data = [Cause::ZonalVolume, Cause::SingleReplica].into_iter().find(has).map(|it| it.info().obstacle);
         let of_singleton = |index| match ReplicaSafety::of(model, &graph, index) {
             ReplicaSafety::Unsafe(reason) => Some(format!("A second replica is not safe, because {reason}")),
             _ => None,
@@ -297,41 +297,6 @@ pub(super) fn describe_remaining_outages(advice: &Advice) -> Vec<Sentence> {
     let is_over = |names: &[String]| result.outcomes.over_limit().any(|service| names.contains(&service.name));
     let (over, others): (Vec<_>, Vec<_>) = groups.into_iter().partition(|(_, names)| is_over(names));
     over.into_iter().chain(others).map(sentence).collect()
-}
-
-/// Explains why no setting removes a cause, and what the cluster owner can do instead.
-fn explain_unfixable(cause: Cause) -> Option<&'static str> {
-    Some(match cause {
-        Cause::ZonalVolume => {
-            "An EBS volume cannot move to another zone. Replicate the data in the application, or move it to EFS or \
-             a Multi-AZ database"
-        }
-        Cause::SingleReplica => {
-            "A StatefulSet, a database or a pod with a volume must replicate its data before it can run a second \
-             replica"
-        }
-        Cause::StatefulSetPodNotDeleted => {
-            "Kubernetes replaces such a pod only after its node is deleted or tainted \
-             node.kubernetes.io/out-of-service"
-        }
-        Cause::NodeMonitorGracePeriod | Cause::NodeEvictionRate | Cause::ControllerRate => {
-            "EKS manages this setting, and you cannot change it"
-        }
-        Cause::VolumeAttachment => "A ReadWriteOnce volume attaches to one node at a time",
-        Cause::EndpointAccess | Cause::SecurityGroup => {
-            "Check first who connects: each client needs a route, such as a VPN or a bastion host, and a rule that allows \
-             it. List your real clients, with their addresses, under [[clients]]"
-        }
-        Cause::ControlPlaneFailover => "AWS manages the control plane, and you cannot change how it fails over",
-        Cause::AwsQuota => "Request a quota increase in Service Quotas",
-        Cause::InstanceCapacity => "Only a Capacity Reservation or nodes that are already running guarantee capacity",
-        Cause::StartupTime | Cause::ServiceTime => "Only a change to the application can shorten this",
-        Cause::DependencyFailover => {
-            "AWS determines the failover time, so clients must retry or work without the dependency"
-        }
-        Cause::Fault => "This lasts as long as the fault",
-        _ => return None,
-    })
 }
 
 /// Returns the summary sentences that give the verdict on the unchanged cluster and the cause of that verdict.

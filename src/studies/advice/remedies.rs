@@ -1,7 +1,7 @@
-//! The remedies, which are the changes that the owner of an EKS cluster can make. Each remedy lists the diagnosed
-//! causes that it addresses.
+//! The remedies, which are the changes that the owner of an EKS cluster can make. The table of causes says which
+//! of them address each cause.
 //!
-//! To add a remedy, write a [`RemedyKind`] in the file of its topic and list it in [`REMEDY_KINDS`].
+//! To add a remedy, name a new [`RemedyId`] in its cause's row, and write its [`RemedyKind`] in the file of its topic.
 
 mod api_access;
 mod autoscalers;
@@ -30,13 +30,12 @@ pub(super) use proposal::{Effort, Proposal};
 pub(super) use reports::internal::answer::format_names;
 pub(super) use scenario_queries::possible_causes;
 pub(super) use target::Target;
-pub(in crate::studies) use zone_redundancy::SharedRoot;
-pub(super) use zone_redundancy::{
-    MULTI_ZONE_PREREQUISITES, ZONE_SPREADS, propose, quorums_in_too_few_zones, remedy_for_shared_root,
-};
+pub(super) use zone_redundancy::{MULTI_ZONE_PREREQUISITES, ZONE_SPREADS, propose, quorums_in_too_few_zones};
 
+pub(in crate::studies) use proposal::EditedObject;
 use proposal::{Caution, Edit};
 use reports::diagnosis::Cause;
+use reports::internal::causes::RemedyId;
 use sim_eks::Model;
 
 /// One change to a cluster.
@@ -53,8 +52,7 @@ pub(super) struct RemedyKind {
     /// The text that tells the user what to do, such as `set a higher CPU limit for`. The names of the changed objects
     /// replace `{}`, or are appended if the text has no `{}`.
     pub title: &'static str,
-    /// The causes that the remedy can remove or reduce.
-    pub causes: &'static [Cause],
+    traits: &'static [Trait],
     pub effort: Effort,
     /// The drawback, as a sentence without a final period.
     pub drawback: &'static str,
@@ -63,164 +61,144 @@ pub(super) struct RemedyKind {
     compute_edits: fn(&Target<'_>) -> Vec<Edit>,
 }
 
-/// All kinds of remedy. If two remedies help equally at the same cost, the search chooses the one that is listed first.
-const REMEDY_KINDS: &[&RemedyKind] = &[
-    &replicas::SECOND_REPLICA,
-    &placement::PREFERRED_ZONE_SPREAD,
-    &placement::ZONE_SPREAD,
-    &placement::NODE_SPREAD,
-    &placement::REMOVE_ZONE_CONSTRAINT,
-    &placement::HONOR_TAINTS_IN_SPREAD,
-    &placement::SCHEDULE_ANYWAY,
-    &placement::PREFERRED_AFFINITY,
-    &placement::TOLERATE_TAINTS,
-    &placement::REMOVE_NODE_CONSTRAINTS,
-    &disruption::SHORTER_TOLERATION,
-    &disruption::ADD_DISRUPTION_BUDGET,
-    &disruption::LOOSER_DISRUPTION_BUDGET,
-    &disruption::ALWAYS_EVICT_UNHEALTHY_PODS,
-    &disruption::DO_NOT_DISRUPT,
-    &disruption::NOT_SAFE_TO_EVICT,
-    &disruption::ZERO_MAX_UNAVAILABLE,
-    &disruption::FASTER_ROLLOUT,
-    &disruption::RECREATE,
-    &disruption::SHORTER_GRACE_PERIOD,
-    &containers::HIGHER_CPU_LIMIT,
-    &containers::NO_CPU_LIMIT,
-    &containers::HIGHER_CPU_REQUEST,
-    &containers::NOISY_NEIGHBOR_LIMIT,
-    &node_memory::MEMORY_REQUEST_AND_LIMIT,
-    &containers::HIGHER_MEMORY_REQUEST,
-    &containers::HIGHER_MEMORY_LIMIT,
-    &containers::STARTUP_PROBE,
-    &containers::LONGER_STARTUP_PROBE,
-    &containers::TOLERANT_LIVENESS_PROBE,
-    &containers::READINESS_PROBE,
-    &containers::TOLERANT_READINESS_PROBE,
-    &containers::PATIENT_PROBE,
-    &containers::EARLIER_READINESS_PROBE,
-    &containers::DAEMON_SET_PRIORITY,
-    &containers::PULL_IF_NOT_PRESENT,
-    &containers::IMAGES_FROM_ECR,
-    &containers::SMALLER_IMAGE,
-    &replicas::HIGHER_HPA_MAX_REPLICAS,
-    &replicas::LONGER_HPA_STABILIZATION,
-    &replicas::DEFAULT_HPA_SCALE_UP,
-    &replicas::LOWER_HPA_CPU_TARGET,
-    &replicas::MORE_REPLICAS,
-    &replicas::THREE_VOTERS,
-    &replicas::STANDBY,
-    &replicas::FAILSAFE_MODE,
-    &replicas::PARALLEL_POD_MANAGEMENT,
-    &replicas::HIGHER_RESOURCE_QUOTA,
-    &autoscalers::CLUSTER_AUTOSCALER_TAGS,
-    &capacity::HIGHER_MAX_SIZE,
-    &autoscalers::NO_CLUSTER_WIDE_LIMITS,
-    &capacity::MORE_NODES,
-    &capacity::MANY_MORE_NODES,
-    &capacity::LARGER_NODES,
-    &capacity::CLUSTER_AUTOSCALER,
-    &capacity::CAPACITY_BUFFER,
-    &capacity::STANDBY_AUTOSCALER,
-    &autoscalers::NODE_DNS,
-    &nodes::NODES_IN_ALL_ZONES,
-    &nodes::NODE_IN_EACH_ZONE,
-    &nodes::THIRD_ZONE,
-    &nodes::SECOND_INSTANCE_TYPE,
-    &nodes::INTERRUPTION_QUEUE,
-    &nodes::ON_DEMAND_INSTEAD_OF_SPOT,
-    &nodes::CONSOLIDATE_EMPTY_ONLY,
-    &nodes::SUSPEND_AZ_REBALANCE,
-    &nodes::NODE_AUTO_REPAIR,
-    &nodes::FASTER_NODE_GROUP_UPDATE,
-    &nodes::UNLIMITED_CPU_CREDITS,
-    &nodes::LARGER_ROOT_VOLUME,
-    &traffic::IP_TARGETS,
-    &traffic::LOAD_BALANCER_IN_ALL_ZONES,
-    &traffic::PRE_STOP,
-    &traffic::READINESS_GATE,
-    &traffic::GRACEFUL_SHUTDOWN,
-    &traffic::FASTER_HEALTH_CHECKS,
-    &traffic::CROSS_ZONE_LOAD_BALANCING,
-    &traffic::REMOVE_TRAFFIC_DISTRIBUTION,
-    &traffic::LONGER_DEREGISTRATION_DELAY,
-    &traffic::RESERVED_LOAD_BALANCER_CAPACITY,
-    &traffic::LONGER_KEEP_ALIVE,
-    &traffic::KEEP_ALIVE_PINGS,
-    &traffic::CLIENT_SIDE_ROUND_ROBIN,
-    &traffic::RETRY_BUDGET,
-    &traffic::DROP_ABANDONED_REQUESTS,
-    &traffic::PREFER_CLOSE,
-    &traffic::CLIENT_RETRIES,
-    &network::NAT_IN_EACH_ZONE,
-    &api_access::API_SERVER_INBOUND_RULE,
-    &network::WEBHOOK_INBOUND_RULE,
-    &api_access::PUBLIC_ACCESS_CIDRS,
-    &api_access::CLIENTS_IN_VPC,
-    &api_access::PRIVATE_ACCESS,
-    &network::VPC_ENDPOINTS,
-    &network::ZONAL_AUTOSHIFT,
-    &network::FEWER_WARM_IP_ADDRESSES,
-    &network::LOWER_POD_LIMIT,
-    &network::PREFIX_DELEGATION,
-    &network::LARGER_VPC,
-    &network::MORE_COREDNS_REPLICAS,
-    &network::HIGHER_COREDNS_MEMORY_LIMIT,
-    &network::NODE_LOCAL_DNS,
-    &network::STANDBY_DATABASE,
-    &network::FASTER_RECONNECTION,
-    &network::MULTI_AZ_DB_CLUSTER,
-    &control_plane::NODE_NAME_FIELD_SELECTOR,
-    &control_plane::CLIENT_RATE_LIMIT,
-    &control_plane::WATCH_INSTEAD_OF_LIST,
-    &control_plane::LARGER_CONTROL_PLANE_TIER,
-    &control_plane::WEBHOOK_EXEMPTS_ITSELF,
-    &control_plane::WEBHOOK_FAILS_OPEN,
-];
+/// A property that some remedies share.
+#[derive(PartialEq)]
+pub(super) enum Trait {
+    /// It has a cost that the simulator's estimate does not include.
+    UnsimulatedCost,
+    /// It loosens a rule that the owner wrote, so it is only ever a question.
+    WeakensSafeguard,
+    /// It also applies to the path of synthetic requests. The others concern load, or the requests' clients.
+    AppliesToSyntheticRequests,
+    /// It works by stopping the service for a short time.
+    CausesDowntime,
+    RaisesRequests,
+}
 
-/// The remedies that have a cost which the simulator's cost estimate does not include.
-const KINDS_WITH_UNSIMULATED_COSTS: [&RemedyKind; 9] = [
-    &api_access::CLIENTS_IN_VPC,
-    &autoscalers::CLUSTER_AUTOSCALER_TAGS,
-    &network::STANDBY_DATABASE,
-    &network::MULTI_AZ_DB_CLUSTER,
-    &traffic::RESERVED_LOAD_BALANCER_CAPACITY,
-    &capacity::CLUSTER_AUTOSCALER,
-    &capacity::HIGHER_MAX_SIZE,
-    &autoscalers::NO_CLUSTER_WIDE_LIMITS,
-    &nodes::UNLIMITED_CPU_CREDITS,
-];
-
-/// The remedies that loosen a rule that the owner wrote. They are only ever questions.
-const KINDS_THAT_WEAKEN_A_SAFEGUARD: [&RemedyKind; 8] = [
-    &placement::REMOVE_ZONE_CONSTRAINT,
-    &placement::SCHEDULE_ANYWAY,
-    &placement::PREFERRED_AFFINITY,
-    &placement::TOLERATE_TAINTS,
-    &placement::REMOVE_NODE_CONSTRAINTS,
-    &disruption::SHORTER_GRACE_PERIOD,
-    &replicas::PARALLEL_POD_MANAGEMENT,
-    &control_plane::WEBHOOK_FAILS_OPEN,
-];
-
-/// The remedies that also apply to the path of synthetic requests. The others concern load, or the requests' clients.
-const KINDS_FOR_SYNTHETIC_REQUESTS: [&RemedyKind; 9] = [
-    &traffic::IP_TARGETS,
-    &traffic::LOAD_BALANCER_IN_ALL_ZONES,
-    &traffic::PRE_STOP,
-    &traffic::READINESS_GATE,
-    &traffic::GRACEFUL_SHUTDOWN,
-    &traffic::FASTER_HEALTH_CHECKS,
-    &traffic::CROSS_ZONE_LOAD_BALANCING,
-    &traffic::LONGER_DEREGISTRATION_DELAY,
-    &traffic::KEEP_ALIVE_PINGS,
-];
+/// Returns the definition of a remedy. One with several sizes has one for each, and they differ only in their edits.
+fn definitions(remedy: RemedyId) -> &'static [RemedyKind] {
+    match remedy {
+        RemedyId::SecondReplica => &[replicas::SECOND_REPLICA],
+        RemedyId::PreferredZoneSpread => &[placement::PREFERRED_ZONE_SPREAD],
+        RemedyId::ZoneSpread => &[placement::ZONE_SPREAD],
+        RemedyId::NodeSpread => &[placement::NODE_SPREAD],
+        RemedyId::RemoveZoneConstraint => &[placement::REMOVE_ZONE_CONSTRAINT],
+        RemedyId::HonorTaintsInSpread => &[placement::HONOR_TAINTS_IN_SPREAD],
+        RemedyId::ScheduleAnyway => &[placement::SCHEDULE_ANYWAY],
+        RemedyId::PreferredAffinity => &[placement::PREFERRED_AFFINITY],
+        RemedyId::TolerateTaints => &[placement::TOLERATE_TAINTS],
+        RemedyId::RemoveNodeConstraints => &[placement::REMOVE_NODE_CONSTRAINTS],
+        RemedyId::ShorterToleration => &[disruption::SHORTER_TOLERATION],
+        RemedyId::AddDisruptionBudget => &[disruption::ADD_DISRUPTION_BUDGET],
+        RemedyId::LooserDisruptionBudget => &[disruption::LOOSER_DISRUPTION_BUDGET],
+        RemedyId::AlwaysEvictUnhealthyPods => &[disruption::ALWAYS_EVICT_UNHEALTHY_PODS],
+        RemedyId::DoNotDisrupt => &[disruption::DO_NOT_DISRUPT],
+        RemedyId::NotSafeToEvict => &[disruption::NOT_SAFE_TO_EVICT],
+        RemedyId::ZeroMaxUnavailable => &[disruption::ZERO_MAX_UNAVAILABLE],
+        RemedyId::FasterRollout => &[disruption::FASTER_ROLLOUT],
+        RemedyId::Recreate => &[disruption::RECREATE],
+        RemedyId::ShorterGracePeriod => &[disruption::SHORTER_GRACE_PERIOD],
+        RemedyId::HigherCpuLimit => &[containers::HIGHER_CPU_LIMIT],
+        RemedyId::NoCpuLimit => &[containers::NO_CPU_LIMIT],
+        RemedyId::HigherCpuRequest => &[containers::HIGHER_CPU_REQUEST],
+        RemedyId::NoisyNeighborLimit => &[containers::NOISY_NEIGHBOR_LIMIT],
+        RemedyId::MemoryRequestAndLimit => &[node_memory::MEMORY_REQUEST_AND_LIMIT],
+        RemedyId::HigherMemoryRequest => &[containers::HIGHER_MEMORY_REQUEST],
+        RemedyId::HigherMemoryLimit => &[containers::HIGHER_MEMORY_LIMIT],
+        RemedyId::StartupProbe => &[containers::STARTUP_PROBE],
+        RemedyId::LongerStartupProbe => &[containers::LONGER_STARTUP_PROBE],
+        RemedyId::TolerantLivenessProbe => &[containers::TOLERANT_LIVENESS_PROBE],
+        RemedyId::ReadinessProbe => &[containers::READINESS_PROBE],
+        RemedyId::TolerantReadinessProbe => &[containers::TOLERANT_READINESS_PROBE],
+        RemedyId::PatientProbe => &[containers::PATIENT_PROBE],
+        RemedyId::EarlierReadinessProbe => &[containers::EARLIER_READINESS_PROBE],
+        RemedyId::DaemonSetPriority => &[containers::DAEMON_SET_PRIORITY],
+        RemedyId::PullIfNotPresent => &[containers::PULL_IF_NOT_PRESENT],
+        RemedyId::ImagesFromEcr => &[containers::IMAGES_FROM_ECR],
+        RemedyId::SmallerImage => &[containers::SMALLER_IMAGE],
+        RemedyId::HigherHpaMaxReplicas => &[replicas::HIGHER_HPA_MAX_REPLICAS],
+        RemedyId::LongerHpaStabilization => &[replicas::LONGER_HPA_STABILIZATION],
+        RemedyId::DefaultHpaScaleUp => &[replicas::DEFAULT_HPA_SCALE_UP],
+        RemedyId::LowerHpaCpuTarget => &[replicas::LOWER_HPA_CPU_TARGET],
+        RemedyId::MoreReplicas => &[replicas::MORE_REPLICAS],
+        RemedyId::ThreeVoters => &[replicas::THREE_VOTERS],
+        RemedyId::Standby => &[replicas::STANDBY],
+        RemedyId::FailsafeMode => &[replicas::FAILSAFE_MODE],
+        RemedyId::ParallelPodManagement => &[replicas::PARALLEL_POD_MANAGEMENT],
+        RemedyId::HigherResourceQuota => &[replicas::HIGHER_RESOURCE_QUOTA],
+        RemedyId::ClusterAutoscalerTags => &[autoscalers::CLUSTER_AUTOSCALER_TAGS],
+        RemedyId::HigherMaxSize => &[capacity::HIGHER_MAX_SIZE],
+        RemedyId::NoClusterWideLimits => &[autoscalers::NO_CLUSTER_WIDE_LIMITS],
+        RemedyId::MoreNodes => &[capacity::MORE_NODES, capacity::MANY_MORE_NODES],
+        RemedyId::LargerNodes => &[capacity::LARGER_NODES],
+        RemedyId::ClusterAutoscaler => &[capacity::CLUSTER_AUTOSCALER],
+        RemedyId::CapacityBuffer => &[capacity::CAPACITY_BUFFER],
+        RemedyId::StandbyAutoscaler => &[capacity::STANDBY_AUTOSCALER],
+        RemedyId::NodeDns => &[autoscalers::NODE_DNS],
+        RemedyId::NodesInAllZones => &[nodes::NODES_IN_ALL_ZONES],
+        RemedyId::NodeInEachZone => &[nodes::NODE_IN_EACH_ZONE],
+        RemedyId::ThirdZone => &[nodes::THIRD_ZONE],
+        RemedyId::SecondInstanceType => &[nodes::SECOND_INSTANCE_TYPE],
+        RemedyId::InterruptionQueue => &[nodes::INTERRUPTION_QUEUE],
+        RemedyId::OnDemandInsteadOfSpot => &[nodes::ON_DEMAND_INSTEAD_OF_SPOT],
+        RemedyId::ConsolidateEmptyOnly => &[nodes::CONSOLIDATE_EMPTY_ONLY],
+        RemedyId::SuspendAzRebalance => &[nodes::SUSPEND_AZ_REBALANCE],
+        RemedyId::NodeAutoRepair => &[nodes::NODE_AUTO_REPAIR],
+        RemedyId::FasterNodeGroupUpdate => &[nodes::FASTER_NODE_GROUP_UPDATE],
+        RemedyId::UnlimitedCpuCredits => &[nodes::UNLIMITED_CPU_CREDITS],
+        RemedyId::LargerRootVolume => &[nodes::LARGER_ROOT_VOLUME],
+        RemedyId::IpTargets => &[traffic::IP_TARGETS],
+        RemedyId::LoadBalancerInAllZones => &[traffic::LOAD_BALANCER_IN_ALL_ZONES],
+        RemedyId::PreStop => &[traffic::PRE_STOP],
+        RemedyId::ReadinessGate => &[traffic::READINESS_GATE],
+        RemedyId::GracefulShutdown => &[traffic::GRACEFUL_SHUTDOWN],
+        RemedyId::FasterHealthChecks => &[traffic::FASTER_HEALTH_CHECKS],
+        RemedyId::CrossZoneLoadBalancing => &[traffic::CROSS_ZONE_LOAD_BALANCING],
+        RemedyId::RemoveTrafficDistribution => &[traffic::REMOVE_TRAFFIC_DISTRIBUTION],
+        RemedyId::LongerDeregistrationDelay => &[traffic::LONGER_DEREGISTRATION_DELAY],
+        RemedyId::ReservedLoadBalancerCapacity => &[traffic::RESERVED_LOAD_BALANCER_CAPACITY],
+        RemedyId::LongerKeepAlive => &[traffic::LONGER_KEEP_ALIVE],
+        RemedyId::KeepAlivePings => &[traffic::KEEP_ALIVE_PINGS],
+        RemedyId::ClientSideRoundRobin => &[traffic::CLIENT_SIDE_ROUND_ROBIN],
+        RemedyId::RetryBudget => &[traffic::RETRY_BUDGET],
+        RemedyId::DropAbandonedRequests => &[traffic::DROP_ABANDONED_REQUESTS],
+        RemedyId::PreferClose => &[traffic::PREFER_CLOSE],
+        RemedyId::ClientRetries => &[traffic::CLIENT_RETRIES],
+        RemedyId::NatInEachZone => &[network::NAT_IN_EACH_ZONE],
+        RemedyId::ApiServerInboundRule => &[api_access::API_SERVER_INBOUND_RULE],
+        RemedyId::WebhookInboundRule => &[network::WEBHOOK_INBOUND_RULE],
+        RemedyId::PublicAccessCidrs => &[api_access::PUBLIC_ACCESS_CIDRS],
+        RemedyId::ClientsInVpc => &[api_access::CLIENTS_IN_VPC],
+        RemedyId::PrivateAccess => &[api_access::PRIVATE_ACCESS],
+        RemedyId::VpcEndpoints => &[network::VPC_ENDPOINTS],
+        RemedyId::ZonalAutoshift => &[network::ZONAL_AUTOSHIFT],
+        RemedyId::FewerWarmIpAddresses => &[network::FEWER_WARM_IP_ADDRESSES],
+        RemedyId::LowerPodLimit => &[network::LOWER_POD_LIMIT],
+        RemedyId::PrefixDelegation => &[network::PREFIX_DELEGATION],
+        RemedyId::LargerVpc => &[network::LARGER_VPC],
+        RemedyId::MoreCorednsReplicas => &[network::MORE_COREDNS_REPLICAS],
+        RemedyId::HigherCorednsMemoryLimit => &[network::HIGHER_COREDNS_MEMORY_LIMIT],
+        RemedyId::NodeLocalDns => &[network::NODE_LOCAL_DNS],
+        RemedyId::StandbyDatabase => &[network::STANDBY_DATABASE],
+        RemedyId::FasterReconnection => &[network::FASTER_RECONNECTION],
+        RemedyId::MultiAzDbCluster => &[network::MULTI_AZ_DB_CLUSTER],
+        RemedyId::NodeNameFieldSelector => &[control_plane::NODE_NAME_FIELD_SELECTOR],
+        RemedyId::ClientRateLimit => &[control_plane::CLIENT_RATE_LIMIT],
+        RemedyId::WatchInsteadOfList => &[control_plane::WATCH_INSTEAD_OF_LIST],
+        RemedyId::LargerControlPlaneTier => &[control_plane::LARGER_CONTROL_PLANE_TIER],
+        RemedyId::WebhookExemptsItself => &[control_plane::WEBHOOK_EXEMPTS_ITSELF],
+        RemedyId::WebhookFailsOpen => &[control_plane::WEBHOOK_FAILS_OPEN],
+        RemedyId::WiderMemoryMargin => &[margins::WIDER_MEMORY_MARGIN],
+        RemedyId::HigherRequestOnFullNode => &[margins::HIGHER_REQUEST_ON_FULL_NODE],
+        RemedyId::WiderStartupMargin => &[margins::WIDER_STARTUP_MARGIN],
+    }
+}
 
 impl RemedyKind {
     /// Returns the edits for the stated traffic, followed by any further ones for the synthetic requests.
     fn edits_for(&self, target: &Target<'_>) -> Vec<Edit> {
         let mut edits = (self.compute_edits)(target);
-        let applies = KINDS_FOR_SYNTHETIC_REQUESTS.iter().any(|kind| kind.title == self.title);
+        let applies = self.has(Trait::AppliesToSyntheticRequests);
         if let Some(model) = applies.then(|| target.model.with_synthetic_traffic()).flatten() {
             let mut further = (self.compute_edits)(&Target { model: &model, ..*target });
             further.retain(|edit| !edits.contains(edit));
@@ -229,40 +207,16 @@ impl RemedyKind {
         edits
     }
 
-    /// Returns whether this remedy is only reliable if `other` is applied too. This is true if this remedy adds
-    /// capacity and `other` raises resource requests. With requests that are too low, the scheduler can still pack the
-    /// busy pods onto one node, so more nodes help only by chance. A smaller image relies on a larger root volume,
-    /// because the smaller size may not be achievable.
-    pub fn relies_on(&self, other: &RemedyKind) -> bool {
-        let is_request = [
-            &containers::HIGHER_CPU_REQUEST,
-            &containers::HIGHER_MEMORY_REQUEST,
-            &node_memory::MEMORY_REQUEST_AND_LIMIT,
-        ]
-        .iter()
-        .any(|kind| kind.title == other.title);
-        is_request && self.causes.contains(&Cause::NoSpareCapacity)
-            || (self.title, other.title) == (containers::SMALLER_IMAGE.title, nodes::LARGER_ROOT_VOLUME.title)
-    }
-
-    /// Returns whether the remedy works by stopping the service for a short time.
-    pub fn causes_downtime(&self) -> bool {
-        self.title == disruption::RECREATE.title
-    }
-
-    fn weakens_safeguard(&self) -> bool {
-        KINDS_THAT_WEAKEN_A_SAFEGUARD.iter().any(|kind| kind.title == self.title)
-    }
-
-    pub fn has_unsimulated_costs(&self) -> bool {
-        KINDS_WITH_UNSIMULATED_COSTS.iter().any(|kind| kind.title == self.title)
+    pub fn has(&self, property: Trait) -> bool {
+        self.traits.contains(&property)
     }
 }
 
 /// Returns the proposed changes that address `target.cause`, one for each applicable kind of remedy.
 pub(super) fn proposals(target: &Target<'_>) -> Vec<Proposal> {
-    let kinds = REMEDY_KINDS.iter().filter(|kind| kind.causes.contains(&target.cause));
-    kinds.filter_map(|kind| Proposal::new(kind, target.cause, kind.edits_for(target))).collect()
+    let remedies = target.cause.info().remedies.iter();
+    let kinds = remedies.flat_map(|&remedy| definitions(remedy).iter().map(move |kind| (remedy, kind)));
+    kinds.filter_map(|(remedy, kind)| Proposal::new(remedy, target.cause, kind.edits_for(target))).collect()
 }
 
 /// Returns the changes that could help a model, without running or diagnosing the model. They are the remedies for
@@ -302,11 +256,11 @@ fn format_list_value<T: AsRef<str>>(texts: impl IntoIterator<Item = T>) -> Strin
 #[cfg(test)]
 mod tests {
     use super::*;
+    use reports::internal::causes::CAUSES;
 
     #[test]
-    fn every_kind_has_a_cause_and_a_one_sentence_drawback() {
-        for kind in REMEDY_KINDS {
-            assert!(!kind.causes.is_empty(), "{}", kind.title);
+    fn every_remedy_has_a_one_sentence_drawback() {
+        for kind in CAUSES.iter().flat_map(|cause| cause.info().remedies).flat_map(|remedy| definitions(*remedy)) {
             assert!(!kind.drawback.is_empty() && !kind.drawback.contains(". "), "{}", kind.title);
         }
     }

@@ -15,12 +15,13 @@ pub(super) use questions::to_questions;
 use super::goals::Goal;
 use super::hypotheses::{Hypotheses, Hypothesis, ProposalBatch, Urgency};
 use super::modified_cluster::{ClusterRunResults, ModifiedCluster, set_arguments_of};
-use super::remedies::{Effort, PeakDemand, Proposal};
+use super::remedies::{EditedObject, Effort, PeakDemand, Proposal, Trait};
 use crate::studies::Runner;
 use crate::trial::Task;
 pub(super) use change_impact::Alternative;
 use change_impact::ChangeImpact;
 use reports::diagnosis::{Cause, Diagnosis};
+use reports::internal::causes::{self, RemedyId};
 use scenarios::internal::ReplicaSafety;
 use sim_eks::spec::ServiceGraph;
 use sim_eks::{Collection, Model};
@@ -43,11 +44,6 @@ const TESTED_CHANGES_MAX: usize = 60;
 /// The maximum number of side effects of one change for which the search tests further remedies. For example, a larger
 /// CPU request can have the side effect of making pods unschedulable.
 const FOLLOW_UP_CAUSES_MAX: usize = 2;
-
-/// The diagnosed causes that are flaws in a service's own configuration. Such a flaw is always present, but takes the
-/// service down only in some runs.
-const CONFIGURATION_WEAKNESSES: [Cause; 4] =
-    [Cause::SingleReplica, Cause::ReplicasInOneZone, Cause::ReplicasOnOneNode, Cause::NoDisruptionBudget];
 
 /// Loads the model with additional `--set` arguments, or returns `None` if they are invalid.
 pub(super) type ModelLoader<'a> = &'a dyn Fn(&[String]) -> Option<Model>;
@@ -72,7 +68,7 @@ pub(super) struct Search<'a> {
     pub fixes_all_outages: bool,
     /// Returns true if the named object must not be changed to address the given cause. An empty name stands for the
     /// cluster-wide settings.
-    pub is_exempt: &'a dyn Fn(Cause, &str) -> bool,
+    pub is_exempt: &'a dyn Fn(Cause, &EditedObject) -> bool,
     /// Whether the search tests the changes that only the owner can tell are safe, instead of the safe ones.
     pub asks_questions: bool,
     /// The service graph of the original model, once it is needed.
@@ -88,13 +84,13 @@ pub(super) struct Search<'a> {
     cached_results: SortedMap<(Vec<String>, u32), Rc<ClusterRunResults>>,
     /// The `--set` arguments of each change that did not help.
     rejected_changes: SortedSet<Vec<String>>,
-    /// The name of the last tested change of each kind of remedy, keyed by the kind's title.
-    pub last_tested_by_kind: SortedMap<&'static str, String>,
+    /// The name of the last tested change of each kind of remedy, keyed by the kind's remedy.
+    pub last_tested_by_kind: SortedMap<RemedyId, String>,
     tested_change_count: usize,
     /// The changes that helped the original cluster on their own, the best first.
     pub alternatives: Vec<Alternative>,
-    /// The effect of each change that [`Search::prune`] has kept, keyed by `RemedyKind::title`.
-    pub effects_by_kind: SortedMap<&'static str, MarginalEffect>,
+    /// The effect of each change that [`Search::prune`] has kept, keyed by `RemedyKind::remedy`.
+    pub effects_by_kind: SortedMap<RemedyId, MarginalEffect>,
     /// The services that went down in the original cluster.
     pub services_down_before: SortedSet<String>,
     /// The services that still go down with the current changes.
@@ -201,20 +197,20 @@ impl<'a> Search<'a> {
     fn fix_rarely_triggered_weaknesses(&mut self, mut known: Hypotheses) -> Result<(), StudyError> {
         let Some(mut sample) = self.run_version(&self.current_version.clone())? else { return Ok(()) };
         known.retain(|hypothesis| {
-            CONFIGURATION_WEAKNESSES.contains(&hypothesis.cause) && hypothesis.attributed_loss(&sample.diagnoses) == 0.0
+            hypothesis.cause.has(causes::Trait::HarmsOnlySomeRuns)
+                && hypothesis.attributed_loss(&sample.diagnoses) == 0.0
         });
         for batch in known.proposal_batches(&sample.model, sample.demand()) {
-            let is_new =
-                |it: &Proposal| self.current_version.changes.iter().all(|applied| applied.kind.title != it.kind.title);
+            let is_new = |it: &Proposal| self.current_version.changes.iter().all(|applied| applied.remedy != it.remedy);
             let first =
-                self.untried_proposals(&batch).into_iter().find(|it| it.kind.effort == Effort::Setting && is_new(it));
+                self.untried_proposals(&batch).into_iter().find(|it| it.kind().effort == Effort::Setting && is_new(it));
             let Some(proposal) = first.filter(|_| batch.hypothesis.urgency == Urgency::ServiceOutage) else { continue };
-            let title = proposal.kind.title;
+            let remedy = proposal.remedy;
             let steps = self.try_each(&self.current_version.clone(), &[proposal], &batch.hypothesis, &sample)?;
             if let Some(step) = steps.into_iter().find(|step| !step.impact.is_harmful()) {
                 let added_cost_usd = step.results.monthly_cost_usd() - sample.monthly_cost_usd();
                 self.effects_by_kind.insert(
-                    title,
+                    remedy,
                     MarginalEffect { added_monthly_cost_usd: added_cost_usd, is_required_by_objective: false },
                 );
                 (self.current_version, sample) = (step.version, step.results);
@@ -278,14 +274,16 @@ impl<'a> Search<'a> {
             self.rejected_changes.extend(proposals.iter().map(Proposal::sets));
             if unblocking.is_none() {
                 let unblocks = |step: &CandidateStep| {
-                    step.impact.unblocks_update(step.version.changes.last().is_some_and(|it| it.kind.causes_downtime()))
+                    step.impact.unblocks_update(
+                        step.version.changes.last().is_some_and(|it| it.kind().has(Trait::CausesDowntime)),
+                    )
                 };
                 unblocking = steps.iter().position(unblocks).map(|at| steps.remove(at));
             }
             let is_harmless = |step: &CandidateStep| !step.impact.is_harmful();
             let first = steps.into_iter().find(is_harmless).and_then(|mut step| step.version.changes.pop());
             let is_diagnosed = matches!(batch.hypothesis.urgency, Urgency::MissedObjective | Urgency::NormalBehavior);
-            failed.extend(first.filter(|it| is_diagnosed && it.kind.effort != Effort::Workaround));
+            failed.extend(first.filter(|it| is_diagnosed && it.kind().effort != Effort::Workaround));
         }
         if let Some(step) = self.try_zone_redundancy(sample)? {
             return Ok(Some(step));
@@ -353,8 +351,7 @@ impl<'a> Search<'a> {
         let (samples, earlier) = (self.run_versions(&versions)?, self.current_version.sets());
         let mut steps = Vec::new();
         for (version, sample) in versions.into_iter().zip(samples) {
-            self.last_tested_by_kind
-                .extend(version.changes.last().map(|change| (change.kind.title, change.description())));
+            self.last_tested_by_kind.extend(version.changes.last().map(|change| (change.remedy, change.description())));
             self.tested_change_count += 1;
             let new: Vec<String> = version.sets().into_iter().filter(|set| !earlier.contains(set)).collect();
             let progress = self.measure_impact(before, &sample, &new, Some(hypothesis));
@@ -431,7 +428,7 @@ impl<'a> Search<'a> {
 /// Appends `proposal` to `changes`, merging it with an earlier change of the same kind.
 fn with_proposal_merged(changes: &[Proposal], proposal: &Proposal) -> Vec<Proposal> {
     let (same, mut others): (Vec<Proposal>, Vec<Proposal>) =
-        changes.iter().cloned().partition(|change| change.kind.title == proposal.kind.title);
+        changes.iter().cloned().partition(|change| change.remedy == proposal.remedy);
     let mut merged = proposal.clone();
     same.iter().for_each(|earlier| merged.merge(earlier));
     others.push(merged);

@@ -35,7 +35,7 @@ pub(super) fn add_causes_and_fixes(
     let all: Cause<'_> = weaknesses.iter().zip(described).collect();
     answer.actions = fixes.changes.iter().map(|change| action(change, (&causes, &all), survey, fixes)).collect();
     for (index, cause) in causes.iter().enumerate() {
-        let addresses = |at: &usize| cause.iter().any(|it| is_addressed(&fixes.changes[*at], *it, survey, fixes));
+        let addresses = |at: &usize| cause.iter().any(|it| is_addressed(&fixes.changes[*at], *it, fixes));
         let owners = (0..fixes.changes.len()).filter(addresses).filter_map(|at| answer.actions[at].problem);
         let is_masked = cause.iter().all(|(_, it)| it.with_changes == FixEffect::Masked);
         let earlier = owners.max().filter(|owner| *owner < index && !is_masked);
@@ -63,7 +63,7 @@ fn causes<'w>(weaknesses: &'w [Weakness], described: &'w [data::Weakness], surve
     deciding.compact_sort_by_key(|(weakness, _)| !is_public(&weakness.main().impact.service, survey));
     let mut causes: Vec<Cause<'w>> = Vec::new();
     for member in deciding {
-        match causes.iter_mut().find(|cause| cause[0].1.cause == member.1.cause) {
+        match causes.iter_mut().find(|cause| cause[0].0.id.kind == member.0.id.kind) {
             Some(cause) => cause.push(member),
             None => causes.push(vec![member]),
         }
@@ -78,12 +78,12 @@ fn is_public(service: &str, survey: &Survey) -> bool {
 /// Returns the object of a weakness, or the service in which it originates.
 fn object(weakness: &Weakness) -> &str {
     let impact = &weakness.main().impact;
-    impact.cause.object.as_deref().unwrap_or(&impact.root)
+    impact.cause.id.object_name().unwrap_or(&impact.root)
 }
 
 fn problem(cause: &Cause<'_>, survey: &Survey, fixes: &Fixes) -> Problem {
     let (first, described) = cause[0];
-    let services: SortedSet<&str> = cause.iter().flat_map(|(weakness, _)| weakness.services(survey)).collect();
+    let services: SortedSet<&str> = cause.iter().flat_map(|(weakness, _)| weakness.services()).collect();
     let mut harm = describe_harm(first, survey);
     if services.len() > cause.len() {
         harm += &format!(". It harms {} in all", counted(services.len(), "service"));
@@ -99,7 +99,9 @@ fn problem(cause: &Cause<'_>, survey: &Survey, fixes: &Fixes) -> Problem {
         title: match cause.len() {
             1 => capitalized_unless_a_name(&described.title),
             count => {
-                let noun = if survey.cluster.workloads_of(object(first)).is_empty() { "case" } else { "workload" };
+                let is_workload =
+                    first.id.service().is_some_and(|service| !survey.cluster.workloads_of(service).is_empty());
+                let noun = if is_workload { "workload" } else { "case" };
                 format!("{}: {}", capitalized(&described.cause.replace('-', " ")), counted(count, noun))
             }
         },
@@ -120,8 +122,7 @@ pub(super) fn describe_harm(weakness: &Weakness, survey: &Survey) -> String {
         _ => survey.case_of(finding).title(),
     };
     let mut text = format!("{} in {}", wording::impact(&subject, main, &main.impact), incident(main));
-    let same =
-        weakness.primary_findings(survey).filter(|it| it.impact.service == *service && it.run.case != main.run.case);
+    let same = weakness.primary_findings().filter(|it| it.impact.service == *service && it.run.case != main.run.case);
     let longest = same.max_by(|a, b| a.impact.downtime_s.total_cmp(&b.impact.downtime_s));
     if let Some(worse) =
         longest.filter(|it| main.impact.harm == Harm::Outage && it.impact.downtime_s > 1.5 * main.impact.downtime_s)
@@ -142,14 +143,9 @@ pub(super) fn describe_harm(weakness: &Weakness, survey: &Survey) -> String {
         .map_or_else(String::new, |limit| format!("; limit {}", show_value(Unit::Seconds, limit.as_secs_f64())))
 }
 
-fn is_addressed(
-    change: &Recommendation,
-    (weakness, described): (&Weakness, &data::Weakness),
-    survey: &Survey,
-    fixes: &Fixes,
-) -> bool {
+fn is_addressed(change: &Recommendation, (weakness, described): (&Weakness, &data::Weakness), fixes: &Fixes) -> bool {
     described.with_changes != FixEffect::Unchanged
-        && fixes.changes_for(weakness, survey).iter().any(|it| std::ptr::eq(*it, change))
+        && fixes.changes_for(weakness).iter().any(|it| std::ptr::eq(*it, change))
 }
 
 fn action(
@@ -158,26 +154,24 @@ fn action(
     survey: &Survey,
     fixes: &Fixes,
 ) -> Action {
-    let members = |cause: &Cause<'_>| cause.iter().any(|member| is_addressed(change, *member, survey, fixes));
-    let is_remedy = |cause: &Cause<'_>| members(cause) && change.cause.name() == cause[0].1.cause;
+    let members = |cause: &Cause<'_>| cause.iter().any(|member| is_addressed(change, *member, fixes));
+    let is_remedy = |cause: &Cause<'_>| members(cause) && change.cause == cause[0].0.id.kind;
     // A change gets the credit for a weakness of another kind only if it is the remedy for none.
-    let mut helped: Vec<&Weakness> =
-        all.iter().filter(|it| is_addressed(change, **it, survey, fixes)).map(|it| it.0).collect();
-    let has_kind =
-        |it: &&Weakness| change.remedied_causes.iter().any(|kind| kind.name() == it.main().impact.cause.kind);
+    let mut helped: Vec<&Weakness> = all.iter().filter(|it| is_addressed(change, **it, fixes)).map(|it| it.0).collect();
+    let has_kind = |it: &&Weakness| change.is_remedy_for(it.id.kind);
     if helped.iter().any(has_kind) {
         helped.retain(has_kind);
-    } else if helped.iter().any(|it| it.main().impact.cause.kind != helped[0].main().impact.cause.kind) {
+    } else if helped.iter().any(|it| it.id.kind != helped[0].id.kind) {
         // Its share in the result of all changes is unknown.
         helped.clear();
     }
-    let mut services = Vec::from_iter(helped.iter().flat_map(|it| it.services(survey)).collect::<SortedSet<_>>());
+    let mut services = Vec::from_iter(helped.iter().flat_map(|it| it.services()).collect::<SortedSet<_>>());
     services.compact_sort_by_key(|service| !is_public(service, survey));
     let worst = |findings: Vec<&Finding>, survey: &Survey| {
         let worst = findings.into_iter().max_by(|a, b| a.impact.downtime_s.total_cmp(&b.impact.downtime_s))?;
         Some(format!("{} in {}", wording::harm(worst), survey.case_of(worst).title()))
     };
-    let before = worst(helped.iter().flat_map(|it| it.primary_findings(survey)).collect(), survey);
+    let before = worst(helped.iter().flat_map(|it| it.primary_findings()).collect(), survey);
     let left = helped.iter().flat_map(|it| fixes.findings_left(it, survey)).collect();
     let after = before.as_ref().zip(fixes.after.as_ref());
     let problem = causes.iter().position(is_remedy).or_else(|| causes.iter().position(members));
@@ -220,7 +214,7 @@ fn remainders(cause: &Cause<'_>, survey: &Survey, fixes: &Fixes) -> Vec<(Topic, 
 
 /// Returns the services that the deciding weaknesses take down for too long, and how many of them are public.
 pub(super) fn services_down<'w>(weaknesses: &'w [Weakness], survey: &'w Survey) -> (SortedSet<&'w str>, usize) {
-    let findings = weaknesses.iter().filter(|it| it.decides).flat_map(|weakness| weakness.primary_findings(survey));
+    let findings = weaknesses.iter().filter(|it| it.decides).flat_map(|weakness| weakness.primary_findings());
     let down: SortedSet<&str> =
         findings.filter(|it| it.impact.harm == Harm::Outage).map(|it| &it.impact.service[..]).collect();
     let public = down.iter().filter(|service| is_public(service, survey)).count();
@@ -291,7 +285,7 @@ pub(super) fn conclusion(
 
 fn describe_misses(services: &str, weaknesses: &[Weakness], survey: &Survey) -> Vec<String> {
     let deciding = || weaknesses.iter().filter(|weakness| weakness.decides);
-    let findings = || deciding().flat_map(|weakness| weakness.primary_findings(survey));
+    let findings = || deciding().flat_map(|weakness| weakness.primary_findings());
     let (down, public) = services_down(weaknesses, survey);
     let public = if public == 0 { "none".to_owned() } else { public.to_string() };
     let outages = format!("{} of {services} ({public} public) can be down for too long", down.len());
@@ -306,7 +300,7 @@ fn describe_misses(services: &str, weaknesses: &[Weakness], survey: &Survey) -> 
         others.into_iter().filter(|(harm, _)| findings().any(|it| it.impact.harm == *harm)).collect();
     if !others.is_empty() {
         let has_other = |finding: &Finding| others.iter().any(|(harm, _)| finding.impact.harm == *harm);
-        let count = deciding().filter(|weakness| weakness.primary_findings(survey).any(has_other)).count();
+        let count = deciding().filter(|weakness| weakness.primary_findings().any(has_other)).count();
         let harms: Vec<&str> = others.iter().map(|(_, text)| *text).collect();
         sentences.push(format!("{} can {}", wording::count_weaknesses(count), harms.join(", and ")));
     }

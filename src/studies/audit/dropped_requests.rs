@@ -4,13 +4,15 @@
 //! placements that were simulated anyway.
 
 use super::findings::Finding;
-use super::harm::{Impact, RootCause, source_of};
+use super::harm::{Impact, source_of};
+use super::root_cause::{RootCause, WeaknessId};
 use super::schedule::PlannedRun;
 use super::survey::{Cluster, Survey};
 use crate::studies::cluster_incidents::{Scope, rollout_of, running_workloads};
 use crate::trial::RunOutcomes;
-use reports::diagnosis::{Cause, Diagnosis, Part, Stage};
+use reports::diagnosis::{Diagnosis, Part, Stage};
 use reports::internal::audit::Harm;
+use reports::internal::causes::Role;
 use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, SYNTHETIC_LOSS};
 use sim_eks::spec::{ServiceGraph, Spec};
@@ -19,16 +21,6 @@ use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The largest loss that is not reported, in seconds of a service's traffic. The value is an assumption.
 const IGNORED_LOSS: SimDuration = SimDuration::from_secs(1);
-
-/// The causes whose remedies change only how requests are routed and drained. No other fix is searched for, because
-/// a loss within the limit does not justify more replicas or another update strategy.
-pub(super) const FIXABLE_CAUSES: [Cause; 5] = [
-    Cause::PreStop,
-    Cause::TerminationGracePeriod,
-    Cause::ReadinessGate,
-    Cause::DeregistrationDelay,
-    Cause::NoDisruptionBudget,
-];
 
 /// Returns the impact on each service that loses requests in a run without faults.
 pub(super) fn impacts(
@@ -46,22 +38,13 @@ pub(super) fn impacts(
         let members = &graph.services()[graph.find(service)?].members;
         let names: Vec<String> = members.iter().map(|member| model.workload_full_name(*member)).collect();
         let own = diagnosis.parts.iter().filter(|part| part.workload.as_ref().is_some_and(|it| names.contains(it)));
-        let settings = own.filter(|part| !part.is_ordinary && !matches!(part.cause, Cause::Fault | Cause::Other));
+        let settings = own.filter(|part| !part.is_ordinary && !part.cause.is(Role::Unexplained));
         let rank = |part: &Part| (part.amount, part.stage == Stage::Precondition);
         let mut cause = RootCause::of(settings.reduce(|a, b| if rank(b) > rank(a) { b } else { a })?);
         cause.source = cause.source.or_else(|| source_of(model, service, members.first().copied()));
         Some(Impact {
-            service: service.clone(),
-            harm: Harm::LostRequests,
-            downtime_s: 0.0,
-            is_unfinished: false,
             shows_without_requests: false,
-            root: service.clone(),
-            other_names: Vec::new(),
-            diagnosed_name: None,
-            lacks_image: false,
-            explanation: cause.text.clone(),
-            cause,
+            ..Impact::without_downtime(service.clone(), Harm::LostRequests, cause)
         })
     };
     losing.filter_map(|(service, _)| impact(service)).collect()
@@ -83,14 +66,14 @@ pub(super) fn objective() -> String {
 /// Returns the findings of all rollouts and drains.
 pub(super) fn findings(survey: &Survey) -> Vec<Finding> {
     let cases = &survey.cluster.cases;
-    let mut hits: SortedMap<(usize, String), Vec<(&PlannedRun, &Impact)>> = SortedMap::new();
+    let mut hits: SortedMap<(usize, &WeaknessId), Vec<(&PlannedRun, &Impact)>> = SortedMap::new();
     let mut simulated: SortedMap<usize, SortedSet<u32>> = SortedMap::new();
     for (run, outcome) in &survey.runs {
         let scope = cases[run.case].first.scope;
         // Only the first placements repeat the rollouts that drop requests.
         if matches!(scope, Scope::Drain(_)) || scope == Scope::Rollout && run.replication < survey.first_placements {
             simulated.entry(run.case).or_default().insert(run.replication);
-            outcome.dropped.iter().for_each(|it| hits.entry((run.case, it.cause.name())).or_default().push((run, it)));
+            outcome.dropped.iter().for_each(|it| hits.entry((run.case, &it.cause.id)).or_default().push((run, it)));
         }
     }
     let mut findings = Vec::new();
@@ -128,6 +111,6 @@ fn origin<'s>(
         let members = graph.find(name).map_or(&[][..], |index| &graph.services()[index].members);
         graph.services().iter().any(|service| service.proxies.iter().any(|proxy| members.contains(proxy)))
     };
-    let rank = |name: &&String| (cause.object.as_ref() != Some(*name), !is_proxy(name));
+    let rank = |name: &&String| (cause.id.service() != Some(name), !is_proxy(name));
     services.min_by_key(rank).expect("a cause has a service")
 }

@@ -5,25 +5,29 @@
 //! command was simulated. The other predicts harm wherever the service would lose its last pod, quorum or primary, and
 //! is used only if every simulated loss of that kind harmed the service.
 
+use super::audience::Audience;
 use super::harm::Impact;
-use super::naming::{is_shared_root, usual_cause};
+use super::naming::usual_cause;
+use super::root_cause::{WeaknessId, service_object};
 use super::schedule::PlannedRun;
-use super::survey::Survey;
-use crate::studies::cluster_incidents::{Event, Scope, node_failure_of};
-use reports::diagnosis::Cause;
+use super::survey::{Cluster, Survey};
+use crate::studies::cluster_incidents::{Event, Kind, Scope, node_failure_of};
+use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::Harm;
+use reports::internal::causes::Role;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::internal::{FAILING_FRACTION_MAX, is_frequent, misses_limit};
 
 /// The identity of a finding: the case index, the affected service, the kind of harm, the root-cause service, and the
 /// kind of cause if that is a shared root.
-type FindingKey<'a> = (usize, &'a str, Harm, &'a str, Option<&'a str>);
+type FindingKey<'a> = (usize, &'a str, Harm, &'a str, Option<Cause>);
 
 /// The impact of one incident, or pair of incidents, on one service through one root cause.
 #[derive(Clone, Debug)]
 pub(super) struct Finding {
     /// The impact in the worst run.
     pub impact: Impact,
+    pub context: Context,
     /// The worst run. Its `--set` arguments also reproduce the finding in other pod placements.
     pub run: PlannedRun,
     /// The first placement in which the harm occurred.
@@ -48,6 +52,33 @@ pub(super) struct Finding {
     own: Evidence,
     /// The combined evidence of all findings that the same `ekssim run` command reproduces.
     pub command: Evidence,
+}
+
+/// What the cluster and the incident say about a finding, so that it can be ranked and fixed without them.
+#[derive(Clone, Debug)]
+pub(super) struct Context {
+    /// Who notices the harm to the service.
+    pub audience: Audience,
+    /// The kind of the first incident.
+    pub incident: Kind,
+    /// Whether the harm needs two failures, or the loss of a whole node group.
+    pub is_secondary: bool,
+    /// The object of the cause, with its workloads.
+    pub cause_objects: Vec<Subject>,
+    /// The service in which the failure originates, with its workloads.
+    pub root_objects: Vec<Subject>,
+}
+
+impl Context {
+    fn of(impact: &Impact, run: &PlannedRun, cluster: &Cluster) -> Context {
+        Context {
+            audience: cluster.audience_of(&impact.service),
+            incident: cluster.cases[run.case].first.kind,
+            is_secondary: cluster.cases[run.case].is_secondary(),
+            cause_objects: cluster.with_workloads(impact.cause.id.object.clone()),
+            root_objects: cluster.with_workloads(service_object(&cluster.graph, &impact.root)),
+        }
+    }
 }
 
 /// The pod placements in which the incident of an `ekssim run` command harms a service.
@@ -92,6 +123,7 @@ impl Finding {
         let (first_replication, own, command) = (run.replication, Evidence::default(), Evidence::default());
         Finding {
             accepted: survey.reason_to_accept(&impact),
+            context: Context::of(&impact, &run, &survey.cluster),
             is_background: false,
             rests_on_assumed_replicas: false,
             counts: false,
@@ -131,7 +163,7 @@ pub(super) fn smallest(survey: &Survey) -> Vec<Finding> {
         let is_by_definition =
             |impact: &&Impact| cases[run.case].incidents().any(|it| it.disabled_workloads.contains(&impact.service));
         for impact in outcome.impacts.iter().filter(|impact| !is_by_definition(impact)) {
-            let shared = is_shared_root(&impact.cause).then_some(&impact.cause.kind[..]);
+            let shared = Some(impact.cause.id.kind).filter(|kind| kind.is(Role::SharedRoot));
             hits.entry((run.case, &impact.service, impact.harm, &impact.root, shared)).or_default().push((run, impact));
         }
     }
@@ -173,7 +205,7 @@ fn is_overload_in(outage: &Finding, loss: &Finding) -> bool {
     let Impact { service, harm, cause, .. } = &outage.impact;
     (outage.run.case, service, *harm) == (loss.run.case, &loss.impact.service, Harm::Outage)
         && outage.is_confirmed
-        && cause.kind == Cause::TooFewReplicas.name()
+        && cause.id.kind == Cause::TooFewReplicas
 }
 
 /// Pools the evidence of the findings that share an `ekssim run` command, and confirms them if it shows a missed limit.
@@ -206,8 +238,8 @@ fn confirm(survey: &Survey, findings: &mut [Finding]) {
 fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding> {
     let by_downtime = |a: &&(_, &Impact), b: &&(_, &Impact)| a.1.downtime_s.total_cmp(&b.1.downtime_s);
     let &(worst, longest) = hits.iter().rev().max_by(by_downtime)?;
-    let name = usual_cause(hits.iter().map(|(_, impact)| &impact.cause))?;
-    let (_, impact) = hits.iter().rev().filter(|(_, impact)| impact.cause.name() == name).max_by(by_downtime)?;
+    let usual = usual_cause(hits.iter().map(|(_, impact)| &impact.cause.id))?;
+    let (_, impact) = hits.iter().rev().filter(|(_, impact)| impact.cause.id == *usual).max_by(by_downtime)?;
     let (cluster, case) = (&survey.cluster, &survey.cluster.cases[worst.case]);
     let root = cluster.graph.find(&impact.root);
     let workload_at_risk = |run: &PlannedRun| run.workload_at_risk(root?);
@@ -246,16 +278,15 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding
         Impact { downtime_s: longest.downtime_s, is_unfinished: longest.is_unfinished, ..(*impact).clone() };
     // A cause contributes if it does so in most runs. Earlier releases named a finding after its longest outage.
     let contributes =
-        |name: &&String| 2 * hits.iter().filter(|(_, it)| it.other_names.contains(name)).count() >= hits.len();
-    let contributing: SortedSet<&String> = hits.iter().flat_map(|(_, it)| &it.other_names).collect();
-    let former = [longest.cause.name()].into_iter().chain(longest.diagnosed_name.clone());
-    impact.other_names = contributing.into_iter().filter(contributes).cloned().chain(former).collect();
+        |id: &&WeaknessId| 2 * hits.iter().filter(|(_, it)| it.other_causes.contains(id)).count() >= hits.len();
+    let contributing: SortedSet<&WeaknessId> = hits.iter().flat_map(|(_, it)| &it.other_causes).collect();
+    let former = [longest.cause.id.clone()].into_iter().chain(longest.diagnosed_cause.clone());
+    impact.other_causes = contributing.into_iter().filter(contributes).cloned().chain(former).collect();
     let service = cluster.graph.find(&impact.service);
     let is_background = case.first.event == Event::SubnetCut
         && service
             .is_some_and(|it| !cluster.audiences[it].is_user_facing && cluster.graph.services()[it].has_default_limit);
-    let needs_replica =
-        impact.cause.kind == Cause::SingleReplica.name() || case.first.event == Event::WebhookNodeFailure;
+    let needs_replica = impact.cause.id.kind == Cause::SingleReplica || case.first.event == Event::WebhookNodeFailure;
     let rests_on_assumed_replicas = needs_replica && cluster.may_have_more_replicas(&impact.root);
     if rests_on_assumed_replicas {
         impact.cause.text = format!("{} has no spec.replicas, so a single replica is assumed", impact.root);
@@ -264,6 +295,7 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding
     let is_excluded = is_background || rests_on_assumed_replicas || case.is_secondary() && !survey.rules.fails_on_pairs;
     Some(Finding {
         counts: accepted.is_none() && !is_excluded,
+        context: Context::of(&impact, &run, cluster),
         accepted,
         is_background,
         rests_on_assumed_replicas,
@@ -286,4 +318,44 @@ fn simulated_placements(survey: &Survey, run: &PlannedRun) -> u32 {
     let zones = survey.zones_of(run.case);
     let is_complete = |replication: &u32| zones.iter().all(|zone| done.contains(&(*replication, *zone)));
     (0..done.len() as u32).take_while(is_complete).count() as u32
+}
+
+#[cfg(test)]
+impl Finding {
+    /// Creates a deciding finding: an internal `service` is down for `downtime_s` in every placement of a failure.
+    pub fn example(kind: Cause, object: Subject, service: &str, downtime_s: f64) -> Finding {
+        let context = Context {
+            audience: Audience::default(),
+            incident: Kind::Failure,
+            is_secondary: false,
+            cause_objects: vec![object.clone()],
+            root_objects: vec![Subject::Workload(service.to_owned())],
+        };
+        let cause = super::root_cause::RootCause::new(kind, object, "");
+        Finding {
+            impact: Impact { downtime_s, ..Impact::without_downtime(service.to_owned(), Harm::Outage, cause) },
+            context,
+            run: PlannedRun { case: 1, sets: Vec::new(), zone: None, replication: 0, at_risk: Vec::new() },
+            first_replication: 0,
+            chance: 1.0,
+            is_confirmed: true,
+            accepted: None,
+            is_background: false,
+            rests_on_assumed_replicas: false,
+            counts: true,
+            is_isolated: false,
+            is_predicted: false,
+            own: Evidence::default(),
+            command: Evidence::default(),
+        }
+    }
+
+    /// Like [`Finding::example`], for a cause of the service itself.
+    pub fn own_example(kind: Cause, service: &str, downtime_s: f64) -> Finding {
+        Finding::example(kind, Subject::Workload(service.to_owned()), service, downtime_s)
+    }
+
+    pub fn into_accepted(self) -> Finding {
+        Finding { accepted: Some("known".to_owned()), counts: false, ..self }
+    }
 }

@@ -2,24 +2,23 @@
 //!
 //! The search is the same as in `ekssim advise`. It handles one incident at a time, and keeps the changes found so far.
 
-use super::dropped_requests::{self, FIXABLE_CAUSES};
-use super::editable::EditableWorkloads;
+use super::dropped_requests;
+use super::editable::{EditableWorkloads, is_exempt};
 use super::findings::Finding;
 use super::fix_effect::SMALLER_HARM_FRACTION;
 use super::margins;
-use super::naming::NODES_IN_ONE_ZONE;
 use super::progress::AuditPhase;
 use super::schedule::PlannedRun;
 use super::survey::{Cluster, Simulator, Survey};
 use super::weaknesses::{self, Weakness, expected_harm_s};
 use crate::studies::Recommendation;
-use crate::studies::advice::{AccumulatedChanges, SharedRoot, TestedFix};
+use crate::studies::advice::{AccumulatedChanges, EditedObject, TestedFix};
 use crate::studies::cluster_incidents::{Kind, SCENARIO, Scope, ZONE_OUTAGE};
 use reports::Question;
-use reports::diagnosis::Cause;
+use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::FixEffect;
+use reports::internal::causes::{Role, Trait};
 use scenarios::internal::{ReplicaSafety, keeps_data};
-use sim_eks::spec::Spec;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 use sim_study::{StudyError, VerdictStatus};
 use std::cmp::Reverse;
@@ -34,8 +33,8 @@ const SEARCH_PLACEMENTS_MIN: u32 = 2;
 #[derive(Default)]
 pub(super) struct Fixes {
     pub changes: Vec<Recommendation>,
-    /// The further changes that help, but that only the owner can tell are safe.
-    pub questions: Vec<Question>,
+    /// The further changes that help, but that only the owner can tell are safe, each with what it edits.
+    pub questions: Vec<(Question, Vec<EditedObject>)>,
     /// Maps the `--set` arguments of each searched incident to the `--set` arguments of the fixes found for it.
     pub searched: SortedMap<Vec<String>, Vec<String>>,
     /// The audit of the cluster with all changes; `None` if there are none.
@@ -52,12 +51,13 @@ pub(super) struct Fixes {
 pub(super) fn search(before: &Survey, weaknesses: &[Weakness], simulator: &Simulator<'_>) -> Result<Fixes, StudyError> {
     let mut fixes = Fixes { remaining: weaknesses.to_vec(), ..Fixes::default() };
     let mut changes = AccumulatedChanges::default();
-    let is_exempt = |cause: Cause, object: &str| is_exempt(cause, object, weaknesses, &before.cluster);
+    let is_exempt = |cause, edited: &EditedObject| is_exempt(cause, edited, weaknesses);
     let listed = || before.findings.iter().filter(|finding| finding.decides());
     let weak_roots: SortedSet<&String> = listed().map(|finding| &finding.impact.root).collect();
     let was_weak = |finding: &Finding| weak_roots.contains(&&finding.impact.root);
-    let may_edit = EditableWorkloads::of(before);
-    let is_exempt_from_patch = |cause, object: &str| is_exempt(cause, object) || !may_edit.allows(cause, object);
+    let may_edit = EditableWorkloads::of(&before.cluster.model, &before.findings);
+    let is_exempt_from_patch =
+        |cause, edited: &EditedObject| is_exempt(cause, edited) || !may_edit.allows(cause, edited);
     let thin = margins::to_widen(before);
     if !thin.is_empty() {
         let load = |sets: &[String]| simulator.source.model_variation(SCENARIO, sets).ok();
@@ -65,17 +65,14 @@ pub(super) fn search(before: &Survey, weaknesses: &[Weakness], simulator: &Simul
     }
     for round in 0..ROUNDS_MAX {
         let survey = fixes.after.as_ref().unwrap_or(before);
-        remove_shared_roots(survey, &fixes.remaining, &mut changes, simulator)?;
+        apply_evident_remedies(&fixes.remaining, &mut changes, simulator)?;
         let runs = runs_to_fix(survey, survey.findings.iter().filter(|it| is_fixable(it, survey) && was_weak(it)));
         let count = runs.len();
         for (number, run) in (1..).zip(runs) {
             (simulator.progress.on_phase)(AuditPhase::SearchingFixes { number, count });
             // A fix to a workload usually covers its other failures too. If it does not, the next round handles them.
-            let changed: SortedSet<String> = changes.recommendations().into_iter().flat_map(|it| it.objects).collect();
-            let is_addressed = |finding: &Finding| {
-                survey.case_of(finding).first.kind == Kind::Failure
-                    && display_names(&finding.impact.root, &survey.cluster).iter().any(|name| changed.contains(name))
-            };
+            let changed: Vec<EditedObject> = changes.recommendations().into_iter().flat_map(|it| it.edited).collect();
+            let is_addressed = |it: &Finding| it.context.incident == Kind::Failure && edits_root_of(it, &changed);
             if round == 0
                 && survey.findings.iter().filter(|it| it.run.sets == run.sets && it.decides()).all(is_addressed)
             {
@@ -98,7 +95,7 @@ pub(super) fn search(before: &Survey, weaknesses: &[Weakness], simulator: &Simul
         let mut after = Survey::run(&cluster, &Simulator { reports_runs: false, ..*simulator })?;
         margins::test_fixes(before, &mut after, simulator)?;
         let Ok(in_zone_outage) = cluster.with_incident(&simulator.source, &[ZONE_OUTAGE.to_owned()]) else { break };
-        let (remaining, searched) = (weaknesses::group(&after), fixes.searched.clone());
+        let (remaining, searched) = (weaknesses::group(&after.findings, &after.dropped), fixes.searched.clone());
         let ([count_before, harm_before], [count_after, harm_after]) = (deciding_harm(survey), deciding_harm(&after));
         let mut tested =
             Fixes { changes: changes.recommendations(), searched, after: Some(after), remaining, ..Fixes::default() };
@@ -129,34 +126,31 @@ fn is_fixable(finding: &Finding, survey: &Survey) -> bool {
     let Cluster { model, graph, .. } = &survey.cluster;
     let is_stuck =
         |index| keeps_data(model, index) && matches!(ReplicaSafety::of(model, graph, index), ReplicaSafety::Unsafe(_));
-    let is_lone_store = finding.impact.cause.kind == Cause::SingleReplica.name()
+    let is_lone_store = finding.impact.cause.id.kind == Cause::SingleReplica
         && survey.case_of(finding).first.scope == Scope::Zone
         && survey.cluster.workloads_of(&finding.impact.root).into_iter().all(is_stuck);
-    finding.decides() && !is_lone_store && !margins::is_about_margin(&finding.impact.cause)
+    finding.decides() && !is_lone_store && !finding.impact.cause.id.kind.is(Role::Margin)
 }
 
 fn placements_to_search(run: &PlannedRun, simulator: &Simulator<'_>) -> u32 {
     (run.replication + 1).max(SEARCH_PLACEMENTS_MIN).min(simulator.placements)
 }
 
-/// Adds the remedies for nodes in one zone, a single NAT gateway and a DaemonSet's priority, if those decide.
-fn remove_shared_roots(
-    survey: &Survey,
+fn edits_root_of(finding: &Finding, edited: &[EditedObject]) -> bool {
+    edited.iter().any(|object| object.concerns_any(&finding.context.root_objects))
+}
+
+/// Adds the remedies of the deciding weaknesses that need no search.
+fn apply_evident_remedies(
     weaknesses: &[Weakness],
     changes: &mut AccumulatedChanges,
     simulator: &Simulator<'_>,
 ) -> Result<(), StudyError> {
     let load =
         |sets: &[String]| simulator.source.model_variation(SCENARIO, &[sets, &[ZONE_OUTAGE.into()]].concat()).ok();
-    for weakness in weaknesses.iter().filter(|weakness| weakness.decides) {
-        let root = match &weakness.main().impact.cause.kind {
-            kind if kind == NODES_IN_ONE_ZONE => SharedRoot::NodesInOneZone,
-            kind if *kind == Cause::SingleNatGateway.name() => SharedRoot::SingleNatGateway,
-            kind if *kind == Cause::DaemonSetPriority.name() => SharedRoot::DaemonSetPriority,
-            _ => continue,
-        };
-        let services = weakness.primary_findings(survey).map(|finding| finding.impact.root.clone()).collect();
-        changes.remove_shared_root(root, &services, &load, simulator.runner)?;
+    for weakness in weaknesses.iter().filter(|it| it.decides && it.id.kind.has(Trait::HasEvidentRemedy)) {
+        let services = weakness.primary_findings().map(|finding| finding.impact.root.clone()).collect();
+        changes.apply_evident_remedy(weakness.id.kind, &services, &load, simulator.runner)?;
     }
     Ok(())
 }
@@ -164,16 +158,14 @@ fn remove_shared_roots(
 /// Searches for the changes that only the owner can tell are safe. `survey` is that of the cluster with the safe ones.
 fn search_questions(
     survey: &Survey,
-    is_exempt: &dyn Fn(Cause, &str) -> bool,
+    is_exempt: &dyn Fn(Cause, &EditedObject) -> bool,
     simulator: &Simulator<'_>,
-) -> Result<Vec<Question>, StudyError> {
+) -> Result<Vec<(Question, Vec<EditedObject>)>, StudyError> {
     let open = || survey.findings.iter().filter(|finding| is_fixable(finding, survey));
     let mut questions = AccumulatedChanges::for_questions();
     for run in runs_to_fix(survey, open()) {
-        let asked: SortedSet<String> = questions.questions().into_iter().flat_map(|it| it.objects).collect();
-        let is_asked =
-            |it: &Finding| display_names(&it.impact.root, &survey.cluster).iter().any(|it| asked.contains(it));
-        if !open().filter(|finding| finding.run.sets == run.sets).all(is_asked) {
+        let asked: Vec<EditedObject> = questions.questions().into_iter().flat_map(|(_, edited)| edited).collect();
+        if !open().filter(|finding| finding.run.sets == run.sets).all(|finding| edits_root_of(finding, &asked)) {
             (simulator.progress.on_phase)(AuditPhase::SearchingQuestions);
             let load =
                 |sets: &[String]| survey.cluster.with_incident(&simulator.source, &[sets, &run.sets].concat()).ok();
@@ -217,9 +209,11 @@ fn search_dropped_requests(
         let roots = || findings.iter().map(|finding| &finding.impact.root);
         let rollouts = (case.first.scope == Scope::Rollout).then(|| dropped_requests::rollouts_of(roots(), cluster));
         let incident = [rollouts.unwrap_or_default(), case.sets(), vec![dropped_requests::objective()]].concat();
-        let objects = roots().chain(findings.iter().filter_map(|finding| finding.impact.cause.object.as_ref()));
-        let objects: SortedSet<String> = objects.flat_map(|object| display_names(object, cluster)).collect();
-        let is_exempt = |cause, object: &str| !FIXABLE_CAUSES.contains(&cause) || !objects.contains(&object.to_owned());
+        let objects = findings.iter().flat_map(|it| it.context.root_objects.iter().chain(&it.context.cause_objects));
+        let objects: Vec<Subject> = objects.cloned().collect();
+        // A loss within the limit does not justify more replicas or another update strategy.
+        let is_exempt =
+            |cause: Cause, it: &EditedObject| !cause.has(Trait::FixedByDraining) || !it.concerns_any(&objects);
         let load = |sets: &[String]| simulator.source.model_variation(SCENARIO, &[sets, &incident].concat()).ok();
         let earlier = changes.sets();
         changes.extend(&load, &is_exempt, SEARCH_PLACEMENTS_MIN.min(simulator.placements), simulator.runner)?;
@@ -227,39 +221,6 @@ fn search_dropped_requests(
         findings.iter().for_each(|it| searched.entry(it.run.sets.clone()).or_default().extend(added.clone()));
     }
     Ok(())
-}
-
-/// Returns whether a change for `cause` should be skipped because the team has accepted the weakness, or because only a
-/// background service has it. `object` is the display name of what the change edits. An object with such a weakness is
-/// changed only for a weakness of another kind.
-fn is_exempt(cause: Cause, object: &str, weaknesses: &[Weakness], cluster: &Cluster) -> bool {
-    let is_about_object = |weakness: &Weakness| {
-        let name = weakness.main().impact.cause.object.as_deref();
-        name.is_some_and(|name| display_names(name, cluster).iter().any(|it| it == object))
-    };
-    let needs_fix = weaknesses.iter().any(|weakness| weakness.decides && is_about_object(weakness));
-    let is_background =
-        |weakness: &Weakness| weakness.main().is_background && weakness.main().impact.cause.object.is_some();
-    weaknesses.iter().filter(|weakness| weakness.accepted.is_some() || is_background(weakness)).any(|weakness| {
-        let accepted = &weakness.main().impact.cause;
-        let is_same_kind = accepted.kind == cause.name();
-        match accepted.object {
-            Some(_) => is_about_object(weakness) && (is_same_kind || !needs_fix && weakness.accepted.is_some()),
-            None => is_same_kind,
-        }
-    })
-}
-
-/// Returns the names by which a change can refer to an object, or to the workloads and budgets of a service.
-pub(super) fn display_names(name: &str, Cluster { model, graph, .. }: &Cluster) -> Vec<String> {
-    let members = graph.find(name).map_or(&[][..], |index| &graph.services()[index].members);
-    let mut names = vec![name.to_owned()];
-    for &index in members.iter().filter(|member| **member < model.deployments.len()) {
-        names.extend([model.workload_name(index).to_owned(), model.workload_full_name(index)]);
-        let budgets = Spec::of(model).disruption_budgets_of(index).filter_map(|budget| budget.pdb_object());
-        names.extend(budgets.map(|budget| format!("{}/{}", model.namespace_of(index), budget.name)));
-    }
-    names
 }
 
 /// Returns one run for each incident of `findings`. Zonal incidents come first, because their fixes usually

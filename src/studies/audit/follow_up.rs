@@ -82,7 +82,7 @@ pub(super) fn runs(survey: &Survey, findings: &[Finding], count: u32, simulator:
 fn suspicious_incidents(survey: &Survey, findings: &[Finding]) -> SortedSet<(usize, Vec<String>)> {
     let cluster = &survey.cluster;
     let name_of = |case: usize| &cluster.cases[case].first.name[..];
-    let singles = || findings.iter().filter(|finding| !survey.case_of(finding).is_secondary());
+    let singles = || findings.iter().filter(|finding| !finding.context.is_secondary);
     let fragile: SortedSet<&str> = singles().map(|finding| &finding.impact.service[..]).collect();
     let harmed: SortedSet<(usize, &str)> = findings.iter().map(|it| (it.run.case, &it.impact.service[..])).collect();
     // Ignore a service's outage in a pair of incidents if the first incident alone already harms it, or nearly does.

@@ -1,10 +1,12 @@
 //! Extracts the impact on each service from the record of one run.
 
 use super::dropped_requests;
+use super::root_cause::{RootCause, WeaknessId, service_object};
 use crate::studies::cluster_incidents::FAILED_REQUESTS;
 use crate::trial::{RunOutcomes, ServiceOutcome, outages_by_root};
 use reports::diagnosis::{Cause, Diagnosis, OutageDiagnosis, Part, Subject, diagnose_outages};
 use reports::internal::audit::Harm;
+use reports::internal::causes::Role;
 use sim_eks::Model;
 use sim_eks::record::{
     DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, DetailedRecord, DownReason, EventKind, FAILED_NODE_GROUP_UPDATES,
@@ -23,23 +25,6 @@ const OPERATION_METRICS: [(&str, Harm); 5] = [
     (FAILED_REQUESTS, Harm::LostRequests),
 ];
 
-/// The causes that commit b3c9a91d reported under other names, which limits files may still accept.
-const FORMER_CAUSES: [(Cause, &[Cause]); 6] = [
-    (Cause::ZoneWithoutNode, &[Cause::NoSpareCapacity, Cause::ZonalVolume]),
-    (Cause::NoDisruptionBudget, &[Cause::TargetRegistration]),
-    (Cause::PreStop, &[Cause::TargetRegistration]),
-    (Cause::ReadinessGate, &[Cause::TargetRegistration]),
-    (Cause::BarePod, &[Cause::SingleReplica, Cause::ReplicasInOneZone, Cause::ReplicasOnOneNode]),
-    (Cause::DaemonSetNodes, &[Cause::SingleReplica, Cause::ReplicasInOneZone, Cause::ReplicasOnOneNode]),
-];
-
-/// The kinds of root cause of stores that have no [`Cause`].
-pub(super) const NO_FAILOVER: &str = "failover-trigger";
-pub(super) const WRITE_COPIES: &str = "write-copies";
-pub(super) const EPHEMERAL_DATA: &str = "ephemeral-data";
-/// The kind of root cause of an outage that no setting explains.
-pub(super) const UNAVAILABLE: &str = "unavailable";
-
 const SUCCESS_RATE: &str = "traffic.availability";
 
 /// An outage is near its limit if it takes at least this fraction of the limit. The value is an assumption.
@@ -57,24 +42,13 @@ pub(super) struct Impact {
     /// The service in which the failure originates. It can be the same as `service`.
     pub root: String,
     pub cause: RootCause,
-    /// The names of the other causes that contribute.
-    pub other_names: Vec<String>,
-    /// The name that the run's diagnosis gave the cause, if `naming` has replaced it.
-    pub diagnosed_name: Option<String>,
+    /// The other causes that contribute.
+    pub other_causes: Vec<WeaknessId>,
+    /// The cause that the run's diagnosis gave, if `naming` has replaced it.
+    pub diagnosed_cause: Option<WeaknessId>,
     /// Whether a replacement pod could not pull its image.
     pub lacks_image: bool,
     pub explanation: String,
-}
-
-/// The setting that makes a service vulnerable to an incident.
-#[derive(Clone, Debug)]
-pub(super) struct RootCause {
-    /// The kind, such as `single-replica`.
-    pub kind: String,
-    /// The name of the object that has the setting; `None` for the cluster as a whole.
-    pub object: Option<String>,
-    pub text: String,
-    pub source: Option<String>,
 }
 
 /// An outage that stays within the service's downtime limit.
@@ -97,7 +71,7 @@ pub(super) struct Outcome {
     /// The losses of synthetic requests by services that stay within their limits.
     pub dropped: Vec<Impact>,
     /// The causes of the stated requests that fail in a run without faults or changes, however few they are.
-    pub steady_failure_causes: Vec<String>,
+    pub steady_failure_causes: Vec<WeaknessId>,
     /// A service that was still down, but not yet over its limit, at the end of the run.
     pub undecided_service: Option<String>,
     /// A service that lost part of its stated requests for longer than its limit.
@@ -126,7 +100,7 @@ impl Outcome {
             true => operation_impacts(model, graph, record, FAILED_REQUESTS, Harm::LostRequests),
             false => Vec::new(),
         };
-        let steady_failure_causes = steady_failures.iter().map(|impact| impact.cause.name()).collect();
+        let steady_failure_causes = steady_failures.iter().map(|impact| impact.cause.id.clone()).collect();
         if impacts.is_empty() && misses_objective_on_requests(model, record) {
             impacts.extend(steady_failures);
         }
@@ -154,11 +128,11 @@ impl Outcome {
     }
 
     /// Keeps only the main cause of lost requests, among those that are not in `known_causes`.
-    pub fn keep_new_request_failures(&mut self, known_causes: &SortedSet<String>) {
+    pub fn keep_new_request_failures(&mut self, known_causes: &SortedSet<WeaknessId>) {
         let is_loss = |impact: &Impact| impact.harm == Harm::LostRequests;
-        self.impacts.retain(|impact| !is_loss(impact) || !known_causes.contains(&impact.cause.name()));
-        let main = self.impacts.iter().find(|impact| is_loss(impact)).map(|impact| impact.cause.kind.clone());
-        self.impacts.retain(|impact| !is_loss(impact) || Some(&impact.cause.kind) == main.as_ref());
+        self.impacts.retain(|impact| !is_loss(impact) || !known_causes.contains(&impact.cause.id));
+        let main = self.impacts.iter().find(|impact| is_loss(impact)).map(|impact| impact.cause.id.kind);
+        self.impacts.retain(|impact| !is_loss(impact) || Some(impact.cause.id.kind) == main);
     }
 
     /// Returns only the releases that a webhook rejects. The node failure that causes it is an incident of its own.
@@ -208,46 +182,44 @@ fn outage_impact(model: &Model, graph: &ServiceGraph, outage: &OutageDiagnosis<'
     let workloads = || members.iter().copied().filter(|member| *member < model.deployments.len());
     // A cause outside the service, such as the only NAT gateway, is shared with the other services that it takes down.
     let is_shared = |part: &&Part| match &part.subject {
-        _ if part.is_ordinary || matches!(part.cause, Cause::Fault | Cause::Other) => false,
+        _ if part.is_ordinary || part.cause.is(Role::Unexplained) => false,
         Subject::Workload(name) => workloads().all(|member| model.workload_full_name(member) != *name),
         Subject::Dependency(name) => name != root,
         _ => true,
     };
     let reason = outage.root.longest_period(model.end()).map(|period| &period.reason);
-    let own =
-        |kind: &str, text: String| RootCause { kind: kind.into(), object: Some(root.clone()), text, source: None };
+    let own = |kind: Cause, text: String| RootCause::new(kind, service_object(graph, root), text);
     let mut cause = match (outage.causes.iter().find(is_shared), reason, outage.causes.first()) {
-        (_, Some(DownReason::FailoverNotTriggered), _) => {
-            own(NO_FAILOVER, format!("{root} does not fail over while its cut-off primary reaches the Kubernetes API"))
-        }
+        (_, Some(DownReason::FailoverNotTriggered), _) => own(
+            Cause::FailoverTrigger,
+            format!("{root} does not fail over while its cut-off primary reaches the Kubernetes API"),
+        ),
         (Some(shared), ..) => RootCause::of(shared),
         (_, Some(DownReason::TooFewCopies { .. }), _) => {
-            own(WRITE_COPIES, format!("{root} can lose the copies that a write needs"))
+            own(Cause::WriteCopies, format!("{root} can lose the copies that a write needs"))
         }
-        (_, Some(DownReason::QuorumLost { .. }), _) => own("quorum", format!("{root} can lose its quorum")),
+        (_, Some(DownReason::QuorumLost { .. }), _) => own(Cause::Quorum, format!("{root} can lose its quorum")),
         (_, Some(DownReason::PrimaryFailover), _) if !outage.root.is_dependency => {
-            own("slow-failover", format!("{root} takes too long to replace its primary"))
+            own(Cause::SlowFailover, format!("{root} takes too long to replace its primary"))
         }
         (_, Some(DownReason::PrimaryLost), _) => {
-            own("fixed-primary", format!("nothing replaces the primary of {root}"))
+            own(Cause::FixedPrimary, format!("nothing replaces the primary of {root}"))
         }
-        (_, _, Some(first)) if matches!(first.cause, Cause::Fault | Cause::Other) => {
-            own(UNAVAILABLE, first.text.clone())
-        }
-        (_, _, Some(first)) => RootCause { object: Some(root.clone()), ..RootCause::of(first) },
-        _ => own(UNAVAILABLE, format!("{root} can go down")),
+        (_, _, Some(first)) if first.cause.is(Role::Unexplained) => own(Cause::Unavailable, first.text.clone()),
+        (_, _, Some(first)) => RootCause { source: first.source.clone(), ..own(first.cause, first.text.clone()) },
+        _ => own(Cause::Unavailable, format!("{root} can go down")),
     };
-    if cause.object.as_ref() == Some(root) {
+    if cause.id.service() == Some(root) {
         cause.source = cause.source.or_else(|| source_of(model, root, workloads().next()));
     }
-    let name_of = |part: &Part| match is_shared(&part) {
-        true => RootCause::of(part).name(),
-        false => format!("{}:{root}", part.cause.name()),
+    let id_of = |part: &Part| match is_shared(&part) {
+        true => RootCause::of(part).id,
+        false => WeaknessId { kind: part.cause, object: service_object(graph, root) },
     };
     Impact {
-        diagnosed_name: None,
+        diagnosed_cause: None,
         lacks_image: outage.causes.iter().any(|part| part.cause == Cause::ImageRegistry),
-        other_names: outage.causes.iter().map(name_of).collect(),
+        other_causes: outage.causes.iter().map(id_of).collect(),
         service: outage.downtime.service.clone(),
         harm: Harm::Outage,
         downtime_s: outage.downtime.down.as_secs_f64(),
@@ -300,31 +272,13 @@ fn operation_impacts(
             (None, Some(workload)) if harm == Harm::StrandedPods => model.workload_full_name(workload),
             _ => model.cluster.name.clone(),
         };
-        let unknown = || RootCause {
-            kind: Cause::Other.name(),
-            object: Some(service.clone()),
-            text: format!("{metric} is above zero"),
-            source: None,
-        };
+        let unknown =
+            || RootCause::new(Cause::Other, service_object(graph, &service), format!("{metric} is above zero"));
         let mut cause = part.map_or_else(unknown, RootCause::of);
-        if cause.kind != Cause::ZoneWithoutNode.name() {
+        if cause.id.kind != Cause::ZoneWithoutNode {
             cause.source = cause.source.or_else(|| source_of(model, &service, workload));
         }
-        let explanation = cause.text.clone();
-        let (root, shows_without_requests) = (service.clone(), true);
-        Impact {
-            root,
-            service,
-            harm,
-            downtime_s: 0.0,
-            is_unfinished: false,
-            shows_without_requests,
-            cause,
-            other_names: Vec::new(),
-            diagnosed_name: None,
-            lacks_image: false,
-            explanation,
-        }
+        Impact::without_downtime(service, harm, cause)
     };
     let Some(main) = diagnosis.main_cause() else { return vec![impact(None)] };
     let others = diagnosis.causes().into_iter().filter(|it| harm != Harm::BlockedOperation && it.cause != main.cause);
@@ -334,7 +288,7 @@ fn operation_impacts(
 
 impl Impact {
     pub fn is_blocked_by_webhook(&self) -> bool {
-        self.harm == Harm::BlockedOperation && self.cause.kind == Cause::AdmissionWebhook.name()
+        self.harm == Harm::BlockedOperation && self.cause.id.kind == Cause::AdmissionWebhook
     }
 
     /// Creates the impact on a service that has `cause` itself.
@@ -346,8 +300,8 @@ impl Impact {
             downtime_s: 0.0,
             is_unfinished: false,
             shows_without_requests: true,
-            other_names: Vec::new(),
-            diagnosed_name: None,
+            other_causes: Vec::new(),
+            diagnosed_cause: None,
             lacks_image: false,
             explanation: cause.text.clone(),
             cause,
@@ -357,37 +311,13 @@ impl Impact {
     /// Returns the names that accept the weakness: its own, those of contributing causes, and those that an earlier
     /// release gave the same outage.
     pub fn accepting_names(&self) -> impl Iterator<Item = String> {
-        let has_former_name = move |now: Cause| {
-            self.harm == Harm::Outage || self.harm == Harm::BlockedOperation && now == Cause::ZoneWithoutNode
-        };
-        let renamed =
-            FORMER_CAUSES.iter().filter(move |(now, _)| has_former_name(*now) && now.name() == self.cause.kind);
-        let former = renamed.flat_map(|(_, former)| *former).map(|cause| format!("{}:{}", cause.name(), self.root));
-        // Sharded stores were majority quorums.
-        let as_quorum = (self.cause.kind == WRITE_COPIES).then(|| format!("quorum:{}", self.root));
-        let is_full_node = self.harm == Harm::Outage && self.cause.kind == Cause::DaemonSetPriority.name();
-        let former = former.chain(as_quorum).chain(is_full_node.then(|| format!("{UNAVAILABLE}:{}", self.root)));
-        std::iter::once(self.cause.name()).chain(self.other_names.iter().cloned()).chain(former)
-    }
-}
-
-impl RootCause {
-    pub fn of(part: &Part) -> RootCause {
-        let object = match &part.subject {
-            Subject::Workload(name)
-            | Subject::NodeGroup(name)
-            | Subject::LoadBalancer(name)
-            | Subject::Client(name)
-            | Subject::Dependency(name)
-            | Subject::Webhook(name)
-            | Subject::Call { from: name, .. } => Some(name.clone()),
-            _ => None,
-        };
-        RootCause { kind: part.cause.name(), object, text: part.text.clone(), source: part.source.clone() }
+        let former = self.cause.id.kind.info().former.iter().filter(|(harm, _)| *harm == self.harm);
+        let former = former.map(|(_, cause)| format!("{}:{}", cause.name(), self.root));
+        std::iter::once(&self.cause.id).chain(&self.other_causes).map(WeaknessId::name).chain(former)
     }
 
-    /// Returns the name by which a team accepts the weakness, such as `single-replica:shop/payments`.
-    pub fn name(&self) -> String {
-        self.object.as_ref().map_or_else(|| self.kind.clone(), |object| format!("{}:{object}", self.kind))
+    /// Returns whether the cause is a setting of the service in which the failure originates.
+    pub fn is_caused_by_root(&self) -> bool {
+        self.cause.id.service() == Some(&self.root)
     }
 }

@@ -3,10 +3,12 @@
 //! These findings do not decide the verdict, because such a store may hold nothing that must last.
 
 use super::findings::Finding;
-use super::harm::{EPHEMERAL_DATA, Impact, RootCause, source_of};
+use super::harm::{Impact, source_of};
+use super::root_cause::RootCause;
 use super::schedule::PlannedRun;
 use super::survey::{Cluster, Survey};
 use crate::studies::cluster_incidents::{Scope, rollout_of, running_workloads};
+use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::Harm;
 use sim_eks::spec::Spec;
 
@@ -17,7 +19,8 @@ pub(super) fn findings(survey: &Survey) -> Vec<Finding> {
         let service = graph.services()[*graph.services_of(workload).first()?].name.clone();
         let text = format!("{service} keeps its data on an emptyDir or in its container");
         let source = source_of(model, &service, Some(workload));
-        let cause = RootCause { kind: EPHEMERAL_DATA.to_owned(), object: Some(service.clone()), text, source };
+        let cause =
+            RootCause { source, ..RootCause::new(Cause::EphemeralData, Subject::Workload(service.clone()), text) };
         let impact = Impact::without_downtime(service, Harm::LostData, cause);
         let sets = cases[case].sets_with(rollout_of(model, workload));
         Some(Finding::observed(

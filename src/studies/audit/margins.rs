@@ -4,19 +4,18 @@
 //! tests its fix.
 
 use super::findings::Finding;
-use super::harm::{Impact, Outcome, RootCause, source_of};
+use super::harm::{Impact, Outcome, source_of};
+use super::root_cause::{RootCause, WeaknessId};
 use super::schedule::PlannedRun;
 use super::survey::{Cluster, Simulator, Survey};
 use crate::studies::cluster_incidents::{Event, Incident};
-use crate::studies::margins::{Crash, Margin, Resource, service_of, weakness_name};
-use reports::diagnosis::Cause;
+use crate::studies::margins::{Crash, Margin, Resource, service_of};
+use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::Harm;
 use sim_study::StudyError;
 
 /// The most margins that are rehearsed, the thinnest first. The others are reported without a downtime.
 const REHEARSALS_MAX: usize = 12;
-pub(super) const CAUSES_OF_MARGINS: [Cause; 5] =
-    [Cause::MemoryMargin, Cause::StartupMargin, Cause::OomKill, Cause::CrashLoop, Cause::Evicted];
 const EVENTS: [(Resource, Event); 2] = [(Resource::Memory, Event::MemoryGrowth), (Resource::Startup, Event::SlowStart)];
 
 /// Returns an incident for each resource that has a margin.
@@ -25,15 +24,11 @@ pub(super) fn incidents(margins: &[Margin]) -> impl Iterator<Item = Incident> {
     judged.map(|(_, event)| Incident::of_margin(event))
 }
 
-pub(super) fn is_about_margin(cause: &RootCause) -> bool {
-    CAUSES_OF_MARGINS.iter().any(|it| it.name() == cause.kind)
-}
-
 /// Returns the margins that need a fix.
 pub(super) fn to_widen(survey: &Survey) -> Vec<&Margin> {
     let decides = |margin: &&Margin| {
-        let name = weakness_name(&survey.cluster.model, &survey.cluster.graph, margin.workload, margin.cause());
-        margin.decides() && survey.findings.iter().any(|it| it.decides() && it.impact.cause.name() == name)
+        let id = weakness_id(&survey.cluster, margin.workload, margin.cause());
+        margin.decides() && survey.findings.iter().any(|it| it.decides() && it.impact.cause.id == id)
     };
     survey.cluster.margins.iter().filter(decides).collect()
 }
@@ -43,8 +38,8 @@ pub(super) fn add_findings(survey: &mut Survey, simulator: &Simulator<'_>) -> Re
     let cluster = &survey.cluster.clone();
     // A probe that kills starts already has its weakness from the runs.
     let is_known = |margin: &Margin| {
-        let name = weakness_name(&cluster.model, &cluster.graph, margin.workload, Cause::LivenessProbe);
-        let covers = |it: &Finding| (it.decides() || it.accepted.is_some()) && it.impact.cause.name() == name;
+        let id = weakness_id(cluster, margin.workload, Cause::LivenessProbe);
+        let covers = |it: &Finding| (it.decides() || it.accepted.is_some()) && it.impact.cause.id == id;
         margin.resource == Resource::Startup && margin.spare() < 0.0 && survey.findings.iter().any(covers)
     };
     let thin: Vec<&Margin> = cluster.margins.iter().filter(|margin| margin.is_thin() && !is_known(margin)).collect();
@@ -71,7 +66,7 @@ pub(super) fn add_findings(survey: &mut Survey, simulator: &Simulator<'_>) -> Re
 pub(super) fn test_fixes(before: &Survey, after: &mut Survey, simulator: &Simulator<'_>) -> Result<(), StudyError> {
     let (old, new) = (&before.cluster, &after.cluster.clone());
     let is_widened = |margin: &&Margin| {
-        let mut same = new.margins.iter().filter(|it| it.title(&new.model) == margin.title(&old.model));
+        let mut same = new.margins.iter().filter(|it| it.identity(&new.model) == margin.identity(&old.model));
         // The rehearsal of a sidecar is a crash loop, which no limit prevents.
         !margin.is_sidecar && same.all(|it| !it.is_thin())
     };
@@ -109,16 +104,19 @@ fn rehearse(
     Ok(outcomes)
 }
 
-fn root_cause(cluster: &Cluster, workload: usize, cause: Cause, text: String) -> RootCause {
-    let service = service_of(&cluster.model, &cluster.graph, workload);
-    let source = source_of(&cluster.model, &service, Some(workload));
-    RootCause { kind: cause.name(), object: Some(service), text, source }
+fn weakness_id(cluster: &Cluster, workload: usize, kind: Cause) -> WeaknessId {
+    WeaknessId { kind, object: Subject::Workload(service_of(&cluster.model, &cluster.graph, workload)) }
+}
+
+fn root_cause(cluster: &Cluster, workload: usize, kind: Cause, text: String) -> RootCause {
+    let id = weakness_id(cluster, workload, kind);
+    RootCause { source: source_of(&cluster.model, id.service().unwrap_or_default(), Some(workload)), id, text }
 }
 
 /// Returns the outages that start at the object of `cause` in its rehearsal. If that object does not exceed its limit,
 /// its harm is `usual`.
 fn impacts(cause: &RootCause, usual: Harm, outcome: Option<&Outcome>) -> Vec<Impact> {
-    let root = cause.object.clone().unwrap_or_default();
+    let root = cause.id.service().unwrap_or_default().to_owned();
     let own = Impact::without_downtime(root.clone(), usual, cause.clone());
     let outages = outcome.iter().flat_map(|it| &it.impacts).filter(|it| it.harm == Harm::Outage && it.root == root);
     let outage = |it: &Impact| Impact {

@@ -4,44 +4,42 @@
 //! whatever took longest in that run. A name must instead follow from the configuration, because teams accept
 //! weaknesses by name. The diagnosed name still accepts the finding.
 
-use super::harm::{Impact, RootCause, UNAVAILABLE};
+use super::harm::{Impact, source_of};
+use super::root_cause::{RootCause, WeaknessId};
 use super::schedule::Case;
 use super::survey::Cluster;
 use crate::studies::cluster_incidents::{Event, Scope};
-use reports::diagnosis::Cause;
+use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::Harm;
+use reports::internal::causes::{Role, Trait};
 use sim_eks::internal::workloads_with_full_name;
 use sim_eks::objects::ZONE_LABEL;
 use sim_eks::plan::{NodeGroup, ZoneId};
 use sim_eks::spec::Spec;
 use sim_kernel::internal::SortedMap;
 
-pub(super) const NODES_IN_ONE_ZONE: &str = "nodes-in-one-zone";
-
-/// The stages of replacing a pod. They prolong an outage, but do not explain why the other pods did not serve.
-const REPLACEMENT_STAGES: [Cause; 4] =
-    [Cause::TargetRegistration, Cause::ReadinessGate, Cause::StartupTime, Cause::ImagePullTime];
-/// The causes that remain however many zones have nodes.
-const CAUSES_BEYOND_NODES: [Cause; 2] = [Cause::LoadBalancerZones, Cause::BarePod];
-
-/// The causes that follow from another, such as the probes that fail when the survivors of a failure are overloaded.
-const SYMPTOMS: [Cause; 3] = [Cause::ReadinessProbe, Cause::LivenessProbe, Cause::HealthCheck];
-
-/// Returns whether a cause is one of many services. It is a finding of its own even if the service has another cause in
-/// other runs of the same incident.
-pub(super) fn is_shared_root(cause: &RootCause) -> bool {
-    cause.kind == NODES_IN_ONE_ZONE
-        || [Cause::SingleNatGateway, Cause::EndpointAccess].iter().any(|it| it.name() == cause.kind)
+/// Chooses the cause of a finding from those of its runs: the most frequent one that is more than a symptom.
+pub(super) fn usual_cause<'i>(causes: impl Iterator<Item = &'i WeaknessId>) -> Option<&'i WeaknessId> {
+    let mut counts: SortedMap<&WeaknessId, usize> = SortedMap::new();
+    causes.for_each(|cause| *counts.entry(cause).or_default() += 1);
+    let explains = |cause: &WeaknessId| matches!(cause.kind.info().role, Role::Root | Role::SharedRoot | Role::Margin);
+    counts.into_iter().max_by_key(|(cause, count)| (explains(cause), *count, cause.kind.info().name)).map(|it| it.0)
 }
 
-/// Chooses the cause of a finding from those of its runs: the most frequent one that is more than a symptom.
-pub(super) fn usual_cause<'i>(causes: impl Iterator<Item = &'i RootCause>) -> Option<String> {
-    let mut counts: SortedMap<(String, bool), usize> = SortedMap::new();
-    for cause in causes {
-        let is_symptom = SYMPTOMS.iter().chain(&REPLACEMENT_STAGES).any(|it| it.name() == cause.kind);
-        *counts.entry((cause.name(), is_symptom || cause.kind == UNAVAILABLE)).or_default() += 1;
-    }
-    counts.into_iter().max_by_key(|((_, is_symptom), count)| (!is_symptom, *count)).map(|((name, _), _)| name)
+/// What the configuration says about the service in which an outage originates, and about the incident.
+#[derive(Default)]
+struct Configuration<'c> {
+    /// The node group that keeps the service within the reach of the incident, with its only zone if it has several nodes.
+    confining_group: Option<(&'c str, Option<&'c str>)>,
+    /// The node group that the incident takes away.
+    lost_group: Option<&'c str>,
+    loses_only_nat_gateway: bool,
+    evicts_pods: bool,
+    replicas: u32,
+    has_budget: bool,
+    shares_volume: bool,
+    only_zone_of_volumes: Option<&'c String>,
+    source: Option<String>,
 }
 
 /// Renames the cause of an impact in a run of `case`, whose fault is in `zone`.
@@ -49,53 +47,73 @@ pub(super) fn name_by_configuration(impact: &mut Impact, case: &Case, zone: Opti
     if let Some(backend) = case.first.target.as_ref().filter(|_| case.first.event == Event::WebhookNodeFailure) {
         return blame_webhook_backend(impact, backend, cluster);
     }
-    let workloads = cluster.workloads_of(&impact.root);
+    let (model, workloads) = (&*cluster.model, cluster.workloads_of(&impact.root));
     if impact.harm != Harm::Outage || workloads.is_empty() {
         return;
     }
-    let is_one_of = |causes: &[Cause]| causes.iter().any(|cause| cause.name() == impact.cause.kind);
-    let is_placement = is_one_of(&[Cause::ReplicasInOneZone, Cause::ReplicasOnOneNode]);
-    let cause = match (case.first.scope, Confinement::of(&impact.root, cluster)) {
-        (Scope::Zone, Some(Confinement { group, zone: Some(only) }))
-            if zone == Some(only) && !is_one_of(&CAUSES_BEYOND_NODES) =>
-        {
-            let zone = &cluster.model.cluster.zones[only.index()].name;
-            nodes_in_one_zone(group, format!("all nodes of {} are in {zone}", group.name))
+    let configuration = Configuration {
+        confining_group: match (case.first.scope, Confinement::of(&impact.root, cluster)) {
+            (Scope::Zone, Some(Confinement { group, zone: Some(only) })) if zone == Some(only) => {
+                Some((&group.name, Some(&model.cluster.zones[only.index()].name)))
+            }
+            (Scope::Zone | Scope::Node, Some(Confinement { group, zone: None })) => Some((&group.name, None)),
+            _ => None,
+        },
+        lost_group: if let Scope::NodeGroup(it) = case.first.scope {
+            Some(&model.cluster.node_groups[it].name)
+        } else {
+            None
+        },
+        loses_only_nat_gateway: matches!(&model.cluster.network.nat_gateways[..], [only] if Some(only.zone) == zone),
+        evicts_pods: matches!(case.first.scope, Scope::Zone | Scope::Spot | Scope::Drain(_))
+            || case.first.event == Event::Consolidation,
+        replicas: cluster.replicas_of(&impact.root),
+        has_budget: workloads.iter().any(|it| Spec::of(model).disruption_budgets_of(*it).next().is_some()),
+        shares_volume: !Spec::of(model).workload(workloads[0]).shared_volume_claims().is_empty(),
+        only_zone_of_volumes: only_zone_of_volumes(&workloads, cluster),
+        source: source_of(model, &impact.root, Some(workloads[0])),
+    };
+    if let Some(cause) = configured_cause(impact, configuration) {
+        impact.diagnosed_cause = Some(std::mem::replace(&mut impact.cause, cause).id);
+    }
+}
+
+/// Returns the cause of an outage as its configuration gives it, or `None` if the diagnosed one stands.
+fn configured_cause(Impact { cause, root, lacks_image, .. }: &Impact, it: Configuration<'_>) -> Option<RootCause> {
+    let kind = cause.id.kind;
+    let is_placement = matches!(kind, Cause::ReplicasInOneZone | Cause::ReplicasOnOneNode);
+    let of_group = |kind, group: &str, text: String| RootCause::new(kind, Subject::NodeGroup(group.to_owned()), text);
+    Some(match (it.confining_group, it.lost_group) {
+        (Some((group, Some(zone))), _) if !kind.has(Trait::RemainsWithMoreZones) => {
+            of_group(Cause::NodesInOneZone, group, format!("all nodes of {group} are in {zone}"))
         }
-        (Scope::Zone | Scope::Node, Some(Confinement { group, zone: None })) if is_placement => {
-            nodes_in_one_zone(group, format!("{} has a single node", group.name))
+        (Some((group, None)), _) if is_placement => {
+            of_group(Cause::NodesInOneZone, group, format!("{group} has a single node"))
         }
-        _ if impact.lacks_image && zone.is_some_and(|zone| has_only_nat_gateway(zone, cluster)) => {
-            let text = "nodes cannot pull images without the only NAT gateway".to_owned();
-            RootCause { kind: Cause::SingleNatGateway.name(), object: None, text, source: None }
+        _ if *lacks_image && it.loses_only_nat_gateway => RootCause::new(
+            Cause::SingleNatGateway,
+            Subject::Cluster,
+            "nodes cannot pull images without the only NAT gateway",
+        ),
+        (_, Some(group)) if kind == Cause::ReplicasOnOneNode => {
+            of_group(Cause::OneNodeGroup, group, format!("all replicas of a service run in {group}"))
         }
-        (Scope::NodeGroup(group), _) if is_one_of(&[Cause::ReplicasOnOneNode]) => {
-            let group = &cluster.model.cluster.node_groups[group].name;
-            let text = format!("all replicas of a service run in {group}");
-            RootCause { kind: "one-node-group".to_owned(), object: Some(group.clone()), text, source: None }
+        _ if is_placement && it.shares_volume => {
+            RootCause { text: format!("the replicas of {root} share one EBS volume"), ..cause.clone() }
         }
-        _ if is_placement && !Spec::of(&cluster.model).workload(workloads[0]).shared_volume_claims().is_empty() => {
-            RootCause { text: format!("the replicas of {} share one EBS volume", impact.root), ..impact.cause.clone() }
+        _ if kind == Cause::ReplicasInOneZone => {
+            RootCause { text: format!("all volumes of {root} are in {}", it.only_zone_of_volumes?), ..cause.clone() }
         }
-        _ if is_one_of(&[Cause::ReplicasInOneZone]) => {
-            let Some(zone) = only_zone_of_volumes(&workloads, cluster) else { return };
-            RootCause { text: format!("all volumes of {} are in {zone}", impact.root), ..impact.cause.clone() }
-        }
-        _ if is_one_of(&REPLACEMENT_STAGES) && evicts_pods(case) => {
-            let (model, root) = (&*cluster.model, &impact.root);
-            let has_budget = workloads.iter().any(|it| Spec::of(model).disruption_budgets_of(*it).next().is_some());
-            let (cause, text) = match cluster.replicas_of(root) {
+        _ if kind.is(Role::ReplacementStage) && it.evicts_pods => {
+            let (kind, text) = match it.replicas {
                 1 => (Cause::SingleReplica, format!("{root} has a single replica")),
-                _ if has_budget => return,
+                _ if it.has_budget => return None,
                 _ => (Cause::NoDisruptionBudget, format!("{root} has no PodDisruptionBudget")),
             };
-            let source = super::harm::source_of(model, root, workloads.first().copied());
-            RootCause { kind: cause.name(), object: Some(root.clone()), text, source }
+            RootCause { source: it.source, ..RootCause::new(kind, Subject::Workload(root.clone()), text) }
         }
-        _ => return,
-    };
-    let diagnosed = std::mem::replace(&mut impact.cause, cause);
-    impact.diagnosed_name = Some(diagnosed.name());
+        _ => return None,
+    })
 }
 
 /// Makes the service of the workload `backend` the root of a release that its webhook rejects. A team that accepts the
@@ -104,14 +122,12 @@ fn blame_webhook_backend(impact: &mut Impact, backend: &str, cluster: &Cluster) 
     let workload = workloads_with_full_name(&cluster.model, backend).next();
     let Some(service) = workload.and_then(|workload| cluster.graph.services_of(workload).first()) else { return };
     impact.root.clone_from(&cluster.graph.services()[*service].name);
-    impact.cause.source = super::harm::source_of(&cluster.model, &impact.root, workload);
+    impact.cause.source = source_of(&cluster.model, &impact.root, workload);
     if cluster.replicas_of(&impact.root) == 1 {
-        impact.other_names.push(format!("{}:{}", Cause::SingleReplica.name(), impact.root));
+        impact
+            .other_causes
+            .push(WeaknessId { kind: Cause::SingleReplica, object: Subject::Workload(impact.root.clone()) });
     }
-}
-
-fn has_only_nat_gateway(zone: ZoneId, cluster: &Cluster) -> bool {
-    matches!(&cluster.model.cluster.network.nat_gateways[..], [only] if only.zone == zone)
 }
 
 /// Returns the zone of a service's volumes, if the model has several of them and all are known to be in one zone.
@@ -121,14 +137,6 @@ fn only_zone_of_volumes<'c>(workloads: &[usize], cluster: &'c Cluster) -> Option
     let mut own = claims.filter(|claim| claim.stateful_pod.as_ref().is_some_and(|(set, _)| names.contains(set)));
     let zone = own.next()?.zone.as_ref()?;
     (own.clone().count() > 0 && own.all(|claim| claim.zone.as_ref() == Some(zone))).then_some(zone)
-}
-
-fn evicts_pods(case: &Case) -> bool {
-    matches!(case.first.scope, Scope::Zone | Scope::Spot | Scope::Drain(_)) || case.first.event == Event::Consolidation
-}
-
-fn nodes_in_one_zone(group: &NodeGroup, text: String) -> RootCause {
-    RootCause { kind: NODES_IN_ONE_ZONE.to_owned(), object: Some(group.name.clone()), text, source: None }
 }
 
 /// The node groups of a service, if they keep all its pods in one zone.
@@ -162,5 +170,58 @@ impl<'c> Confinement<'c> {
             }
             _ => None,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::findings::Finding;
+    use super::*;
+
+    fn outage(kind: Cause) -> Impact {
+        Finding::own_example(kind, "shop/web", 600.0).impact
+    }
+
+    fn name(diagnosed: Cause, configuration: Configuration<'_>) -> String {
+        let impact = outage(diagnosed);
+        configured_cause(&impact, configuration).unwrap_or(impact.cause).id.name()
+    }
+
+    #[test]
+    fn usual_cause_is_the_most_frequent_one_that_is_no_symptom() {
+        use Cause::{HealthCheck, ReplicasInOneZone, SingleReplica, StartupTime, Unavailable};
+        let usual = |kinds: &[Cause]| {
+            let ids: Vec<WeaknessId> = kinds.iter().map(|kind| outage(*kind).cause.id).collect();
+            usual_cause(ids.iter()).map(|id| id.kind)
+        };
+        assert_eq!(usual(&[ReplicasInOneZone, SingleReplica, ReplicasInOneZone]), Some(ReplicasInOneZone));
+        for symptom in [HealthCheck, StartupTime, Unavailable] {
+            assert_eq!(usual(&[symptom, symptom, SingleReplica]), Some(SingleReplica));
+            assert_eq!(usual(&[symptom]), Some(symptom));
+        }
+    }
+
+    #[test]
+    fn group_in_one_zone_takes_the_blame_unless_more_zones_would_not_help() {
+        let confined = || Configuration { confining_group: Some(("web", Some("eu-west-1a"))), ..Default::default() };
+        assert_eq!(name(Cause::SingleReplica, confined()), "nodes-in-one-zone:web");
+        assert_eq!(name(Cause::BarePod, confined()), "bare-pod:shop/web");
+        assert_eq!(name(Cause::SingleReplica, Configuration::default()), "single-replica:shop/web");
+    }
+
+    #[test]
+    fn slow_replacement_after_an_eviction_is_named_after_what_let_the_service_go_down() {
+        let drained =
+            |replicas, has_budget| Configuration { evicts_pods: true, replicas, has_budget, ..Default::default() };
+        assert_eq!(name(Cause::StartupTime, drained(1, false)), "single-replica:shop/web");
+        assert_eq!(name(Cause::StartupTime, drained(3, false)), "no-disruption-budget:shop/web");
+        assert_eq!(name(Cause::StartupTime, drained(3, true)), "startup-time:shop/web");
+    }
+
+    #[test]
+    fn name_of_an_earlier_release_accepts_only_the_harm_that_had_it() {
+        let accepts = |harm| Impact { harm, ..outage(Cause::PreStop) }.accepting_names().collect::<Vec<_>>();
+        assert_eq!(accepts(Harm::Outage), ["pre-stop:shop/web", "target-registration:shop/web"]);
+        assert_eq!(accepts(Harm::LostRequests), ["pre-stop:shop/web"]);
     }
 }

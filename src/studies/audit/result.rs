@@ -3,9 +3,8 @@
 use super::Audit;
 use super::findings::Finding;
 use super::fixes::Fixes;
-use super::harm::NO_FAILOVER;
 use super::location::locate;
-use super::margins::is_about_margin;
+use super::root_cause::WeaknessId;
 use super::survey::Survey;
 use super::weaknesses::Weakness;
 use super::wording::{self, count_weaknesses, list};
@@ -14,16 +13,18 @@ use crate::RunOptions;
 use crate::replays::record_for_audit;
 use crate::studies::diff::REGRESSION_PREFIX;
 use crate::studies::margins::{not_judged, thinnest_passing};
+use reports::diagnosis::{Cause, Subject};
 use reports::internal::Label;
 use reports::internal::answer::{ShortAnswer, Topic, Weight};
 use reports::internal::audit::{
     self as data, AuditData, AuditFinding, AuditedIncident, AuditedService, FixEffect, Harm, OutageWithinLimit,
 };
-use reports::{Detail, Question, Sentence, StudyResult, VerdictStatus};
+use reports::internal::causes::Role;
+use reports::{Detail, Sentence, StudyResult, VerdictStatus};
 use serde_json::json;
+use sim_eks::internal::NoteTopic;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::quantity::counted;
-use sim_eks::spec::Spec;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::StudyError;
 use std::sync::Arc;
@@ -68,7 +69,7 @@ pub(super) fn build(
     let conclusion = answer::conclusion(verdict, assumed_findings(survey).next().is_some(), weaknesses, survey);
     let headline = format!("{}: {}", verdict.word().to_uppercase(), conclusion.join(". "));
     let [deciding, others] = [true, false].map(|decides| {
-        table::entries(weaknesses.iter().zip(&data.weaknesses).filter(|(it, _)| it.decides == decides), survey, fixes)
+        table::entries(weaknesses.iter().zip(&data.weaknesses).filter(|(it, _)| it.decides == decides), fixes)
     });
     let mut result = StudyResult {
         title: "What can take each service down".to_owned(),
@@ -111,14 +112,12 @@ pub(super) fn build(
     let remaining =
         remaining.map(|it| json!({ "service": it.service, "incidents": it.incidents, "weakness": it.weakness }));
     result.named.insert("remedies".to_owned(), changes.collect());
-    result.named.insert("questions".to_owned(), json!(fixes.questions));
+    result.named.insert("questions".to_owned(), fixes.questions.iter().map(|(question, _)| json!(question)).collect());
     result.named.insert("remaining".to_owned(), remaining.collect());
     result.named.insert(AuditData::KEY.to_owned(), json!(data));
     // Drop the warnings about single replicas and ephemeral data, because the findings already cover them.
     let mut plan = survey.cluster.model.plan.clone();
-    plan.notes.retain(|note| {
-        (note.field != "deployments" || !note.place.is_empty()) && note.field != Spec::EPHEMERAL_DATA_FIELD
-    });
+    plan.notes.retain(|note| !matches!(NoteTopic::of(note), NoteTopic::SingleReplicas | NoteTopic::EphemeralData));
     let lacks_workloads = audit.source.extras.imported.is_some_and(|imported| !imported.has_workloads());
     let result = result.with_short_answer(short);
     if lacks_workloads { result.with_missing_workloads() } else { result }.with_warnings(&[&plan])
@@ -145,7 +144,7 @@ fn rare_findings(survey: &Survey) -> impl Iterator<Item = &Finding> {
 /// Returns the findings that would count if their manifests stated a single replica.
 fn assumed_findings(survey: &Survey) -> impl Iterator<Item = &Finding> {
     survey.findings.iter().filter(|it| {
-        let is_excluded = it.is_background || survey.case_of(it).is_secondary() && !survey.rules.fails_on_pairs;
+        let is_excluded = it.is_background || it.context.is_secondary && !survey.rules.fails_on_pairs;
         it.rests_on_assumed_replicas && it.accepted.is_none() && !is_excluded
     })
 }
@@ -208,7 +207,7 @@ fn further_findings(weaknesses: &[Weakness], survey: &Survey) -> Vec<(Topic, Str
     });
     let in_background =
         weaknesses.iter().filter(|it| it.main().is_background && it.accepted.is_none() && !it.is_secondary);
-    let stopped: SortedSet<&str> = in_background.flat_map(|weakness| weakness.services(survey)).collect();
+    let stopped: SortedSet<&str> = in_background.flat_map(|weakness| weakness.services()).collect();
     let background = (!stopped.is_empty()).then(|| {
         let (count, names) = (counted(stopped.len(), "background service"), list(stopped.iter()));
         format!("A subnet cut can stop {count}, which is no miss: {names}")
@@ -218,7 +217,7 @@ fn further_findings(weaknesses: &[Weakness], survey: &Survey) -> Vec<(Topic, Str
         others.clone().filter(|weakness| harm_of(weakness) == harm_within_limits).collect()
     };
     let [pairs, drops, ephemeral] = [None, Some(Harm::LostRequests), Some(Harm::LostData)].map(select);
-    let stores = ephemeral.iter().filter_map(|weakness| weakness.main().impact.cause.object.as_ref());
+    let stores = ephemeral.iter().filter_map(|weakness| weakness.id.object_name());
     let lost_data =
         (!ephemeral.is_empty()).then(|| format!("Data is lost whenever a pod of {} is replaced", list(stores)));
     let dropped = drops.first().map(|first| {
@@ -260,26 +259,27 @@ fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, survey: &Survey, fix
         let (subject, steps) = (counted(changes.len(), "change"), steps.collect::<Vec<_>>().join("; "));
         sentences.push(Sentence::fix(format!("{subject} {result}, {cost}. To do: {steps}")));
     }
-    sentences.extend(fixes.questions.iter().map(Question::sentence));
+    sentences.extend(fixes.questions.iter().map(|(question, _)| question.sentence()));
     for effect in [FixEffect::Improved, FixEffect::Masked] {
         sentences.extend(with_effect(effect).next().map(|(weakness, _)| {
-            let text = format!("{}: with the changes, {}", weakness.name, wording::remainder(weakness, survey, fixes));
+            let text =
+                format!("{}: with the changes, {}", weakness.id.name(), wording::remainder(weakness, survey, fixes));
             Label::RemainingProblem.sentence(text)
         }));
     }
-    let is_unanswered = |weakness: &&Weakness| !fixes.is_skipped && fixes.question_for(weakness, survey).is_none();
+    let is_unanswered = |weakness: &&Weakness| !fixes.is_skipped && fixes.question_for(weakness).is_none();
     let unfixed: Vec<&Weakness> = with_effect(FixEffect::Unchanged).map(|(it, _)| it).filter(is_unanswered).collect();
     sentences.extend(unfixed.first().map(|first| {
         let (count, reason) = (count_weaknesses(unfixed.len()), wording::obstacle(first, survey, fixes).text);
         let which = if unfixed.len() == 1 { "," } else { ", such as" };
-        Label::RemainingProblem.sentence(format!("{count} without a fix{which} {}: {reason}", first.name))
+        Label::RemainingProblem.sentence(format!("{count} without a fix{which} {}: {reason}", first.id.name()))
     }));
     let left = with_effect(FixEffect::Improved).take(1).flat_map(|(weakness, _)| fixes.findings_left(weakness, survey));
-    let left: SortedSet<String> = left.map(|finding| finding.impact.cause.name()).collect();
+    let left: SortedSet<&WeaknessId> = left.map(|finding| &finding.impact.cause.id).collect();
     let is_new = |new: &&Weakness| {
-        new.decides && !deciding().any(|(old, _)| has_same_subject(old, new)) && !left.contains(&new.name)
+        new.decides && !deciding().any(|(old, _)| has_same_subject(old, new)) && !left.contains(&&new.id)
     };
-    let new: Vec<&str> = fixes.remaining.iter().filter(is_new).map(|weakness| weakness.name.as_str()).collect();
+    let new: Vec<String> = fixes.remaining.iter().filter(is_new).map(|weakness| weakness.id.name()).collect();
     sentences.extend(
         (!new.is_empty()).then(|| Label::Caveat.sentence(format!("With the changes, an audit finds {}", list(new)))),
     );
@@ -288,17 +288,20 @@ fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, survey: &Survey, fix
 
 /// Returns whether two weaknesses have the same name, or are about the same object and `other` may be a form of `one`.
 fn has_same_subject(one: &Weakness, other: &Weakness) -> bool {
-    let [object, other_object] = [one, other].map(|weakness| &weakness.main().impact.cause.object);
-    one.name == other.name
-        || object.is_some() && object == other_object && other.main().impact.cause.kind != NO_FAILOVER
+    one.id == other.id
+        || one.id.object != Subject::Cluster
+            && one.id.object == other.id.object
+            && other.id.kind != Cause::FailoverTrigger
 }
 
 fn caveats(survey: &Survey, weaknesses: &[Weakness]) -> Vec<Sentence> {
-    let doubt =
-        |weakness: &Weakness| Some(format!("{} may not be real: {}", weakness.name, policy_doubt(weakness, survey)?));
+    let doubt = |weakness: &Weakness| {
+        Some(format!("{} may not be real: {}", weakness.id.name(), policy_doubt(weakness, survey)?))
+    };
     let mut sentences =
         Vec::from_iter(weaknesses.iter().filter(|it| it.decides).find_map(doubt).map(|it| Label::Caveat.sentence(it)));
-    let is_excused = |it: &&Weakness| !it.decides && it.accepted.is_none() && is_about_margin(&it.main().impact.cause);
+    let is_excused =
+        |it: &&Weakness| !it.decides && it.accepted.is_none() && it.main().impact.cause.id.kind.is(Role::Margin);
     let excused: Vec<&Weakness> = weaknesses.iter().filter(is_excused).collect();
     sentences.extend(excused.first().map(|first| {
         let more = if excused.len() > 1 {
@@ -308,8 +311,7 @@ fn caveats(survey: &Survey, weaknesses: &[Weakness]) -> Vec<Sentence> {
         };
         Label::Caveat.sentence(format!("{}{more}", first.main().impact.explanation))
     }));
-    let is_unlisted =
-        |finding: &&Finding| !weaknesses.iter().any(|it| it.decides && it.name == finding.impact.cause.name());
+    let is_unlisted = |finding: &&Finding| !weaknesses.iter().any(|it| it.decides && it.id == finding.impact.cause.id);
     let assumed: SortedSet<&str> = assumed_findings(survey).map(|finding| &finding.impact.root[..]).collect();
     sentences.extend((!assumed.is_empty()).then(|| {
         Label::Caveat.sentence(format!(
@@ -353,8 +355,8 @@ fn describe_weakness(audit: &Audit<'_>, weakness: &Weakness, survey: &Survey, fi
     let Finding { impact, run, is_background, is_confirmed, .. } = weakness.main();
     let with_changes = fixes.effect_on(weakness, survey);
     data::Weakness {
-        name: weakness.name.clone(),
-        cause: impact.cause.kind.clone(),
+        name: weakness.id.name(),
+        cause: impact.cause.id.kind.name(),
         title: impact.cause.text.clone(),
         effect: wording::effect(weakness, survey),
         source: locate(&impact.cause, &survey.cluster, &audit.source),
@@ -382,8 +384,8 @@ fn describe_findings(audit: &Audit<'_>, weaknesses: &[Weakness], survey: &Survey
         chance: (finding.chance * 1e3).round() / 1e3,
         explanation: finding.impact.explanation.clone(),
         command: (audit.format_command)(&finding.run.sets),
-        weakness: weakness.name.clone(),
-        is_secondary: !survey.rules.fails_on_pairs && survey.case_of(finding).is_secondary(),
+        weakness: weakness.id.name(),
+        is_secondary: !survey.rules.fails_on_pairs && finding.context.is_secondary,
         is_background: finding.is_background,
         is_rare: !finding.is_confirmed,
         decides: Some(finding.decides()),

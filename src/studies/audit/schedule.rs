@@ -76,6 +76,11 @@ impl Case {
         self.second.is_some() || self.first.kind == Kind::CorrelatedFailure
     }
 
+    /// Returns whether both cases have the same incidents. They may belong to different versions of a cluster.
+    pub fn is_same_as(&self, other: &Case) -> bool {
+        self.incidents().map(|it| &it.name).eq(other.incidents().map(|it| &it.name))
+    }
+
     /// Returns whether the case needs more than the first placements. `has_disrupted` tells whether those have.
     pub fn needs_screening(&self, has_disrupted: bool) -> bool {
         match self.first.event {

@@ -4,6 +4,7 @@ use super::audience::Audience;
 use super::findings::{self, Finding};
 use super::harm::{Impact, Outcome};
 use super::progress::{AuditPhase, Progress};
+use super::root_cause::WeaknessId;
 use super::schedule::{Case, FIRST_PLACEMENTS, PlannedRun, SCREENED_PLACEMENTS, Schedule};
 use super::{dropped_requests, follow_up, lost_data, margins, naming, node_batches};
 use crate::run_source::with_metric_collection;
@@ -14,6 +15,7 @@ use crate::studies::cluster_incidents::{
 use crate::studies::margins::Margin;
 use crate::studies::{Runner, Source};
 use crate::trial::{Task, default_test_count};
+use reports::diagnosis::Subject;
 use reports::internal::audit::Harm;
 use scenarios::InputErrors;
 use scenarios::internal::ReplicaSafety;
@@ -122,6 +124,13 @@ impl Cluster {
     pub fn workloads_of(&self, service: &str) -> Vec<usize> {
         let members = self.graph.find(service).map_or(&[][..], |index| &self.graph.services()[index].members);
         members.iter().copied().filter(|member| *member < self.model.deployments.len()).collect()
+    }
+
+    /// Returns an object, followed by its workloads if it is a service.
+    pub fn with_workloads(&self, object: Subject) -> Vec<Subject> {
+        let workloads = if let Subject::Workload(name) = &object { self.workloads_of(name) } else { Vec::new() };
+        let workloads = workloads.into_iter().map(|index| Subject::Workload(self.model.workload_full_name(index)));
+        std::iter::once(object).chain(workloads).collect()
     }
 
     pub fn replicas_of(&self, service: &str) -> u32 {
@@ -310,7 +319,7 @@ impl Survey {
     }
 
     /// Returns the causes of the requests that fail without any incident.
-    fn steady_failure_causes(&self) -> SortedSet<String> {
+    fn steady_failure_causes(&self) -> SortedSet<WeaknessId> {
         let at_rest = self.runs.iter().filter(|(run, _)| self.cluster.cases[run.case].first.kind == Kind::AtRest);
         at_rest.flat_map(|(_, outcome)| outcome.steady_failure_causes.iter().cloned()).collect()
     }

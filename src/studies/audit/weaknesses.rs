@@ -1,11 +1,10 @@
 //! Groups findings by their root cause, and ranks the groups by their harm to users.
 
-use super::dropped_requests::FIXABLE_CAUSES;
 use super::findings::Finding;
-use super::harm::RootCause;
-use super::survey::Survey;
+use super::root_cause::WeaknessId;
 use crate::studies::cluster_incidents::Kind;
 use reports::diagnosis::Cause;
+use reports::internal::causes::Trait;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 use std::cmp::Reverse;
 
@@ -24,7 +23,7 @@ const OTHER_HARM_S: f64 = 60.0;
 /// A root cause with its findings.
 #[derive(Clone, Debug)]
 pub(super) struct Weakness {
-    pub name: String,
+    pub id: WeaknessId,
     /// The findings, those that matter most first, and then from the most to the least frequent incident. Never empty.
     pub findings: Vec<Finding>,
     /// Whether the main finding needs two failures, or the loss of a whole node group.
@@ -38,8 +37,8 @@ pub(super) struct Weakness {
 }
 
 /// Orders findings by what keeps them from deciding the verdict. Those that decide come first.
-fn standing(finding: &Finding, survey: &Survey) -> [bool; 5] {
-    let is_secondary = survey.case_of(finding).is_secondary();
+fn standing(finding: &Finding) -> [bool; 5] {
+    let is_secondary = finding.context.is_secondary;
     [!finding.decides(), !finding.is_confirmed, is_secondary, finding.is_background, finding.accepted.is_some()]
 }
 
@@ -51,8 +50,9 @@ pub(super) fn expected_harm_s(finding: &Finding) -> f64 {
 impl Weakness {
     /// Returns whether the weakness only drops requests, and a fix for it is searched for.
     pub fn is_fixable_drop(&self) -> bool {
-        let kind = &self.main().impact.cause.kind;
-        self.stays_within_limits && self.accepted.is_none() && FIXABLE_CAUSES.iter().any(|it| it.name() == *kind)
+        self.stays_within_limits
+            && self.accepted.is_none()
+            && self.main().impact.cause.id.kind.has(Trait::FixedByDraining)
     }
 
     /// Returns the finding that represents the weakness in reports.
@@ -61,90 +61,133 @@ impl Weakness {
     }
 
     /// Returns the findings that matter as much as the main one, such as all that decide.
-    pub fn primary_findings<'w>(&'w self, survey: &'w Survey) -> impl Iterator<Item = &'w Finding> + Clone {
-        self.findings.iter().filter(|finding| standing(finding, survey) == standing(self.main(), survey))
+    pub fn primary_findings(&self) -> impl Iterator<Item = &Finding> + Clone {
+        self.findings.iter().filter(|finding| standing(finding) == standing(self.main()))
     }
 
-    pub fn services<'w>(&'w self, survey: &'w Survey) -> SortedSet<&'w str> {
-        self.primary_findings(survey).map(|finding| finding.impact.service.as_str()).collect()
+    pub fn services(&self) -> SortedSet<&str> {
+        self.primary_findings().map(|finding| finding.impact.service.as_str()).collect()
     }
 
-    pub fn is_user_facing(&self, survey: &Survey) -> bool {
-        self.services(survey).iter().any(|service| survey.cluster.audience_of(service).is_user_facing)
+    pub fn is_user_facing(&self) -> bool {
+        self.primary_findings().any(|finding| finding.context.audience.is_user_facing)
     }
 
-    fn of(name: String, mut findings: Vec<Finding>, stays_within_limits: bool, survey: &Survey) -> Weakness {
+    fn of(id: WeaknessId, mut findings: Vec<Finding>, stays_within_limits: bool) -> Weakness {
         findings.compact_sort_by_cached_key(|it| {
-            let (impact, audience) = (&it.impact, survey.cluster.audience_of(&it.impact.service));
-            let relevance = [impact.cause.name() != name, !audience.is_public, !audience.is_user_facing];
-            (standing(it, survey), relevance, it.run.case, impact.harm, impact.service != impact.root)
+            let (impact, audience) = (&it.impact, it.context.audience);
+            let relevance = [impact.cause.id != id, !audience.is_public, !audience.is_user_facing];
+            (standing(it), relevance, it.run.case, impact.harm, impact.service != impact.root)
         });
         let main = &findings[0];
         let is_open = findings.iter().any(|finding| finding.counts);
         Weakness {
-            is_secondary: survey.case_of(main).is_secondary(),
+            is_secondary: main.context.is_secondary,
             accepted: main.accepted.clone().filter(|_| !is_open),
             decides: main.decides(),
-            name,
+            id,
             findings,
             stays_within_limits,
         }
     }
 
     /// Returns the expected harm, weighted by who notices it and by how often its incident happens.
-    fn harm_to_users(&self, survey: &Survey) -> f64 {
+    fn harm_to_users(&self) -> f64 {
         let weighted = |finding: &Finding| {
-            let audience = survey.cluster.audience_of(&finding.impact.service);
+            let audience = finding.context.audience;
             let guessed = GUESSED_CALL_WEIGHT * audience.probable_public_callers as f64;
-            let frequency = match survey.case_of(finding).first.kind {
+            let frequency = match finding.context.incident {
                 Kind::AtRest => STEADY_STATE_WEIGHT,
                 Kind::Operation => OPERATION_WEIGHT,
                 _ => 1.0,
             };
             expected_harm_s(finding) * frequency * (guessed + if audience.is_public { 1.0 } else { INTERNAL_WEIGHT })
         };
-        self.primary_findings(survey).map(weighted).sum()
+        self.primary_findings().map(weighted).sum()
     }
 }
 
-/// Returns the weaknesses. Those that fail the audit come first, then those of user-facing services, and then the most
-/// harmful.
-pub(super) fn group(survey: &Survey) -> Vec<Weakness> {
-    let by_name = |findings: &[Finding]| {
-        let mut by_name: SortedMap<String, Vec<Finding>> = SortedMap::new();
-        findings.iter().for_each(|it| by_name.entry(it.impact.cause.name()).or_default().push(it.clone()));
-        by_name
+/// Returns the weaknesses of `findings`, and of the `dropped` ones that stay within their limits. Those that fail the
+/// audit come first, then those of user-facing services, and then the most harmful.
+pub(super) fn group(findings: &[Finding], dropped: &[Finding]) -> Vec<Weakness> {
+    let by_id = |findings: &[Finding]| {
+        let mut by_id: SortedMap<WeaknessId, Vec<Finding>> = SortedMap::new();
+        findings.iter().for_each(|it| by_id.entry(it.impact.cause.id.clone()).or_default().push(it.clone()));
+        by_id
     };
-    let mut harmful = by_name(&survey.findings);
-    merge_spread_weaknesses(&mut harmful, survey);
+    let mut harmful = by_id(findings);
+    merge_spread_weaknesses(&mut harmful, findings);
     let mut weaknesses = Vec::new();
-    for (name, mut dropped) in by_name(&survey.dropped) {
-        if !survey.findings.iter().any(|it| it.is_confirmed && it.impact.cause.name() == name) {
-            dropped.extend(harmful.remove(&name).into_iter().flatten());
-            weaknesses.push(Weakness::of(name, dropped, true, survey));
+    for (id, mut dropped) in by_id(dropped) {
+        if !findings.iter().any(|it| it.is_confirmed && it.impact.cause.id == id) {
+            dropped.extend(harmful.remove(&id).into_iter().flatten());
+            weaknesses.push(Weakness::of(id, dropped, true));
         }
     }
-    weaknesses.extend(harmful.into_iter().map(|(name, findings)| Weakness::of(name, findings, false, survey)));
+    weaknesses.extend(harmful.into_iter().map(|(id, findings)| Weakness::of(id, findings, false)));
     weaknesses.compact_sort_by_cached_key(|it| {
-        let order = (!it.decides, it.stays_within_limits, standing(it.main(), survey), !it.is_user_facing(survey));
-        (order, Reverse(it.harm_to_users(survey) as u64), it.name.clone())
+        let order = (!it.decides, it.stays_within_limits, standing(it.main()), !it.is_user_facing());
+        (order, Reverse(it.harm_to_users() as u64), it.id.name())
     });
     weaknesses
 }
 
 /// Merges a workload's "replicas on one node" weakness into its "replicas in one zone" weakness, because spreading
 /// across zones fixes both. Accepted weaknesses are not merged.
-fn merge_spread_weaknesses(by_name: &mut SortedMap<String, Vec<Finding>>, survey: &Survey) {
-    let zonal = survey.findings.iter().filter(|finding| {
-        finding.impact.cause.kind == Cause::ReplicasInOneZone.name()
-            && finding.decides()
-            && !survey.case_of(finding).is_secondary()
-    });
-    for finding in zonal {
-        let on_one_node = RootCause { kind: Cause::ReplicasOnOneNode.name(), ..finding.impact.cause.clone() }.name();
-        if by_name.get(&on_one_node).is_some_and(|findings| findings[0].accepted.is_none()) {
-            let merged = by_name.remove(&on_one_node).unwrap_or_default();
-            by_name.entry(finding.impact.cause.name()).or_default().extend(merged);
+fn merge_spread_weaknesses(by_id: &mut SortedMap<WeaknessId, Vec<Finding>>, findings: &[Finding]) {
+    let deciding = findings.iter().filter(|it| it.decides() && !it.context.is_secondary);
+    for zonal in deciding.map(|it| &it.impact.cause.id).filter(|id| id.kind == Cause::ReplicasInOneZone) {
+        let on_one_node = WeaknessId { kind: Cause::ReplicasOnOneNode, ..zonal.clone() };
+        if by_id.get(&on_one_node).is_some_and(|findings| findings[0].accepted.is_none()) {
+            let merged = by_id.remove(&on_one_node).unwrap_or_default();
+            by_id.entry(zonal.clone()).or_default().extend(merged);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use reports::diagnosis::Subject;
+
+    fn names(findings: &[Finding]) -> Vec<String> {
+        group(findings, &[]).iter().map(|weakness| weakness.id.name()).collect()
+    }
+
+    fn single(service: &str, downtime_s: f64) -> Finding {
+        Finding::own_example(Cause::SingleReplica, service, downtime_s)
+    }
+
+    fn public(mut finding: Finding) -> Finding {
+        (finding.context.audience.is_public, finding.context.audience.is_user_facing) = (true, true);
+        finding
+    }
+
+    #[test]
+    fn deciding_weaknesses_come_first_then_user_facing_ones_then_the_most_harmful() {
+        let accepted = public(single("a", 9000.0)).into_accepted();
+        let findings = [accepted, single("b", 700.0), single("c", 5000.0), public(single("d", 70.0))];
+        assert_eq!(names(&findings), ["d", "c", "b", "a"].map(|it| format!("single-replica:{it}")));
+    }
+
+    #[test]
+    fn routine_operation_outranks_a_longer_outage_in_a_failure() {
+        let mut in_rollout = single("b", 700.0);
+        in_rollout.context.incident = Kind::Operation;
+        assert_eq!(names(&[single("a", 1400.0), in_rollout]), ["single-replica:b", "single-replica:a"]);
+    }
+
+    #[test]
+    fn replicas_on_one_node_join_replicas_in_one_zone_unless_accepted() {
+        let [zonal, on_node] =
+            [Cause::ReplicasInOneZone, Cause::ReplicasOnOneNode].map(|kind| Finding::own_example(kind, "a", 700.0));
+        assert_eq!(names(&[on_node.clone(), zonal.clone()]), ["replicas-in-one-zone:a"]);
+        assert_eq!(names(&[on_node.into_accepted(), zonal]), ["replicas-in-one-zone:a", "replicas-on-one-node:a"]);
+    }
+
+    #[test]
+    fn objects_of_different_kinds_with_one_name_are_different_weaknesses() {
+        let objects = [Subject::LoadBalancer("a".to_owned()), Subject::Workload("a".to_owned())];
+        assert_eq!(group(&objects.map(|it| Finding::example(Cause::IdleTimeout, it, "a", 700.0)), &[]).len(), 2);
     }
 }

@@ -2,9 +2,8 @@
 
 use super::findings::Finding;
 use super::fixes::Fixes;
-use super::harm::{EPHEMERAL_DATA, Impact, NO_FAILOVER, RootCause, WRITE_COPIES};
-use super::margins::is_about_margin;
-use super::naming::NODES_IN_ONE_ZONE;
+use super::harm::Impact;
+use super::root_cause::WeaknessId;
 use super::survey::{Cluster, Survey};
 use super::weaknesses::Weakness;
 use crate::studies::cluster_incidents::{Kind, Scope, groups_with_nodes, running_workloads};
@@ -12,6 +11,7 @@ use crate::studies::margins::unjudged_resources;
 use reports::diagnosis::Cause;
 use reports::internal::answer::{format_chance, format_names};
 use reports::internal::audit::{FixEffect, Harm};
+use reports::internal::causes::Role;
 use reports::show_value;
 use scenarios::internal::ReplicaSafety;
 use sim_eks::Model;
@@ -36,12 +36,12 @@ pub(super) fn count_weaknesses(count: usize) -> String {
 }
 
 /// Returns the finding with the longest outage among those that the weakness's own command reproduces.
-pub(super) fn reproduced<'w>(weakness: &'w Weakness, survey: &'w Survey) -> &'w Finding {
-    worst_with_command_of(weakness.main(), weakness, survey)
+pub(super) fn reproduced(weakness: &Weakness) -> &Finding {
+    worst_with_command_of(weakness.main(), weakness)
 }
 
-fn worst_with_command_of<'w>(finding: &'w Finding, weakness: &'w Weakness, survey: &'w Survey) -> &'w Finding {
-    let same = weakness.primary_findings(survey).filter(|other| other.run.has_same_command(&finding.run));
+fn worst_with_command_of<'w>(finding: &'w Finding, weakness: &'w Weakness) -> &'w Finding {
+    let same = weakness.primary_findings().filter(|other| other.run.has_same_command(&finding.run));
     same.fold(finding, |worst, other| if other.impact.downtime_s > worst.impact.downtime_s { other } else { worst })
 }
 
@@ -60,10 +60,10 @@ pub(super) fn harm(Finding { impact, .. }: &Finding) -> String {
 }
 
 /// Returns the worst finding of each incident that triggers a weakness, apart from that of its command.
-pub(super) fn in_other_incidents<'w>(weakness: &'w Weakness, survey: &'w Survey) -> Vec<&'w Finding> {
+pub(super) fn in_other_incidents(weakness: &Weakness) -> Vec<&Finding> {
     let mut worst: SortedMap<usize, &Finding> = SortedMap::new();
-    for finding in weakness.primary_findings(survey).filter(|it| it.run.case != weakness.main().run.case) {
-        worst.entry(finding.run.case).or_insert_with(|| worst_with_command_of(finding, weakness, survey));
+    for finding in weakness.primary_findings().filter(|it| it.run.case != weakness.main().run.case) {
+        worst.entry(finding.run.case).or_insert_with(|| worst_with_command_of(finding, weakness));
     }
     worst.into_values().collect()
 }
@@ -71,16 +71,16 @@ pub(super) fn in_other_incidents<'w>(weakness: &'w Weakness, survey: &'w Survey)
 /// Returns a sentence on what the incident of a weakness's command does. A second one has its other incidents.
 pub(super) fn effect(weakness: &Weakness, survey: &Survey) -> String {
     let main = weakness.main();
-    let same = weakness.primary_findings(survey).filter(|it| it.run.has_same_command(&main.run));
+    let same = weakness.primary_findings().filter(|it| it.run.has_same_command(&main.run));
     let mut services: Vec<&str> = Vec::new();
     for finding in same.clone().filter(|it| it.impact.harm == main.impact.harm) {
         services.extend(Some(&finding.impact.service[..]).filter(|service| !services.contains(service)));
     }
-    let impact = impact(&list(services), main, &reproduced(weakness, survey).impact);
+    let impact = impact(&list(services), main, &reproduced(weakness).impact);
     let chance = same.map(|finding| finding.chance).fold(0.0, f64::max);
     let likelihood =
         if chance < 0.95 { format!(", with a chance of {}", format_chance(chance)) } else { String::new() };
-    let others = in_other_incidents(weakness, survey);
+    let others = in_other_incidents(weakness);
     let described = others.iter().map(|it| format!("{} ({})", survey.case_of(it).title(), harm(it)));
     let also = match others.is_empty() {
         true => String::new(),
@@ -98,7 +98,9 @@ pub(super) fn impact(services: &str, main: &Finding, worst: &Impact) -> String {
         }
         Harm::BlockedOperation if worst.is_blocked_by_webhook() => format!("the release of {services} fails"),
         Harm::StrandedPods => format!("{services} can have a pod that stays Pending indefinitely"),
-        Harm::BlockedOperation if is_about_margin(&main.impact.cause) => format!("new pods of {services} never start"),
+        Harm::BlockedOperation if main.impact.cause.id.kind.is(Role::Margin) => {
+            format!("new pods of {services} never start")
+        }
         Harm::BlockedOperation => format!("{services} can block progress"),
         Harm::LostRequests => format!("requests to {services} fail"),
         Harm::LostData => format!("{services} starts again without its data"),
@@ -108,7 +110,7 @@ pub(super) fn impact(services: &str, main: &Finding, worst: &Impact) -> String {
 
 /// Returns the changes that address a weakness and what they leave, or the reason why there are none.
 pub(super) fn fix(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String {
-    let changes = fixes.changes_for(weakness, survey);
+    let changes = fixes.changes_for(weakness);
     let cautions = changes.iter().flat_map(|change| &change.check_first).map(|caution| format!("; {caution}"));
     let names: Vec<&str> = changes.iter().map(|change| &change.name[..]).collect();
     let described = match changes.is_empty() {
@@ -133,8 +135,9 @@ pub(super) fn remainder(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> 
         return "it is masked: the cause stays, and only did no harm in the confirming audit".to_owned();
     };
     let incident = after.case_of(worst).title();
-    let is_same = |old: &&Finding| old.impact.root == worst.impact.root && survey.case_of(old).title() == incident;
-    let (old, services) = (weakness.primary_findings(survey).find(is_same), weakness.services(survey).len());
+    let is_same =
+        |old: &&Finding| old.impact.root == worst.impact.root && survey.case_of(old).is_same_as(after.case_of(worst));
+    let (old, services) = (weakness.primary_findings().find(is_same), weakness.services().len());
     let harmed: SortedSet<&str> = left.iter().map(|finding| &finding.impact.service[..]).collect();
     let describe = |it: &Finding| format!("{} (chance {})", harm(it), format_chance(it.chance));
     let change = match old {
@@ -149,10 +152,10 @@ fn why_not_searched(weakness: &Weakness, fixes: &Fixes) -> Option<String> {
     let main = weakness.main();
     let reason = match () {
         () if weakness.accepted.is_some() => ", because the weakness is accepted",
-        () if main.impact.cause.kind == EPHEMERAL_DATA => {
+        () if main.impact.cause.id.kind == Cause::EphemeralData => {
             return Some("give its data directory a PersistentVolumeClaim, or use a managed service".to_owned());
         }
-        () if !weakness.decides && is_about_margin(&main.impact.cause) => ", because the margin does not decide",
+        () if !weakness.decides && main.impact.cause.id.kind.is(Role::Margin) => ", because the margin does not decide",
         () if main.is_background => ", because no public service is known to need it. Set its limit to make it count",
         () if main.rests_on_assumed_replicas => {
             return Some(format!("state its replica count, with --set deployments.{}.replicas=N", main.impact.root));
@@ -176,11 +179,12 @@ pub(super) struct Obstacle {
 
 pub(super) fn obstacle(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> Obstacle {
     let (Cluster { model, graph, .. }, Impact { root, cause, .. }) = (&survey.cluster, &weakness.main().impact);
-    let workload = survey.cluster.workloads_of(root).first().copied().filter(|_| cause.object.as_ref() == Some(root));
+    let workload =
+        survey.cluster.workloads_of(root).first().copied().filter(|_| weakness.main().impact.is_caused_by_root());
     let safety =
-        workload.filter(|_| cause.kind == Cause::SingleReplica.name()).map(|it| ReplicaSafety::of(model, graph, it));
+        workload.filter(|_| cause.id.kind == Cause::SingleReplica).map(|it| ReplicaSafety::of(model, graph, it));
     let workload = workload.map(|index| Spec::of(model).workload(index));
-    let (summary, text) = match (manual_fix(model, cause), fixes.question_for(weakness, survey), safety) {
+    let (summary, text) = match (manual_fix(model, &cause.id), fixes.question_for(weakness), safety) {
         (Some(step), ..) => ("each needs a change by hand, which the report describes", step),
         _ if fixes.leaves_quorum_exposed(weakness, survey) => {
             ("each quorum needs nodes in a third zone", format!("the quorum of {root} needs nodes in a third zone"))
@@ -217,51 +221,31 @@ pub(super) fn obstacle(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> O
 }
 
 /// Returns instructions for a fix that the automatic search could not apply.
-fn manual_fix(model: &Model, cause: &RootCause) -> Option<String> {
-    let object = cause.object.as_deref()?;
-    if cause.kind == NO_FAILOVER {
-        return Some(format!(
-            "no setting changes that, so alert on failed writes to {object} and promote a replica by hand"
-        ));
+fn manual_fix(model: &Model, id: &WeaknessId) -> Option<String> {
+    let object = id.object_name()?;
+    match id.kind {
+        Cause::Evicted => {
+            let histories = model.objects.measured.containers.get(object).into_iter().flatten();
+            Some(match histories.map(|it| &it.evicted_for[..]).max() {
+                Some("ephemeral-storage-limit") => {
+                    format!("raise the ephemeral storage limit or emptyDir sizeLimit of {object}")
+                }
+                Some("ephemeral-storage" | "inodes") => format!("give the nodes of {object} a larger root volume"),
+                _ => format!(
+                    "give {object}, and the other pods on its nodes, requests and limits that match their usage"
+                ),
+            })
+        }
+        Cause::AdmissionWebhook => {
+            model.webhooks.iter().find(|it| it.name == object && it.deployment.is_some() && !it.exempts_itself)?;
+            Some(format!("{object} must admit its own pods, so exclude them with a namespaceSelector"))
+        }
+        Cause::DisruptionBudget => manual_fix_of_budget(model, workloads_with_full_name(model, id.service()?).next()?),
+        kind => Some(kind.info().by_hand).filter(|text| !text.is_empty()).map(|text| text.replace("{}", object)),
     }
-    if cause.kind == Cause::CrashLoop.name() {
-        return Some(format!("no setting explains it, so read the logs of {object} with kubectl logs --previous"));
-    }
-    if cause.kind == Cause::Evicted.name() {
-        let histories = model.objects.measured.containers.get(object).into_iter().flatten();
-        return Some(match histories.map(|it| &it.evicted_for[..]).max() {
-            Some("ephemeral-storage-limit") => {
-                format!("raise the ephemeral storage limit or emptyDir sizeLimit of {object}")
-            }
-            Some("ephemeral-storage" | "inodes") => format!("give the nodes of {object} a larger root volume"),
-            _ => format!("give {object}, and the other pods on its nodes, requests and limits that match their usage"),
-        });
-    }
-    if [Cause::OomKill, Cause::MemoryMargin].iter().any(|it| it.name() == cause.kind) {
-        return Some(format!(
-            "give {object} a memory request and limit above its peak usage, and nodes that are large enough for them"
-        ));
-    }
-    if cause.kind == NODES_IN_ONE_ZONE {
-        return Some(format!("add a node group like {object} in each other zone"));
-    }
-    if cause.kind == Cause::ZoneWithoutNode.name() {
-        return Some(format!("add a node group like {object} for the zone of each volume, with at least one node"));
-    }
-    if cause.kind == WRITE_COPIES {
-        return Some(format!(
-            "{object} needs more copies than a write waits for, and must keep them in different zones"
-        ));
-    }
-    if cause.kind == Cause::LoadBalancerZones.name() {
-        return Some(format!("add subnets and targets in other zones to the load balancer {object}"));
-    }
-    if cause.kind == Cause::AdmissionWebhook.name() {
-        model.webhooks.iter().find(|it| it.name == object && it.deployment.is_some() && !it.exempts_itself)?;
-        return Some(format!("{object} must admit its own pods, so exclude them with a namespaceSelector"));
-    }
-    let workload =
-        workloads_with_full_name(model, object).next().filter(|_| cause.kind == Cause::DisruptionBudget.name())?;
+}
+
+fn manual_fix_of_budget(model: &Model, workload: usize) -> Option<String> {
     let budgets: Vec<_> = Spec::of(model).disruption_budgets_of(workload).filter_map(|it| it.pdb_object()).collect();
     match &budgets[..] {
         [_, _, ..] => {

@@ -48,11 +48,11 @@ impl MeasuredSides {
 
     fn changed_margins(&self) -> Vec<ChangedMargin> {
         let [before, after] = &self.0;
-        let earlier: SortedMap<String, Margin> =
-            Margin::all(before).into_iter().map(|it| (it.title(before), it)).collect();
+        let earlier: SortedMap<_, Margin> =
+            Margin::all(before).into_iter().map(|it| (it.identity(before), it)).collect();
         let pairs = Margin::all(after)
             .into_iter()
-            .map(|it| ChangedMargin { before: earlier.get(&it.title(after)).cloned(), after: it });
+            .map(|it| ChangedMargin { before: earlier.get(&it.identity(after)).cloned(), after: it });
         pairs.filter(|it| it.finding() != MetricFinding::Same).collect()
     }
 }

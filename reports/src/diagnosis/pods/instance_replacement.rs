@@ -2,24 +2,15 @@
 
 use super::indexed_run::IndexedRun;
 use super::time_attribution::PhaseSpan;
-use crate::diagnosis::{Cause, Part, Stage};
+use crate::diagnosis::cause::Trait;
+use crate::diagnosis::{Part, Stage};
 use sim_eks::record::{EventKind, TimelineEvent, WaitPhase};
-
-/// The causes that leave a pod without a node until a lost instance is replaced.
-const MISSING_NODE_CAUSES: [Cause; 6] = [
-    Cause::NoSpareCapacity,
-    Cause::NodeGroupMaximum,
-    Cause::PodAffinity,
-    Cause::TopologySpread,
-    Cause::NodeSelector,
-    Cause::ZonalVolume,
-];
 
 /// Adds Auto Scaling's health check to the explanation of an unschedulable pod, if the pod waited for the launch of a
 /// replacement instance. The cause is unchanged, because with free capacity on another node the pod would not have
 /// waited.
 pub(super) fn add_wait_for_replacement(run: &IndexedRun<'_>, span: &PhaseSpan<'_>, part: &mut Part) {
-    let lacks_node = part.stage != Stage::Precondition && MISSING_NODE_CAUSES.contains(&part.cause);
+    let lacks_node = part.stage != Stage::Precondition && part.cause.has(Trait::WaitsForLostNode);
     if !lacks_node || part.predates_fault || span.next_phase() != Some(WaitPhase::NodeLaunch) {
         return;
     }

@@ -3,8 +3,9 @@
 //! No remedy enables the public endpoint, undoes a switch that the scenario rehearses, or admits a client that the
 //! scenario only assumes. An address appears in a remedy only if the user's input has that address.
 
+use super::Trait;
 use super::scenario_queries::endpoint_access_changes;
-use super::{Cause, Edit, Effort, RemedyKind, Target, format_names, quote_path_segment};
+use super::{Edit, Effort, RemedyKind, Target, format_names, quote_path_segment};
 use reports::diagnosis::Subject;
 use scenarios::internal::is_stand_in_client;
 use sim_eks::Model;
@@ -14,7 +15,7 @@ use std::net::IpAddr;
 
 pub(super) const API_SERVER_INBOUND_RULE: RemedyKind = RemedyKind {
     title: "add an inbound rule for port 443 in the control plane's security group for",
-    causes: &[Cause::SecurityGroup],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "Any host in that address range can reach the API server, although it must still authenticate",
     compute_edits: |target| Vec::from_iter(add_inbound_rule(target.model)),
@@ -22,7 +23,7 @@ pub(super) const API_SERVER_INBOUND_RULE: RemedyKind = RemedyKind {
 
 pub(super) const PUBLIC_ACCESS_CIDRS: RemedyKind = RemedyKind {
     title: "enable public access to the API endpoint for",
-    causes: &[Cause::EndpointAccess],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The list must be kept up to date when these addresses change",
     compute_edits: |target| vec![extend_public_access_cidrs(target)],
@@ -30,7 +31,7 @@ pub(super) const PUBLIC_ACCESS_CIDRS: RemedyKind = RemedyKind {
 
 pub(super) const CLIENTS_IN_VPC: RemedyKind = RemedyKind {
     title: "move {} into the VPC, and allow port 443 from that subnet",
-    causes: &[Cause::EndpointAccess, Cause::SecurityGroup],
+    traits: &[Trait::UnsimulatedCost],
     effort: Effort::Rework,
     drawback: "This needs a bastion host, a VPN or CI runners in the VPC, and any host in the subnet can reach the API server",
     compute_edits: |target| Vec::from_iter(move_clients_into_vpc(target.model)),
@@ -38,7 +39,7 @@ pub(super) const CLIENTS_IN_VPC: RemedyKind = RemedyKind {
 
 pub(super) const PRIVATE_ACCESS: RemedyKind = RemedyKind {
     title: "enable private access in addition to public access",
-    causes: &[Cause::EndpointAccess, Cause::SingleNatGateway],
+    traits: &[],
     effort: Effort::Workaround,
     drawback: "Hosts in the VPC then use the private endpoint, so its security groups must allow them",
     compute_edits: |target| {

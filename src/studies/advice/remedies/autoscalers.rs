@@ -1,7 +1,8 @@
 //! Remedies for node autoscalers that are blocked by cluster DNS, missing tags or the limits in their own flags.
 
+use super::Trait;
 use super::capacity::node_group_edit;
-use super::{Cause, Edit, Effort, RemedyKind, Target, format_list_value};
+use super::{Edit, Effort, RemedyKind, Target, format_list_value};
 use sim_eks::Model;
 use sim_eks::objects::NodeTemplate;
 use sim_eks::plan::{AutoscalerKind, NodeGroup};
@@ -18,7 +19,7 @@ const DEFAULT_MAX_MEMORY_GIB: u64 = 6_400_000;
 
 pub(super) const NO_CLUSTER_WIDE_LIMITS: RemedyKind = RemedyKind {
     title: "remove the Cluster Autoscaler's upper limits for",
-    causes: &[Cause::NodeGroupMaximum],
+    traits: &[Trait::UnsimulatedCost],
     effort: Effort::Setting,
     drawback: "Only the maximum sizes of the node groups then limit the cost",
     compute_edits: |target| vec![remove_cluster_wide_limits(target.model)],
@@ -26,7 +27,7 @@ pub(super) const NO_CLUSTER_WIDE_LIMITS: RemedyKind = RemedyKind {
 
 pub(super) const NODE_DNS: RemedyKind = RemedyKind {
     title: "set dnsPolicy Default for",
-    causes: &[Cause::AutoscalerUnavailable],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The autoscaler can no longer resolve the names of Services in the cluster",
     compute_edits: node_dns,
@@ -34,7 +35,7 @@ pub(super) const NODE_DNS: RemedyKind = RemedyKind {
 
 pub(super) const CLUSTER_AUTOSCALER_TAGS: RemedyKind = RemedyKind {
     title: "add the Cluster Autoscaler's tags to",
-    causes: &[Cause::NoSpareCapacity],
+    traits: &[Trait::UnsimulatedCost],
     effort: Effort::Setting,
     drawback: "The tags must be kept equal to the group's labels, and the new nodes are not included in this cost",
     compute_edits: |target| target.node_groups().into_iter().filter_map(|group| missing_tags(target, group)).collect(),

@@ -1,9 +1,10 @@
 //! Remedies for unschedulable pods: more or larger nodes, and node autoscalers.
 
+use super::Trait;
 use super::autoscalers::raise_nodes_flags;
 use super::scenario_queries::{affects_a_zone, surviving_fraction};
 use super::target::Workload;
-use super::{Cause, Caution, Edit, Effort, RemedyKind, Target};
+use super::{Caution, Edit, Effort, RemedyKind, Target};
 use reports::diagnosis::Subject;
 use sim_eks::Model;
 use sim_eks::objects::MoreReplicas;
@@ -19,22 +20,9 @@ const MIN_GROWTH_FACTOR: f64 = 1.1;
 /// Instance sizes, each twice as large as the previous one.
 const INSTANCE_SIZES: [&str; 8] = ["small", "medium", "large", "xlarge", "2xlarge", "4xlarge", "8xlarge", "16xlarge"];
 
-/// The causes that spare nodes can remove. With spare nodes already running, pods need not wait for a new node.
-const CAPACITY_CAUSES: &[Cause] = &[
-    Cause::NoSpareCapacity,
-    Cause::InstanceCapacity,
-    Cause::AutoscalerUnavailable,
-    Cause::AwsQuota,
-    Cause::NodeLaunchTime,
-    Cause::Preemption,
-    Cause::PodAffinity,
-    Cause::TopologySpread,
-    Cause::NodeCpu,
-];
-
 pub(super) const MORE_NODES: RemedyKind = RemedyKind {
     title: "run more nodes in",
-    causes: CAPACITY_CAUSES,
+    traits: &[],
     effort: Effort::Capacity,
     drawback: "You pay for the spare nodes even when they are idle",
     compute_edits: |target| more_nodes(target, 1.0),
@@ -47,7 +35,7 @@ pub(super) const MANY_MORE_NODES: RemedyKind =
 
 pub(super) const LARGER_NODES: RemedyKind = RemedyKind {
     title: "use larger nodes in",
-    causes: &[Cause::NoSpareCapacity, Cause::NodeCpu],
+    traits: &[],
     effort: Effort::Capacity,
     drawback: "The node group must be replaced, and each node failure affects more pods",
     compute_edits: |target| Vec::from_iter(larger_nodes(target)),
@@ -55,7 +43,7 @@ pub(super) const LARGER_NODES: RemedyKind = RemedyKind {
 
 pub(super) const HIGHER_MAX_SIZE: RemedyKind = RemedyKind {
     title: "set a higher maximum size for",
-    causes: &[Cause::NodeGroupMaximum],
+    traits: &[Trait::UnsimulatedCost],
     effort: Effort::Setting,
     drawback: "Costs can rise further, because the extra nodes are billed while they run",
     compute_edits: higher_max_size,
@@ -63,7 +51,7 @@ pub(super) const HIGHER_MAX_SIZE: RemedyKind = RemedyKind {
 
 pub(super) const CLUSTER_AUTOSCALER: RemedyKind = RemedyKind {
     title: "run the Cluster Autoscaler for",
-    causes: &[Cause::NoSpareCapacity],
+    traits: &[Trait::UnsimulatedCost],
     effort: Effort::Rework,
     drawback: "It is one more component to run, and its new nodes take minutes to start and are not included in this cost",
     compute_edits: add_cluster_autoscaler,
@@ -71,7 +59,7 @@ pub(super) const CLUSTER_AUTOSCALER: RemedyKind = RemedyKind {
 
 pub(super) const CAPACITY_BUFFER: RemedyKind = RemedyKind {
     title: "add a capacity buffer for",
-    causes: &[Cause::NodeLaunchTime, Cause::InstanceCapacity, Cause::AutoscalerUnavailable],
+    traits: &[],
     effort: Effort::Capacity,
     drawback: "Karpenter keeps the spare capacity running at all times, and needs its CapacityBuffer feature",
     compute_edits: capacity_buffer,
@@ -79,7 +67,7 @@ pub(super) const CAPACITY_BUFFER: RemedyKind = RemedyKind {
 
 pub(super) const STANDBY_AUTOSCALER: RemedyKind = RemedyKind {
     title: "run a standby autoscaler on any node",
-    causes: &[Cause::AutoscalerUnavailable],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The autoscaler may run on a node that it would otherwise remove",
     compute_edits: |target| Vec::from_iter(standby_autoscaler(target)),
@@ -88,6 +76,7 @@ pub(super) const STANDBY_AUTOSCALER: RemedyKind = RemedyKind {
 /// Returns an edit that applies `keys`, each as `key=value`, to a node group or NodePool.
 pub(super) fn node_group_edit<K: AsRef<str>>(group: &NodeGroup, keys: impl IntoIterator<Item = K>) -> Edit {
     Edit::for_list_entry(if group.pool.is_some() { "node_pools" } else { "cluster.node_groups" }, &group.name, keys)
+        .of(Subject::NodeGroup(group.name.clone()))
 }
 
 /// Returns the Auto Scaling groups that a remedy for `target` should resize. Groups without nodes are skipped, unless
@@ -293,7 +282,10 @@ fn capacity_buffer(target: &Target<'_>) -> Vec<Edit> {
     let buffers: Vec<String> = workloads.iter().enumerate().map(buffer).collect();
     let names: SortedSet<String> = workloads.iter().map(|workload| workload.name.clone()).collect();
     let set = (!buffers.is_empty()).then(|| format!("capacity_buffers=[{}]", buffers.join(",")));
-    vec![Edit::for_object(&super::format_names(&Vec::from_iter(names)), set)]
+    vec![
+        Edit::for_object(&super::format_names(&Vec::from_iter(names)), set)
+            .serving(target.model, workloads.iter().map(|it| it.index)),
+    ]
 }
 
 /// Adds a second autoscaler replica and removes the autoscaler's node selector, because the selected nodes may all be

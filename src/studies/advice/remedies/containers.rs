@@ -1,10 +1,12 @@
 //! Remedies for container settings: requests, limits, probes, images and priority.
 
+use super::Trait;
 use super::demand::{TARGET_UTILIZATION, round_up};
 use super::scenario_queries::leaks_memory;
 use super::target::Workload;
 use super::{Cause, Edit, Effort, RemedyKind, Target};
 use reports::diagnosis::Subject;
+use sim_eks::Model;
 use sim_eks::objects::Container;
 use sim_eks::plan::Registry;
 use sim_eks::plan::traffic::Probe;
@@ -33,7 +35,7 @@ const LARGE_IMAGE_MIB: u64 = 1024;
 
 pub(super) const HIGHER_CPU_LIMIT: RemedyKind = RemedyKind {
     title: "set a higher CPU limit for",
-    causes: &[Cause::CpuLimit],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The pods can use more of their node's spare CPU, and lose the Guaranteed QoS class if they had it",
     compute_edits: |target| target.workload_edits(higher_cpu_limit),
@@ -41,7 +43,7 @@ pub(super) const HIGHER_CPU_LIMIT: RemedyKind = RemedyKind {
 
 pub(super) const NO_CPU_LIMIT: RemedyKind = RemedyKind {
     title: "remove the CPU limit of",
-    causes: &[Cause::CpuLimit],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The pods can use all of their node's spare CPU, so their latency depends on the other pods on the node",
     compute_edits: |target| {
@@ -51,7 +53,7 @@ pub(super) const NO_CPU_LIMIT: RemedyKind = RemedyKind {
 
 pub(super) const HIGHER_CPU_REQUEST: RemedyKind = RemedyKind {
     title: "set a CPU request that matches the usage of",
-    causes: &[Cause::NodeCpu],
+    traits: &[Trait::RaisesRequests],
     effort: Effort::Setting,
     drawback: "Fewer pods fit on a node",
     compute_edits: higher_cpu_requests,
@@ -59,7 +61,7 @@ pub(super) const HIGHER_CPU_REQUEST: RemedyKind = RemedyKind {
 
 pub(super) const NOISY_NEIGHBOR_LIMIT: RemedyKind = RemedyKind {
     title: "set a CPU limit for",
-    causes: &[Cause::NodeCpu],
+    traits: &[],
     effort: Effort::Rework,
     drawback: "These pods are throttled even when their node has CPU to spare",
     compute_edits: |target| target.workload_edits(noisy_neighbor_limit),
@@ -67,7 +69,7 @@ pub(super) const NOISY_NEIGHBOR_LIMIT: RemedyKind = RemedyKind {
 
 pub(super) const READINESS_PROBE: RemedyKind = RemedyKind {
     title: "add a readiness probe for",
-    causes: &[Cause::ReadinessProbe],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "An overloaded pod becomes unready, which increases the load on the other pods",
     compute_edits: |target| {
@@ -78,7 +80,7 @@ pub(super) const READINESS_PROBE: RemedyKind = RemedyKind {
 
 pub(super) const HIGHER_MEMORY_REQUEST: RemedyKind = RemedyKind {
     title: "set a memory request that matches the usage of",
-    causes: &[Cause::MemoryRequest, Cause::NoMemoryLimit],
+    traits: &[Trait::RaisesRequests],
     effort: Effort::Setting,
     drawback: "Fewer pods fit on a node",
     compute_edits: |target| target.all_workloads().filter_map(higher_memory_request).collect(),
@@ -86,7 +88,7 @@ pub(super) const HIGHER_MEMORY_REQUEST: RemedyKind = RemedyKind {
 
 pub(super) const HIGHER_MEMORY_LIMIT: RemedyKind = RemedyKind {
     title: "set a higher memory limit for",
-    causes: &[Cause::MemoryLimit],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The pods can use more of their node's memory, and a memory leak still causes an OOM kill later",
     compute_edits: |target| target.workload_edits(higher_memory_limit),
@@ -94,7 +96,7 @@ pub(super) const HIGHER_MEMORY_LIMIT: RemedyKind = RemedyKind {
 
 pub(super) const STARTUP_PROBE: RemedyKind = RemedyKind {
     title: "add a startup probe for",
-    causes: &[Cause::LivenessProbe],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "It takes longer to restart a container that hangs during startup",
     compute_edits: |target| target.workload_edits(|it| allow_longer_start(it, "liveness")),
@@ -108,7 +110,7 @@ pub(super) const LONGER_STARTUP_PROBE: RemedyKind = RemedyKind {
 
 pub(super) const TOLERANT_LIVENESS_PROBE: RemedyKind = RemedyKind {
     title: "use a more tolerant liveness probe for",
-    causes: &[Cause::LivenessProbe],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "It takes longer to restart a container that hangs",
     compute_edits: |target| {
@@ -118,7 +120,7 @@ pub(super) const TOLERANT_LIVENESS_PROBE: RemedyKind = RemedyKind {
 
 pub(super) const TOLERANT_READINESS_PROBE: RemedyKind = RemedyKind {
     title: "use a more tolerant readiness probe for",
-    causes: &[Cause::ReadinessProbe],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "An unresponsive pod keeps receiving requests for longer",
     compute_edits: |target| {
@@ -129,7 +131,7 @@ pub(super) const TOLERANT_READINESS_PROBE: RemedyKind = RemedyKind {
 /// Keeps a busy pod in service for as long as its requests are likely to wait.
 pub(super) const PATIENT_PROBE: RemedyKind = RemedyKind {
     title: "set a longer probe timeout for",
-    causes: &[Cause::ReadinessProbe, Cause::LivenessProbe],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "It takes minutes to detect a pod that hangs",
     compute_edits: |target| match target.diagnosed_subjects {
@@ -140,7 +142,7 @@ pub(super) const PATIENT_PROBE: RemedyKind = RemedyKind {
 
 pub(super) const DAEMON_SET_PRIORITY: RemedyKind = RemedyKind {
     title: "set priorityClassName system-node-critical for",
-    causes: &[Cause::DaemonSetPriority],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "Its pods preempt other pods on a full node, and the kubelet does not evict them under pressure",
     compute_edits: raise_daemon_set_priorities,
@@ -148,7 +150,7 @@ pub(super) const DAEMON_SET_PRIORITY: RemedyKind = RemedyKind {
 
 pub(super) const EARLIER_READINESS_PROBE: RemedyKind = RemedyKind {
     title: "use an earlier readiness probe for",
-    causes: &[Cause::StartupTime, Cause::ReadinessProbe],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The probe must accurately report readiness, because there is no initial delay to cover for it",
     compute_edits: |target| target.workload_edits(earlier_readiness_probe),
@@ -156,7 +158,7 @@ pub(super) const EARLIER_READINESS_PROBE: RemedyKind = RemedyKind {
 
 pub(super) const PULL_IF_NOT_PRESENT: RemedyKind = RemedyKind {
     title: "set imagePullPolicy IfNotPresent for",
-    causes: &[Cause::ImageRegistry, Cause::ImagePullTime],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "Nodes keep the cached image when a tag is overwritten",
     compute_edits: |target| {
@@ -166,7 +168,7 @@ pub(super) const PULL_IF_NOT_PRESENT: RemedyKind = RemedyKind {
 
 pub(super) const IMAGES_FROM_ECR: RemedyKind = RemedyKind {
     title: "pull images from ECR for",
-    causes: &[Cause::ImageRegistry],
+    traits: &[],
     effort: Effort::Rework,
     drawback: "The images need a copy or a pull-through cache in ECR, whose storage is not included in this cost",
     compute_edits: |target| {
@@ -178,7 +180,7 @@ pub(super) const IMAGES_FROM_ECR: RemedyKind = RemedyKind {
 
 pub(super) const SMALLER_IMAGE: RemedyKind = RemedyKind {
     title: "use a smaller image for",
-    causes: &[Cause::ImagePullTime],
+    traits: &[],
     effort: Effort::Workaround,
     drawback: "The image must be rebuilt, and this size may not be achievable",
     compute_edits: |target| target.workload_edits(smaller_image),
@@ -275,8 +277,16 @@ fn raise_daemon_set_priorities(target: &Target<'_>) -> Vec<Edit> {
         false => Some(index),
     };
     let sets = (0..model.workload_count()).filter(is_diagnosed).filter_map(daemon_set_of);
-    sets.map(|set| Edit::for_list_entry("daemon_sets", model.workload_name(set), ["priority=system-node-critical"]))
-        .collect()
+    sets.map(|set| daemon_set_edit(model, set, ["priority=system-node-critical"])).collect()
+}
+
+/// Returns an edit of the DaemonSet with the workload index `set`. One behind a Service also has an entry in `deployments`.
+pub(super) fn daemon_set_edit<K: AsRef<str>>(model: &Model, set: usize, keys: impl IntoIterator<Item = K>) -> Edit {
+    let serves =
+        |index: &usize| Spec::of(model).workload(*index).served_daemon_set().is_some_and(|it| it.index() == set);
+    Edit::for_list_entry("daemon_sets", model.workload_name(set), keys)
+        .of(Subject::Workload(model.workload_full_name(set)))
+        .serving(model, (0..model.deployments.len()).filter(serves))
 }
 
 /// Returns the workload's probes as `[liveness, readiness]`, if high load can delay their responses. That is the case

@@ -1,6 +1,7 @@
 //! Remedies for API server load and admission webhooks.
 
-use super::{Cause, Edit, Effort, RemedyKind, Target};
+use super::Trait;
+use super::{Edit, Effort, RemedyKind, Target};
 use reports::diagnosis::Subject;
 use sim_eks::plan::{Webhook, WorkloadCall, WorkloadClient};
 use sim_eks::quantity::Tier;
@@ -11,7 +12,7 @@ const RECOMMENDED_QPS: u64 = 20;
 
 pub(super) const NODE_NAME_FIELD_SELECTOR: RemedyKind = RemedyKind {
     title: "add a field selector on spec.nodeName in",
-    causes: &[Cause::ApiClientLoad],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The agent no longer sees pods on other nodes",
     compute_edits: |target| {
@@ -25,7 +26,7 @@ pub(super) const NODE_NAME_FIELD_SELECTOR: RemedyKind = RemedyKind {
 
 pub(super) const CLIENT_RATE_LIMIT: RemedyKind = RemedyKind {
     title: "set a rate limit of 20 requests per second, with backoff, in",
-    causes: &[Cause::ApiClientLoad],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The client takes longer to work through a backlog",
     compute_edits: |target| {
@@ -35,13 +36,13 @@ pub(super) const CLIENT_RATE_LIMIT: RemedyKind = RemedyKind {
             [format!("qps={qps}"), format!("burst={burst}"), "back_off=true".to_owned()]
         };
         let clients = diagnosed_clients(target).filter(|client| is_unbounded(client));
-        clients.map(|client| Edit::for_list_entry("clients", &client.name, keys(client))).collect()
+        clients.map(|client| client_edit(&client.name, keys(client))).collect()
     },
 };
 
 pub(super) const WATCH_INSTEAD_OF_LIST: RemedyKind = RemedyKind {
     title: "use a watch instead of repeated LIST requests in",
-    causes: &[Cause::ApiClientLoad],
+    traits: &[],
     effort: Effort::Rework,
     drawback: "The application must be changed to use an informer, which caches all the objects in memory",
     compute_edits: |target| client_edits(target, |client| client.does == WorkloadCall::List, &["does=watch"]),
@@ -49,7 +50,7 @@ pub(super) const WATCH_INSTEAD_OF_LIST: RemedyKind = RemedyKind {
 
 pub(super) const LARGER_CONTROL_PLANE_TIER: RemedyKind = RemedyKind {
     title: "use control plane tier",
-    causes: &[Cause::ApiClientLoad, Cause::ControlPlaneCapacity, Cause::ControllerRate, Cause::EtcdQuota],
+    traits: &[],
     effort: Effort::Capacity,
     drawback: "A provisioned control plane is billed by the hour, regardless of load",
     compute_edits: |target| {
@@ -62,7 +63,7 @@ pub(super) const LARGER_CONTROL_PLANE_TIER: RemedyKind = RemedyKind {
 
 pub(super) const WEBHOOK_EXEMPTS_ITSELF: RemedyKind = RemedyKind {
     title: "exclude its own pods from the webhook",
-    causes: &[Cause::AdmissionWebhook],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The webhook no longer checks its own pods",
     compute_edits: |target| {
@@ -72,7 +73,7 @@ pub(super) const WEBHOOK_EXEMPTS_ITSELF: RemedyKind = RemedyKind {
 
 pub(super) const WEBHOOK_FAILS_OPEN: RemedyKind = RemedyKind {
     title: "set failurePolicy Ignore for",
-    causes: &[Cause::AdmissionWebhook],
+    traits: &[Trait::WeakensSafeguard],
     effort: Effort::Rework,
     drawback: "While the webhook is down, objects are admitted without its validation or mutation",
     compute_edits: |target| webhook_edits(target, |_| true, "failure_policy=Ignore"),
@@ -83,11 +84,12 @@ fn diagnosed_clients<'m>(target: &Target<'m>) -> impl Iterator<Item = &'m Worklo
     target.model.workloads.iter().filter(move |client| target.should_change(&Subject::Client(client.name.clone())))
 }
 
+fn client_edit<K: AsRef<str>>(name: &str, keys: impl IntoIterator<Item = K>) -> Edit {
+    Edit::for_list_entry("clients", name, keys).of(Subject::Client(name.to_owned()))
+}
+
 fn client_edits(target: &Target<'_>, applies: impl Fn(&WorkloadClient) -> bool, keys: &[&str]) -> Vec<Edit> {
-    diagnosed_clients(target)
-        .filter(|client| applies(client))
-        .map(|it| Edit::for_list_entry("clients", &it.name, keys))
-        .collect()
+    diagnosed_clients(target).filter(|client| applies(client)).map(|it| client_edit(&it.name, keys)).collect()
 }
 
 /// Applies the setting `key`, given as `name=value`, to some webhooks. A webhook is changed if the diagnosis names it,
@@ -95,5 +97,7 @@ fn client_edits(target: &Target<'_>, applies: impl Fn(&WorkloadClient) -> bool, 
 fn webhook_edits(target: &Target<'_>, applies: impl Fn(&Webhook) -> bool, key: &str) -> Vec<Edit> {
     let strict = target.model.webhooks.iter().filter(|hook| !hook.ignores_failure && applies(hook));
     let diagnosed = strict.filter(|hook| target.should_change(&Subject::Webhook(hook.name.clone())));
-    diagnosed.map(|hook| Edit::for_list_entry("webhooks", &hook.name, [key])).collect()
+    diagnosed
+        .map(|hook| Edit::for_list_entry("webhooks", &hook.name, [key]).of(Subject::Webhook(hook.name.clone())))
+        .collect()
 }

@@ -1,13 +1,15 @@
 //! Remedies for pod disruptions: tolerations, PodDisruptionBudgets, consolidation and rollouts.
 
+use super::Trait;
 use super::scenario_queries::has_rollout_of;
 use super::target::Workload;
-use super::{Cause, Caution, Edit, Effort, RemedyKind, Target};
+use super::{Caution, Edit, Effort, RemedyKind, Target};
 use scenarios::internal::ReplicaSafety;
+use sim_eks::internal::NoteTopic;
 use sim_eks::internal::disruptions_allowed;
 use sim_eks::objects::LOST_NODE_TAINTS;
 use sim_eks::objects::{MoreReplicas, PodDisruptionBudget, PodSelector, UpdateStrategy};
-use sim_eks::plan::{DisruptionBudget, NoteKind, WorkloadKind};
+use sim_eks::plan::{DisruptionBudget, WorkloadKind};
 use sim_eks::spec::{ServiceGraph, Spec};
 
 /// The recommended `tolerationSeconds` for the not-ready and unreachable taints.
@@ -17,7 +19,7 @@ pub(super) const DEFAULT_GRACE_PERIOD_S: f64 = 30.0;
 
 pub(super) const SHORTER_TOLERATION: RemedyKind = RemedyKind {
     title: "set tolerationSeconds of 30 for",
-    causes: &[Cause::Toleration],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "Pods are also replaced when their node is only briefly unreachable",
     compute_edits: shorter_toleration,
@@ -25,7 +27,7 @@ pub(super) const SHORTER_TOLERATION: RemedyKind = RemedyKind {
 
 pub(super) const ADD_DISRUPTION_BUDGET: RemedyKind = RemedyKind {
     title: "add a PodDisruptionBudget with maxUnavailable 1 for",
-    causes: &[Cause::NoDisruptionBudget, Cause::Consolidation],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "Node drains and upgrades take longer, because pods are evicted one at a time",
     compute_edits: add_or_tighten_budgets,
@@ -33,7 +35,7 @@ pub(super) const ADD_DISRUPTION_BUDGET: RemedyKind = RemedyKind {
 
 pub(super) const LOOSER_DISRUPTION_BUDGET: RemedyKind = RemedyKind {
     title: "use a less strict PodDisruptionBudget for",
-    causes: &[Cause::DisruptionBudget],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "More replicas may be unavailable while nodes are drained",
     compute_edits: |target| target.workload_edits(looser_budget),
@@ -41,7 +43,7 @@ pub(super) const LOOSER_DISRUPTION_BUDGET: RemedyKind = RemedyKind {
 
 pub(super) const ALWAYS_EVICT_UNHEALTHY_PODS: RemedyKind = RemedyKind {
     title: "set unhealthyPodEvictionPolicy AlwaysAllow for",
-    causes: &[Cause::DisruptionBudget],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "A drain also evicts pods that are still starting",
     compute_edits: |target| target.workload_edits(evict_unhealthy),
@@ -49,7 +51,7 @@ pub(super) const ALWAYS_EVICT_UNHEALTHY_PODS: RemedyKind = RemedyKind {
 
 pub(super) const DO_NOT_DISRUPT: RemedyKind = RemedyKind {
     title: "add the annotation karpenter.sh/do-not-disrupt for",
-    causes: &[Cause::Consolidation],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The autoscaler never removes the nodes of these pods, even when they are underutilized",
     compute_edits: |target| target.workload_edits(do_not_disrupt),
@@ -63,7 +65,7 @@ pub(super) const NOT_SAFE_TO_EVICT: RemedyKind = RemedyKind {
 
 pub(super) const ZERO_MAX_UNAVAILABLE: RemedyKind = RemedyKind {
     title: "use a rolling update with maxUnavailable 0 for",
-    causes: &[Cause::RolloutStrategy],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "Two versions run at the same time, and the update needs capacity for extra pods",
     compute_edits: |target| target.workload_edits(zero_max_unavailable),
@@ -71,7 +73,7 @@ pub(super) const ZERO_MAX_UNAVAILABLE: RemedyKind = RemedyKind {
 
 pub(super) const FASTER_ROLLOUT: RemedyKind = RemedyKind {
     title: "use a rolling update with maxSurge 50 % for",
-    causes: &[Cause::RolloutStrategy],
+    traits: &[],
     effort: Effort::Capacity,
     drawback: "The rollout needs capacity for 50 % more pods, and a bad version spreads faster",
     compute_edits: |target| target.workload_edits(faster_rollout),
@@ -79,7 +81,7 @@ pub(super) const FASTER_ROLLOUT: RemedyKind = RemedyKind {
 
 pub(super) const RECREATE: RemedyKind = RemedyKind {
     title: "use the Recreate strategy for",
-    causes: &[Cause::VolumeAttachment, Cause::RolloutStrategy],
+    traits: &[Trait::CausesDowntime],
     effort: Effort::Setting,
     drawback: "The service is down in every rollout, from when the old pod stops until the new pod is ready",
     compute_edits: |target| target.workload_edits(recreate),
@@ -87,7 +89,7 @@ pub(super) const RECREATE: RemedyKind = RemedyKind {
 
 pub(super) const SHORTER_GRACE_PERIOD: RemedyKind = RemedyKind {
     title: "set a shorter termination grace period for",
-    causes: &[Cause::TerminationGracePeriod],
+    traits: &[Trait::WeakensSafeguard],
     effort: Effort::Setting,
     drawback: "Work that does not finish within the grace period is killed",
     compute_edits: |target| target.workload_edits(shorter_grace_period),
@@ -97,7 +99,7 @@ fn shorter_toleration(target: &Target<'_>) -> Vec<Edit> {
     let model = target.model;
     // The built-in example workload has no entry in `deployments` to edit. Change the default toleration instead, which
     // applies to all its pods.
-    if model.notes.iter().any(|note| note.kind == NoteKind::Filled && note.field == "workload") {
+    if NoteTopic::ExamplePods.is_among(&model.notes) {
         let is_long = model.parameters.node_lifecycle.toleration.as_secs_f64() > SHORT_TOLERATION_S;
         let set = is_long.then(|| format!("node_lifecycle.toleration={SHORT_TOLERATION_S}s"));
         return vec![Edit::for_object("all pods", set)];
@@ -180,6 +182,7 @@ impl<'m> WorkloadPdb<'m> {
             _ if self.is_owned_by_operator => Edit::default(),
             Some(budget) => {
                 Edit::for_list_entry("disruption_budgets", &format!("{}/{}", workload.namespace, budget.name), keys)
+                    .serving(workload.model, workload.model.label_index().select(&budget.selector))
             }
             None => workload.edit(keys.iter().map(|key| format!("pdb_{key}"))),
         }

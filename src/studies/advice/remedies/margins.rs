@@ -2,8 +2,9 @@
 
 use super::demand::round_up;
 use super::target::Workload;
-use super::{Cause, Edit, Effort, PeakDemand, Proposal, Remedy, RemedyKind, quote_path_segment};
+use super::{Edit, Effort, PeakDemand, Proposal, Remedy, RemedyKind, quote_path_segment};
 use crate::studies::margins::{Bound, Evidence, FittingNodes, Margin, main_container};
+use reports::internal::causes::RemedyId;
 use scenarios::internal::show_memory;
 use sim_eks::Model;
 
@@ -15,25 +16,25 @@ const LIMIT_TO_KILLED_USAGE: f64 = 2.0;
 const NODE_SHARE_MAX: f64 = 0.9;
 const MEMORY_STEP_MIB: u64 = 64;
 
-const WIDER_MEMORY_MARGIN: RemedyKind = RemedyKind {
+pub(super) const WIDER_MEMORY_MARGIN: RemedyKind = RemedyKind {
     title: "raise the memory limit of",
-    causes: &[Cause::MemoryMargin, Cause::OomKill],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The pods can take more of their node's memory, and a memory leak still ends in an OOM kill",
     compute_edits: |_| Vec::new(),
 };
 
-const HIGHER_REQUEST_ON_FULL_NODE: RemedyKind = RemedyKind {
+pub(super) const HIGHER_REQUEST_ON_FULL_NODE: RemedyKind = RemedyKind {
     title: "raise the memory request to the usage of",
-    causes: &[Cause::MemoryMargin],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "Fewer pods fit on a node",
     compute_edits: |_| Vec::new(),
 };
 
-const WIDER_STARTUP_MARGIN: RemedyKind = RemedyKind {
+pub(super) const WIDER_STARTUP_MARGIN: RemedyKind = RemedyKind {
     title: "allow a longer start, with a startup probe, for",
-    causes: &[Cause::StartupMargin],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "It takes longer to restart a container that hangs during startup",
     compute_edits: |_| Vec::new(),
@@ -42,19 +43,17 @@ const WIDER_STARTUP_MARGIN: RemedyKind = RemedyKind {
 /// Returns one proposal for each kind of remedy that applies to some of `margins`.
 pub(in crate::studies::advice) fn proposals_for_margins(model: &Model, margins: &[&Margin]) -> Vec<Proposal> {
     let demand = PeakDemand::estimate(model);
-    let title_for = |margin: &Margin| match margin.bound {
-        Bound::SharedNode(_) => HIGHER_REQUEST_ON_FULL_NODE.title,
-        Bound::Probe(_) => WIDER_STARTUP_MARGIN.title,
-        _ => WIDER_MEMORY_MARGIN.title,
+    let remedy_for = |margin: &Margin| match margin.bound {
+        Bound::SharedNode(_) => RemedyId::HigherRequestOnFullNode,
+        Bound::Probe(_) => RemedyId::WiderStartupMargin,
+        _ => RemedyId::WiderMemoryMargin,
     };
-    let propose = |kind: &'static RemedyKind| {
-        let own = margins.iter().filter(|margin| title_for(margin) == kind.title);
-        Proposal::new(kind, own.clone().next()?.cause(), own.filter_map(|it| edit(model, &demand, it)).collect())
+    let propose = |remedy: RemedyId| {
+        let own = margins.iter().filter(|margin| remedy_for(margin) == remedy);
+        Proposal::new(remedy, own.clone().next()?.cause(), own.filter_map(|it| edit(model, &demand, it)).collect())
     };
-    [&WIDER_MEMORY_MARGIN, &HIGHER_REQUEST_ON_FULL_NODE, &WIDER_STARTUP_MARGIN]
-        .into_iter()
-        .filter_map(propose)
-        .collect()
+    let remedies = [RemedyId::WiderMemoryMargin, RemedyId::HigherRequestOnFullNode, RemedyId::WiderStartupMargin];
+    remedies.into_iter().filter_map(propose).collect()
 }
 
 pub(in crate::studies) fn remedy_for_margin(model: &Model, margin: &Margin) -> Option<Remedy> {
@@ -83,7 +82,7 @@ fn edit(model: &Model, demand: &PeakDemand, margin: &Margin) -> Option<Edit> {
             let qualify = |key: &String| {
                 if key.starts_with("containers.") { key.clone() } else { format!("containers.{main}.{key}") }
             };
-            Edit::for_list_entry("daemon_sets", model.workload_name(margin.workload), keys.iter().map(qualify))
+            super::containers::daemon_set_edit(model, margin.workload, keys.iter().map(qualify))
         }
     };
     Some(edit.with_display_value(value))

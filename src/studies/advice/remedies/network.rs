@@ -1,10 +1,11 @@
 //! Remedies for the VPC, cluster DNS and external dependencies.
 
+use super::Trait;
 use super::capacity::node_group_edit;
 use super::placement::failure_domain_spread_settings;
 use super::replicas::replica_count_settings;
 use super::scenario_queries::{impairs_zone_network, zone_count};
-use super::{Cause, Edit, Effort, RemedyKind, Target, format_list_value};
+use super::{Edit, Effort, RemedyKind, Target, format_list_value};
 use crate::studies::pod_limit::{LowerPodLimit, lacks_addresses};
 use reports::diagnosis::Subject;
 use sim_eks::Model;
@@ -17,7 +18,7 @@ const AWS_SERVICES_FOR_NODES: [&str; 5] = ["ec2", "ecr.api", "ecr.dkr", "s3", "s
 
 pub(super) const NAT_IN_EACH_ZONE: RemedyKind = RemedyKind {
     title: "add a NAT gateway in each zone",
-    causes: &[Cause::SingleNatGateway],
+    traits: &[],
     effort: Effort::Capacity,
     drawback: "Outbound traffic gets new source IP addresses, which you must add to any allow lists",
     compute_edits: |target| {
@@ -31,7 +32,7 @@ pub(super) const NAT_IN_EACH_ZONE: RemedyKind = RemedyKind {
 
 pub(super) const VPC_ENDPOINTS: RemedyKind = RemedyKind {
     title: "add VPC endpoints for",
-    causes: &[Cause::MissingVpcEndpoint, Cause::SingleNatGateway],
+    traits: &[],
     effort: Effort::Rework,
     drawback: "Each interface endpoint is billed in every zone, and only these services are covered",
     compute_edits: |target| Vec::from_iter(add_missing_vpc_endpoints(target.model)),
@@ -39,7 +40,7 @@ pub(super) const VPC_ENDPOINTS: RemedyKind = RemedyKind {
 
 pub(super) const WEBHOOK_INBOUND_RULE: RemedyKind = RemedyKind {
     title: "add an inbound rule for the webhook ports in the security group",
-    causes: &[Cause::SecurityGroup, Cause::AdmissionWebhook],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The control plane can reach that port on every pod of these nodes",
     compute_edits: |target| add_webhook_inbound_rules(target.model),
@@ -47,7 +48,7 @@ pub(super) const WEBHOOK_INBOUND_RULE: RemedyKind = RemedyKind {
 
 pub(super) const ZONAL_AUTOSHIFT: RemedyKind = RemedyKind {
     title: "enable zonal autoshift",
-    causes: &[Cause::ZoneInDns, Cause::StaleEndpoints, Cause::Fault],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "AWS also shifts traffic away from a zone in weekly practice runs, so the other zones need spare capacity",
     compute_edits: |target| {
@@ -59,7 +60,7 @@ pub(super) const ZONAL_AUTOSHIFT: RemedyKind = RemedyKind {
 
 pub(super) const FEWER_WARM_IP_ADDRESSES: RemedyKind = RemedyKind {
     title: "keep fewer warm IP addresses",
-    causes: &[Cause::IpAddresses],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The VPC CNI calls EC2 more often, so a burst of pods starts more slowly",
     compute_edits: |target| {
@@ -70,7 +71,7 @@ pub(super) const FEWER_WARM_IP_ADDRESSES: RemedyKind = RemedyKind {
 
 pub(super) const LOWER_POD_LIMIT: RemedyKind = RemedyKind {
     title: "lower maxPods of",
-    causes: &[Cause::IpAddresses],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The nodes must be replaced, and the same pods may need more nodes",
     compute_edits: |target| {
@@ -88,7 +89,7 @@ pub(super) const LOWER_POD_LIMIT: RemedyKind = RemedyKind {
 
 pub(super) const PREFIX_DELEGATION: RemedyKind = RemedyKind {
     title: "enable prefix delegation",
-    causes: &[Cause::IpAddresses],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "It needs Nitro instances and free /28 blocks in the subnets, and the nodes should be replaced",
     compute_edits: |target| {
@@ -101,7 +102,7 @@ pub(super) const PREFIX_DELEGATION: RemedyKind = RemedyKind {
 
 pub(super) const LARGER_VPC: RemedyKind = RemedyKind {
     title: "use a larger VPC",
-    causes: &[Cause::IpAddresses],
+    traits: &[],
     effort: Effort::Rework,
     drawback: "Subnets cannot be resized, so the nodes must move to new subnets",
     compute_edits: |target| Vec::from_iter(enlarge_vpc_cidr(target.model)),
@@ -109,7 +110,7 @@ pub(super) const LARGER_VPC: RemedyKind = RemedyKind {
 
 pub(super) const MORE_COREDNS_REPLICAS: RemedyKind = RemedyKind {
     title: "run more replicas of {} and spread them out",
-    causes: &[Cause::ClusterDns],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "Each replica uses node capacity and adds a watch on the API server",
     compute_edits: |target| Vec::from_iter(add_coredns_replicas(target)),
@@ -117,7 +118,7 @@ pub(super) const MORE_COREDNS_REPLICAS: RemedyKind = RemedyKind {
 
 pub(super) const HIGHER_COREDNS_MEMORY_LIMIT: RemedyKind = RemedyKind {
     title: "raise the memory limit of CoreDNS to",
-    causes: &[Cause::ClusterDns],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "CoreDNS can use more of its node's memory",
     compute_edits: |target| {
@@ -128,7 +129,7 @@ pub(super) const HIGHER_COREDNS_MEMORY_LIMIT: RemedyKind = RemedyKind {
 
 pub(super) const NODE_LOCAL_DNS: RemedyKind = RemedyKind {
     title: "run NodeLocal DNSCache",
-    causes: &[Cause::ClusterDns],
+    traits: &[],
     effort: Effort::Rework,
     drawback: "Every DNS lookup depends on one more DaemonSet, whose cache hit rate of 90 % is assumed",
     compute_edits: |target| {
@@ -139,7 +140,7 @@ pub(super) const NODE_LOCAL_DNS: RemedyKind = RemedyKind {
 
 pub(super) const STANDBY_DATABASE: RemedyKind = RemedyKind {
     title: "add a standby in another zone (Multi-AZ) for",
-    causes: &[Cause::DependencyOutage],
+    traits: &[Trait::UnsimulatedCost],
     effort: Effort::Capacity,
     drawback: "The standby roughly doubles the cost of the database, which is not included here",
     compute_edits: |target| edit_dependencies(target, standby_settings),
@@ -147,7 +148,7 @@ pub(super) const STANDBY_DATABASE: RemedyKind = RemedyKind {
 
 pub(super) const FASTER_RECONNECTION: RemedyKind = RemedyKind {
     title: "set a 10s socket timeout and no DNS cache in the clients of",
-    causes: &[Cause::DependencyFailover, Cause::DeadConnections, Cause::ClientDnsCache],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "A query that sends no data for longer than the timeout is aborted",
     compute_edits: |target| edit_dependencies(target, faster_reconnection_settings),
@@ -155,7 +156,7 @@ pub(super) const FASTER_RECONNECTION: RemedyKind = RemedyKind {
 
 pub(super) const MULTI_AZ_DB_CLUSTER: RemedyKind = RemedyKind {
     title: "use a Multi-AZ DB cluster, which fails over faster, for",
-    causes: &[Cause::DependencyFailover],
+    traits: &[Trait::UnsimulatedCost],
     effort: Effort::Rework,
     drawback: "The database must be migrated and gets a third instance, which is not included in this cost",
     compute_edits: |target| {
@@ -250,10 +251,9 @@ fn add_coredns_replicas(target: &Target<'_>) -> Option<Edit> {
 }
 
 fn edit_dependencies(target: &Target<'_>, keys: impl Fn(&Dependency) -> Vec<&'static str>) -> Vec<Edit> {
-    let dependencies = target.model.objects.dependencies.iter();
-    let diagnosed =
-        dependencies.filter(|dependency| target.should_change(&Subject::Dependency(dependency.name.clone())));
-    diagnosed.map(|dependency| Edit::for_list_entry("dependencies", &dependency.name, keys(dependency))).collect()
+    let subject = |dependency: &Dependency| Subject::Dependency(dependency.name.clone());
+    let diagnosed = target.model.objects.dependencies.iter().filter(|it| target.should_change(&subject(it)));
+    diagnosed.map(|it| Edit::for_list_entry("dependencies", &it.name, keys(it)).of(subject(it))).collect()
 }
 
 fn standby_settings(dependency: &Dependency) -> Vec<&'static str> {

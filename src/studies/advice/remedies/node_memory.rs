@@ -1,17 +1,18 @@
 //! The remedy for pods that use up their node's memory: a request and a limit that a node can honor.
 
+use super::Trait;
 use super::capacity::{larger_instance_type, usable_capacity_per_node};
 use super::containers::{MEMORY_HEADROOM, MEMORY_STEP_MIB};
 use super::demand::round_up;
 use super::scenario_queries::leaks_memory;
 use super::target::Workload;
-use super::{Cause, Caution, Edit, Effort, RemedyKind};
+use super::{Caution, Edit, Effort, RemedyKind};
 use sim_eks::Model;
 use sim_eks::plan::NodeGroup;
 
 pub(super) const MEMORY_REQUEST_AND_LIMIT: RemedyKind = RemedyKind {
     title: "set a memory request and limit for",
-    causes: &[Cause::NoMemoryLimit, Cause::MemoryRequest],
+    traits: &[Trait::RaisesRequests],
     effort: Effort::Setting,
     drawback: "Fewer pods fit on a node, and the container is OOM-killed whenever it reaches the limit",
     compute_edits: |target| target.all_workloads().filter_map(request_and_limit).collect(),

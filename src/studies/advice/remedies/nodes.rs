@@ -1,10 +1,12 @@
 //! Remedies for node groups and NodePools: zones, instance types, Spot, consolidation, repair and updates.
 
+use super::Trait;
 use super::capacity::node_group_edit;
 use super::scenario_queries::{affects_a_zone, find_node_group_update, has_capacity_shortage_of, zone_count};
 use super::target::Workload;
-use super::{Cause, Caution, Edit, Effort, RemedyKind, Target, format_list_value};
+use super::{Caution, Edit, Effort, RemedyKind, Target, format_list_value};
 use crate::studies::is_burstable;
+use reports::diagnosis::Subject;
 use sim_eks::Model;
 use sim_eks::internal::{DiskUsage, RootVolume};
 use sim_eks::plan::{AutoscalerKind, Consolidation, NodeGroup, ZoneId};
@@ -14,7 +16,7 @@ use sim_kernel::internal::{CompactSort, SortedSet};
 
 pub(super) const NODES_IN_ALL_ZONES: RemedyKind = RemedyKind {
     title: "run nodes in every zone for",
-    causes: &[Cause::ReplicasInOneZone, Cause::NoSpareCapacity, Cause::InstanceCapacity, Cause::AutoscalerUnavailable],
+    traits: &[],
     effort: Effort::Capacity,
     drawback: "The node group must be replaced, and cross-zone traffic increases",
     compute_edits: extend_to_all_zones,
@@ -22,7 +24,7 @@ pub(super) const NODES_IN_ALL_ZONES: RemedyKind = RemedyKind {
 
 pub(super) const NODE_IN_EACH_ZONE: RemedyKind = RemedyKind {
     title: "keep a node in each zone of",
-    causes: &[Cause::ZoneWithoutNode],
+    traits: &[],
     effort: Effort::Capacity,
     drawback: "You pay for a node in each zone, even in one that has no volume",
     compute_edits: |target| edit_groups(target, |group| keep_node_in_each_zone(target.model, group)),
@@ -30,7 +32,7 @@ pub(super) const NODE_IN_EACH_ZONE: RemedyKind = RemedyKind {
 
 pub(super) const THIRD_ZONE: RemedyKind = RemedyKind {
     title: "add a third zone",
-    causes: &[Cause::NoSpareCapacity, Cause::ZonalVolume],
+    traits: &[],
     effort: Effort::Workaround,
     drawback: "It needs new subnets and node groups, and cross-zone traffic increases",
     compute_edits: |target| Vec::from_iter(add_third_zone(target)),
@@ -38,7 +40,7 @@ pub(super) const THIRD_ZONE: RemedyKind = RemedyKind {
 
 pub(super) const SECOND_INSTANCE_TYPE: RemedyKind = RemedyKind {
     title: "add a second instance type in",
-    causes: &[Cause::InstanceCapacity],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The node group must be replaced, and its nodes differ in performance",
     compute_edits: |target| edit_groups(target, |group| add_second_instance_type(target.model, group)),
@@ -46,7 +48,7 @@ pub(super) const SECOND_INSTANCE_TYPE: RemedyKind = RemedyKind {
 
 pub(super) const INTERRUPTION_QUEUE: RemedyKind = RemedyKind {
     title: "add an interruption queue for Karpenter",
-    causes: &[Cause::SpotInterruption],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "It needs an SQS queue and EventBridge rules",
     compute_edits: |target| {
@@ -57,7 +59,7 @@ pub(super) const INTERRUPTION_QUEUE: RemedyKind = RemedyKind {
 
 pub(super) const ON_DEMAND_INSTEAD_OF_SPOT: RemedyKind = RemedyKind {
     title: "use On-Demand instead of Spot for",
-    causes: &[Cause::SpotInterruption, Cause::InstanceCapacity],
+    traits: &[],
     effort: Effort::Capacity,
     drawback: "You lose the Spot discount",
     compute_edits: switch_to_on_demand,
@@ -65,7 +67,7 @@ pub(super) const ON_DEMAND_INSTEAD_OF_SPOT: RemedyKind = RemedyKind {
 
 pub(super) const CONSOLIDATE_EMPTY_ONLY: RemedyKind = RemedyKind {
     title: "set consolidationPolicy WhenEmpty in",
-    causes: &[Cause::Consolidation],
+    traits: &[],
     effort: Effort::Capacity,
     drawback: "Underutilized nodes keep running until they expire",
     compute_edits: |target| {
@@ -78,7 +80,7 @@ pub(super) const CONSOLIDATE_EMPTY_ONLY: RemedyKind = RemedyKind {
 
 pub(super) const SUSPEND_AZ_REBALANCE: RemedyKind = RemedyKind {
     title: "suspend AZRebalance in",
-    causes: &[Cause::ZoneRebalancing],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The nodes stay unbalanced after a zone recovers",
     compute_edits: |target| edit_groups(target, |group| suspend_az_rebalance(target.model, group)),
@@ -86,7 +88,7 @@ pub(super) const SUSPEND_AZ_REBALANCE: RemedyKind = RemedyKind {
 
 pub(super) const NODE_AUTO_REPAIR: RemedyKind = RemedyKind {
     title: "enable node auto repair in",
-    causes: &[Cause::StatefulSetPodNotDeleted],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "Nodes that stay NotReady are replaced, and the data on their disks is lost",
     compute_edits: |target| edit_groups(target, |group| enable_node_auto_repair(target.model, group)),
@@ -94,7 +96,7 @@ pub(super) const NODE_AUTO_REPAIR: RemedyKind = RemedyKind {
 
 pub(super) const FASTER_NODE_GROUP_UPDATE: RemedyKind = RemedyKind {
     title: "set a higher updateConfig.maxUnavailable for",
-    causes: &[Cause::NodeGroupUpdateConfig],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "More pods are evicted at the same time",
     compute_edits: |target| edit_groups(target, |group| raise_update_max_unavailable(target.model, group)),
@@ -102,7 +104,7 @@ pub(super) const FASTER_NODE_GROUP_UPDATE: RemedyKind = RemedyKind {
 
 pub(super) const UNLIMITED_CPU_CREDITS: RemedyKind = RemedyKind {
     title: "enable unlimited CPU credits in",
-    causes: &[Cause::CpuCredits],
+    traits: &[Trait::UnsimulatedCost],
     effort: Effort::Capacity,
     drawback: "AWS bills CPU usage above the baseline, which can cost more than a larger instance type",
     compute_edits: |target| edit_groups(target, |group| enable_unlimited_cpu_credits(target.model, group)),
@@ -110,7 +112,7 @@ pub(super) const UNLIMITED_CPU_CREDITS: RemedyKind = RemedyKind {
 
 pub(super) const LARGER_ROOT_VOLUME: RemedyKind = RemedyKind {
     title: "use a larger root volume in",
-    causes: &[Cause::RootVolume, Cause::DiskPressure],
+    traits: &[],
     effort: Effort::Capacity,
     drawback: "The nodes must be replaced, and a disk that keeps filling up still runs out later",
     compute_edits: larger_root_volumes,
@@ -248,7 +250,9 @@ fn enable_node_auto_repair(model: &Model, group: &NodeGroup) -> Option<Edit> {
     if group.pool.is_some() {
         let has_karpenter = model.autoscaler.as_ref()?.kind == AutoscalerKind::Karpenter;
         let applies = has_karpenter && !model.parameters.karpenter.node_repair;
-        return applies.then(|| Edit::for_object(&group.name, ["karpenter.node_repair=true"]));
+        return applies.then(|| {
+            Edit::for_object(&group.name, ["karpenter.node_repair=true"]).of(Subject::NodeGroup(group.name.clone()))
+        });
     }
     let edit = node_group_edit(group, ["auto_repair=true"])
         .with_fallback(node_group_edit(group, ["nodeRepairConfig.enabled=true"]));
@@ -263,7 +267,8 @@ fn raise_update_max_unavailable(model: &Model, group: &NodeGroup) -> Option<Edit
     let edit = match current == group.max_unavailable {
         true => node_group_edit(group, [format!("max_unavailable={nodes}")])
             .with_fallback(node_group_edit(group, [format!("updateConfig.maxUnavailable={nodes}")])),
-        false => Edit::for_object(&group.name, [format!("changes.{index}.max_unavailable={nodes}")]),
+        false => Edit::for_object(&group.name, [format!("changes.{index}.max_unavailable={nodes}")])
+            .of(Subject::NodeGroup(group.name.clone())),
     };
     (nodes > current).then(|| edit.with_display_value(nodes))
 }

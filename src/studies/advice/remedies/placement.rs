@@ -1,8 +1,9 @@
 //! Remedies for pod placement: topology spread, affinity, node selectors and taints.
 
+use super::Trait;
 use super::scenario_queries::{affects_a_zone, can_lose_nodes, has_node_drains, zone_count};
 use super::target::Workload;
-use super::{Cause, Caution, Edit, Effort, RemedyKind, Target, format_list_value};
+use super::{Caution, Edit, Effort, RemedyKind, Target, format_list_value};
 use sim_eks::Model;
 use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL, canonical_label};
 use sim_eks::spec::{AffinitySpec, SpreadSpec};
@@ -13,7 +14,7 @@ const RESET_SELECTOR_SETTINGS: [&str; 3] = ["selector=null", "selector_expressio
 
 pub(super) const ZONE_SPREAD: RemedyKind = RemedyKind {
     title: "add a topology spread across zones for",
-    causes: &[Cause::ReplicasInOneZone, Cause::ReplicasOnOneNode],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "A pod stays Pending if its required zone has no free capacity",
     compute_edits: |target| {
@@ -36,7 +37,7 @@ pub(super) const PREFERRED_ZONE_SPREAD: RemedyKind = RemedyKind {
 
 pub(super) const NODE_SPREAD: RemedyKind = RemedyKind {
     title: "add a topology spread across nodes for",
-    causes: &[Cause::ReplicasOnOneNode],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "A pod stays Pending if no eligible node has free capacity, and an autoscaler keeps more nodes running",
     compute_edits: |target| {
@@ -46,7 +47,7 @@ pub(super) const NODE_SPREAD: RemedyKind = RemedyKind {
 
 pub(super) const REMOVE_ZONE_CONSTRAINT: RemedyKind = RemedyKind {
     title: "remove the zone constraint of",
-    causes: &[Cause::ReplicasInOneZone, Cause::NodeSelector],
+    traits: &[Trait::WeakensSafeguard],
     effort: Effort::Setting,
     drawback: "Cross-zone traffic increases, which AWS bills",
     compute_edits: |target| target.workload_edits(remove_zone_constraint),
@@ -54,7 +55,7 @@ pub(super) const REMOVE_ZONE_CONSTRAINT: RemedyKind = RemedyKind {
 
 pub(super) const HONOR_TAINTS_IN_SPREAD: RemedyKind = RemedyKind {
     title: "set nodeTaintsPolicy Honor in the topology spread of",
-    causes: &[Cause::TopologySpread],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "Pods that are rescheduled during an outage do not move back automatically",
     compute_edits: honor_taints_in_spread,
@@ -62,7 +63,7 @@ pub(super) const HONOR_TAINTS_IN_SPREAD: RemedyKind = RemedyKind {
 
 pub(super) const SCHEDULE_ANYWAY: RemedyKind = RemedyKind {
     title: "set whenUnsatisfiable ScheduleAnyway for",
-    causes: &[Cause::TopologySpread],
+    traits: &[Trait::WeakensSafeguard],
     effort: Effort::Setting,
     drawback: "The spread becomes a preference, so replicas may be scheduled together",
     compute_edits: |target| {
@@ -72,7 +73,7 @@ pub(super) const SCHEDULE_ANYWAY: RemedyKind = RemedyKind {
 
 pub(super) const PREFERRED_AFFINITY: RemedyKind = RemedyKind {
     title: "use preferred instead of required pod affinity for",
-    causes: &[Cause::PodAffinity],
+    traits: &[Trait::WeakensSafeguard],
     effort: Effort::Setting,
     drawback: "The rule becomes a preference, which the scheduler ignores when no other node fits",
     compute_edits: |target| target.workload_edits(|workload| Some(make_pod_affinity_preferred(workload))),
@@ -80,7 +81,7 @@ pub(super) const PREFERRED_AFFINITY: RemedyKind = RemedyKind {
 
 pub(super) const TOLERATE_TAINTS: RemedyKind = RemedyKind {
     title: "add a toleration for the node taints in",
-    causes: &[Cause::NodeSelector],
+    traits: &[Trait::WeakensSafeguard],
     effort: Effort::Rework,
     drawback: "The pods can use capacity on nodes that were reserved for other workloads",
     compute_edits: |target| target.workload_edits(tolerate_taints),
@@ -88,7 +89,7 @@ pub(super) const TOLERATE_TAINTS: RemedyKind = RemedyKind {
 
 pub(super) const REMOVE_NODE_CONSTRAINTS: RemedyKind = RemedyKind {
     title: "remove the node selector and node affinity of",
-    causes: &[Cause::NodeSelector],
+    traits: &[Trait::WeakensSafeguard],
     effort: Effort::Rework,
     drawback: "The pods can run on nodes that the rule excluded, so check why it exists",
     compute_edits: |target| target.workload_edits(|workload| Some(remove_node_constraints(workload))),

@@ -1,9 +1,10 @@
 //! Proposals: a kind of remedy together with the edits that apply it to specific objects.
 
 use super::target::Workload;
-use super::{Remedy, RemedyKind, quote_path_segment};
-use reports::diagnosis::Cause;
+use super::{Remedy, RemedyId, RemedyKind, Trait, definitions, quote_path_segment};
+use reports::diagnosis::{Cause, Subject};
 use reports::internal::answer::format_names;
+use sim_eks::Model;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
@@ -75,11 +76,42 @@ impl Caution {
     }
 }
 
+/// What an edit changes.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(in crate::studies) struct EditedObject {
+    /// The object, if it is of a kind that diagnoses name.
+    pub subject: Option<Subject>,
+    /// The workloads that it serves, such as those behind a load balancer or under a budget.
+    pub workloads: Vec<Subject>,
+    /// The name to show. It is empty for settings of the whole cluster.
+    label: String,
+}
+
+impl EditedObject {
+    /// Returns whether the object is one of `subjects`, or serves one of them.
+    pub fn concerns_any(&self, subjects: &[Subject]) -> bool {
+        self.subject.iter().chain(&self.workloads).any(|subject| subjects.contains(subject))
+    }
+
+    /// Returns whether the object is a workload, or exists only for some, like their budget.
+    pub fn belongs_to_workloads(&self) -> bool {
+        self.subject.as_ref().map_or(!self.workloads.is_empty(), |subject| matches!(subject, Subject::Workload(_)))
+    }
+
+    fn is_same_as(&self, other: &EditedObject) -> bool {
+        (&self.subject, &self.label) == (&other.subject, &other.label)
+    }
+
+    #[cfg(test)]
+    pub fn new(subject: Option<Subject>, workloads: &[Subject]) -> EditedObject {
+        EditedObject { subject, workloads: workloads.to_vec(), label: String::new() }
+    }
+}
+
 /// The `--set` arguments that change one object.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::studies::advice) struct Edit {
-    /// The display name of the changed object, such as a workload. Empty if the edit changes cluster-wide settings.
-    object_name: String,
+    object: EditedObject,
     /// The new value for display, if the remedy's title does not include it.
     display_value: Option<String>,
     sets: Vec<String>,
@@ -95,7 +127,7 @@ pub(in crate::studies::advice) struct Edit {
 /// A change to the cluster that the search can test: a kind of remedy, applied to specific objects.
 #[derive(Clone)]
 pub(in crate::studies::advice) struct Proposal {
-    pub kind: &'static RemedyKind,
+    pub remedy: RemedyId,
     /// The diagnosed cause that the change addresses.
     pub cause: Cause,
     edits: Vec<Edit>,
@@ -110,7 +142,8 @@ impl Edit {
     /// Creates an edit of the object with the display name `object`. Each entry of `sets` is a complete `--set`
     /// argument.
     pub(super) fn for_object<S: Into<String>>(object: &str, sets: impl IntoIterator<Item = S>) -> Edit {
-        Edit { object_name: object.to_owned(), sets: sets.into_iter().map(Into::into).collect(), ..Edit::default() }
+        let object = EditedObject { label: object.to_owned(), ..EditedObject::default() };
+        Edit { object, sets: sets.into_iter().map(Into::into).collect(), ..Edit::default() }
     }
 
     /// Creates an edit of the entry `name` in the scenario's list `list`. Each `key=value` in `keys` becomes the
@@ -120,6 +153,18 @@ impl Edit {
             name,
             keys.into_iter().map(|key| format!("{list}.{}.{}", quote_path_segment(name), key.as_ref())),
         )
+    }
+
+    /// Says which object the edit changes.
+    pub(super) fn of(mut self, subject: Subject) -> Edit {
+        self.object.subject = Some(subject);
+        self
+    }
+
+    /// Says which workloads of `model` the changed object serves.
+    pub(super) fn serving(mut self, model: &Model, workloads: impl IntoIterator<Item = usize>) -> Edit {
+        self.object.workloads.extend(workloads.into_iter().map(|it| Subject::Workload(model.workload_full_name(it))));
+        self
     }
 
     /// Appends complete `--set` arguments to the edit.
@@ -160,24 +205,42 @@ impl Edit {
     }
 
     fn label(&self) -> String {
-        match (&self.display_value, self.object_name.is_empty()) {
+        match (&self.display_value, self.object.label.is_empty()) {
             (Some(value), true) => value.clone(),
-            (Some(value), false) => format!("{} ({value})", self.object_name),
-            (None, _) => self.object_name.clone(),
+            (Some(value), false) => format!("{} ({value})", self.object.label),
+            (None, _) => self.object.label.clone(),
         }
     }
 }
 
 impl Proposal {
     /// Creates a proposal, or returns `None` if there is nothing to set.
-    pub(super) fn new(kind: &'static RemedyKind, cause: Cause, mut edits: Vec<Edit>) -> Option<Proposal> {
+    pub(super) fn new(remedy: RemedyId, cause: Cause, mut edits: Vec<Edit>) -> Option<Proposal> {
         // Workloads that share an object, such as a PodDisruptionBudget, each produce the same edit.
         let mut seen = SortedSet::new();
         edits.retain(|edit| !edit.sets.is_empty() && seen.insert(edit.sets.clone()));
-        for edit in edits.iter_mut().filter(|edit| kind.weakens_safeguard() && !edit.is_question()) {
-            edit.cautions.push((Caution::WeakensSafeguard, edit.object_name.clone()));
+        let weakens_safeguard = definitions(remedy)[0].has(Trait::WeakensSafeguard);
+        for edit in edits.iter_mut().filter(|edit| weakens_safeguard && !edit.is_question()) {
+            edit.cautions.push((Caution::WeakensSafeguard, edit.object.label.clone()));
         }
-        (!edits.is_empty()).then_some(Proposal { kind, cause, edits })
+        (!edits.is_empty()).then_some(Proposal { remedy, cause, edits })
+    }
+
+    pub fn kind(&self) -> &'static RemedyKind {
+        &definitions(self.remedy)[0]
+    }
+
+    /// Returns whether this change is only reliable if `other` is applied too. This is true if this change adds
+    /// capacity and `other` raises resource requests. With requests that are too low, the scheduler can still pack the
+    /// busy pods onto one node, so more nodes help only by chance. A smaller image relies on a larger root volume,
+    /// because the smaller size may not be achievable.
+    pub fn relies_on(&self, other: &Proposal) -> bool {
+        other.kind().has(Trait::RaisesRequests) && Cause::NoSpareCapacity.info().remedies.contains(&self.remedy)
+            || (self.remedy, other.remedy) == (RemedyId::SmallerImage, RemedyId::LargerRootVolume)
+    }
+
+    pub fn edited_objects(&self) -> Vec<EditedObject> {
+        self.edits.iter().map(|edit| edit.object.clone()).collect()
     }
 
     /// Returns whether the proposal has an edit that only the owner can tell is safe.
@@ -196,7 +259,7 @@ impl Proposal {
     }
 
     fn filter(&self, keeps: impl Fn(&Edit) -> bool) -> Option<Proposal> {
-        Proposal::new(self.kind, self.cause, self.edits.iter().filter(|edit| keeps(edit)).cloned().collect())
+        Proposal::new(self.remedy, self.cause, self.edits.iter().filter(|edit| keeps(edit)).cloned().collect())
     }
 
     /// Returns the proposal as an instruction: `set a higher CPU limit for web (1000m)`. It names every object.
@@ -212,15 +275,15 @@ impl Proposal {
     fn describe(&self, format_names: fn(&[String]) -> String) -> String {
         let labels: Vec<String> = self.edits.iter().map(Edit::label).filter(|label| !label.is_empty()).collect();
         let objects = format_names(&labels);
-        match self.kind.title.split_once("{}") {
+        match self.kind().title.split_once("{}") {
             Some((before, after)) => format!("{before}{objects}{after}"),
-            None => format!("{} {objects}", self.kind.title).trim_end().to_owned(),
+            None => format!("{} {objects}", self.kind().title).trim_end().to_owned(),
         }
     }
 
     /// Returns the names of all changed objects.
     pub fn object_names(&self) -> Vec<String> {
-        self.edits.iter().map(|edit| edit.object_name.clone()).filter(|name| !name.is_empty()).collect()
+        self.edits.iter().map(|edit| edit.object.label.clone()).filter(|name| !name.is_empty()).collect()
     }
 
     /// Returns each caution as a clause. `format_names` formats the list of the workloads that a caution is about.
@@ -237,7 +300,7 @@ impl Proposal {
 
     /// Returns the drawback and the cautions as one sentence, without a final period.
     pub fn drawback(&self) -> String {
-        [vec![self.kind.drawback.to_owned()], self.cautions(format_names)].concat().join("; ")
+        [vec![self.kind().drawback.to_owned()], self.cautions(format_names)].concat().join("; ")
     }
 
     /// Returns the `--set` arguments that apply the proposal.
@@ -253,9 +316,9 @@ impl Proposal {
     }
 
     /// Returns the proposal without its exempt edits, or `None` if no edit is left. `is_exempt` receives the cause and
-    /// the name of the edited object.
-    pub fn without_exempt(&self, is_exempt: &dyn Fn(Cause, &str) -> bool) -> Option<Proposal> {
-        self.filter(|edit| !is_exempt(self.cause, &edit.object_name))
+    /// the edited object.
+    pub fn without_exempt(&self, is_exempt: &dyn Fn(Cause, &EditedObject) -> bool) -> Option<Proposal> {
+        self.filter(|edit| !is_exempt(self.cause, &edit.object))
     }
 
     /// Returns the proposal with only the edits whose `--set` arguments pass `accepts`, or `None` if no edit is left.
@@ -265,14 +328,14 @@ impl Proposal {
             let sets = [&edit.sets, &edit.fallback_sets].into_iter().find(|sets| !sets.is_empty() && accepts(sets))?;
             Some(Edit { sets: sets.clone(), fallback_sets: Vec::new(), ..edit.clone() })
         };
-        Proposal::new(self.kind, self.cause, self.edits.iter().filter_map(accepted).collect())
+        Proposal::new(self.remedy, self.cause, self.edits.iter().filter_map(accepted).collect())
     }
 
     /// Merges an earlier proposal of the same kind into this one, so that they are reported together.
     pub fn merge(&mut self, earlier: &Proposal) {
         let mut edits = earlier.edits.clone();
         for edit in std::mem::take(&mut self.edits) {
-            match edits.iter_mut().find(|known| known.object_name == edit.object_name) {
+            match edits.iter_mut().find(|known| known.object.is_same_as(&edit.object)) {
                 Some(known) => {
                     let sets = [known.sets.clone(), edit.sets.clone()].concat();
                     let cautions = [known.cautions.clone(), edit.cautions.clone()].concat();

@@ -1,5 +1,6 @@
 //! Remedies for the number of pods: replicas, HorizontalPodAutoscalers and quotas.
 
+use super::Trait;
 use super::placement::failure_domain_spread_settings;
 use super::target::Workload;
 use super::{Cause, Caution, Edit, Effort, RemedyKind, Target};
@@ -21,7 +22,7 @@ const MIN_VOTERS: u32 = 3;
 
 pub(super) const SECOND_REPLICA: RemedyKind = RemedyKind {
     title: "run 2 replicas of {} and spread them out",
-    causes: &[Cause::SingleReplica, Cause::AdmissionWebhook],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The extra pods use node capacity",
     compute_edits: |target| target.workloads_at_risk().into_iter().filter_map(add_second_replica).collect(),
@@ -29,7 +30,7 @@ pub(super) const SECOND_REPLICA: RemedyKind = RemedyKind {
 
 pub(super) const STANDBY: RemedyKind = RemedyKind {
     title: "run 2 instances of {} in different zones",
-    causes: &[Cause::SingleReplica, Cause::ZonalVolume, Cause::DisruptionBudget],
+    traits: &[],
     effort: Effort::Capacity,
     drawback: "The standby needs node capacity and storage, and a failover can lose the latest commits",
     compute_edits: |target| target.workload_edits(add_standby),
@@ -37,7 +38,7 @@ pub(super) const STANDBY: RemedyKind = RemedyKind {
 
 pub(super) const FAILSAFE_MODE: RemedyKind = RemedyKind {
     title: "turn on Patroni's failsafe_mode for",
-    causes: &[Cause::PrimaryLock],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "Without the Kubernetes API, the primary still turns read-only if it misses any member",
     compute_edits: |target| {
@@ -47,7 +48,7 @@ pub(super) const FAILSAFE_MODE: RemedyKind = RemedyKind {
 
 pub(super) const THREE_VOTERS: RemedyKind = RemedyKind {
     title: "run 3 voting members of {} and spread them out",
-    causes: &[Cause::SingleReplica, Cause::ReplicasInOneZone, Cause::ReplicasOnOneNode, Cause::ZonalVolume],
+    traits: &[],
     effort: Effort::Capacity,
     drawback: "The extra members need node capacity and storage",
     compute_edits: |target| target.workload_edits(add_voters),
@@ -55,7 +56,7 @@ pub(super) const THREE_VOTERS: RemedyKind = RemedyKind {
 
 pub(super) const MORE_REPLICAS: RemedyKind = RemedyKind {
     title: "run more replicas of",
-    causes: &[Cause::TooFewReplicas, Cause::HpaDelay, Cause::HpaMaximum],
+    traits: &[],
     effort: Effort::Capacity,
     drawback: "The extra pods use node capacity even when the load is low",
     compute_edits: |target| {
@@ -67,7 +68,7 @@ pub(super) const MORE_REPLICAS: RemedyKind = RemedyKind {
 
 pub(super) const HIGHER_HPA_MAX_REPLICAS: RemedyKind = RemedyKind {
     title: "set a higher maxReplicas for",
-    causes: &[Cause::HpaMaximum],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The extra pods need nodes during the peak, and put more load on their dependencies",
     compute_edits: |target| target.workload_edits(raise_hpa_max_replicas),
@@ -75,7 +76,7 @@ pub(super) const HIGHER_HPA_MAX_REPLICAS: RemedyKind = RemedyKind {
 
 pub(super) const LONGER_HPA_STABILIZATION: RemedyKind = RemedyKind {
     title: "set a longer scale-down stabilization window for",
-    causes: &[Cause::HpaDelay],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "Idle pods and their nodes keep running for longer after a peak",
     compute_edits: |target| target.workload_edits(lengthen_hpa_stabilization),
@@ -83,7 +84,7 @@ pub(super) const LONGER_HPA_STABILIZATION: RemedyKind = RemedyKind {
 
 pub(super) const DEFAULT_HPA_SCALE_UP: RemedyKind = RemedyKind {
     title: "use the default scale-up behavior for",
-    causes: &[Cause::HpaDelay],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "A short spike adds pods that are not needed",
     compute_edits: |target| target.workload_edits(reset_hpa_scale_up),
@@ -91,7 +92,7 @@ pub(super) const DEFAULT_HPA_SCALE_UP: RemedyKind = RemedyKind {
 
 pub(super) const LOWER_HPA_CPU_TARGET: RemedyKind = RemedyKind {
     title: "set a CPU target of 50 % for",
-    causes: &[Cause::HpaDelay],
+    traits: &[],
     effort: Effort::Capacity,
     drawback: "More pods run for the same load",
     compute_edits: |target| {
@@ -103,7 +104,7 @@ pub(super) const LOWER_HPA_CPU_TARGET: RemedyKind = RemedyKind {
 
 pub(super) const PARALLEL_POD_MANAGEMENT: RemedyKind = RemedyKind {
     title: "set podManagementPolicy Parallel for",
-    causes: &[Cause::RolloutStrategy, Cause::StartupTime],
+    traits: &[Trait::WeakensSafeguard],
     effort: Effort::Rework,
     drawback: "The StatefulSet must be recreated, and its pods must not depend on starting in order",
     compute_edits: |target| target.workload_edits(enable_parallel_pod_management),
@@ -111,7 +112,7 @@ pub(super) const PARALLEL_POD_MANAGEMENT: RemedyKind = RemedyKind {
 
 pub(super) const HIGHER_RESOURCE_QUOTA: RemedyKind = RemedyKind {
     title: "set a higher ResourceQuota",
-    causes: &[Cause::ResourceQuota],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The namespace can use more of the cluster's resources",
     compute_edits: |target| {

@@ -143,7 +143,7 @@ impl<'m> Target<'m> {
 
 /// Returns the indices of the workloads behind an entry of `traffic.servers`. There are several if the entry is a
 /// Service that selects the pods of several workloads.
-fn workloads_behind_server(model: &Model, server: usize) -> Vec<usize> {
+pub(super) fn workloads_behind_server(model: &Model, server: usize) -> Vec<usize> {
     let servers = match model.traffic.is_shared_service(server) {
         true => model.service_members().swap_remove(server),
         false => vec![server],
@@ -165,6 +165,7 @@ impl<'m> Workload<'m> {
             _ => format!("deployments.{}", quote_path_segment(&self.full_name())),
         };
         Edit::for_object(&self.display_name(), keys.into_iter().map(|key| format!("{table}.{}", key.as_ref())))
+            .of(Subject::Workload(self.full_name()))
     }
 
     /// Returns the workload's name, with its namespace if another workload has the same name.

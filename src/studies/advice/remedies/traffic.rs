@@ -1,10 +1,13 @@
 //! Remedies for failed requests: preStop hooks, readiness gates, health checks, connections and retries.
 
+use super::Trait;
 use super::demand::{ASSUMED_RESPONSE_TIME_S, TARGET_UTILIZATION, round_up};
 use super::disruption::DEFAULT_GRACE_PERIOD_S;
 use super::scenario_queries::{has_node_drains, has_rollout_of};
 use super::target::Workload;
-use super::{Cause, Edit, Effort, RemedyKind, Target, quote_path_segment};
+use super::target::workloads_behind_server;
+use super::{Edit, Effort, RemedyKind, Target, quote_path_segment};
+use reports::diagnosis::Subject;
 use sim_eks::Model;
 use sim_eks::plan::traffic::{ClientPolicy, LoadBalancer, LoadBalancerKind, OnSigterm, Reuse, TargetType};
 use sim_eks::record::SYNTHETIC_LOSS;
@@ -23,7 +26,7 @@ const KEEP_ALIVE_MARGIN_S: f64 = 15.0;
 
 pub(super) const IP_TARGETS: RemedyKind = RemedyKind {
     title: "use IP targets, which Fargate needs, for",
-    causes: &[Cause::InstanceTargets],
+    traits: &[Trait::AppliesToSyntheticRequests],
     effort: Effort::Setting,
     drawback: "The target group is replaced, and rollouts then need a readiness gate and a preStop sleep",
     compute_edits: |target| load_balancer_edits(target, |balancer| ip_targets_edit(target.model, balancer)),
@@ -31,7 +34,7 @@ pub(super) const IP_TARGETS: RemedyKind = RemedyKind {
 
 pub(super) const LOAD_BALANCER_IN_ALL_ZONES: RemedyKind = RemedyKind {
     title: "use subnets and targets in all zones for the load balancer",
-    causes: &[Cause::LoadBalancerZones],
+    traits: &[Trait::AppliesToSyntheticRequests],
     effort: Effort::Setting,
     drawback: "The load balancer gets an address in each new zone, which clients with a list of allowed addresses must add",
     compute_edits: |target| load_balancer_edits(target, |balancer| all_zones_edit(target.model, balancer)),
@@ -39,7 +42,7 @@ pub(super) const LOAD_BALANCER_IN_ALL_ZONES: RemedyKind = RemedyKind {
 
 pub(super) const PRE_STOP: RemedyKind = RemedyKind {
     title: "add a preStop sleep for",
-    causes: &[Cause::PreStop, Cause::TerminationGracePeriod],
+    traits: &[Trait::AppliesToSyntheticRequests],
     effort: Effort::Setting,
     drawback: "Pods take that much longer to terminate, which slows rollouts and node drains",
     compute_edits: |target| {
@@ -51,7 +54,7 @@ pub(super) const PRE_STOP: RemedyKind = RemedyKind {
 
 pub(super) const READINESS_GATE: RemedyKind = RemedyKind {
     title: "add a readiness gate for",
-    causes: &[Cause::ReadinessGate],
+    traits: &[Trait::AppliesToSyntheticRequests],
     effort: Effort::Setting,
     drawback: "Rollouts take longer, and stall while the AWS Load Balancer Controller is down",
     compute_edits: readiness_gate_edits,
@@ -59,7 +62,7 @@ pub(super) const READINESS_GATE: RemedyKind = RemedyKind {
 
 pub(super) const GRACEFUL_SHUTDOWN: RemedyKind = RemedyKind {
     title: "use a graceful shutdown on SIGTERM in",
-    causes: &[Cause::PreStop],
+    traits: &[Trait::AppliesToSyntheticRequests],
     effort: Effort::Rework,
     drawback: "The application must be changed to finish in-flight requests before it exits",
     compute_edits: |target| {
@@ -71,7 +74,7 @@ pub(super) const GRACEFUL_SHUTDOWN: RemedyKind = RemedyKind {
 
 pub(super) const FASTER_HEALTH_CHECKS: RemedyKind = RemedyKind {
     title: "run health checks every 5s for",
-    causes: &[Cause::HealthCheck],
+    traits: &[Trait::AppliesToSyntheticRequests],
     effort: Effort::Setting,
     drawback: "A pod that is slow for a few seconds is marked unhealthy",
     compute_edits: |target| load_balancer_edits(target, faster_health_checks_edit),
@@ -79,7 +82,7 @@ pub(super) const FASTER_HEALTH_CHECKS: RemedyKind = RemedyKind {
 
 pub(super) const CROSS_ZONE_LOAD_BALANCING: RemedyKind = RemedyKind {
     title: "enable cross-zone load balancing for",
-    causes: &[Cause::ZonalRouting, Cause::ZoneInDns],
+    traits: &[Trait::AppliesToSyntheticRequests],
     effort: Effort::Capacity,
     drawback: "AWS bills the traffic that a Network Load Balancer sends across zones",
     compute_edits: |target| {
@@ -90,20 +93,20 @@ pub(super) const CROSS_ZONE_LOAD_BALANCING: RemedyKind = RemedyKind {
 
 pub(super) const REMOVE_TRAFFIC_DISTRIBUTION: RemedyKind = RemedyKind {
     title: "remove trafficDistribution from",
-    causes: &[Cause::ZonalRouting],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "Cross-zone traffic increases, which AWS bills",
     compute_edits: |target| {
-        let edit = |name: &str| Edit::for_list_entry("services", name, ["traffic_distribution=null"]);
+        let edit = |server: usize| service_edit(target.model, server, "traffic_distribution=null");
         target.workload_edits(|it| {
-            it.traffic_server().and_then(|(_, server)| server.distribution.map(|_| edit(&server.name)))
+            it.traffic_server().and_then(|(index, server)| server.distribution.map(|_| edit(index)))
         })
     },
 };
 
 pub(super) const LONGER_DEREGISTRATION_DELAY: RemedyKind = RemedyKind {
     title: "set a deregistration delay of 300s for",
-    causes: &[Cause::DeregistrationDelay],
+    traits: &[Trait::AppliesToSyntheticRequests],
     effort: Effort::Setting,
     drawback: "Targets stay in the draining state for longer",
     compute_edits: |target| {
@@ -114,7 +117,7 @@ pub(super) const LONGER_DEREGISTRATION_DELAY: RemedyKind = RemedyKind {
 
 pub(super) const RESERVED_LOAD_BALANCER_CAPACITY: RemedyKind = RemedyKind {
     title: "use reserved capacity for the load balancer",
-    causes: &[Cause::LoadBalancerCapacity],
+    traits: &[Trait::UnsimulatedCost],
     effort: Effort::Capacity,
     drawback: "AWS bills the reserved capacity units, which are not included in this cost",
     compute_edits: |target| load_balancer_edits(target, |balancer| reserved_capacity_edit(target.model, balancer)),
@@ -122,7 +125,7 @@ pub(super) const RESERVED_LOAD_BALANCER_CAPACITY: RemedyKind = RemedyKind {
 
 pub(super) const LONGER_KEEP_ALIVE: RemedyKind = RemedyKind {
     title: "set a longer keep-alive timeout in",
-    causes: &[Cause::IdleTimeout],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The server holds more idle connections",
     compute_edits: |target| target.workload_edits(longer_keep_alive_edit),
@@ -130,7 +133,7 @@ pub(super) const LONGER_KEEP_ALIVE: RemedyKind = RemedyKind {
 
 pub(super) const KEEP_ALIVE_PINGS: RemedyKind = RemedyKind {
     title: "enable keep-alive pings on gRPC connections",
-    causes: &[Cause::DeadConnections],
+    traits: &[Trait::AppliesToSyntheticRequests],
     effort: Effort::Rework,
     drawback: "Clients must be configured to send the pings, and servers to permit them",
     compute_edits: |target| vec![keep_alive_pings_edit(target.model)],
@@ -138,7 +141,7 @@ pub(super) const KEEP_ALIVE_PINGS: RemedyKind = RemedyKind {
 
 pub(super) const CLIENT_SIDE_ROUND_ROBIN: RemedyKind = RemedyKind {
     title: "use client-side round robin on a headless Service for",
-    causes: &[Cause::PinnedConnections],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "The gRPC client must use the dns:/// resolver, and finds new pods only when it resolves the name again",
     compute_edits: |target| {
@@ -150,7 +153,7 @@ pub(super) const CLIENT_SIDE_ROUND_ROBIN: RemedyKind = RemedyKind {
 
 pub(super) const RETRY_BUDGET: RemedyKind = RemedyKind {
     title: "set a retry budget of 10 % for",
-    causes: &[Cause::RetryStorm],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "Some requests fail that would have succeeded on a retry",
     compute_edits: |target| {
@@ -161,7 +164,7 @@ pub(super) const RETRY_BUDGET: RemedyKind = RemedyKind {
 
 pub(super) const DROP_ABANDONED_REQUESTS: RemedyKind = RemedyKind {
     title: "drop requests whose client has timed out in",
-    causes: &[Cause::RetryStorm],
+    traits: &[],
     effort: Effort::Rework,
     drawback: "The application must be changed to honor deadlines",
     compute_edits: |target| target.workload_edits(drop_abandoned_requests_edit),
@@ -169,7 +172,7 @@ pub(super) const DROP_ABANDONED_REQUESTS: RemedyKind = RemedyKind {
 
 pub(super) const CLIENT_RETRIES: RemedyKind = RemedyKind {
     title: "retry after 2s in the clients of",
-    causes: &[Cause::StaleEndpoints, Cause::HealthCheck, Cause::ZoneInDns, Cause::DeadConnections],
+    traits: &[],
     effort: Effort::Workaround,
     drawback: "You must control the clients, their requests must be idempotent, and retries make an overload worse",
     compute_edits: |target| {
@@ -179,7 +182,7 @@ pub(super) const CLIENT_RETRIES: RemedyKind = RemedyKind {
 
 pub(super) const PREFER_CLOSE: RemedyKind = RemedyKind {
     title: "set trafficDistribution PreferClose for",
-    causes: &[Cause::CrossZoneTraffic],
+    traits: &[],
     effort: Effort::Setting,
     drawback: "Pods in a zone with many clients receive more load than the others",
     compute_edits: |target| prefer_close_edits(target.model),
@@ -207,7 +210,16 @@ fn all_zones_edit(model: &Model, balancer: &LoadBalancer) -> Option<Edit> {
 }
 
 fn load_balancer_edits(target: &Target<'_>, edit: impl Fn(&LoadBalancer) -> Option<Edit>) -> Vec<Edit> {
-    target.load_balancers().into_iter().filter_map(edit).collect()
+    let with_object = |balancer: &LoadBalancer| {
+        let backends = workloads_behind_server(target.model, balancer.server);
+        Some(edit(balancer)?.of(Subject::LoadBalancer(balancer.name.clone())).serving(target.model, backends))
+    };
+    target.load_balancers().into_iter().filter_map(with_object).collect()
+}
+
+fn service_edit(model: &Model, server: usize, key: &str) -> Edit {
+    Edit::for_list_entry("services", &model.traffic.servers[server].name, [key])
+        .serving(model, workloads_behind_server(model, server))
 }
 
 /// Sets `keys` on each client whose policy satisfies `applies`. The clients considered are all traffic sources, and the
@@ -215,7 +227,8 @@ fn load_balancer_edits(target: &Target<'_>, edit: impl Fn(&LoadBalancer) -> Opti
 fn client_edits(target: &Target<'_>, applies: impl Fn(&ClientPolicy) -> bool, keys: &[&str]) -> Vec<Edit> {
     let sources = target.model.traffic.sources.iter().filter(|source| applies(&source.client));
     let calls = target.unproxied_calls().into_iter().filter(|call| applies(&call.client));
-    let sources = sources.map(|source| Edit::for_list_entry("traffic", &source.name, keys));
+    let sources = sources
+        .map(|source| Edit::for_list_entry("traffic", &source.name, keys).of(Subject::Client(source.name.clone())));
     sources.chain(calls.map(|call| Edit::for_list_entry("calls", &call.name, keys))).collect()
 }
 
@@ -363,7 +376,5 @@ fn prefer_close_edits(model: &Model) -> Vec<Edit> {
     let servers = traffic.servers.iter().enumerate();
     let servers =
         servers.filter(|(index, it)| has_cost_objective && it.distribution.is_none() && uses_kube_proxy(*index));
-    servers
-        .map(|(_, server)| Edit::for_list_entry("services", &server.name, ["traffic_distribution=PreferClose"]))
-        .collect()
+    servers.map(|(index, _)| service_edit(model, index, "traffic_distribution=PreferClose")).collect()
 }

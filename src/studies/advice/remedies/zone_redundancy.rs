@@ -3,8 +3,9 @@
 
 use super::scenario_queries::{affects_a_zone, zone_count};
 use super::target::Workload;
-use super::{Cause, PeakDemand, Proposal, RemedyKind, Target, containers, network, nodes, placement, replicas};
+use super::{Cause, PeakDemand, Proposal, Target, definitions};
 use reports::diagnosis::Subject;
+use reports::internal::causes::RemedyId;
 use sim_eks::Model;
 use sim_eks::plan::ZoneId;
 use sim_kernel::internal::SortedSet;
@@ -13,37 +14,25 @@ use sim_kernel::internal::SortedSet;
 const QUORUM_ZONES: usize = 3;
 
 /// The remedies that make other zones usable, in the order in which to apply them.
-pub(in crate::studies::advice) const MULTI_ZONE_PREREQUISITES: [&RemedyKind; 3] =
-    [&nodes::THIRD_ZONE, &nodes::NODES_IN_ALL_ZONES, &network::NAT_IN_EACH_ZONE];
+pub(in crate::studies::advice) const MULTI_ZONE_PREREQUISITES: [(RemedyId, Cause); 3] = [
+    (RemedyId::ThirdZone, Cause::ReplicasInOneZone),
+    (RemedyId::NodesInAllZones, Cause::ReplicasInOneZone),
+    (RemedyId::NatInEachZone, Cause::SingleNatGateway),
+];
 /// The remedies that put replicas into those zones.
-pub(in crate::studies::advice) const ZONE_SPREADS: [&RemedyKind; 5] = [
-    &replicas::SECOND_REPLICA,
-    &replicas::STANDBY,
-    &replicas::THREE_VOTERS,
-    &placement::PREFERRED_ZONE_SPREAD,
-    &placement::ZONE_SPREAD,
+pub(in crate::studies::advice) const ZONE_SPREADS: [(RemedyId, Cause); 5] = [
+    (RemedyId::SecondReplica, Cause::SingleReplica),
+    (RemedyId::Standby, Cause::SingleReplica),
+    (RemedyId::ThreeVoters, Cause::SingleReplica),
+    (RemedyId::PreferredZoneSpread, Cause::ReplicasInOneZone),
+    (RemedyId::ZoneSpread, Cause::ReplicasInOneZone),
 ];
 
-/// A cause that many services share, and that has one evident remedy.
-#[derive(Clone, Copy)]
-pub(in crate::studies) enum SharedRoot {
-    SingleNatGateway,
-    NodesInOneZone,
-    DaemonSetPriority,
-}
-
-pub(in crate::studies::advice) fn remedy_for_shared_root(root: SharedRoot) -> &'static RemedyKind {
-    match root {
-        SharedRoot::SingleNatGateway => &network::NAT_IN_EACH_ZONE,
-        SharedRoot::NodesInOneZone => &nodes::NODES_IN_ALL_ZONES,
-        SharedRoot::DaemonSetPriority => &containers::DAEMON_SET_PRIORITY,
-    }
-}
-
-/// Returns a proposal that applies `kind`, one of the remedies above, to the workloads of `services`. A third zone is
+/// Returns a proposal that applies `remedy` to the workloads of `services`. A third zone is
 /// proposed only if one of the workloads needs a quorum.
 pub(in crate::studies::advice) fn propose(
-    kind: &'static RemedyKind,
+    remedy: RemedyId,
+    cause: Cause,
     model: &Model,
     services: &SortedSet<String>,
 ) -> Option<Proposal> {
@@ -56,13 +45,12 @@ pub(in crate::studies::advice) fn propose(
         return None;
     }
     let demand = PeakDemand::estimate(model);
-    let is_third_zone = kind.title == nodes::THIRD_ZONE.title;
-    let cause = if is_third_zone { Cause::ReplicasInOneZone } else { kind.causes[0] };
+    let is_third_zone = remedy == RemedyId::ThirdZone;
     let target = Target { model, demand: &demand, cause, diagnosed_subjects: &subjects, is_cluster_wide: false };
     if is_third_zone && !target.diagnosed_workloads().into_iter().any(Workload::needs_three_zones) {
         return None;
     }
-    Proposal::new(kind, cause, (kind.compute_edits)(&target))
+    Proposal::new(remedy, cause, (definitions(remedy)[0].compute_edits)(&target))
 }
 
 /// Returns the workloads, as `namespace/name`, whose voters cannot keep a majority in the scenario's zone failure,

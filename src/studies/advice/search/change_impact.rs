@@ -160,7 +160,7 @@ pub(super) fn best_step_index(steps: &[CandidateStep]) -> Option<usize> {
     }
     chosen.into_iter().min_by_key(|at| {
         let CandidateStep { version, impact, .. } = &steps[*at];
-        let is_rework = version.changes.last().is_some_and(|change| change.kind.effort == Effort::Rework);
+        let is_rework = version.changes.last().is_some_and(|change| change.kind().effort == Effort::Rework);
         ((impact.added_monthly_cost_usd + if is_rework { REWORK_MONTHLY_COST_USD } else { 0.0 }) / PRICE_ROUNDING_USD)
             .round() as i64
     })

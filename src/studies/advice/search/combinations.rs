@@ -2,7 +2,9 @@
 
 use super::{CandidateStep, Search, with_proposal_merged};
 use crate::studies::advice::modified_cluster::{ClusterRunResults, ModifiedCluster};
-use crate::studies::advice::remedies::{MULTI_ZONE_PREREQUISITES, Proposal, RemedyKind, ZONE_SPREADS, propose};
+use crate::studies::advice::remedies::{MULTI_ZONE_PREREQUISITES, Proposal, ZONE_SPREADS, propose};
+use reports::diagnosis::Cause;
+use reports::internal::causes::RemedyId;
 use sim_kernel::internal::SortedSet;
 use sim_study::StudyError;
 
@@ -29,15 +31,15 @@ impl Search<'_> {
     ) -> Result<Option<CandidateStep>, StudyError> {
         let Some(version) = self.with_zone_redundancy(&before.services_down) else { return Ok(None) };
         self.rejected_changes.insert(version.sets());
-        self.last_tested_by_kind.extend(version.changes.iter().map(|it| (it.kind.title, it.description())));
+        self.last_tested_by_kind.extend(version.changes.iter().map(|it| (it.remedy, it.description())));
         self.try_version(version, before)
     }
 
     /// Returns the current version with every change that `services` need to survive the loss of a zone. Returns `None`
     /// if the other zones are already usable, or if that version has been tested.
     pub(super) fn with_zone_redundancy(&self, services: &SortedSet<String>) -> Option<ModifiedCluster> {
-        let apply = |version: ModifiedCluster, kind: &'static RemedyKind| {
-            let proposal = propose(kind, &version.model, services);
+        let apply = |version: ModifiedCluster, (remedy, cause): (RemedyId, Cause)| {
+            let proposal = propose(remedy, cause, &version.model, services);
             proposal.and_then(|proposal| self.apply_proposal(&version, &proposal)).unwrap_or(version)
         };
         let with_zones = MULTI_ZONE_PREREQUISITES.into_iter().fold(self.current_version.clone(), apply);
@@ -54,7 +56,7 @@ impl Search<'_> {
             return Ok(());
         };
         if let [before, after] = &self.run_versions(&[self.current_version.clone(), version.clone()])?[..] {
-            let effect = self.effects_by_kind.entry(proposal.kind.title).or_default();
+            let effect = self.effects_by_kind.entry(proposal.remedy).or_default();
             effect.added_monthly_cost_usd += after.monthly_cost_usd() - before.monthly_cost_usd();
             (effect.is_required_by_objective, self.current_version) = (true, version);
         }
@@ -77,6 +79,6 @@ impl Search<'_> {
 
 /// Returns whether `after` has a change that makes another zone usable, and that `before` lacks.
 pub(super) fn makes_another_zone_usable(before: &ModifiedCluster, after: &ModifiedCluster) -> bool {
-    let has = |version: &ModifiedCluster, title: &str| version.changes.iter().any(|change| change.kind.title == title);
-    MULTI_ZONE_PREREQUISITES.iter().any(|kind| has(after, kind.title) && !has(before, kind.title))
+    let has = |version: &ModifiedCluster, remedy| version.changes.iter().any(|change| change.remedy == remedy);
+    MULTI_ZONE_PREREQUISITES.iter().any(|&(remedy, _)| has(after, remedy) && !has(before, remedy))
 }

@@ -5,6 +5,7 @@ use crate::studies::advice::goals::{MIN_GAP_REDUCTION, MIN_IMPROVEMENT};
 use crate::studies::advice::modified_cluster::{ClusterRunResults, ModifiedCluster};
 use crate::studies::advice::paired::Comparison;
 use crate::studies::advice::remedies::Proposal;
+use reports::internal::causes::RemedyId;
 use sim_eks::record::SERVICES_OVER_LIMIT;
 use sim_kernel::internal::{CompactSort, SortedMap};
 use sim_study::StudyError;
@@ -33,16 +34,16 @@ impl Search<'_> {
     pub(super) fn prune(&mut self, settled: &[Proposal]) -> Result<(), StudyError> {
         let is_new = |change: &&Proposal| settled.iter().all(|old| old.sets() != change.sets());
         let mut new: Vec<Proposal> = self.current_version.changes.iter().filter(is_new).cloned().collect();
-        new.compact_sort_by_key(|change| std::cmp::Reverse(change.kind.effort));
+        new.compact_sort_by_key(|change| std::cmp::Reverse(change.kind().effort));
         for change in new {
-            let title = change.kind.title;
-            let earlier = settled.iter().find(|old| old.kind.title == title);
+            let remedy = change.remedy;
+            let earlier = settled.iter().find(|old| old.remedy == remedy);
             let others = self
                 .current_version
                 .changes
                 .iter()
-                .filter_map(|it| if it.kind.title == title { earlier } else { Some(it) });
-            let is_relied_on = self.current_version.changes.iter().any(|other| other.kind.relies_on(change.kind));
+                .filter_map(|it| if it.remedy == remedy { earlier } else { Some(it) });
+            let is_relied_on = self.current_version.changes.iter().any(|other| other.relies_on(&change));
             // Keep the change if another change relies on it, or if the model is invalid without it.
             let Some(without) = self.load_version(others.cloned().collect()).filter(|_| !is_relied_on) else {
                 continue;
@@ -59,13 +60,15 @@ impl Search<'_> {
                 && without_change.outages_per_run - with_change.outages_per_run
                     > relative_cost_increase * without_change.outages_per_run;
             if is_required_by_objective || prevents_outages {
-                let before = earlier.and_then(|_| self.effects_by_kind.get(title).copied()).unwrap_or_default();
+                let before = earlier.and_then(|_| self.effects_by_kind.get(&remedy).copied()).unwrap_or_default();
                 let (added_cost_usd, is_required_by_objective) = (
                     added_cost_usd + before.added_monthly_cost_usd,
                     is_required_by_objective || before.is_required_by_objective,
                 );
-                self.effects_by_kind
-                    .insert(title, MarginalEffect { added_monthly_cost_usd: added_cost_usd, is_required_by_objective });
+                self.effects_by_kind.insert(
+                    remedy,
+                    MarginalEffect { added_monthly_cost_usd: added_cost_usd, is_required_by_objective },
+                );
             } else {
                 self.current_version = without;
             }
@@ -78,19 +81,19 @@ impl Search<'_> {
     pub(in crate::studies::advice) fn prune_costly_changes(
         &mut self,
         settled: &[Proposal],
-        settled_effects: &SortedMap<&'static str, MarginalEffect>,
+        settled_effects: &SortedMap<RemedyId, MarginalEffect>,
         placements: u32,
     ) -> Result<(), StudyError> {
         let mut kept = Vec::new();
         for change in &self.current_version.changes {
-            let title = change.kind.title;
+            let remedy = change.remedy;
             let [now, earlier] =
-                [&self.effects_by_kind, settled_effects].map(|it| it.get(title).copied().unwrap_or_default());
+                [&self.effects_by_kind, settled_effects].map(|it| it.get(&remedy).copied().unwrap_or_default());
             if now.added_monthly_cost_usd - earlier.added_monthly_cost_usd < NEGLIGIBLE_MONTHLY_COST_USD {
                 kept.push(change.clone());
             } else {
-                kept.extend(settled.iter().find(|old| old.kind.title == title).cloned());
-                self.effects_by_kind.insert(title, earlier);
+                kept.extend(settled.iter().find(|old| old.remedy == remedy).cloned());
+                self.effects_by_kind.insert(remedy, earlier);
             }
         }
         self.runs_per_zone = self.runs_per_zone.max(placements);
@@ -144,7 +147,7 @@ impl Search<'_> {
         }
         if is_any_unimproved {
             let is_required_by_objective =
-                |it: &Proposal| self.effects_by_kind.get(it.kind.title).is_none_or(|it| it.is_required_by_objective);
+                |it: &Proposal| self.effects_by_kind.get(&it.remedy).is_none_or(|it| it.is_required_by_objective);
             let others: Vec<Proposal> =
                 self.current_version.changes.iter().filter(|it| !is_required_by_objective(it)).cloned().collect();
             self.prune(&others)?;
@@ -162,7 +165,7 @@ impl Search<'_> {
         self.added_monthly_cost_usd = after.monthly_cost_usd() - before.monthly_cost_usd();
         if let [only] = &self.current_version.changes[..] {
             self.effects_by_kind
-                .entry(only.kind.title)
+                .entry(only.remedy)
                 .and_modify(|effect| effect.added_monthly_cost_usd = self.added_monthly_cost_usd);
         }
         self.services_down_before.extend(before.services_down.iter().cloned());

@@ -4,6 +4,7 @@
 use super::{FullRunResults, MarginalEffect, Search};
 use crate::studies::advice::remedies::{Proposal, format_names};
 use reports::Question;
+use reports::internal::causes::RemedyId;
 use sim_kernel::internal::SortedMap;
 use sim_study::StudyError;
 
@@ -30,7 +31,7 @@ impl Search<'_> {
 /// becomes part of each.
 pub(in crate::studies::advice) fn to_questions(
     changes: &[Proposal],
-    effects_by_kind: &SortedMap<&'static str, MarginalEffect>,
+    effects_by_kind: &SortedMap<RemedyId, MarginalEffect>,
 ) -> Vec<Question> {
     let to_question = |asked: &Proposal| {
         let parts = || changes.iter().filter(|it| std::ptr::eq(*it, asked) || !it.is_question());
@@ -44,8 +45,8 @@ pub(in crate::studies::advice) fn to_questions(
         let is_all = |names: &[String]| names.len() > 1 && names.len() == question.objects.len();
         let conditions = asked.cautions(|names| if is_all(names) { "each".to_owned() } else { format_names(names) });
         question.summary = format!("{change}, but {}", conditions.join(", and "));
-        question.drawback = asked.kind.drawback.to_owned();
-        let effects = parts().filter_map(|part| effects_by_kind.get(part.kind.title));
+        question.drawback = asked.kind().drawback.to_owned();
+        let effects = parts().filter_map(|part| effects_by_kind.get(&part.remedy));
         question.usd_a_month = effects.fold(0.0, |sum, effect| sum + effect.added_monthly_cost_usd);
         question
     };
