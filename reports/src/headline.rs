@@ -18,7 +18,7 @@ pub(crate) use fix::untested_fix;
 
 use crate::numbers::format_estimate;
 use crate::scope::Scope;
-use crate::short_answer::ShortAnswer;
+use crate::short_answer::{Entry, ShortAnswer};
 use crate::{Judgement, Report, Sentence, VerdictStatus, summary, verdict};
 use sim_eks::record::SERVICES_OVER_LIMIT;
 use sim_study::Objective;
@@ -66,13 +66,15 @@ impl Report {
             Some(word) => format!("{word}: {count}; {text}"),
             None => text,
         };
-        std::iter::once(Sentence::answer(outcome, line)).chain(self.explanations()).collect()
+        std::iter::once(Sentence::answer(outcome, line))
+            .chain(self.explanations().iter().filter_map(Entry::sentence))
+            .collect()
     }
 
-    /// Returns the labeled sentences that follow the first one of [`Report::headline`].
-    pub(crate) fn explanations(&self) -> Vec<Sentence> {
+    /// Returns the entries that follow the first sentence of [`Report::headline`].
+    pub(crate) fn explanations(&self) -> Vec<Entry> {
         let verdict = verdict(self);
-        let (deciding, warnings) = (verdict.deciding(), self.warning_sentences());
+        let (deciding, warnings) = (verdict.deciding(), self.warning_entries());
         let Some(first) = deciding.first() else {
             return [
                 Vec::from_iter(explanation::unhealthy_baseline_sentence(self, None)),
@@ -91,10 +93,10 @@ impl Report {
             explanation::main_cause_subject(self, &first.objective).as_ref(),
         );
         let (mut caveats, outages): (Vec<_>, Vec<_>) =
-            dependency_sentences.into_iter().partition(|sentence| sentence.outcome.is_some());
+            dependency_sentences.into_iter().partition(|sentence| sentence.verdict.is_some());
         let (in_other_zones, similar_zones): (Vec<_>, Vec<_>) = zones::zone_comparison_sentences(self, &verdict)
             .into_iter()
-            .partition(|sentence| sentence.outcome.is_some());
+            .partition(|sentence| sentence.verdict.is_some());
         caveats.extend(in_other_zones);
         let reasons =
             [explanation::objective_diagnosis_sentences(self, &deciding), self.service_outage_sentences()].concat();
@@ -108,8 +110,8 @@ impl Report {
         sentences.extend(outages);
         sentences.extend(limits::overview_sentences(self));
         sentences.extend(fix::suggested_fix_sentence(self, &verdict));
-        sentences.extend(self.questions.iter().map(crate::Question::sentence));
-        sentences.extend(self.sensitivity.iter().flat_map(|sensitivity| sensitivity.sentences()));
+        sentences.extend(self.questions.iter().map(crate::Question::entry));
+        sentences.extend(self.sensitivity.iter().flat_map(|sensitivity| sensitivity.entries(false)));
         sentences.extend(effects::effect_and_variant_sentences(self, &verdict));
         sentences.extend(similar_zones);
         sentences

@@ -5,10 +5,10 @@ pub use crate::audit::{AuditedIncident, AuditedService, OutageWithinLimit};
 pub use crate::compat::audit::{AuditData, AuditFinding, Harm, Weakness};
 pub use crate::drill_timeline::{Agreement, ComparedMilestone, MedianAndRange};
 pub use crate::html::replay_to_store;
-pub use crate::study_result::label::{Label, TIER as TIER_LABEL};
 pub use crate::study_result::scorecard::incident_name;
 pub use crate::terminal::short_answer::brief_without_footer;
 pub use crate::verdict::limits::{decide, is_judged_by_placement, is_limit, judged_metric, reported_metric};
+pub use crate::warnings::{is_met_on_average, is_same_warning};
 
 /// The data of an audit.
 pub mod audit {
@@ -20,14 +20,15 @@ pub mod causes {
     pub use crate::diagnosis::cause::{Area, CAUSES, CauseInfo, RemedyId, Role, Trait};
 }
 
-/// The short answer that each command builds.
+/// The answer that each command builds.
 pub mod answer {
     pub use crate::numbers::format_chance;
     pub use crate::sentence_format::{capitalized, capitalized_unless_a_name};
     pub use crate::short_answer::{
-        Action, Problem, Remark, ShortAnswer, Table, TableRow, Topic, Weight, format_cell, format_grouped_names,
-        format_names,
+        Action, Answer, Entry, NextStep, Problem, ShortAnswer, Table, TableRow, Topic, Weight, format_cell,
+        format_grouped_names, format_names,
     };
+    pub use crate::study_result::label::Label;
 }
 
 use crate::blast_radius::{self, LimitResults, ServiceResult, ZoneRuns};

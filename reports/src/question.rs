@@ -1,8 +1,8 @@
 //! A tested change that is not recommended, because only the cluster's owner can tell whether it is safe.
 
-use crate::short_answer::{ShortAnswer, Topic, Weight};
-use crate::study_result::label::QUESTION;
-use crate::{Sentence, VerdictStatus, set_flags};
+use crate::short_answer::Entry;
+use crate::study_result::label::Label;
+use crate::{Sentence, set_flags};
 use serde::{Deserialize, Serialize};
 
 /// The most `--set` flags that the sentence of a question lists.
@@ -34,26 +34,27 @@ pub struct Question {
 }
 
 impl Question {
-    /// Adds the question to a short answer.
-    #[doc(hidden)]
-    pub fn add_to(&self, answer: &mut ShortAnswer) {
-        let text = match self.summary.as_str() {
-            "" => format!("{}; then it would help to {}", self.condition, self.name),
-            summary => format!("it would help to {summary}"),
-        };
-        let is_only_remedy = answer.actions.is_empty() && answer.verdict == Some(VerdictStatus::Missed);
-        answer.add(Topic::Question, if is_only_remedy { Weight::Essential } else { Weight::Useful }, text);
-    }
-
     /// Returns the question as a sentence. The condition comes first, so that no summary shows the change without it.
     pub fn sentence(&self) -> Sentence {
+        Label::Question.sentence(self.describe())
+    }
+
+    /// Returns the question as an entry of an answer.
+    #[doc(hidden)]
+    pub fn entry(&self) -> Entry {
+        match self.summary.as_str() {
+            "" => Label::Question.entry(self.describe()),
+            summary => Label::Question.entry(format!("it would help to {summary}")).in_full(self.describe()),
+        }
+    }
+
+    fn describe(&self) -> String {
         let settings = match self.sets.len() {
             count if count > LISTED_SETTINGS_MAX => {
                 format!("Its {count} settings are under questions in the JSON result")
             }
             _ => format!("Try it with {}", set_flags(&self.sets)),
         };
-        let text = format!("{}; then it would help to {}. {settings}", self.condition, self.name);
-        Sentence { label: Some(QUESTION), text, outcome: None }
+        format!("{}; then it would help to {}. {settings}", self.condition, self.name)
     }
 }

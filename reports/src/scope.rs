@@ -2,7 +2,7 @@
 //! question is unanswered.
 
 use crate::sentence_format::capitalized;
-use crate::short_answer::{ShortAnswer, format_names};
+use crate::short_answer::{Answer, NextStep, ShortAnswer, format_names};
 use crate::summary::count_with_noun;
 use crate::warnings::{self, FAULT_WITHOUT_EFFECT_KIND};
 use crate::{Report, RunWarning, Sentence, StudyResult, VerdictStatus};
@@ -101,6 +101,11 @@ impl Scope {
         answer.verdict = Some(VerdictStatus::Open);
         answer.conclusion.iter_mut().take(1).for_each(|first| first.insert_str(0, "Apart from that: "));
         answer.conclusion.insert(0, reason);
+        answer
+            .next_steps
+            .iter_mut()
+            .filter(|step| **step == NextStep::Headroom)
+            .for_each(|step| *step = NextStep::Check);
         true
     }
 
@@ -154,12 +159,13 @@ impl StudyResult {
     pub(crate) fn extend_scope(&mut self, extend: impl FnOnce(&mut Scope)) {
         let mut scope = self.scope();
         extend(&mut scope);
-        self.edit_with_answer(|result, answer| {
-            if scope.qualify(answer)
-                && let Some(first) = result.sentences.first_mut()
+        self.edit_answer(|Answer { screen, account }| {
+            if scope.qualify(screen)
+                && let Some(first) = account.first_mut()
             {
-                *first = Sentence::answer(answer.verdict, format!("OPEN: {}", answer.conclusion.join(". ")));
+                *first = Sentence::answer(screen.verdict, format!("OPEN: {}", screen.conclusion.join(". ")));
             }
+            screen.next_steps.retain(|step| !(scope.uses_examples && *step == NextStep::Audit));
         });
         self.verdict = scope.limit(self.verdict);
         scope.store_in(self);

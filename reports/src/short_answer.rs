@@ -1,14 +1,16 @@
 //! The short answer of a run or a study: what is wrong, how bad it is, and what to do.
 //!
-//! Each command builds a [`ShortAnswer`] from its own data. The terminal, Markdown and the top of the page render it,
+//! Each study builds an [`Answer`] from entries, and its first screen is a [`ShortAnswer`]. The terminal, Markdown and the top of the page render it,
 //! and never split or shorten a text. Where space is short, they leave out whole entries by their [`Weight`], and count
 //! them. The texts are not escaped.
 
+mod entry;
 mod run;
 mod run_tables;
 mod services;
 mod study;
 
+pub use entry::{Answer, Entry};
 pub use study::format_cell;
 
 use crate::VerdictStatus;
@@ -49,6 +51,9 @@ pub struct ShortAnswer {
     pub incidents: Option<Table>,
     /// What the verdict says nothing about, as short noun phrases.
     pub not_covered: Vec<String>,
+    /// What the study suggests doing next, the best first. The command line makes `next_command` of it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub next_steps: Vec<NextStep>,
     /// The command to run next.
     pub next_command: Option<String>,
     /// The user's input files.
@@ -57,6 +62,28 @@ pub struct ShortAnswer {
     pub input_hash: String,
     /// The number of sentences in `answer` that this answer accounts for.
     pub covered_sentences: usize,
+}
+
+/// A command that can follow a study, on the same input.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum NextStep {
+    /// Read the patch, if one is written.
+    ReadPatch,
+    /// Repeat the study with fixes and `--patch`.
+    WritePatch,
+    /// `ekssim run` with further settings.
+    Run(Vec<String>),
+    /// `ekssim advise` with further settings.
+    Advise(Vec<String>),
+    /// `ekssim audit`.
+    Audit,
+    /// `ekssim headroom`.
+    Headroom,
+    /// `ekssim check`.
+    Check,
+    /// A command that the study was told how to format.
+    Command(String),
 }
 
 /// How much an entry matters, from most to least.
@@ -224,12 +251,12 @@ impl Topic {
 
 impl ShortAnswer {
     /// Creates an answer that has only its conclusion.
-    pub fn new(verdict: Option<VerdictStatus>, conclusion: impl IntoIterator<Item = String>) -> ShortAnswer {
+    pub(crate) fn new(verdict: Option<VerdictStatus>, conclusion: impl IntoIterator<Item = String>) -> ShortAnswer {
         ShortAnswer { verdict, conclusion: conclusion.into_iter().collect(), ..ShortAnswer::default() }
     }
 
     /// Adds a remark.
-    pub fn add(&mut self, topic: Topic, weight: Weight, text: impl Into<String>) {
+    pub(crate) fn add(&mut self, topic: Topic, weight: Weight, text: impl Into<String>) {
         self.remarks.push(Remark { topic, text: text.into(), weight, problem: None });
     }
 

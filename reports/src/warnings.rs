@@ -6,10 +6,10 @@ mod relevance;
 mod run_warnings;
 
 pub(crate) use gaps::FAULT_WITHOUT_EFFECT_KIND;
-pub use run_warnings::RunWarning;
+pub use run_warnings::{RunWarning, is_met_on_average, is_same_warning};
 
 use crate::fit::Fit;
-use crate::short_answer::{ShortAnswer, Topic, Weight};
+use crate::short_answer::{Answer, Entry, Topic, Weight};
 use crate::study_result::label::Label;
 use crate::summary::count_with_noun;
 use crate::{Report, Sentence, StudyResult, VerdictStatus};
@@ -142,45 +142,34 @@ fn input_warning_texts<'p>(warnings: &[InputWarning<'p>], plans: usize) -> Vec<(
     groups.into_iter().map(describe).collect()
 }
 
-/// Returns a sentence for each of the first few warnings, followed by a sentence that says how many more there are.
-fn input_warning_sentences(warnings: &[(&Note, String)]) -> Vec<Sentence> {
-    let (mut on_traffic, mut others, mut sentences) =
-        (0..SHOWN_TRAFFIC_WARNINGS_MAX, 0..SHOWN_WARNINGS_MAX, Vec::new());
+/// Returns the entries of warnings about the input. The account has the first few, and counts the others. On the first
+/// screen, one that plays no part in the result is only counted, and any other matters less if the verdict is MISSED.
+fn input_warning_entries(
+    warnings: Vec<(&Note, String)>,
+    is_missed: bool,
+    plays_a_part: impl Fn(&Note) -> bool,
+) -> Vec<Entry> {
+    let (mut on_traffic, mut others) = (0..SHOWN_TRAFFIC_WARNINGS_MAX, 0..SHOWN_WARNINGS_MAX);
+    let (mut entries, mut unlisted) = (Vec::new(), 0);
     for (note, text) in warnings {
-        let slots =
-            if matches!(NoteTopic::of(note), NoteTopic::AssumedTraffic(_)) { &mut on_traffic } else { &mut others };
-        if NoteTopic::of(note) == NoteTopic::Fit || slots.next().is_some() {
-            sentences.push(Label::Warning.sentence(text));
-        }
+        let topic = NoteTopic::of(note);
+        let weight = match is_missed {
+            _ if is_pinned(topic) => Weight::Essential,
+            _ if !plays_a_part(note) => Weight::Background,
+            true => Weight::Useful,
+            false => Weight::Important,
+        };
+        let entry = Label::Warning.entry(text).weighing(weight);
+        let (entry, is_listed) = match topic {
+            NoteTopic::AssumedTraffic(_) => (entry.under(Topic::Assumed), on_traffic.next().is_some()),
+            _ => (entry, topic == NoteTopic::Fit || others.next().is_some()),
+        };
+        unlisted += u64::from(!is_listed);
+        entries.push(if is_listed { entry } else { entry.only_on_screen() });
     }
-    let rest = count_with_noun((warnings.len() - sentences.len()) as u64, "more warning");
-    let rest = (sentences.len() < warnings.len()).then(|| format!("{rest}; result.json lists them all"));
-    sentences.into_iter().chain(rest.map(|text| Label::Warning.sentence(text))).collect()
-}
-
-impl ShortAnswer {
-    /// Adds warnings about the input. One that plays no part in the result is only counted, and any other matters less
-    /// if the verdict is MISSED anyway.
-    fn add_input_warnings(&mut self, warnings: Vec<(&Note, String)>, plays_a_part: impl Fn(&Note) -> bool) {
-        for (note, text) in warnings {
-            let weight = match self.verdict {
-                _ if is_pinned(NoteTopic::of(note)) => Weight::Essential,
-                _ if !plays_a_part(note) => Weight::Background,
-                Some(VerdictStatus::Missed) => Weight::Useful,
-                _ => Weight::Important,
-            };
-            let is_about_traffic = matches!(NoteTopic::of(note), NoteTopic::AssumedTraffic(_));
-            self.add(if is_about_traffic { Topic::Assumed } else { Topic::Warning }, weight, text);
-        }
-    }
-
-    /// Adds warnings about the runs. They come before those about the input, and after the first problems.
-    fn add_run_warnings(&mut self, sentences: &[Sentence]) {
-        let weight = if self.problems.is_empty() { Weight::Essential } else { Weight::Important };
-        for (topic, _, text) in sentences.iter().map(Topic::of) {
-            self.add(topic, weight, text);
-        }
-    }
+    let rest = format!("{}; result.json lists them all", count_with_noun(unlisted, "more warning"));
+    entries.extend((unlisted > 0).then(|| Label::Warning.entry(rest).only_in_account()));
+    entries
 }
 
 /// Removes the first gap if the objectives are met, because the first line then states it.
@@ -191,14 +180,14 @@ fn without_stated_gap(mut warnings: Vec<RunWarning>, is_met: bool) -> Vec<RunWar
     warnings
 }
 
-/// Converts run warnings to sentences. Warnings of the same kind from several configurations share one sentence.
-fn run_warning_sentences(warnings: &[RunWarning]) -> Vec<Sentence> {
-    let mut sentences = Vec::new();
+/// Converts run warnings to entries. Warnings of the same kind from several configurations share one.
+fn run_warning_entries(warnings: &[RunWarning], weight: Weight) -> Vec<Entry> {
+    let mut entries = Vec::new();
     for (at, warning) in warnings.iter().enumerate() {
-        let is_same_kind = |other: &&RunWarning| other.kind == warning.kind && other.configuration.is_some();
+        let is_same_kind = |other: &&RunWarning| is_same_warning(other, warning) && other.configuration.is_some();
         let Some(first) = &warning.configuration else {
             let label = if warning.is_about_verdict() { Label::Caveat } else { Label::Warning };
-            sentences.push(label.sentence(&warning.text));
+            entries.push(label.entry(&warning.text).weighing(weight));
             continue;
         };
         if warnings[..at].iter().any(|earlier| is_same_kind(&earlier)) {
@@ -215,9 +204,17 @@ fn run_warning_sentences(warnings: &[RunWarning]) -> Vec<Sentence> {
             count => format!(" (likewise in {count} more configurations)"),
         };
         let text = format!("with \"{first}\", {}{likewise}", warning.text);
-        sentences.push(Label::Warning.sentence(text));
+        entries.push(Label::Warning.entry(text).weighing(weight));
     }
-    sentences
+    entries
+}
+
+impl Answer {
+    /// Adds warnings about the runs. They come before those about the input, and after the first problems.
+    fn add_run_warnings(&mut self, warnings: &[RunWarning]) {
+        let weight = if self.screen.problems.is_empty() { Weight::Essential } else { Weight::Important };
+        self.extend(run_warning_entries(warnings, weight));
+    }
 }
 
 impl Report {
@@ -233,30 +230,23 @@ impl Report {
         warnings
     }
 
-    fn run_warning_sentences(&self) -> Vec<Sentence> {
-        let is_met = crate::verdict(self).outcome() == Some(VerdictStatus::Met);
-        run_warning_sentences(&without_stated_gap(self.run_warnings(), is_met))
-    }
-
-    /// Adds the warnings to the run's short answer. The caveats on the verdict are among its explanations.
-    pub(crate) fn add_warnings_to(&self, answer: &mut ShortAnswer) {
-        let mut sentences = self.run_warning_sentences();
-        sentences.retain(|sentence| Label::of(sentence) == Some(Label::Warning));
-        answer.add_run_warnings(&sentences);
-        let shows_single_replicas = self.blast_radius.down.iter().any(|it| it.replicas == 1 && !it.is_brief());
-        let mut warnings = input_warning_texts(&distinct_warnings(&[&self.plan], false), 1);
-        warnings.retain(|(note, _)| {
-            NoteTopic::of(note) != NoteTopic::ScenarioTargets
-                && !(shows_single_replicas && NoteTopic::of(note) == NoteTopic::SingleReplicas)
-        });
-        answer.add_input_warnings(warnings, |note| relevance::is_relevant(note, self));
-    }
-
     /// Returns the warnings that are shown next to a run's verdict. Input warnings are read only from the base plan,
     /// because its notes already include the notes of the variants.
-    pub(crate) fn warning_sentences(&self) -> Vec<Sentence> {
-        let on_input = input_warning_texts(&distinct_warnings(&[&self.plan], false), 1);
-        [self.run_warning_sentences(), input_warning_sentences(&on_input)].concat()
+    pub(crate) fn warning_entries(&self) -> Vec<Entry> {
+        let verdict = crate::verdict(self).outcome();
+        let on_runs = without_stated_gap(self.run_warnings(), verdict == Some(VerdictStatus::Met));
+        let warnings = input_warning_texts(&distinct_warnings(&[&self.plan], false), 1);
+        let topics: Vec<NoteTopic<'_>> = warnings.iter().map(|(note, _)| NoteTopic::of(note)).collect();
+        let is_missed = verdict == Some(VerdictStatus::Missed);
+        let on_input = input_warning_entries(warnings, is_missed, |note| relevance::is_relevant(note, self));
+        // The first screen already has the targets, and its table the single replicas.
+        let shows_single_replicas = self.blast_radius.down.iter().any(|it| it.replicas == 1 && !it.is_brief());
+        let on_input = on_input.into_iter().enumerate().map(|(at, entry)| match topics.get(at) {
+            Some(NoteTopic::ScenarioTargets) => entry.only_in_account(),
+            Some(NoteTopic::SingleReplicas) if shows_single_replicas => entry.only_in_account(),
+            _ => entry,
+        });
+        run_warning_entries(&on_runs, Weight::Essential).into_iter().chain(on_input).collect()
     }
 }
 
@@ -268,11 +258,11 @@ impl StudyResult {
         self.extend_scope(|scope| scope.add_plans(plans));
         let warnings = distinct_warnings(plans, true);
         let texts = input_warning_texts(&warnings, plans.len());
-        self.edit_with_answer(|result, answer| {
-            result.sentences.extend(input_warning_sentences(&texts));
-            let names_outages = answer.remarks.iter().any(|it| matches!(it.topic, Topic::Down | Topic::Left));
-            answer
-                .add_input_warnings(texts, |note| !(names_outages && NoteTopic::of(note) == NoteTopic::SingleReplicas));
+        self.edit_answer(|answer| {
+            let is_missed = answer.screen.verdict == Some(VerdictStatus::Missed);
+            let names_outages = answer.screen.remarks.iter().any(|it| matches!(it.topic, Topic::Down | Topic::Left));
+            let plays_a_part = |note: &Note| !(names_outages && NoteTopic::of(note) == NoteTopic::SingleReplicas);
+            answer.extend(input_warning_entries(texts, is_missed, plays_a_part));
         });
         self.add_json_warnings(warnings.iter().map(input_warning_json));
         self
@@ -284,11 +274,7 @@ impl StudyResult {
     pub fn with_run_warnings(mut self, warnings: &[RunWarning]) -> StudyResult {
         let was_met = self.verdict == Some(VerdictStatus::Met);
         self.extend_scope(|scope| scope.add_runs(warnings));
-        let sentences = run_warning_sentences(&without_stated_gap(warnings.to_vec(), was_met));
-        self.edit_with_answer(|result, answer| {
-            answer.add_run_warnings(&sentences);
-            result.sentences.extend(sentences);
-        });
+        self.edit_answer(|answer| answer.add_run_warnings(&without_stated_gap(warnings.to_vec(), was_met)));
         self.add_json_warnings(warnings.iter().map(run_warning_json));
         self
     }
@@ -300,11 +286,11 @@ impl StudyResult {
         let warning = Vec::from_iter(fit.warning());
         let is_warning = |sentence: &Sentence| sentence.label == Some(Label::Warning.name());
         let first = self.sentences.iter().position(is_warning).unwrap_or(self.sentences.len());
-        self.edit_with_answer(|result, answer| {
-            let later = std::mem::take(&mut answer.remarks);
-            answer.add_run_warnings(&run_warning_sentences(&warning));
-            answer.remarks.extend(later);
-            result.sentences.splice(first..first, run_warning_sentences(&warning));
+        self.edit_answer(|answer| {
+            let (sentences, remarks) = (answer.account.split_off(first), std::mem::take(&mut answer.screen.remarks));
+            answer.add_run_warnings(&warning);
+            answer.account.extend(sentences);
+            answer.screen.remarks.extend(remarks);
         });
         self.add_json_warnings(warning.iter().map(run_warning_json));
         self

@@ -7,7 +7,7 @@ use crate::arguments::{Compare, Format};
 use crate::exit::{Completion, Failure};
 use crate::signals::Signals;
 use crate::{output, shell, terminal};
-use reports::internal::answer::{Topic, Weight};
+use reports::internal::answer::{Entry, Topic, Weight};
 use reports::{RunResults, StudyResult, Style};
 use sim_eks::Plan;
 use sim_eks::plan::Variant;
@@ -58,14 +58,15 @@ pub fn compare(arguments: &Compare) -> Result<Completion, Failure> {
     {
         let mut result = base.compared();
         result.details.splice(..0, arguments.pairs.then(|| reports::pairs(&base)));
-        result.edit_with_answer(|result, answer| {
-            for (name, all) in names[1..].iter().zip(&differences) {
-                result.notes.push(format!("{name}: {}", all.join("; ")));
-                if !all.is_empty() {
-                    answer.add(Topic::Change, Weight::Important, format!("{name}: {}", all.join("; ")));
-                }
-            }
-        });
+        for (name, all) in names[1..].iter().zip(&differences) {
+            let text = format!("{name}: {}", all.join("; "));
+            result.edit_answer(|answer| {
+                answer.extend((!all.is_empty()).then(|| Entry::context(Topic::Change, Weight::Important, &text)))
+            });
+            result.notes.push(text);
+        }
+        // Stored runs name no input that a next command could read.
+        result.edit_answer(|answer| answer.screen.next_steps.clear());
         return print_comparison(result, arguments);
     }
     let style = Style { colour: terminal::stdout_has_color(), width: terminal::width() };

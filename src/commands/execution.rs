@@ -9,6 +9,7 @@ use crate::signals::Signals;
 use crate::{output, shell, terminal};
 use ekssim::studies::{FitCheck, StudyDefinition, StudyResult};
 use ekssim::{Header, PROGRAM, PlannedRuns, RunOptions, Shard, Store};
+use reports::internal::answer::Answer;
 use sim_eks::Model;
 use sim_eks::quantity::counted;
 use sim_study::StudyError;
@@ -84,9 +85,11 @@ pub(super) fn execute_custom_study(
         .run_all(Duration::ZERO, |options| fit.add_to(compute_result(options, &execution.progress)?, options))?;
     let arguments = execution.result_arguments();
     let mut result = StudyResult { command: shell::reproduction_command(&arguments), ..result };
-    result.edit_with_answer(|result, answer| {
-        answer.next_command = next_step::after_study((result, answer), &common.inputs, request, &arguments);
-        next_step::describe_input(answer, request.sides, &common.inputs, &execution.study_hash);
+    result.edit_answer(|Answer { screen, .. }| {
+        let steps = std::mem::take(&mut screen.next_steps);
+        screen.next_command =
+            steps.iter().find_map(|step| next_step::command(step, &common.inputs, request, &arguments));
+        next_step::describe_input(screen, request.sides, &common.inputs, &execution.study_hash);
     });
     let digest =
         sim_kernel::Digest::of_bytes(format!("{} {}", execution.study_hash, result.command).as_bytes()).to_string();

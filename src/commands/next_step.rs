@@ -4,8 +4,8 @@ use super::run::{format_command, format_run_command};
 use crate::arguments::{Inputs, Run};
 use crate::shell;
 use ekssim::{RunOptions, StoppingRule};
-use reports::internal::answer::{ShortAnswer, Topic};
-use reports::{Report, StudyResult, VerdictStatus};
+use reports::internal::answer::{NextStep, ShortAnswer};
+use reports::{Report, VerdictStatus};
 use std::path::{Component, Path, PathBuf};
 
 /// The directory that a suggested `--patch` writes to.
@@ -61,55 +61,29 @@ pub(super) fn after_run(report: &Report, arguments: &Run, has_own_workloads: boo
     Some(if seed == RunOptions::default().seed { command } else { format!("{command} --seed {seed}") })
 }
 
-/// Returns the command that follows a study. `arguments` are those that determine its result.
-pub(super) fn after_study(
-    (result, answer): (&StudyResult, &ShortAnswer),
-    inputs: &Inputs,
-    request: Request<'_>,
-    arguments: &[String],
-) -> Option<String> {
-    let verdict = answer.verdict;
-    let has_changes = result.named.get("remedies").and_then(|all| all.as_array()).is_some_and(|all| !all.is_empty());
-    let skips_fixes = arguments.iter().any(|word| word == "--no-fixes") && verdict == Some(VerdictStatus::Missed);
+/// Returns the command for a step that a study suggests, if that step is possible. `arguments` are those that determine
+/// the study's result.
+pub(super) fn command(step: &NextStep, inputs: &Inputs, request: Request<'_>, arguments: &[String]) -> Option<String> {
+    let has_option = |flags: &[&str]| arguments.iter().any(|word| flags.iter().any(|flag| word.starts_with(flag)));
     // `run` and `advise` lack these options, so they would simulate today's load.
-    let grows = arguments.iter().any(|word| ["--traffic-grows", "--load"].iter().any(|flag| word.starts_with(flag)));
-    let missed = result.rows.iter().find(|row| row.outcome == Some(VerdictStatus::Missed));
-    let has_outage = answer.remarks.iter().any(|remark| remark.topic == Topic::Down);
-    match (result.study.as_str(), request) {
-        (_, Request { patch: Some(folder), .. }) if has_changes => {
-            Some(shell::join_quoted(["cat", &folder.join("README.md").to_string_lossy()]))
-        }
+    let scenario = request.scenario.filter(|_| !has_option(&["--traffic-grows", "--load"]));
+    let with = |sets: &[String]| Inputs { sets: [&inputs.sets[..], sets].concat(), ..inputs.clone() };
+    match step {
+        NextStep::ReadPatch => Some(shell::join_quoted(["cat", &request.patch?.join("README.md").to_string_lossy()])),
         // Standard input is used up, and `--accept-all` has written a file that the next command needs.
-        _ if inputs.input_files.reads_stdin() || arguments.iter().any(|word| word.starts_with("--accept-all")) => None,
-        ("audit" | "advise", Request { patch: None, .. }) if (has_changes || skips_fixes) && can_patch(inputs) => {
+        _ if inputs.input_files.reads_stdin() || has_option(&["--accept-all"]) => None,
+        NextStep::WritePatch => (request.patch.is_none() && can_patch(inputs)).then(|| {
             let kept: Vec<String> = arguments.iter().filter(|word| *word != "--no-fixes").cloned().collect();
-            Some(format!("{} --patch {PATCH_DIR}", shell::reproduction_command(&kept)))
+            format!("{} --patch {PATCH_DIR}", shell::reproduction_command(&kept))
+        }),
+        NextStep::Run(sets) => {
+            Some(format_run_command(scenario.filter(|_| sets.len() <= ADDED_SETS_MAX)?, &with(sets)))
         }
-        ("audit", _) if verdict == Some(VerdictStatus::Met) => Some(format_command(&["headroom"], inputs)),
-        ("audit", _) if verdict == Some(VerdictStatus::Open) => Some(format_command(&["check"], inputs)),
-        ("advise", Request { scenario: Some(scenario), .. }) if has_changes => {
-            let changes = result.named.get("remedies")?.as_array()?.iter();
-            run_with(scenario, inputs, changes.filter_map(|change| change["set"].as_array()).flatten())
-        }
-        ("size", _) if grows => None,
-        ("size", Request { scenario: Some(scenario), .. }) if verdict == Some(VerdictStatus::Met) && !has_outage => {
-            run_with(scenario, inputs, result.named.get("best")?["set"].as_array()?.iter())
-        }
-        ("size", Request { scenario: Some(scenario), .. }) if missed.is_some() || has_outage => {
-            Some(advise(scenario, inputs))
-        }
-        ("compare", Request { scenario: Some(scenario), .. }) if missed.is_some() && missed == result.rows.first() => {
-            Some(advise(scenario, inputs))
-        }
-        ("sweep", Request { scenario: Some(scenario), .. }) => {
-            let settings = missed?.settings.iter().map(|(path, value)| format!("{path}={value}"));
-            Some(advise(
-                scenario,
-                &Inputs { sets: inputs.sets.iter().cloned().chain(settings).collect(), ..inputs.clone() },
-            ))
-        }
-        ("advise" | "availability", _) if result.named.get("scope")?["uses_examples"] == false => audit(inputs),
-        _ => answer.next_command.clone(),
+        NextStep::Advise(sets) => Some(advise(scenario?, &with(sets))),
+        NextStep::Audit => audit(inputs),
+        NextStep::Headroom => Some(format_command(&["headroom"], inputs)),
+        NextStep::Check => Some(format_command(&["check"], inputs)),
+        NextStep::Command(command) => Some(command.clone()),
     }
 }
 
@@ -133,11 +107,4 @@ fn audit(inputs: &Inputs) -> Option<String> {
     let own = Inputs { additions: Default::default(), ..inputs.clone() };
     let is_plain = own.all_overrides().is_empty() && own.pods.is_none() && !own.input_files.filenames.is_empty();
     is_plain.then(|| format_command(&["audit"], &own))
-}
-
-/// Returns the command that runs the scenario with further settings, unless they are too many.
-fn run_with<'v>(scenario: &str, inputs: &Inputs, sets: impl Iterator<Item = &'v serde_json::Value>) -> Option<String> {
-    let added: Vec<String> = sets.filter_map(|set| Some(set.as_str()?.to_owned())).collect();
-    let changed = Inputs { sets: [&inputs.sets[..], &added].concat(), ..inputs.clone() };
-    (added.len() <= ADDED_SETS_MAX).then(|| format_run_command(scenario, &changed))
 }

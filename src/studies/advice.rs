@@ -18,7 +18,6 @@
 
 mod acceptance;
 mod advisor;
-mod answer;
 mod follow_up;
 mod goals;
 mod hypotheses;

@@ -9,7 +9,7 @@ use super::{Remedy, Source, StudyDefinition};
 use crate::trial::{Task, Trial};
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use reports::chart::{Diagram, Grid, Tile};
-use reports::{Cell, Column, Detail, Row, RunWarning, Sentence, StudyResult, judge_all};
+use reports::{Cell, Column, Detail, Row, RunWarning, StudyResult, judge_all};
 use scenarios::{BuiltIn, InputErrors, Suite};
 use serde_json::{Value, json};
 use sim_eks::internal::NoteTopic;
@@ -162,55 +162,6 @@ impl<'s> Benchmark<'s> {
         };
         Detail { heading: heading.to_owned(), columns: columns.to_vec(), rows: self.rows(cases, |case| &case.latency) }
     }
-
-    /// Returns the summary: one sentence with the overall result, then sentences that list the scenarios in which the
-    /// architectures differ or miss an objective.
-    fn summary_sentences(&self, rows: &[Row]) -> Vec<Sentence> {
-        let has = |row: &Row, outcome| row.cells.iter().any(|cell| cell.outcome == Some(outcome));
-        let list_scenarios = |label: &str, holds: &dyn Fn(&Row) -> bool| {
-            let names: Vec<&str> = rows.iter().filter(|row| holds(row)).map(|row| &*row.name).collect();
-            (!names.is_empty()).then(|| Sentence::answer(None, format!("{label} when: {}", names.join("; "))))
-        };
-        let all = if self.architecture_names.len() == 1 { "It misses" } else { "All of them miss" };
-        let is_undecided = |row: &Row| has(row, VerdictStatus::Open) || has(row, VerdictStatus::Unknown);
-        let applies_to_all = |row: &Row| row.cells.iter().all(|cell| cell.outcome.is_some());
-        let only_misses =
-            |row: &Row| has(row, VerdictStatus::Missed) && !has(row, VerdictStatus::Met) && !is_undecided(row);
-        let differs = |row: &Row| has(row, VerdictStatus::Missed) && has(row, VerdictStatus::Met);
-        let missed = rows.iter().filter(|row| has(row, VerdictStatus::Missed)).count();
-        let differing = rows.iter().filter(|row| differs(row)).count();
-        let sentences = [
-            Some(Sentence::answer(None, self.headline(rows.len(), missed, differing))),
-            list_scenarios("They differ", &differs),
-            list_scenarios(all, &|row| only_misses(row) && applies_to_all(row)),
-            list_scenarios("All that the scenario applies to miss", &|row| only_misses(row) && !applies_to_all(row)),
-            list_scenarios("Some miss and the others are inconclusive", &|row| {
-                has(row, VerdictStatus::Missed) && !has(row, VerdictStatus::Met) && is_undecided(row)
-            }),
-            list_scenarios("Some results are inconclusive", &|row| {
-                is_undecided(row) && !has(row, VerdictStatus::Missed)
-            }),
-        ];
-        sentences.into_iter().flatten().collect()
-    }
-
-    /// Returns the first sentence of the summary. `missed` is the number of scenarios in which some architecture misses
-    /// an objective. `differing` is the number of scenarios in which one architecture misses an objective and another
-    /// meets all objectives.
-    fn headline(&self, scenarios: usize, missed: usize, differing: usize) -> String {
-        let all = counted(scenarios, "scenario");
-        match (&self.architecture_names[..], missed, differing) {
-            ([name], 0, _) => format!("{name} misses no objective in {all}"),
-            ([name], ..) => format!("{name} misses an objective in {missed} of {all}"),
-            (_, 0, _) => format!("No architecture misses an objective in {all}"),
-            (_, _, 0) => {
-                format!("Objectives are missed in {missed} of {all}, and no architecture is shown to avoid that")
-            }
-            _ => format!(
-                "Objectives are missed in {missed} of {all}, and the choice of architecture decides {differing} of them"
-            ),
-        }
-    }
 }
 
 impl StudyDefinition for Benchmark<'_> {
@@ -223,7 +174,6 @@ impl StudyDefinition for Benchmark<'_> {
         let cases = self.run_cases(&Runner::new(study)?, &mut warnings)?;
         let Suite { number, questions, legend, .. } = self.suite;
         let mut rows = self.rows(&cases, |case| &case.verdict);
-        let sentences = self.summary_sentences(&rows);
         let prices = cases.iter().take(self.architecture_names.len()).map(|case| case.monthly_cost.clone());
         rows.push(row("a month", prices.collect()));
         let columns: Vec<Column> = self.architecture_names.iter().map(|name| Column::new(name, name)).collect();
@@ -239,7 +189,6 @@ impl StudyDefinition for Benchmark<'_> {
             |scenario: &BuiltIn| row(scenario.title, vec![Cell::words(scenario.question), Cell::words(scenario.name)]);
         let result = StudyResult {
             title,
-            sentences,
             named: [("suite".to_owned(), json!(number)), ("not_exposed".to_owned(), json!(self.cases_without_fault()))]
                 .into(),
             heading: "when …".to_owned(),
@@ -268,8 +217,8 @@ impl StudyDefinition for Benchmark<'_> {
         if self.suite.number == Suite::third().number {
             plans.iter_mut().for_each(|plan| plan.notes.retain(|note| NoteTopic::of(note) != NoteTopic::ExampleInput));
         }
-        let short = answer::build(&result);
-        Ok(result.with_short_answer(short).with_run_warnings(&warnings).with_warnings(&Vec::from_iter(&plans)))
+        let answer = answer::build(&result);
+        Ok(result.with_answer(answer).with_run_warnings(&warnings).with_warnings(&Vec::from_iter(&plans)))
     }
 }
 
@@ -331,39 +280,4 @@ fn deciding_objective_cell(plan: &Plan, trial: &Trial) -> Cell {
     let row = trial.table_row(plan, &[]);
     let deciding = row.cells.iter().find(|cell| cell.outcome == trial.verdict).cloned().unwrap_or_default();
     Cell { why: row.why.filter(|_| trial.verdict == Some(VerdictStatus::Missed)), ..deciding }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn inconclusive_result_is_summarized_as_neither_missed_nor_met() {
-        use VerdictStatus::{Met, Missed, Open};
-        let names = vec!["one".to_owned(), "other".to_owned()];
-        let benchmark = Benchmark { suite: Suite::first(), architecture_names: names, cases: Vec::new() };
-        let sentences = |outcomes: [Option<VerdictStatus>; 2]| {
-            let cells = outcomes.map(|outcome| Cell { outcome, ..Cell::default() }).into();
-            let row = Row { name: "x".to_owned(), cells, ..Row::default() };
-            benchmark.summary_sentences(&[row]).into_iter().map(|sentence| sentence.text).collect::<Vec<_>>()
-        };
-        let missed = "Objectives are missed in 1 of 1 scenario, and no architecture is shown to avoid that";
-        assert_eq!(sentences([Some(Missed), Some(Missed)]), [missed, "All of them miss when: x"]);
-        assert_eq!(
-            sentences([Some(Missed), Some(Open)]),
-            [missed, "Some miss and the others are inconclusive when: x"]
-        );
-        assert_eq!(sentences([Some(Missed), None]), [missed, "All that the scenario applies to miss when: x"]);
-        assert_eq!(
-            sentences([Some(Missed), Some(Met)]),
-            [
-                "Objectives are missed in 1 of 1 scenario, and the choice of architecture decides 1 of them",
-                "They differ when: x"
-            ]
-        );
-        assert_eq!(
-            sentences([Some(Met), Some(Open)]),
-            ["No architecture misses an objective in 1 scenario", "Some results are inconclusive when: x"]
-        );
-    }
 }

@@ -9,6 +9,7 @@ use super::plan_study::PlanStudy;
 use super::runner::Runner;
 use crate::trial::{MultipleTestCorrection, Task};
 use crate::{PlannedRuns, RunOptions};
+use reports::internal::answer::NextStep;
 use reports::{Cell, Column, Row, RunWarning, StudyResult};
 use sim_eks::{Model, Plan};
 use sim_kernel::internal::SortedSet;
@@ -78,10 +79,15 @@ impl PlanStudy for Sweep {
             point.warnings.iter().map(|warning| warning.clone().in_configuration(&point.row.name)).collect()
         };
         let warnings: Vec<RunWarning> = points.iter().flat_map(labeled_warnings).collect();
+        let mut answer = verdict_changes::answer(&all_series, &columns);
+        if let Some(missed) = points.iter().find(|point| point.row.outcome == Some(reports::VerdictStatus::Missed)) {
+            answer.suggest(NextStep::Advise(
+                missed.row.settings.iter().map(|(path, value)| format!("{path}={value}")).collect(),
+            ));
+        }
         let mut result = StudyResult {
             title: self.title.clone(),
             heading: self.title.clone(),
-            sentences: verdict_changes::summary_sentences(&all_series, &columns),
             named: [("cliffs".to_owned(), verdict_changes::to_json(&all_series))].into(),
             pictures: charts::charts(&all_series, &columns, objectives),
             columns,
@@ -96,7 +102,7 @@ impl PlanStudy for Sweep {
         if models.iter().any(|model| model.judges_every_zone()) {
             result.notes.push("Each row shows the results for its worst zone.".to_owned());
         }
-        Ok(result.with_run_warnings(&warnings))
+        Ok(result.with_answer_and_tables(answer, 1).with_run_warnings(&warnings))
     }
 }
 

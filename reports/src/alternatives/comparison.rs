@@ -1,7 +1,9 @@
 //! Builds the result of `ekssim compare`, which lists every metric that differs, the largest differences first.
 
 use super::{columns, metric_comparison_cells, row_with_differences};
-use crate::study_result::{Cell, Column, Detail, Row, Sentence, StudyResult};
+use crate::short_answer::{Answer, NextStep};
+use crate::study_result::label::Label;
+use crate::study_result::{Cell, Column, Detail, Row, StudyResult};
 use crate::{Report, RunResults, RunWarning, VerdictStatus, variants};
 use sim_kernel::internal::CompactSort;
 use sim_study::{Unit, paired_among};
@@ -24,8 +26,8 @@ impl Report {
         order.compact_sort_by(|a, b| distance_of(*b).total_cmp(&distance_of(*a)));
         let mut result = StudyResult { study: "compare".to_owned(), ..self.choices(&order) };
         let others = other_metrics_table(self, &order);
-        result.sentences = conclusion_sentences(&result.rows, &others);
-        result.sentences.extend(self.service_outage_sentences());
+        let mut answer = conclude(&result.rows, &others);
+        answer.extend(self.service_outage_sentences());
         result.notes.extend(self.worst_zone().map(|_| "Each row shows the results for its worst zone.".to_owned()));
         let minor = others.rows.iter().filter(|row| row.is_minor);
         let minor: Vec<&str> =
@@ -34,6 +36,9 @@ impl Report {
             result.notes.insert(0, format!("These metrics differ too (see report.html): {}.", minor.join(", ")));
         }
         result.details.push(others);
+        // If the runs have no objectives in common, only the second table shows how they differ.
+        let tables = if answer.screen.verdict.is_none() { 2 } else { 1 };
+        let result = result.with_answer_and_tables(answer, tables);
         result.with_run_warnings(&self.run_warnings_by_row()).with_warnings(&self.base_and_variant_plans())
     }
 
@@ -66,32 +71,36 @@ pub fn pairs(results: &RunResults) -> Detail {
     Detail { heading: "each against each".to_owned(), columns: columns(objectives, &[]), rows }
 }
 
-fn conclusion_sentences(rows: &[Row], others: &Detail) -> Vec<Sentence> {
+fn conclude(rows: &[Row], others: &Detail) -> Answer {
     let Some((base, verdict)) = rows.first().and_then(|row| Some((row, row.outcome?))) else {
         let largest = others.rows.first().map(|row| format!("the largest difference is in {}", row.name));
-        return vec![Sentence::answer(None, largest.unwrap_or_else(|| "no difference found".to_owned()))];
+        return Answer::new(None, largest.unwrap_or_else(|| "no difference found".to_owned()));
     };
     let usd = |row: &Row| row.cells.last().and_then(|cell| cell.value).unwrap_or(0.0).round();
     let passing_rows: Vec<&Row> = rows.iter().filter(|row| row.outcome == Some(VerdictStatus::Met)).collect();
-    let first = match passing_rows.iter().min_by(|a, b| usd(a).total_cmp(&usd(b))) {
+    let mut answer = match passing_rows.iter().min_by(|a, b| usd(a).total_cmp(&usd(b))) {
         Some(best) => {
             let qualifier = match passing_rows.len() {
                 1 => format!("the only one of {} alternatives that is shown to meet", rows.len()),
                 count => format!("the cheapest of {count} alternatives that meet"),
             };
             let price = Cell::usd(usd(best)).text;
-            Sentence::answer(
+            Answer::new(
                 Some(VerdictStatus::Met),
                 format!("{}, at {price} a month, is {qualifier} every objective", best.name),
             )
         }
-        None => Sentence::answer(
+        None => Answer::new(
             Some(verdict),
             format!("none of the {} alternatives is shown to meet every objective", rows.len()),
         ),
     };
     let why = base.why.as_ref().filter(|_| verdict == VerdictStatus::Missed);
-    std::iter::once(first).chain(why.map(|why| Sentence::why(format!("\"{}\" misses: {why}", base.name)))).collect()
+    answer.extend(why.map(|why| Label::Why.entry(format!("\"{}\" misses: {why}", base.name))));
+    if verdict == VerdictStatus::Missed {
+        answer.suggest(NextStep::Advise(Vec::new()));
+    }
+    answer
 }
 
 /// Returns a table of the metrics that differ between configurations and have no objective. Metrics that the run

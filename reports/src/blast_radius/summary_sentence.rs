@@ -3,6 +3,7 @@
 
 use super::table::format_outage_duration;
 use super::{BlastRadius, DownService};
+use crate::short_answer::Entry;
 use crate::study_result::label::Label;
 use crate::summary::count_with_noun;
 use crate::{Report, Sentence, VariantFindings};
@@ -21,6 +22,10 @@ impl BlastRadius {
 
     /// Returns a sentence on the services that go down completely; `None` if none does.
     pub fn sentence(&self) -> Option<Sentence> {
+        self.entry()?.sentence()
+    }
+
+    pub(crate) fn entry(&self) -> Option<Entry> {
         let (never, down): (Vec<&DownService>, Vec<_>) = self.down.iter().partition(|service| service.never_served);
         let (brief, down): (Vec<&DownService>, Vec<_>) = down.into_iter().partition(|service| service.is_brief());
         let mut clauses = Vec::new();
@@ -45,14 +50,14 @@ impl BlastRadius {
             let names = short_list(never.iter().map(|service| &service.name), LISTED_NAMES_MAX, ListStyle::Commas);
             clauses.push(format!("{names} {verb} not running even before the fault"));
         }
-        (!clauses.is_empty()).then(|| Label::ServicesDown.sentence(clauses.join("; ")))
+        (!clauses.is_empty()).then(|| Label::ServicesDown.entry(clauses.join("; ")))
     }
 }
 
 impl Report {
     /// Returns up to two sentences. The first names the services that go down in the unmodified scenario. The second
     /// covers the variants in which a different set of services goes down.
-    pub(crate) fn service_outage_sentences(&self) -> Vec<Sentence> {
+    pub(crate) fn service_outage_sentences(&self) -> Vec<Entry> {
         let names = |radius: &BlastRadius| -> BTreeSet<String> {
             radius.down.iter().filter(|service| !service.is_brief()).map(|service| service.name.clone()).collect()
         };
@@ -78,8 +83,8 @@ impl Report {
             let variants = short_list(names, LISTED_NAMES_MAX, ListStyle::And);
             clauses.push(format!("with {variants}, no service goes down{limit}"));
         }
-        let variant_sentence = (!clauses.is_empty()).then(|| Label::ServicesDown.sentence(clauses.join("; ")));
-        let base_sentence = self.blast_radius.sentence().filter(|_| self.blast_radius.limits.is_none());
+        let variant_sentence = (!clauses.is_empty()).then(|| Label::ServicesDown.entry(clauses.join("; ")));
+        let base_sentence = self.blast_radius.entry().filter(|_| self.blast_radius.limits.is_none());
         base_sentence.into_iter().chain(variant_sentence).collect()
     }
 }

@@ -5,8 +5,9 @@ use super::format_estimate;
 use crate::diagnosis::Subject;
 use crate::diagnosis::dependencies::split_outage_by_cause;
 use crate::numbers::show;
+use crate::short_answer::Entry;
 use crate::study_result::label::Label;
-use crate::{Report, Sentence, VerdictStatus, summary};
+use crate::{Report, VerdictStatus, summary};
 use sim_eks::objects::Dependency;
 use sim_eks::plan::ZoneId;
 use sim_eks::record::{DEPENDENCY_DOWNTIME, is_about_requests};
@@ -22,7 +23,7 @@ const LISTED_NAMES_MAX: usize = 3;
 ///
 /// `blamed` is the object that is the main cause of the verdict. If that object is a dependency and an objective covers
 /// it, the first sentence omits it, because the explanation of the verdict already names it.
-pub(super) fn dependency_outage_sentences(report: &Report, blamed: Option<&Subject>) -> Vec<Sentence> {
+pub(super) fn dependency_outage_sentences(report: &Report, blamed: Option<&Subject>) -> Vec<Entry> {
     let (mut down, mut unaffected): (Vec<_>, Vec<_>) = (report.objects().dependencies.iter().enumerate())
         .filter_map(|(index, dependency)| {
             Some((
@@ -67,10 +68,10 @@ pub(super) fn dependency_outage_sentences(report: &Report, blamed: Option<&Subje
     sentences
 }
 
-fn dependency_note_or_caveat(report: &Report, is_covered: bool, text: String) -> Sentence {
+fn dependency_note_or_caveat(report: &Report, is_covered: bool, text: String) -> Entry {
     match is_covered || report.plan.objectives.is_empty() {
-        true => Label::Dependency.sentence(text),
-        false => Sentence { outcome: Some(VerdictStatus::Open), ..Label::Caveat.sentence(text) },
+        true => Label::Dependency.entry(text),
+        false => Label::Caveat.entry(text).stating(Some(VerdictStatus::Open)),
     }
 }
 

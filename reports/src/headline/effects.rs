@@ -4,9 +4,10 @@
 use super::{clause, explanation, format_estimate, metric_display_name, run_explaining_verdict};
 use crate::numbers::without_interval;
 use crate::sentence_format;
+use crate::short_answer::Entry;
 use crate::study_result::label::Label;
 use crate::variants::survivor_bias;
-use crate::{Report, Sentence, VariantFindings, Verdict, VerdictStatus, summary};
+use crate::{Report, VariantFindings, Verdict, VerdictStatus, summary};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::{Change, ChaosFault as Fault, StorageChange};
 use sim_eks::record::{DEPENDENCY_DOWNTIME, EventKind, is_about_dependencies};
@@ -50,11 +51,11 @@ const STEADY_STATE_METRICS: &[&str] =
     &["api.availability", "slo.mutating", "pods.start.p99", "pods.pending.end", "cost.month.total"];
 
 /// Returns the sentences about effects that the verdict does not mention, followed by one sentence for each variant.
-pub(super) fn effect_and_variant_sentences(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
+pub(super) fn effect_and_variant_sentences(report: &Report, verdict: &Verdict) -> Vec<Entry> {
     let deciding = verdict.deciding();
     let reported = deciding.iter().take(if verdict.missed { usize::MAX } else { 1 });
     let reported: Vec<&str> = reported.map(|judgement| judgement.objective.measure.as_str()).collect();
-    let effects = describe_effects(report, &reported).map(|text| Label::Effects.sentence(text));
+    let effects = describe_effects(report, &reported).map(|text| Label::Effects.entry(text));
     effects
         .into_iter()
         .chain(operation_outcome_sentence(report))
@@ -64,8 +65,8 @@ pub(super) fn effect_and_variant_sentences(report: &Report, verdict: &Verdict) -
 
 /// Returns the sentences of a run without objectives: the effects of its faults and changes, the cause of the first
 /// effect, and a sentence for each variant.
-pub(super) fn sentences_without_objectives(report: &Report) -> Vec<Sentence> {
-    let effects = describe_effects(report, &[]).map(|text| Label::Effects.sentence(text));
+pub(super) fn sentences_without_objectives(report: &Report) -> Vec<Entry> {
+    let effects = describe_effects(report, &[]).map(|text| Label::Effects.entry(text));
     let reasons = effect_estimates(report)
         .first()
         .map(|first| explanation::metric_diagnosis_sentences(report, &first.name))
@@ -112,7 +113,7 @@ pub(crate) fn client_of_outage_metric(metric: &str) -> Option<&str> {
 
 /// Describes how long-running processes, such as updates, ended. The events come from the run whose timeline the
 /// summary shows.
-fn operation_outcome_sentence(report: &Report) -> Option<Sentence> {
+fn operation_outcome_sentence(report: &Report) -> Option<Entry> {
     let (record, _) = run_explaining_verdict(report)?;
     let mut endings: Vec<_> = record.timeline.iter().filter(|event| event.is_any(OPERATION_END_EVENTS)).collect();
     if endings.iter().any(|event| event.is(EventKind::EndpointClosed)) {
@@ -126,7 +127,7 @@ fn operation_outcome_sentence(report: &Report) -> Option<Sentence> {
         .take(LISTED_OUTCOMES_MAX)
         .map(|event| format!("at {}: {}", summary::format_clock_time(event.first), event.text))
         .collect();
-    (!descriptions.is_empty()).then(|| Label::Outcome.sentence(format!("in one run, {}", descriptions.join(". Then "))))
+    (!descriptions.is_empty()).then(|| Label::Outcome.entry(format!("in one run, {}", descriptions.join(". Then "))))
 }
 
 /// Returns the estimates of the metrics that show the effects of the plan's faults and changes. Metrics that kept their
@@ -238,7 +239,7 @@ fn metrics_for_change(change: &Change) -> &'static [&'static str] {
 }
 
 /// Describes whether a variant meets the plan's objectives, how it differs from the base plan, and what it costs.
-fn variant_sentence(report: &Report, variant: &VariantFindings, reported: &[&str]) -> Sentence {
+fn variant_sentence(report: &Report, variant: &VariantFindings, reported: &[&str]) -> Entry {
     let objectives = &report.plan.objectives;
     let verdict = Verdict::evaluate(objectives, &variant.findings);
     let missed: Vec<&Objective> = verdict
@@ -302,8 +303,7 @@ fn variant_sentence(report: &Report, variant: &VariantFindings, reported: &[&str
         .filter(|usd| usd.abs() >= 0.5)
         .map_or_else(String::new, |usd| format!(", {}", crate::Fix::price(usd)));
     let first = format!("\"{}\" {verdict_text}{price}", variant.name);
-    Label::Variant
-        .sentence(sentence_format::join_as_sentences(std::iter::once(first).chain(values)).unwrap_or_default())
+    Label::Variant.entry(sentence_format::join_as_sentences(std::iter::once(first).chain(values)).unwrap_or_default())
 }
 
 /// Describes how a metric differs between a variant and the base plan. Returns `None` unless the difference is

@@ -3,9 +3,10 @@
 use super::format_result_with_target;
 use crate::diagnosis::{Diagnosis, Subject, baseline};
 use crate::numbers::show;
+use crate::short_answer::Entry;
 use crate::study_result::label::Label;
 use crate::verdict::limits::{is_limit, judged_metric};
-use crate::{Judgement, Report, Sentence, Verdict, VerdictStatus, summary};
+use crate::{Judgement, Report, Verdict, VerdictStatus, summary};
 use serde_json::Value;
 use sim_eks::Record;
 use sim_eks::record::{LimitStatus, SERVICES_OVER_LIMIT};
@@ -81,19 +82,19 @@ impl Report {
 }
 
 /// Returns the `why` and `stages` sentences for a metric that has no objective.
-pub(super) fn metric_diagnosis_sentences(report: &Report, metric: &str) -> Vec<Sentence> {
+pub(super) fn metric_diagnosis_sentences(report: &Report, metric: &str) -> Vec<Entry> {
     let (Some(diagnosis), estimate) =
         (report.diagnosis(metric), summary::find_estimate(&report.findings.total, metric))
     else {
         return Vec::new();
     };
-    let stages = diagnosis.stages_in_words(estimate).map(|text| Label::Stages.sentence(text));
-    diagnosis.sentence(estimate).map(Sentence::why).into_iter().chain(stages).collect()
+    let stages = diagnosis.stages_in_words(estimate).map(|text| Label::Stages.entry(text));
+    diagnosis.sentence(estimate).map(|text| Label::Why.entry(text)).into_iter().chain(stages).collect()
 }
 
 /// Returns the `why` and `stages` sentences for the first objective in `deciding`. Each further missed objective gets
 /// an `also missed` sentence.
-pub(super) fn objective_diagnosis_sentences(report: &Report, deciding: &[&Judgement]) -> Vec<Sentence> {
+pub(super) fn objective_diagnosis_sentences(report: &Report, deciding: &[&Judgement]) -> Vec<Entry> {
     let Some((first, others)) = deciding.split_first() else { return Vec::new() };
     let why = match (report.why(&first.objective), describe_margin(first)) {
         (Some(why), Some(margin)) => Some(format!("{why}. {margin}")),
@@ -102,8 +103,11 @@ pub(super) fn objective_diagnosis_sentences(report: &Report, deciding: &[&Judgem
     let estimate = report.judged_estimate(&first.objective.measure);
     let diagnosis = report.diagnosis_of_objective(&first.objective).filter(|_| !is_limit(&first.objective));
     let stages = diagnosis.and_then(|diagnosis| diagnosis.stages_in_words(estimate));
-    let mut sentences: Vec<Sentence> =
-        why.map(Sentence::why).into_iter().chain(stages.map(|found| Label::Stages.sentence(found))).collect();
+    let mut sentences: Vec<Entry> = why
+        .map(|text| Label::Why.entry(text))
+        .into_iter()
+        .chain(stages.map(|found| Label::Stages.entry(found)))
+        .collect();
     let main_cause_of = |objective| {
         report
             .diagnosis_of_objective(objective)?
@@ -128,7 +132,7 @@ pub(super) fn objective_diagnosis_sentences(report: &Report, deciding: &[&Judgem
             true => ", for the same reason".to_owned(),
             false => report.why(&other.objective).map_or_else(String::new, |why| format!(": {why}")),
         };
-        sentences.push(Label::AlsoMissed.sentence(format_result_with_target(other) + &reason_suffix));
+        sentences.push(Label::AlsoMissed.entry(format_result_with_target(other) + &reason_suffix));
     }
     sentences
 }
@@ -140,14 +144,14 @@ pub(super) fn main_cause_subject(report: &Report, objective: &Objective) -> Opti
 
 /// Returns a sentence about pods that could not run even before the first fault. Returns `None` if there are no such
 /// pods. Also returns `None` if the diagnosis of the objective `explained` already names those pods as its main cause.
-pub(super) fn unhealthy_baseline_sentence(report: &Report, explained: Option<&Objective>) -> Option<Sentence> {
+pub(super) fn unhealthy_baseline_sentence(report: &Report, explained: Option<&Objective>) -> Option<Entry> {
     let diagnosis = explained.and_then(|objective| report.diagnosis_of_objective(objective));
     if diagnosis.is_some_and(|diagnosis| diagnosis.main_cause().is_some_and(|main| main.parts[0].predates_fault)) {
         return None;
     }
     let unhealthy =
         |record: &Record| baseline::describe_preexisting_problems(report.spec(), record, report.details_of(record)?);
-    report.records.iter().find_map(unhealthy).map(|text| Label::UnhealthyBaseline.sentence(text))
+    report.records.iter().find_map(unhealthy).map(|text| Label::UnhealthyBaseline.entry(text))
 }
 
 /// Returns the run whose timeline the summary shows, and the IDs of that run's events that explain the verdict.

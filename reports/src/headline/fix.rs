@@ -2,8 +2,10 @@
 
 use super::clause;
 use crate::numbers::{format_run_count, show};
+use crate::short_answer::Entry;
+use crate::study_result::label::Label;
 use crate::summary::{count_with_noun, shell_quote};
-use crate::{Figure, Fix, RunResults, Sentence, Verdict, VerdictStatus};
+use crate::{Figure, Fix, RunResults, Verdict, VerdictStatus};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::record::LOCKED_OUT_CLIENTS;
 use sim_study::Unit;
@@ -30,9 +32,9 @@ pub(crate) fn untested_fix(results: &RunResults, verdict: &Verdict) -> Option<&'
 }
 
 /// Describes the result of the search for a fix, if a search was run.
-pub(super) fn suggested_fix_sentence(results: &RunResults, verdict: &Verdict) -> Option<Sentence> {
+pub(super) fn suggested_fix_sentence(results: &RunResults, verdict: &Verdict) -> Option<Entry> {
     if let Some(step) = untested_fix(results, verdict) {
-        return Some(Sentence::fix(step));
+        return Some(Label::Fix.entry(step));
     }
     let fix = results.follow_up.fix.as_ref()?;
     let next_step = match fix {
@@ -40,7 +42,7 @@ pub(super) fn suggested_fix_sentence(results: &RunResults, verdict: &Verdict) ->
         Fix::Found { .. } => ". Run ekssim advise for the settings".to_owned(),
         Fix::NotFound { .. } => ". Run ekssim advise for a wider search".to_owned(),
     };
-    Some(Sentence::fix(fix.told() + &next_step))
+    Some(Label::Fix.entry(fix.told() + &next_step))
 }
 
 impl Fix {

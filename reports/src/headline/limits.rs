@@ -3,10 +3,11 @@
 
 use crate::blast_radius::{LimitResults, ServiceResult, format_outage_duration};
 use crate::numbers::{format_chance, format_longest_time, show};
+use crate::short_answer::Entry;
 use crate::short_answer::format_names;
 use crate::study_result::label::Label;
 use crate::summary::{count_with_noun, find_estimate};
-use crate::{Report, Sentence, VerdictStatus};
+use crate::{Report, VerdictStatus};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::record::{LOCKED_OUT_CLIENTS, LimitStatus};
 use sim_study::Unit;
@@ -117,7 +118,7 @@ fn longest_downtime(services: &[&ServiceResult]) -> String {
 
 /// Returns the sentence that names the services over their limits. `is_met` is true if the limits are exceeded too
 /// rarely to count as a miss.
-pub(super) fn over_limit_sentence(limits: &LimitResults, is_met: bool) -> Option<Sentence> {
+pub(super) fn over_limit_sentence(limits: &LimitResults, is_met: bool) -> Option<Entry> {
     let describe = |service: &&ServiceResult| {
         let time = format_outage_duration(service.downtime_s, service.is_unfinished);
         let limit = show(Unit::Seconds, service.limit_s.unwrap_or_default());
@@ -126,13 +127,13 @@ pub(super) fn over_limit_sentence(limits: &LimitResults, is_met: bool) -> Option
     let over = limits.with_status(LimitStatus::Over);
     let names = short_list(over.iter().map(describe), LISTED_NAMES_MAX, ListStyle::Commas);
     (!over.is_empty()).then(|| match is_met {
-        true => Label::Caveat.sentence(format!("a limit is exceeded too rarely to count as a miss: {names}")),
-        false => Label::OverLimit.sentence(names),
+        true => Label::Caveat.entry(format!("a limit is exceeded too rarely to count as a miss: {names}")),
+        false => Label::OverLimit.entry(names),
     })
 }
 
 /// Returns a caveat that names the API clients locked out by a change, unless an objective already covers lockouts.
-pub(super) fn lockout_caveat(report: &Report) -> Option<Sentence> {
+pub(super) fn lockout_caveat(report: &Report) -> Option<Entry> {
     let is_judged = report.plan.objectives.iter().any(|objective| objective.measure == LOCKED_OUT_CLIENTS);
     if is_judged || report.spec().steps().all(|step| step.is_fault()) {
         return None;
@@ -141,7 +142,7 @@ pub(super) fn lockout_caveat(report: &Report) -> Option<Sentence> {
     let locked_out = record.places.iter().filter(|client| client.way_at_start.open && !client.way_at_end.open);
     let names: Vec<&String> = locked_out.map(|client| &client.name).collect();
     (!names.is_empty()).then(|| {
-        Label::Caveat.sentence(format!(
+        Label::Caveat.entry(format!(
             "the lockout of {} is no miss, because only clients that you declare in [[clients]] count",
             format_names(&names)
         ))
@@ -150,7 +151,7 @@ pub(super) fn lockout_caveat(report: &Report) -> Option<Sentence> {
 
 /// Returns one short sentence each on the callers that are probably affected, the services within their limits, reduced
 /// redundancy, the Kubernetes API and the requests. Returns nothing for a scenario without limits.
-pub(super) fn overview_sentences(report: &Report) -> Vec<Sentence> {
+pub(super) fn overview_sentences(report: &Report) -> Vec<Entry> {
     let Some(limits) = &report.blast_radius.limits else { return Vec::new() };
     let texts = [
         (Label::ProbablyAffected, describe_guessed_callers(limits)),
@@ -159,7 +160,7 @@ pub(super) fn overview_sentences(report: &Report) -> Vec<Sentence> {
         (Label::Api, API_CLIENT_CLASSES.into_iter().find_map(|class| describe_api(report, class))),
         (Label::Requests, describe_requests(report)),
     ];
-    texts.into_iter().filter_map(|(label, text)| Some(label.sentence(text?))).collect()
+    texts.into_iter().filter_map(|(label, text)| Some(label.entry(text?))).collect()
 }
 
 fn describe_guessed_callers(limits: &LimitResults) -> Option<String> {

@@ -2,9 +2,10 @@
 
 use super::{clause, format_estimate, metric_display_name};
 use crate::numbers::format_run_count;
+use crate::short_answer::Entry;
 use crate::study_result::label::Label;
 use crate::verdict::limits;
-use crate::{Judgement, Report, Sentence, TrialSummary, Verdict, VerdictStatus, warnings};
+use crate::{Judgement, Report, TrialSummary, Verdict, VerdictStatus, warnings};
 use sim_eks::Plan;
 use sim_eks::plan::ZoneId;
 use sim_eks::spec::StepSpec;
@@ -21,7 +22,7 @@ const SIMILARITY_TOLERANCE: f64 = 0.25;
 
 /// Returns the sentences about faults in the other zones. Each zone with a worse verdict gets its own sentence, whose
 /// `outcome` is that verdict. The remaining zones share one sentence without an `outcome`.
-pub(super) fn zone_comparison_sentences(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
+pub(super) fn zone_comparison_sentences(report: &Report, verdict: &Verdict) -> Vec<Entry> {
     if report.spec().step_repeated_per_zone().is_none() {
         single_zone_sentences(report, verdict)
     } else {
@@ -126,7 +127,7 @@ fn has_similar_result(in_this_zone: &Judgement, other: &TrialSummary) -> bool {
 
 /// Returns the sentences for a scenario whose fault was tried in every zone. They name the reported zone, give the
 /// other zones' values, and list the objectives that are worse in another zone.
-pub(super) fn all_zones_sentences(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
+pub(super) fn all_zones_sentences(report: &Report, verdict: &Verdict) -> Vec<Entry> {
     let Some(zone) = report.worst_zone() else { return Vec::new() };
     let base_judgements = || verdict.objectives.iter().filter(|judgement| judgement.objective.variant.is_none());
     let other_zone_sentence = |judgement: &Judgement| {
@@ -135,7 +136,7 @@ pub(super) fn all_zones_sentences(report: &Report, verdict: &Verdict) -> Vec<Sen
             "{} is {word} if {} fails, so its values are for that zone",
             judgement.objective.measure, other.name
         );
-        Some(Label::OtherZones.sentence(text))
+        Some(Label::OtherZones.entry(text))
     };
     let deciding = verdict.deciding();
     let is_from_this_zone = |judgement: &&Judgement| {
@@ -162,11 +163,11 @@ pub(super) fn all_zones_sentences(report: &Report, verdict: &Verdict) -> Vec<Sen
     if limits::has_limits(&report.findings) {
         text = format!("services and recovery are judged by the worst zone of each placement. Otherwise, {text}");
     }
-    std::iter::once(Label::OtherZones.sentence(text)).chain(base_judgements().filter_map(other_zone_sentence)).collect()
+    std::iter::once(Label::OtherZones.entry(text)).chain(base_judgements().filter_map(other_zone_sentence)).collect()
 }
 
 /// Returns the sentences for a scenario whose fault targets one named zone.
-fn single_zone_sentences(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
+fn single_zone_sentences(report: &Report, verdict: &Verdict) -> Vec<Entry> {
     let plan = &report.plan;
     let mut affected = report.spec().steps().filter_map(StepSpec::zone_of_zonal_step);
     let Some(zone) = affected.next().filter(|first| affected.all(|other| other == *first)) else { return Vec::new() };
@@ -193,14 +194,14 @@ fn single_zone_sentences(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
             values.join(", "),
             format_run_count(runs)
         );
-        sentences.push(Label::OtherZones.sentence(text));
+        sentences.push(Label::OtherZones.entry(text));
     }
     sentences
 }
 
 /// Returns a sentence if an objective has a worse verdict when the fault hits the `other` zone instead of the
 /// `affected` zone. Either the objective becomes missed, or it changes from met to inconclusive.
-fn worse_zone_caveat(verdict: &Verdict, other: &TrialSummary, affected: &str) -> Option<Sentence> {
+fn worse_zone_caveat(verdict: &Verdict, other: &TrialSummary, affected: &str) -> Option<Entry> {
     let worse_result = |in_this_zone: &Judgement| {
         let in_other_zone = other
             .objective_result(&in_this_zone.objective.measure)
@@ -231,12 +232,12 @@ fn worse_zone_caveat(verdict: &Verdict, other: &TrialSummary, affected: &str) ->
         other.name,
         clause::clause_with_interval(&in_other_zone.estimate)
     );
-    Some(Sentence { outcome: Some(in_other_zone.outcome), ..Label::Caveat.sentence(text) })
+    Some(Label::Caveat.entry(text).stating(Some(in_other_zone.outcome)))
 }
 
 /// Returns a warning if the plan suggests that a fault in another zone would be worse. For example, another zone may
 /// have the only NAT gateway. The function is called only when no other zone was simulated.
-fn untested_zone_caveat(plan: &Plan, affected: ZoneId) -> Option<Sentence> {
+fn untested_zone_caveat(plan: &Plan, affected: ZoneId) -> Option<Entry> {
     let (cluster, network) = (&plan.cluster, &plan.cluster.network);
     let mut subnets =
         cluster.node_groups.iter().flat_map(|group| &group.subnets).filter_map(|at| network.subnets.get(*at));
@@ -259,7 +260,7 @@ fn untested_zone_caveat(plan: &Plan, affected: ZoneId) -> Option<Sentence> {
         zone_name(plan, affected),
         zone_name(plan, zone)
     );
-    Some(Sentence { outcome: Some(VerdictStatus::Open), ..Label::Caveat.sentence(text) })
+    Some(Label::Caveat.entry(text).stating(Some(VerdictStatus::Open)))
 }
 
 fn zone_name(plan: &Plan, zone: ZoneId) -> &str {

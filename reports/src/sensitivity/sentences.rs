@@ -3,7 +3,7 @@
 
 use super::{Conclusion, Effect, Reference, Sensitivity, TestedAssumption, TestedEnd};
 use crate::sentence_format::capitalized;
-use crate::short_answer::{ShortAnswer, Topic, Weight};
+use crate::short_answer::{Entry, Topic, Weight};
 use crate::study_result::label::Label;
 use crate::summary::{count_with_noun, shell_quote};
 use crate::{Sentence, VerdictStatus};
@@ -19,8 +19,12 @@ impl Sensitivity {
     /// Returns at most two sentences. The first describes an assumption that changes or may change the verdict, if
     /// there is one. The second covers the remaining assumptions.
     pub fn sentences(&self) -> Vec<Sentence> {
-        let mut deciding = self.with_conclusion(Conclusion::Decides);
-        deciding.extend(self.with_conclusion(Conclusion::MayDecide));
+        self.entries(false).iter().filter_map(Entry::sentence).collect()
+    }
+
+    /// Returns the entries of [`Sensitivity::sentences`]. The first screen has only the first, and in fewer words.
+    pub(crate) fn entries(&self, is_of_recommendation: bool) -> Vec<Entry> {
+        let deciding = [Conclusion::Decides, Conclusion::MayDecide].map(|it| self.with_conclusion(it)).concat();
         let first = deciding.first().and_then(|assumption| self.describe_verdict_change(assumption));
         let others = [
             self.other_deciding_assumptions_clause(&deciding),
@@ -28,13 +32,17 @@ impl Sensitivity {
             self.unresolved_assumptions_clause(),
         ];
         let others = others.into_iter().flatten().reduce(|text, next| format!("{text}. {}", capitalized(&next)));
-        first.into_iter().chain(others).map(|text| Label::InputToVerify.sentence(text)).collect()
+        let (subject, mut texts) =
+            (if is_of_recommendation { "with the recommendation, " } else { "" }, first.into_iter().chain(others));
+        let Some(first) = texts.next().map(|text| format!("{subject}{text}")) else { return Vec::new() };
+        let account = |text| Label::InputToVerify.entry(text).only_in_account();
+        let first =
+            self.brief_entry(&deciding, subject).map_or_else(|| account(first.clone()), |it| it.in_full(&first));
+        std::iter::once(first).chain(texts.map(account)).collect()
     }
 
-    /// Adds the assumption that may change the verdict to a short answer, and counts the others. `subject` says
-    /// which configuration was tested, if there are several.
-    pub(crate) fn add_to(&self, answer: &mut ShortAnswer, subject: &str) {
-        let deciding = [Conclusion::Decides, Conclusion::MayDecide].map(|it| self.with_conclusion(it)).concat();
+    /// Names the assumption that may change the verdict, and counts the others.
+    fn brief_entry(&self, deciding: &[&TestedAssumption], subject: &str) -> Option<Entry> {
         let count = |count: usize, noun| count_with_noun(count as u64, noun);
         if let Some((first, end)) = deciding.first().and_then(|it| Some((it, self.most_decisive_range_end(it)?))) {
             let result = self.describe_verdict_at(end).filter(|_| self.conclusion_at(end) == Conclusion::Decides);
@@ -47,14 +55,16 @@ impl Sensitivity {
                 "{subject}if {} is {} (assumed: {}), the verdict {result}{others}",
                 first.title, end.value, first.assumed
             );
-            answer.add(Topic::Check, Weight::Essential, text);
+            Some(Label::InputToVerify.entry(text))
         } else if let holding @ 1.. = self.with_conclusion(Conclusion::Holds).len() {
             let unknown = [Conclusion::Inconclusive, Conclusion::NotTested].map(|it| self.with_conclusion(it).len());
             let rest = unknown.iter().zip(["inconclusive", "not tested"]).filter(|(count, _)| **count > 0);
             let rest: String = rest.map(|(count, state)| format!("; {count} {state}")).collect();
             let verb = if holding == 1 { "does" } else { "do" };
             let text = format!("{} {verb} not change this verdict{rest}", count(holding, "assumption"));
-            answer.add(Topic::Trust, Weight::Useful, text);
+            Some(Label::InputToVerify.entry(text).under(Topic::Trust).weighing(Weight::Useful))
+        } else {
+            None
         }
     }
 

@@ -18,14 +18,7 @@ impl StudyResult {
     /// for the configuration that the study recommends.
     #[must_use]
     pub fn with_sensitivity(mut self, sensitivity: &Sensitivity) -> StudyResult {
-        let mut sentences = sensitivity.sentences();
-        if let Some(first) = sentences.first_mut() {
-            first.text.insert_str(0, "for the recommended configuration, ");
-        }
-        self.edit_with_answer(|result, answer| {
-            result.sentences.extend(sentences);
-            sensitivity.add_to(answer, "with the recommendation, ");
-        });
+        self.edit_answer(|answer| answer.extend(sensitivity.entries(true)));
         self.add_sensitivity_details(sensitivity);
         self
     }

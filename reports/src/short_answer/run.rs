@@ -1,13 +1,13 @@
 //! Builds the short answer of a run.
 
-use super::{Action, ShortAnswer, Table, TableRow, Topic, Weight, run_tables, services};
+use super::{Action, Answer, Entry, Remark, ShortAnswer, Table, TableRow, Topic, Weight, run_tables, services};
 use crate::headline::focus::{Focus, Subject};
 use crate::headline::{self, clause, conclusion};
 use crate::scope::Scope;
 use crate::sentence_format::capitalized;
 use crate::study_result::label::Label;
 use crate::summary::{self, count_with_noun};
-use crate::{Cell, Fix, Report, TrialSummary, Verdict, VerdictStatus, View, verdict, warnings};
+use crate::{Cell, Fix, Report, RunWarning, TrialSummary, Verdict, VerdictStatus, View, verdict, warnings};
 use sim_eks::record::{LimitStatus, SERVICES_OVER_LIMIT};
 use sim_eks::spec::Spec;
 use std::borrow::Cow;
@@ -22,8 +22,7 @@ impl Report {
     }
 
     /// Builds the answer of this run.
-    #[doc(hidden)]
-    pub fn short_answer(&self) -> ShortAnswer {
+    pub(crate) fn short_answer(&self) -> ShortAnswer {
         let mut answer = self.prepared_answer.clone();
         if let Some(reason) = Spec::of_plan(&self.plan).why_not_applicable() {
             return ShortAnswer {
@@ -40,14 +39,44 @@ impl Report {
         answer.add(Topic::Tested, Weight::Essential, describe_scenario(report));
         services::add_outages(&mut answer, report, &verdict);
         run_tables::add_tables(&mut answer, report, &verdict, &focus);
-        add_explanations(&mut answer, report, &focus);
+        let is_caveat = |entry: &Entry| matches!(entry.label, Some(Label::Warning | Label::InputToVerify));
+        let (caveats, explanations): (Vec<Entry>, _) = report.explanations().into_iter().partition(is_caveat);
+        add_explanations(&mut answer, explanations, report, &focus);
         add_fix(&mut answer, report, &verdict);
         add_caveats(&mut answer, report, &focus);
+        caveats.into_iter().for_each(|entry| answer.show(entry));
         answer.figures = figures(report);
         answer.not_covered = not_covered(report, &focus);
         Scope::of_report(report).qualify(&mut answer);
         answer.incidents = incident_table(report, answer.verdict);
         answer
+    }
+
+    /// Adds the verdict of this run and its cause to the answer of a study that tried to improve on it.
+    #[doc(hidden)]
+    pub fn add_as_baseline(&self, answer: &mut Answer, repeated: &[RunWarning]) {
+        let (today, first) = (self.short_answer(), self.headline().swap_remove(0));
+        let verdict =
+            crate::verdict(self).outcome().map_or_else(String::new, |it| format!(" {}", it.word().to_uppercase()));
+        let brief = format!("Today{verdict}: {}", today.conclusion.first().map_or("", String::as_str));
+        let state = Entry::conclusion(Some(Label::CurrentState), brief).in_full(first.text).stating(first.outcome);
+        answer.add(if crate::verdict(self).outcome() == Some(VerdictStatus::Met) {
+            state.only_in_account()
+        } else {
+            state
+        });
+        for entry in self.explanations().into_iter().filter(|it| repeated.iter().all(|warning| warning.text != it.text))
+        {
+            match entry.label {
+                Some(Label::Why) => answer.add(entry.only_in_account()),
+                Some(Label::UnhealthyBaseline | Label::Caveat) => answer.add(entry),
+                _ => {}
+            }
+        }
+        let is_context = |it: &Remark| matches!(it.topic, Topic::Cause | Topic::Tested | Topic::Limits);
+        answer.screen.remarks.extend(today.remarks.into_iter().filter(is_context));
+        (answer.screen.not_covered, answer.screen.incidents) = (today.not_covered, today.incidents);
+        answer.screen.incidents.iter_mut().flat_map(|table| &mut table.rows).for_each(|row| row.cells[0] += ", today");
     }
 
     /// Returns the report without the variants that only the detailed output shows, as for the user's own cluster.
@@ -72,29 +101,26 @@ fn describe_scenario(report: &Report) -> String {
     format!("{}{zones}{}", report.plan.title, subject.map_or_else(String::new, |text| format!(". {text}")))
 }
 
-/// Adds the sentences of the detailed summary that the conclusion and the tables do not already state.
-fn add_explanations(answer: &mut ShortAnswer, report: &Report, focus: &Focus<'_>) {
-    let base_outages = report.blast_radius.sentence();
-    for sentence in report.explanations().iter().filter(|it| Some(*it) != base_outages.as_ref()) {
-        match Label::of(sentence) {
-            Some(Label::Why) => add_cause(answer, report, focus, &sentence.text),
+/// Adds the explanations that the conclusion and the tables do not already state.
+fn add_explanations(answer: &mut ShortAnswer, entries: Vec<Entry>, report: &Report, focus: &Focus<'_>) {
+    let base_outages = report.blast_radius.entry();
+    for entry in entries.into_iter().filter(|it| Some(it) != base_outages.as_ref()) {
+        match entry.label {
+            Some(Label::Why) => add_cause(answer, report, focus, &entry.text),
             // The services of the base plan have their table, so this one is about a variant.
-            Some(Label::ServicesDown) => answer.add(Topic::Down, Weight::Useful, &sentence.text),
+            Some(Label::ServicesDown | Label::ProbablyAffected) => answer.show(entry.weighing(Weight::Useful)),
             // The conclusion or the table of API clients already says so.
             Some(Label::WithinLimits) if focus.leads_with_services(report) && report.blast_radius.is_empty() => {}
             Some(Label::Api) if answer.tables.iter().any(|table| table.noun == "client") => {
-                answer.add(Topic::Api, Weight::Background, &sentence.text)
+                answer.show(entry.weighing(Weight::Background))
             }
             Some(Label::WithinLimits) => {
                 let others = headline::limits::describe_services_not_in_table(report);
                 others.into_iter().for_each(|text| answer.add(Topic::Services, Weight::Important, text));
             }
-            Some(Label::Redundancy) => {
-                answer.add(Topic::Also, Weight::Important, format!("Less redundancy: {}", sentence.text))
-            }
-            Some(Label::ProbablyAffected) => answer.add(Topic::Also, Weight::Useful, sentence.told()),
-            Some(Label::OverLimit | Label::Warning | Label::Fix | Label::InputToVerify) | None => {}
-            _ => answer.add_sentences([sentence]),
+            Some(Label::Redundancy) => answer.show(entry.weighing(Weight::Important)),
+            Some(Label::OverLimit | Label::Fix | Label::Question) => {}
+            _ => answer.show(entry),
         }
     }
 }
@@ -140,7 +166,7 @@ fn add_fix(answer: &mut ShortAnswer, report: &Report, verdict: &Verdict) {
         answer.actions.iter_mut().for_each(|action| action.weight = Weight::Useful);
         answer.remarks.iter_mut().filter(|it| it.topic.is_about_actions()).for_each(|it| it.weight = Weight::Useful);
     }
-    report.questions.iter().for_each(|question| question.add_to(answer));
+    report.questions.iter().for_each(|question| answer.show(question.entry()));
 }
 
 impl ShortAnswer {
@@ -171,9 +197,7 @@ fn add_caveats(answer: &mut ShortAnswer, report: &Report, focus: &Focus<'_>) {
         }
         _ => {}
     }
-    report.sensitivity.iter().for_each(|sensitivity| sensitivity.add_to(answer, ""));
     summary::validity_warnings(report).into_iter().for_each(|text| answer.add(Topic::Warning, Weight::Essential, text));
-    report.add_warnings_to(answer);
 }
 
 fn figures(report: &Report) -> Vec<(String, String)> {

@@ -1,67 +1,15 @@
-//! Keeps the short answer in a study's result, and converts the result's labeled sentences and tables to its entries.
+//! Keeps an answer in a study's result, and converts the result's tables for the first screen.
 
-use super::{Action, ShortAnswer, Table, TableRow, Topic, Weight};
-use crate::study_result::label::{Label, QUESTION, TIER, name_and_text};
+use super::{Answer, Entry, ShortAnswer, Table, TableRow, Topic, Weight};
 use crate::summary::count_with_noun;
-use crate::{Cell, Column, Difference, Row, Sentence, StudyResult, VerdictStatus, View};
+use crate::{Cell, Column, Difference, Row, StudyResult, VerdictStatus, View};
 use serde::Deserialize;
 
 const JSON_KEY: &str = "short_answer";
 /// A table with more columns than this leaves out the objectives that every row meets.
 const COLUMNS_MAX: usize = 3;
 
-/// The topic and the weight of a sentence with each label.
-const TOPICS: [(&str, Topic, Weight); 24] = [
-    (Label::Broken.name(), Topic::Broken, Weight::Essential),
-    (Label::Unchecked.name(), Topic::Removed, Weight::Essential),
-    (Label::Caveat.name(), Topic::But, Weight::Essential),
-    (Label::UnhealthyBaseline.name(), Topic::Warning, Weight::Essential),
-    (Label::InputToVerify.name(), Topic::Check, Weight::Essential),
-    (Label::ServicesDown.name(), Topic::Down, Weight::Essential),
-    (Label::RemainingProblem.name(), Topic::Left, Weight::Essential),
-    (Label::Change.name(), Topic::Change, Weight::Essential),
-    (Label::Fix.name(), Topic::Fix, Weight::Essential),
-    (Label::NextStep.name(), Topic::Fix, Weight::Essential),
-    (Label::Why.name(), Topic::Cause, Weight::Essential),
-    (Label::LimitingFactor.name(), Topic::Cause, Weight::Important),
-    (Label::Warning.name(), Topic::Warning, Weight::Important),
-    (Label::Dependency.name(), Topic::Down, Weight::Important),
-    (Label::PeakLoad.name(), Topic::Load, Weight::Important),
-    (Label::Requests.name(), Topic::Requests, Weight::Important),
-    (Label::Api.name(), Topic::Api, Weight::Important),
-    (TIER, Topic::Tier, Weight::Important),
-    (QUESTION, Topic::Question, Weight::Important),
-    (Label::Outcome.name(), Topic::Also, Weight::Useful),
-    (Label::Headroom.name(), Topic::Margin, Weight::Useful),
-    (Label::Stages.name(), Topic::Cause, Weight::Background),
-    (Label::OtherZones.name(), Topic::Tested, Weight::Background),
-    (Label::CurrentState.name(), Topic::Also, Weight::Background),
-];
-
-impl Topic {
-    /// Returns the topic and the weight of a sentence, and its text without the label.
-    pub(crate) fn of(sentence: &Sentence) -> (Topic, Weight, String) {
-        let listed = |(label, text): (&str, &str)| {
-            let (_, topic, weight) = TOPICS.iter().find(|(known, ..)| *known == label)?;
-            Some((*topic, *weight, text.to_owned()))
-        };
-        let has_label = sentence.label.is_some() || Label::of(sentence).is_some();
-        let weight = if has_label { Weight::Background } else { Weight::Important };
-        name_and_text(sentence).and_then(listed).unwrap_or_else(|| (Topic::Also, weight, sentence.told()))
-    }
-}
-
 impl ShortAnswer {
-    /// Adds each sentence as a remark, under the topic of its label.
-    pub fn add_sentences<'s>(&mut self, sentences: impl IntoIterator<Item = &'s Sentence>) {
-        for (topic, weight, text) in sentences.into_iter().map(Topic::of) {
-            match topic {
-                Topic::Fix => self.actions.push(Action { text, ..Action::default() }),
-                _ => self.add(topic, weight, text),
-            }
-        }
-    }
-
     /// Adds the rows of a result's table that are not minor, without their confidence intervals. `noun` says what a row
     /// stands for.
     pub fn add_rows(&mut self, noun: &str, heading: &str, columns: &[Column], rows: &[Row]) {
@@ -120,34 +68,46 @@ impl StudyResult {
 
     /// Returns the stored answer, with the sentences that were added since. A result that stores none, such as one of
     /// an earlier release, gets an answer from its sentences and its main table.
-    #[doc(hidden)]
-    pub fn short_answer(&self) -> ShortAnswer {
+    pub(crate) fn short_answer(&self) -> ShortAnswer {
         let stored = self.named.get(JSON_KEY).and_then(|stored| ShortAnswer::deserialize(stored).ok());
         let stored = stored.filter(|answer| self.verdict.is_none() || self.verdict == answer.verdict);
         let mut answer = stored.unwrap_or_else(|| self.conclusion_and_main_table());
-        answer.add_sentences(self.sentences.iter().skip(answer.covered_sentences));
+        self.sentences.iter().skip(answer.covered_sentences).for_each(|it| answer.show(Entry::of_sentence(it)));
         ShortAnswer { covered_sentences: self.sentences.len(), ..answer }
     }
 
-    /// Stores the answer of the result as it is now.
+    /// Stores an answer.
     #[doc(hidden)]
     #[must_use]
-    pub fn with_short_answer(mut self, answer: ShortAnswer) -> StudyResult {
-        self.store_answer(answer);
+    pub fn with_answer(mut self, answer: Answer) -> StudyResult {
+        self.store(answer);
         self
     }
 
-    /// Changes the result and its answer together. The answer must account for the sentences that `change` adds.
+    /// Changes the stored answer.
     #[doc(hidden)]
-    pub fn edit_with_answer(&mut self, change: impl FnOnce(&mut StudyResult, &mut ShortAnswer)) {
-        let mut answer = self.short_answer();
-        change(self, &mut answer);
-        self.store_answer(answer);
+    pub fn edit_answer(&mut self, change: impl FnOnce(&mut Answer)) {
+        let mut answer = Answer { screen: self.short_answer(), account: std::mem::take(&mut self.sentences) };
+        change(&mut answer);
+        self.store(answer);
     }
 
-    fn store_answer(&mut self, answer: ShortAnswer) {
-        let answer = ShortAnswer { covered_sentences: self.sentences.len(), ..answer };
-        self.named.insert(JSON_KEY.to_owned(), serde_json::json!(answer));
+    fn store(&mut self, Answer { screen, account }: Answer) {
+        let screen = ShortAnswer { covered_sentences: account.len(), ..screen };
+        self.named.insert(JSON_KEY.to_owned(), serde_json::json!(screen));
+        self.sentences = account;
+    }
+
+    /// Stores an answer whose first screen has the first `count` tables.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_answer_and_tables(self, mut answer: Answer, count: usize) -> StudyResult {
+        self.add_tables(&mut answer.screen, count);
+        self.with_answer(answer)
+    }
+
+    fn add_tables(&self, screen: &mut ShortAnswer, count: usize) {
+        self.for_display().tables().take(count).for_each(|it| screen.add_rows("row", it.heading, it.columns, it.rows));
     }
 
     fn conclusion_and_main_table(&self) -> ShortAnswer {
@@ -161,9 +121,7 @@ impl StudyResult {
         answer.covered_sentences = 1;
         // If compared runs have no objectives in common, only the second table shows how they differ.
         let count = if self.study == "compare" && verdict.is_none() { 2 } else { 1 };
-        for table in self.for_display().tables().take(count) {
-            answer.add_rows("row", table.heading, table.columns, table.rows);
-        }
+        self.add_tables(&mut answer, count);
         answer
     }
 }

@@ -4,6 +4,7 @@
 use super::label::Label;
 use super::{Cell, Column, Detail, Row, StudyResult};
 use crate::alternatives::{metric_comparison_cells, month};
+use crate::short_answer::Answer;
 use crate::{Judgement, Report, RunResults, summary, variants, verdict};
 use serde_json::json;
 
@@ -29,7 +30,7 @@ impl Report {
             command: results.command.clone(),
             seed: results.seed,
             verdict: self.outcome(),
-            sentences: self.headline(),
+            sentences: Vec::new(),
             named: named.map(|(name, value)| (name.to_owned(), value)).into(),
             heading: "objective".to_owned(),
             columns: vec![Column::new("result", "result")],
@@ -53,7 +54,7 @@ impl Report {
         result.add_json_warnings_from_report(self);
         crate::scope::Scope::of_report(self).store_in(&mut result);
         self.sensitivity.iter().for_each(|sensitivity| result.add_sensitivity_details(sensitivity));
-        result.with_short_answer(self.short_answer())
+        result.with_answer(Answer { screen: self.short_answer(), account: self.headline() })
     }
 
     /// Returns the table of services that lose pods, and the table that compares downtimes with service limits. If

@@ -69,11 +69,19 @@ pub enum Label {
     Broken,
     /// An object that a change deletes or replaces, with an unknown effect.
     Unchecked,
+    /// A tested change that only the owner can tell is safe.
+    Question,
+    /// The control plane tier that a cluster needs.
+    Tier,
+    /// The result with all changes.
+    After,
+    /// A weakness that the team accepts.
+    Accepted,
 }
 
 /// Every label with its name. The order must match the enum, because `Label::name` indexes this array. The names appear
 /// in `result.json`, so they must not change.
-const LABEL_NAMES: [(Label, &str); 31] = [
+const LABEL_NAMES: [(Label, &str); 35] = [
     (Label::Why, "why"),
     (Label::Stages, "stages"),
     (Label::AlsoMissed, "also missed"),
@@ -105,13 +113,11 @@ const LABEL_NAMES: [(Label, &str); 31] = [
     (Label::Requests, "all requests"),
     (Label::Broken, "broken"),
     (Label::Unchecked, "not checked"),
+    (Label::Question, "question"),
+    (Label::Tier, "tier"),
+    (Label::After, "after"),
+    (Label::Accepted, "accepted"),
 ];
-
-/// The label of a tested change that only the owner can tell is safe. [`Label`] is released, so it cannot grow.
-pub(crate) const QUESTION: &str = "question";
-
-/// The label of the control plane tier that a cluster needs.
-pub const TIER: &str = "tier";
 
 impl Label {
     /// Returns the name that [`Sentence::label`] and `result.json` use.
@@ -119,13 +125,12 @@ impl Label {
         LABEL_NAMES[self as usize].1
     }
 
-    /// Creates a sentence with this label and no verdict.
-    pub fn sentence(self, text: impl Into<String>) -> Sentence {
+    pub(crate) fn sentence(self, text: impl Into<String>) -> Sentence {
         Sentence { label: Some(self.name()), text: text.into(), outcome: None }
     }
 
     /// Returns the label of a sentence; `None` if the sentence has no label or an unknown one.
-    pub fn of(sentence: &Sentence) -> Option<Label> {
+    pub(crate) fn of(sentence: &Sentence) -> Option<Label> {
         Label::label_and_text(sentence).map(|(label, _)| label)
     }
 
@@ -140,18 +145,10 @@ impl Label {
     }
 }
 
-/// Returns what may be the label of a sentence, and the text after it.
-pub(crate) fn name_and_text(sentence: &Sentence) -> Option<(&str, &str)> {
-    match sentence.label {
-        Some(name) => Some((name, sentence.text.as_str())),
-        // `result.json` has no field for the label. In a sentence that was read from that file, the label is a prefix
-        // of the text.
-        None => sentence.text.split_once(": "),
-    }
-}
-
 fn split_label_with(sentence: &Sentence, is_match: fn(&str, &str) -> bool) -> Option<(Label, &str)> {
-    let (name, text) = name_and_text(sentence)?;
+    // `result.json` has no field for the label. In a sentence that was read from that file, it is a prefix of the text.
+    let (name, text) =
+        sentence.label.map(|name| (name, &sentence.text[..])).or_else(|| sentence.text.split_once(": "))?;
     LABEL_NAMES.iter().find(|(_, known)| is_match(name, known)).map(|(label, _)| (*label, text))
 }
 

@@ -2,7 +2,7 @@
 
 use super::Style;
 use super::short_answer::wrap_command;
-use crate::short_answer::{Topic, Weight};
+use crate::short_answer::{Entry, Weight};
 use crate::table::{Table, Tone};
 use crate::text::{harmless, truncate, wrap, wrap_breaking_words};
 use crate::{Sentence, VerdictStatus};
@@ -60,9 +60,9 @@ impl TerminalBuffer {
     /// Writes sentences, each with its label.
     pub fn write_sentences<'s>(&mut self, sentences: impl IntoIterator<Item = &'s Sentence>) {
         for sentence in sentences {
-            let tone = match Topic::of(sentence) {
-                (topic, ..) if topic.is_caveat() => Tone::Warning,
-                (_, Weight::Essential | Weight::Important, _) => Tone::Strong,
+            let tone = match Entry::of_sentence(sentence) {
+                entry if entry.is_caveat() => Tone::Warning,
+                entry if entry.weight <= Weight::Important => Tone::Strong,
                 _ => Tone::Plain,
             };
             self.write_paragraph(sentence.outcome.map_or(tone, verdict_tone), 0, &sentence.told());

@@ -202,3 +202,13 @@ fn survivor_bias_warning(judgement: &Judgement, findings: &Findings) -> Option<S
         format!("{metric} {} is met only by the requests that succeed, and {failed} of requests fail", objective.text)
     })
 }
+
+/// Returns whether two warnings are of one kind.
+pub fn is_same_warning(one: &RunWarning, other: &RunWarning) -> bool {
+    one.kind == other.kind
+}
+
+/// Returns whether a warning says that an objective is met only on average.
+pub fn is_met_on_average(warning: &RunWarning) -> bool {
+    warning.kind == MET_ON_AVERAGE_KIND
+}

@@ -12,7 +12,7 @@ use crate::trial::{Outcomes, Task};
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use reports::blast_radius::BlastRadius;
 use reports::diagnosis::{Cause, Diagnosis};
-use reports::internal::answer::Action;
+use reports::internal::answer::{Action, Entry, Label};
 use reports::internal::causes::RemedyId;
 use reports::{Question, VerdictStatus, judge_all};
 use sim_eks::Model;
@@ -128,10 +128,16 @@ impl Recommendation {
         cause.info().remedies.contains(&self.remedy)
     }
 
-    /// Returns the change as an entry of a short answer.
+    /// Returns the change as it is on a first screen.
     pub(in crate::studies) fn to_action(&self) -> Action {
         let cost = super::format_cost(self.usd_a_month, self.has_other_costs);
         Action { text: self.short_name.clone(), cost, check: self.drawback.clone(), ..Action::default() }
+    }
+
+    /// Returns the entry for `action`, which is this change. Its account names every object.
+    pub(in crate::studies) fn entry(&self, action: Action) -> Entry {
+        let in_full = format!("{}, {}. {}", self.name, action.cost, action.check);
+        Entry::action(Label::Fix, action).in_full(in_full)
     }
 }
 

@@ -6,11 +6,13 @@ use super::remedies::{format_names, quorums_in_too_few_zones};
 use super::{Advice, Assessment, Recommendation};
 use crate::{PROGRAM, Report};
 use reports::diagnosis::{Cause, Diagnosis, Subject};
-use reports::internal::answer::format_chance;
-use reports::internal::{Label, chance_of_outage, difference_of, format_verdict_value, is_limit};
+use reports::internal::answer::{
+    Answer, Entry, Label, NextStep, Table, TableRow, Weight, format_cell, format_chance, format_grouped_names,
+};
+use reports::internal::{chance_of_outage, difference_of, format_verdict_value, is_limit};
 use reports::{
-    Cell, Column, Difference, Fix, Judgement, Question, Row, RunWarning, Sentence, StudyResult, VerdictStatus,
-    judge_all, set_flags,
+    Cell, Column, Difference, Fix, Judgement, Question, Row, RunWarning, StudyResult, VerdictStatus, judge_all,
+    set_flags,
 };
 use scenarios::internal::{ReplicaSafety, keeps_data};
 use serde_json::{Value, json};
@@ -32,15 +34,6 @@ pub(super) fn build_result(advice: &Advice) -> StudyResult {
     "as it is".clone_into(&mut result.rows[0].name);
     result.rows.extend(advice.after.as_ref().map(|after| changed_cluster_row(advice, after, &result.rows[0])));
     result.pictures = reports::frontiers(&advice.before.model.objectives, &result.rows);
-    let conclusion = conclusion(advice);
-    result.sentences = vec![first_sentence(advice, &conclusion)];
-    result.sentences.extend(changes_by_need(advice).map(change_sentence));
-    result.sentences.extend(set_flags_sentence(advice));
-    result.sentences.extend(advice.questions.iter().map(Question::sentence));
-    result.sentences.extend(describe_exposed_quorums(&advice.result().model));
-    result.sentences.extend(describe_remaining_misses(advice.result()));
-    result.sentences.extend(describe_remaining_outages(advice));
-    result.sentences.extend(baseline_sentences(&before));
     result.notes = notes(advice);
     result.named.insert("remedies".to_owned(), advice.changes.iter().map(change_as_json).collect());
     result.named.insert("questions".to_owned(), json!(advice.questions));
@@ -50,12 +43,66 @@ pub(super) fn build_result(advice: &Advice) -> StudyResult {
     result.named.extend(advice.after.as_ref().map(|after| ("advised".to_owned(), result_as_json(advice, after))));
     let Assessment { model, findings, records, .. } = advice.result();
     let warnings = RunWarning::of(model, findings, records);
-    // The summary of the unchanged cluster can already contain some of these warnings. Remove those sentences, or the
-    // warnings would appear twice.
-    result.sentences.retain(|sentence| warnings.iter().all(|warning| warning.text != sentence.text));
-    let answer = super::answer::build(advice, &before, &result, conclusion);
-    let result = result.with_short_answer(answer).with_run_warnings(&warnings).with_warnings(&[&model.plan]);
+    let mut answer = answer(advice, &result);
+    before.add_as_baseline(&mut answer, &warnings);
+    let result = result.with_answer(answer).with_run_warnings(&warnings).with_warnings(&[&model.plan]);
     result.with_scope(Some(&advice.before.model.plan))
+}
+
+fn answer(advice: &Advice, result: &StudyResult) -> Answer {
+    let effects = advice.after.as_ref().map_or_else(String::new, |after| describe_all_effects(advice, after));
+    let mut answer = Answer::naming_verdict(advice.verdict(), vec![conclusion(advice)], &effects);
+    answer.screen.verdict = result.verdict.or(advice.verdict());
+    answer.screen.add_table(objectives_table(advice, result));
+    let (needed, others): (Vec<_>, Vec<_>) = advice.changes.iter().partition(|change| change.serves_objectives);
+    for (index, change) in needed.into_iter().chain(others).enumerate() {
+        let mut action = change.to_action();
+        if advice.changes.len() == 1 {
+            action.protects = format_grouped_names(&[&advice.brought_within_limit[..], &advice.kept_up].concat());
+        }
+        if !change.serves_objectives {
+            action.cost += " (no objective needs it)";
+            action.weight = if index == 0 { Weight::Essential } else { Weight::Important };
+        }
+        answer.add(change.entry(action));
+    }
+    let sets = advice.sets();
+    let settings = match sets.len() {
+        ..=MAX_LISTED_SETS => set_flags(&sets),
+        count => format!("{count} settings. They are listed in result.json, and --patch DIR writes them as patches"),
+    };
+    answer.extend((!sets.is_empty()).then(|| Label::Change.entry(settings).weighing(Weight::Background)));
+    answer.extend(advice.questions.iter().map(Question::entry));
+    answer.extend(describe_exposed_quorums(&advice.result().model));
+    answer.extend(describe_remaining_misses(advice.result()));
+    let weights = std::iter::once(Weight::Important).chain(std::iter::repeat(Weight::Useful));
+    answer.extend(describe_remaining_outages(advice).into_iter().zip(weights).map(|(it, weight)| it.weighing(weight)));
+    let change = format!("{}{}", if advice.usd_a_month >= 0.5 { "+" } else { "" }, Cell::usd(advice.usd_a_month).text);
+    answer.screen.figures = vec![
+        ("changes to make".to_owned(), advice.changes.len().to_string()),
+        ("a month for the changes".to_owned(), change),
+    ];
+    answer.screen.next_steps = match sets.is_empty() {
+        true => vec![NextStep::Audit],
+        false => vec![NextStep::ReadPatch, NextStep::WritePatch, NextStep::Run(sets)],
+    };
+    answer
+}
+
+/// Returns a row for each objective that is not met both before and after the changes.
+fn objectives_table(advice: &Advice, result: &StudyResult) -> Table {
+    let row = |column: usize| {
+        let cells: Vec<&Cell> = result.rows.iter().map(|row| &row.cells[column]).collect();
+        let [name, target] = name_and_target(advice.before.model.objectives.get(column)?);
+        let has = |verdict| cells.iter().any(|cell| cell.outcome == Some(verdict));
+        let is_open = cells.last()?.outcome != Some(VerdictStatus::Met);
+        let weight =
+            if has(VerdictStatus::Missed) { Weight::Essential } else { is_open.then_some(Weight::Important)? };
+        let values = cells.iter().map(|cell| format_cell(cell)).chain([String::new()]).take(2);
+        Some(TableRow::new(None, weight, [name].into_iter().chain(values).chain([target]).collect()))
+    };
+    let rows = (0..result.columns.len()).filter_map(row).collect();
+    Table::new("objective", &["objective", "today", "with the changes", "target"], 1..3, rows)
 }
 
 fn report_for(assessment: &Assessment) -> Report {
@@ -70,7 +117,7 @@ fn judgements(assessment: &Assessment) -> Vec<Judgement> {
 }
 
 /// Returns the name and the target of an objective. The value of one that stands for a limit is the chance of a miss.
-pub(super) fn name_and_target(objective: &Objective) -> [String; 2] {
+fn name_and_target(objective: &Objective) -> [String; 2] {
     let heading = Column::of_measure(&objective.measure).heading;
     match objective.share_of_runs.filter(|_| is_limit(objective)) {
         Some(share) => [format!("chance of {heading}"), format!("<= {}", format_chance(1.0 - share))],
@@ -108,13 +155,6 @@ fn conclusion(advice: &Advice) -> String {
         (_, false) => format!("no objective is missed, but services go down. Fewer do with {changes}"),
         (_, true) => format!("the verdict is inconclusive, but the results improve with {changes}"),
     }
-}
-
-/// Returns the verdict and the conclusion, followed by what the changes improve and what they make worse.
-fn first_sentence(advice: &Advice, conclusion: &str) -> Sentence {
-    let word = advice.verdict().map_or_else(String::new, |verdict| format!("{}: ", verdict.word().to_uppercase()));
-    let effects = advice.after.as_ref().map_or_else(String::new, |after| describe_all_effects(advice, after));
-    Sentence::answer(advice.verdict(), format!("{word}{conclusion}{effects}"))
 }
 
 fn describe_all_effects(advice: &Advice, after: &Assessment) -> String {
@@ -186,37 +226,10 @@ fn no_change_summary(advice: &Advice) -> String {
     }
 }
 
-/// Returns the changes that an objective needs, followed by the others.
-pub(super) fn changes_by_need(advice: &Advice) -> impl Iterator<Item = &Recommendation> {
-    let with = |is_needed: bool| advice.changes.iter().filter(move |change| change.serves_objectives == is_needed);
-    with(true).chain(with(false))
-}
-
-fn change_sentence(change: &Recommendation) -> Sentence {
-    let purpose = if change.serves_objectives { "" } else { " (keeps services up, but no objective requires it)" };
-    Sentence::fix(format!(
-        "{}, {}{purpose}. {}",
-        change.name,
-        format_cost(change.usd_a_month, change.has_other_costs),
-        change.drawback
-    ))
-}
-
-fn set_flags_sentence(advice: &Advice) -> Option<Sentence> {
-    let sets = advice.sets();
-    match sets.len() {
-        0 => None,
-        1..=MAX_LISTED_SETS => Some(Sentence::change(set_flags(&sets))),
-        count => Some(Sentence::change(format!(
-            "{count} settings. They are listed in result.json, and --patch DIR writes them as patches"
-        ))),
-    }
-}
-
-fn describe_exposed_quorums(model: &Model) -> Option<Sentence> {
+fn describe_exposed_quorums(model: &Model) -> Option<Entry> {
     let names = quorums_in_too_few_zones(model);
     (!names.is_empty()).then(|| {
-        Label::RemainingProblem.sentence(format!(
+        Label::RemainingProblem.entry(format!(
             "the quorum of {} needs nodes in a third zone, because one of two zones always holds half of the members \
              or more",
             format_names(&names)
@@ -226,7 +239,7 @@ fn describe_exposed_quorums(model: &Model) -> Option<Sentence> {
 
 /// Describes each objective that is still missed. Each sentence gives the main cause and, if known, the reason why no
 /// setting can remove that cause.
-fn describe_remaining_misses(result: &Assessment) -> Vec<Sentence> {
+fn describe_remaining_misses(result: &Assessment) -> Vec<Entry> {
     let missed = judgements(result).into_iter().filter(|judgement| judgement.outcome == VerdictStatus::Missed);
     let sentence = |judgement: Judgement| {
         let [name, target] = name_and_target(&judgement.objective);
@@ -236,13 +249,13 @@ fn describe_remaining_misses(result: &Assessment) -> Vec<Sentence> {
             text += &format!(", because {}", main.text());
             text.extend(Some(main.cause.info().obstacle).filter(|it| !it.is_empty()).map(|it| format!(". {it}")));
         }
-        Label::RemainingProblem.sentence(text)
+        Label::RemainingProblem.entry(text)
     };
     missed.map(sentence).collect()
 }
 
 /// Describes the services that still go down, grouped by cause.
-pub(super) fn describe_remaining_outages(advice: &Advice) -> Vec<Sentence> {
+fn describe_remaining_outages(advice: &Advice) -> Vec<Entry> {
     let result = advice.result();
     let (model, graph) = (&*result.model, ServiceGraph::of(&result.model));
     let mut groups: SortedMap<(&str, Option<String>), Vec<String>> = SortedMap::new();
@@ -292,22 +305,11 @@ pub(super) fn describe_remaining_outages(advice: &Advice) -> Vec<Sentence> {
         let bound = if own().any(|outage| outage.is_unfinished) { "more than" } else { "about" };
         let time = format!("{bound} {}", reports::show_value(sim_study::Unit::Seconds, seconds));
         Label::RemainingProblem
-            .sentence(format!("{}{still} {verb} down for {time} ({cause}){within}{obstacle}", format_names(&names)))
+            .entry(format!("{}{still} {verb} down for {time} ({cause}){within}{obstacle}", format_names(&names)))
     };
     let is_over = |names: &[String]| result.outcomes.over_limit().any(|service| names.contains(&service.name));
     let (over, others): (Vec<_>, Vec<_>) = groups.into_iter().partition(|(_, names)| is_over(names));
     over.into_iter().chain(others).map(sentence).collect()
-}
-
-/// Returns the summary sentences that give the verdict on the unchanged cluster and the cause of that verdict.
-pub(super) fn baseline_sentences(report: &Report) -> impl Iterator<Item = Sentence> {
-    report.headline().into_iter().filter_map(|sentence| match Label::of(&sentence) {
-        _ if sentence.label.is_none() => {
-            Some(Sentence { outcome: sentence.outcome, ..Label::CurrentState.sentence(sentence.text) })
-        }
-        Some(Label::UnhealthyBaseline | Label::Why | Label::Caveat) => Some(sentence),
-        _ => None,
-    })
 }
 
 /// Builds the table row for the cluster with the changes applied.

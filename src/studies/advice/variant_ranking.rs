@@ -2,9 +2,9 @@
 
 use super::Remedy;
 use super::goals::{Goal, MIN_IMPROVEMENT};
-use super::output::baseline_sentences;
 use crate::{Report, StoppingRule};
-use reports::{Fix, Sentence, StudyResult, set_flags};
+use reports::internal::answer::{Answer, Label};
+use reports::{Fix, StudyResult, set_flags};
 use serde_json::json;
 use sim_eks::Plan;
 use sim_eks::quantity::counted;
@@ -51,11 +51,11 @@ pub fn advice_of(report: &Report, remedies: &[Remedy]) -> StudyResult {
         None => format!("No change helps ({tried} tested)"),
     };
     let mut result = StudyResult { study: "advise".to_owned(), ..report.choices(&order) };
-    result.sentences = vec![Sentence::answer(None, text)];
-    result.sentences.extend(order.first().map(|&at| Sentence::change(set_flags(&remedies[at].sets))));
-    result.sentences.extend(baseline_sentences(report));
+    let mut answer = Answer::new(None, text);
+    answer.extend(order.first().map(|&at| Label::Change.entry(set_flags(&remedies[at].sets))));
+    report.add_as_baseline(&mut answer, &[]);
     (0..).zip(&mut result.rows).for_each(|(at, row)| row.is_chosen = at == 1);
     let ranked = order.iter().map(|&at| json!({ "name": remedies[at].name, "set": remedies[at].sets }));
     result.named.insert("remedies".to_owned(), ranked.collect());
-    result.with_warnings(&[plan])
+    result.with_answer_and_tables(answer, 1).with_warnings(&[plan])
 }

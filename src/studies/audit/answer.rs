@@ -1,4 +1,4 @@
-//! Builds the short answer of an audit: one entry for each cause, with its harm, its fix and what the fix leaves.
+//! Builds the answer of an audit: one entry for each cause, with its harm, its fix and what the fix leaves.
 
 use super::findings::Finding;
 use super::fixes::Fixes;
@@ -8,7 +8,7 @@ use super::wording::{self, Obstacle};
 use crate::studies::Recommendation;
 use crate::studies::advice::format_cost;
 use reports::internal::answer::{
-    Action, Problem, Remark, ShortAnswer, Topic, Weight, capitalized, capitalized_unless_a_name, format_chance,
+    Action, Answer, Entry, Label, Problem, Topic, Weight, capitalized, capitalized_unless_a_name, format_chance,
     format_grouped_names,
 };
 use reports::internal::audit::{self as data, FixEffect, Harm};
@@ -25,36 +25,41 @@ type Cause<'w> = Vec<(&'w Weakness, &'w data::Weakness)>;
 
 /// Adds the causes, the changes and their result to `answer`.
 pub(super) fn add_causes_and_fixes(
-    answer: &mut ShortAnswer,
+    answer: &mut Answer,
     (weaknesses, described): (&[Weakness], &[data::Weakness]),
     survey: &Survey,
     fixes: &Fixes,
 ) {
-    let causes = causes(weaknesses, described, survey);
-    answer.problems = causes.iter().map(|cause| problem(cause, survey, fixes)).collect();
-    let all: Cause<'_> = weaknesses.iter().zip(described).collect();
-    answer.actions = fixes.changes.iter().map(|change| action(change, (&causes, &all), survey, fixes)).collect();
+    let (causes, all) = (causes(weaknesses, described, survey), weaknesses.iter().zip(described).collect());
+    let actions: Vec<Action> =
+        fixes.changes.iter().map(|change| action(change, (&causes, &all), survey, fixes)).collect();
+    let changes = || fixes.changes.iter().zip(&actions);
+    let fixes_of =
+        |problem| changes().filter(move |(_, it)| it.problem == problem).map(|(change, it)| change.entry(it.clone()));
     for (index, cause) in causes.iter().enumerate() {
-        let addresses = |at: &usize| cause.iter().any(|it| is_addressed(&fixes.changes[*at], *it, fixes));
-        let owners = (0..fixes.changes.len()).filter(addresses).filter_map(|at| answer.actions[at].problem);
+        answer.add(Entry::problem(problem(cause, survey, fixes)));
+        answer.extend(fixes_of(Some(index)));
+        let helping = changes().filter(|(change, _)| cause.iter().any(|it| is_addressed(change, *it, fixes)));
         let is_masked = cause.iter().all(|(_, it)| it.with_changes == FixEffect::Masked);
-        let earlier = owners.max().filter(|owner| *owner < index && !is_masked);
-        let shared = earlier.map(|owner| (Topic::Fix, format!("as for {}", owner + 1)));
-        for (number, (topic, text)) in shared.into_iter().chain(remainders(cause, survey, fixes)).enumerate() {
-            let weight = if number == 0 { Problem::weight_at(index) } else { Weight::Important };
-            answer.remarks.push(Remark { topic, text, weight, problem: Some(index) });
+        let earlier = helping.filter_map(|(_, it)| it.problem).max().filter(|owner| *owner < index && !is_masked);
+        let shared =
+            earlier.map(|owner| Entry::context(Topic::Fix, Weight::Important, format!("as for {}", owner + 1)));
+        for (number, entry) in shared.into_iter().chain(remainders(cause, survey, fixes)).enumerate() {
+            answer.add(entry.about(index).weighing(if number == 0 {
+                Problem::weight_at(index)
+            } else {
+                Weight::Important
+            }));
         }
     }
-    answer.actions.compact_sort_by_key(|action| action.problem.unwrap_or(usize::MAX));
-    if let Some(after) = &fixes.after {
-        let weight = if causes.is_empty() { Weight::Useful } else { Weight::Essential };
-        answer.add(Topic::After, weight, describe_result(after, fixes));
-    }
-    for weakness in described {
-        let reason = weakness.accepted.as_ref().map(|reason| format!("{}: {reason}", weakness.name));
-        reason.into_iter().for_each(|text| answer.add(Topic::Accepted, Weight::Useful, text));
-    }
-    answer.figures = figures(weaknesses, survey, fixes);
+    answer.extend(fixes_of(None));
+    let weight = if causes.is_empty() { Weight::Useful } else { Weight::Essential };
+    answer.extend(fixes.after.iter().map(|after| Label::After.entry(describe_result(after, fixes)).weighing(weight)));
+    // The first screen has each question under its cause.
+    answer.extend(fixes.questions.iter().map(|(question, _)| question.entry().only_in_account()));
+    let accepted = described.iter().filter_map(|it| Some(format!("{}: {}", it.name, it.accepted.as_ref()?)));
+    answer.extend(accepted.map(|text| Label::Accepted.entry(text)));
+    answer.screen.figures = figures(weaknesses, survey, fixes);
 }
 
 /// Groups the deciding weaknesses by their kind. Those that harm a public service come first.
@@ -186,7 +191,7 @@ fn action(
 }
 
 /// Describes what the changes leave of a cause. Weaknesses that stay for the same reason share a sentence.
-fn remainders(cause: &Cause<'_>, survey: &Survey, fixes: &Fixes) -> Vec<(Topic, String)> {
+fn remainders(cause: &Cause<'_>, survey: &Survey, fixes: &Fixes) -> Vec<Entry> {
     let mut groups: Vec<(&str, Vec<&str>, String)> = Vec::new();
     for (weakness, described) in cause.iter().filter(|_| !fixes.is_skipped) {
         let (reason, own_text) = match described.with_changes {
@@ -205,11 +210,11 @@ fn remainders(cause: &Cause<'_>, survey: &Survey, fixes: &Fixes) -> Vec<(Topic, 
         }
     }
     let describe = |(reason, names, own_text): (&str, Vec<&str>, String)| match names[..] {
-        [only] if cause.len() == 1 || own_text.contains(only) => (Topic::Left, own_text),
-        [only] => (Topic::Left, format!("{only}: {own_text}")),
-        _ => (Topic::Left, format!("{}: {reason}", format_grouped_names(&names))),
+        [only] if cause.len() == 1 || own_text.contains(only) => own_text,
+        [only] => format!("{only}: {own_text}"),
+        _ => format!("{}: {reason}", format_grouped_names(&names)),
     };
-    groups.into_iter().map(describe).collect()
+    groups.into_iter().map(|group| Label::RemainingProblem.entry(describe(group))).collect()
 }
 
 /// Returns the services that the deciding weaknesses take down for too long, and how many of them are public.

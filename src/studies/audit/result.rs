@@ -1,11 +1,10 @@
-//! Builds the result of an audit: its verdict, sentences, tables and data.
+//! Builds the result of an audit: its verdict, answer, tables and data.
 
 use super::Audit;
 use super::findings::Finding;
 use super::fixes::Fixes;
 use super::location::locate;
-use super::root_cause::WeaknessId;
-use super::survey::Survey;
+use super::survey::{Cluster, Survey};
 use super::weaknesses::Weakness;
 use super::wording::{self, count_weaknesses, list};
 use super::{answer, incident_table, table};
@@ -14,16 +13,14 @@ use crate::replays::record_for_audit;
 use crate::studies::diff::REGRESSION_PREFIX;
 use crate::studies::margins::{not_judged, thinnest_passing};
 use reports::diagnosis::{Cause, Subject};
-use reports::internal::Label;
-use reports::internal::answer::{ShortAnswer, Topic, Weight};
+use reports::internal::answer::{Answer, Entry, Label, NextStep, Topic, Weight};
 use reports::internal::audit::{
     self as data, AuditData, AuditFinding, AuditedIncident, AuditedService, FixEffect, Harm, OutageWithinLimit,
 };
 use reports::internal::causes::Role;
-use reports::{Detail, Sentence, StudyResult, VerdictStatus};
+use reports::{Detail, StudyResult, VerdictStatus};
 use serde_json::json;
 use sim_eks::internal::NoteTopic;
-use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::quantity::counted;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::StudyError;
@@ -67,14 +64,12 @@ pub(super) fn build(
     data.weaknesses.iter_mut().zip(replays).for_each(|(described, replay)| described.replay = replay);
     let verdict = verdict(survey, weaknesses);
     let conclusion = answer::conclusion(verdict, assumed_findings(survey).next().is_some(), weaknesses, survey);
-    let headline = format!("{}: {}", verdict.word().to_uppercase(), conclusion.join(". "));
     let [deciding, others] = [true, false].map(|decides| {
         table::entries(weaknesses.iter().zip(&data.weaknesses).filter(|(it, _)| it.decides == decides), fixes)
     });
     let mut result = StudyResult {
         title: "What can take each service down".to_owned(),
         verdict: Some(verdict),
-        sentences: vec![Sentence::answer(Some(verdict), headline)],
         heading: "weakness".to_owned(),
         columns: table::columns(),
         rows: deciding.iter().map(|entry| table::row(entry, survey)).collect(),
@@ -86,14 +81,10 @@ pub(super) fn build(
         let detail = Detail { heading: heading.to_owned(), columns: table::columns(), rows };
         result.details.extend((!entries.is_empty()).then_some(detail));
     }
-    let mut short = ShortAnswer::new(Some(verdict), conclusion);
-    short.input_hash = survey.cluster.model.hash().to_string();
-    answer::add_causes_and_fixes(&mut short, (weaknesses, &data.weaknesses), survey, fixes);
-    (short.incidents, short.not_covered) = (Some(incident_table::build(survey)), wording::main_gaps(&survey.cluster));
-    survey.cluster.model.objects.service_limits.iter().for_each(|limits| short.add_limits(limits));
-    add_sentences(&mut result, &mut short, (weaknesses, &data), survey, fixes);
-    // Without a fix to patch, the next step is to see the worst finding.
-    short.next_command = data.weaknesses.iter().find(|weakness| weakness.decides).map(|first| first.command.clone());
+    let mut answer = Answer::naming_verdict(Some(verdict), conclusion, "");
+    answer::add_causes_and_fixes(&mut answer, (weaknesses, &data.weaknesses), survey, fixes);
+    add_remarks(&mut answer, weaknesses, survey, fixes);
+    answer.screen.next_steps = next_steps(verdict, &data.weaknesses, fixes);
     result.notes.push(format!("Not covered: {}.", data.not_covered.join("; ")));
     let pairs = survey.cluster.cases.iter().filter(|case| case.second.is_some()).count();
     let (incidents, runs) =
@@ -119,7 +110,7 @@ pub(super) fn build(
     let mut plan = survey.cluster.model.plan.clone();
     plan.notes.retain(|note| !matches!(NoteTopic::of(note), NoteTopic::SingleReplicas | NoteTopic::EphemeralData));
     let lacks_workloads = audit.source.extras.imported.is_some_and(|imported| !imported.has_workloads());
-    let result = result.with_short_answer(short);
+    let result = result.with_answer(answer);
     if lacks_workloads { result.with_missing_workloads() } else { result }.with_warnings(&[&plan])
 }
 
@@ -167,41 +158,55 @@ fn undecided_limit(survey: &Survey) -> Option<String> {
     })
 }
 
-/// Adds the sentences of the detailed output. The short answer gets those that its causes do not already state.
-fn add_sentences(
-    result: &mut StudyResult,
-    short: &mut ShortAnswer,
-    (weaknesses, data): (&[Weakness], &AuditData),
-    survey: &Survey,
-    fixes: &Fixes,
-) {
-    let first = data.weaknesses.iter().find(|weakness| weakness.decides);
-    result.sentences.extend(first.map(|first| Sentence::why(format!("{}. {}", first.title, first.effect))));
-    let [urgent, other] =
-        if first.is_some() { [Weight::Important, Weight::Useful] } else { [Weight::Essential, Weight::Important] };
-    for (topic, text) in further_findings(weaknesses, survey) {
-        short.add(topic, other, &text);
-        result.sentences.push(Sentence::answer(None, text));
-    }
-    let on_fixes = fix_sentences(weaknesses, data, survey, fixes);
-    short.add_sentences(on_fixes.iter().filter(|sentence| Label::of(sentence) == Some(Label::Caveat)));
-    result.sentences.extend(on_fixes);
-    for sentence in caveats(survey, weaknesses) {
-        short.add(
-            if Label::of(&sentence) == Some(Label::Caveat) { Topic::But } else { Topic::Warning },
-            urgent,
-            &sentence.text,
-        );
-        result.sentences.push(sentence);
-    }
-    let [unjudged, thinnest] =
-        [not_judged, thinnest_passing].map(|say| say(&survey.cluster.model, &survey.cluster.margins));
-    thinnest.iter().for_each(|text| short.add(Topic::Check, other, text));
-    result.sentences.extend(unjudged.into_iter().chain(thinnest).map(|text| Label::InputToVerify.sentence(text)));
+fn next_steps(verdict: VerdictStatus, weaknesses: &[data::Weakness], fixes: &Fixes) -> Vec<NextStep> {
+    let has_changes = !fixes.changes.is_empty();
+    let may_have_changes = has_changes || fixes.is_skipped && verdict == VerdictStatus::Missed;
+    // Without a fix to patch, the next step is to see the worst finding.
+    let last = match weaknesses.iter().find(|weakness| weakness.decides) {
+        Some(worst) => NextStep::Command(worst.command.clone()),
+        None if verdict == VerdictStatus::Met => NextStep::Headroom,
+        None => NextStep::Check,
+    };
+    [has_changes.then_some(NextStep::ReadPatch), may_have_changes.then_some(NextStep::WritePatch), Some(last)]
+        .into_iter()
+        .flatten()
+        .collect()
+}
+
+/// Adds everything but the causes and their fixes.
+fn add_remarks(answer: &mut Answer, weaknesses: &[Weakness], survey: &Survey, fixes: &Fixes) {
+    let Cluster { model, margins, .. } = &survey.cluster;
+    let [urgent, other] = match weaknesses.iter().any(|weakness| weakness.decides) {
+        true => [Weight::Important, Weight::Useful],
+        false => [Weight::Essential, Weight::Important],
+    };
+    answer.screen.input_hash = model.hash().to_string();
+    answer.screen.incidents = Some(incident_table::build(survey));
+    answer.screen.not_covered = wording::main_gaps(&survey.cluster);
+    model.objects.service_limits.iter().for_each(|limits| answer.screen.add_limits(limits));
+    answer.extend(further_findings(weaknesses, survey).into_iter().map(|entry| entry.weighing(other)));
+    answer.extend(new_weaknesses_caveat(weaknesses, survey, fixes));
+    answer.extend(caveats(survey, weaknesses).into_iter().map(|entry| entry.weighing(urgent)));
+    answer.extend(not_judged(model, margins).map(|text| Label::InputToVerify.entry(text).only_in_account()));
+    answer.extend(thinnest_passing(model, margins).map(|text| Label::InputToVerify.entry(text).weighing(other)));
+}
+
+/// Names the weaknesses that only the changed cluster has.
+fn new_weaknesses_caveat(weaknesses: &[Weakness], survey: &Survey, fixes: &Fixes) -> Option<Entry> {
+    let deciding = || weaknesses.iter().filter(|weakness| weakness.decides);
+    let improved = deciding().find(|weakness| fixes.effect_on(weakness, survey) == FixEffect::Improved);
+    let left = improved.map(|weakness| fixes.findings_left(weakness, survey)).unwrap_or_default();
+    let is_new = |new: &&Weakness| {
+        new.decides
+            && !deciding().any(|old| has_same_subject(old, new))
+            && left.iter().all(|it| it.impact.cause.id != new.id)
+    };
+    let new: Vec<String> = fixes.remaining.iter().filter(is_new).map(|weakness| weakness.id.name()).collect();
+    (!new.is_empty()).then(|| Label::Caveat.entry(format!("With the changes, an audit finds {}", list(new))))
 }
 
 /// Describes the harm that does not decide the verdict.
-fn further_findings(weaknesses: &[Weakness], survey: &Survey) -> Vec<(Topic, String)> {
+fn further_findings(weaknesses: &[Weakness], survey: &Survey) -> Vec<Entry> {
     let others = weaknesses.iter().filter(|it| {
         !it.decides && it.accepted.is_none() && it.main().is_confirmed && (it.is_secondary || it.stays_within_limits)
     });
@@ -226,64 +231,9 @@ fn further_findings(weaknesses: &[Weakness], survey: &Survey) -> Vec<(Topic, Str
     });
     let rarer = pairs.first().map(|first| {
         let (count, harm) = (count_weaknesses(pairs.len()), answer::describe_harm(first, survey));
-        (Topic::Rarer, format!("Two failures, or the loss of a node group, expose {count}. {harm}"))
+        Entry::also(format!("Two failures, or the loss of a node group, expose {count}. {harm}")).under(Topic::Rarer)
     });
-    lost_data.into_iter().chain(background).chain(dropped).map(|text| (Topic::Also, text)).chain(rarer).collect()
-}
-
-fn fix_sentences(weaknesses: &[Weakness], data: &AuditData, survey: &Survey, fixes: &Fixes) -> Vec<Sentence> {
-    let deciding = || weaknesses.iter().zip(&data.weaknesses).filter(|(weakness, _)| weakness.decides);
-    let with_effect = |effect| deciding().filter(move |(_, described)| described.with_changes == effect);
-    let changes = &fixes.changes;
-    let mut sentences = Vec::new();
-    if !changes.is_empty() {
-        let (total, ending) = (deciding().count(), if changes.len() == 1 { "s" } else { "" });
-        let verbs = [(FixEffect::Removed, "remove"), (FixEffect::Improved, "improve"), (FixEffect::Masked, "mask")];
-        let counts = verbs.map(|(effect, verb)| (verb, with_effect(effect).count()));
-        let result = match &counts.iter().filter(|(_, count)| *count > 0).collect::<Vec<_>>()[..] {
-            [] => format!("reduce{ending} the loss of requests"),
-            [(verb, 1)] if total == 1 => format!("{verb}{ending} it"),
-            [(verb, count)] if *count == total => format!("{verb}{ending} all of them"),
-            some => {
-                let clauses = some.iter().map(|(verb, count)| format!("{verb}{ending} {count}"));
-                format!("{} of the {}", short_list(clauses, usize::MAX, ListStyle::And), count_weaknesses(total))
-            }
-        };
-        let usd: f64 = changes.iter().map(|change| change.usd_a_month).sum();
-        let cost = crate::studies::advice::format_cost(usd, changes.iter().any(|change| change.has_other_costs));
-        // A caution is in the sentence of its change, so that no summary shows one without the other.
-        let steps = changes.iter().map(|change| match &change.check_first[..] {
-            [] => change.name.clone(),
-            cautions => format!("{} ({})", change.name, cautions.join("; ")),
-        });
-        let (subject, steps) = (counted(changes.len(), "change"), steps.collect::<Vec<_>>().join("; "));
-        sentences.push(Sentence::fix(format!("{subject} {result}, {cost}. To do: {steps}")));
-    }
-    sentences.extend(fixes.questions.iter().map(|(question, _)| question.sentence()));
-    for effect in [FixEffect::Improved, FixEffect::Masked] {
-        sentences.extend(with_effect(effect).next().map(|(weakness, _)| {
-            let text =
-                format!("{}: with the changes, {}", weakness.id.name(), wording::remainder(weakness, survey, fixes));
-            Label::RemainingProblem.sentence(text)
-        }));
-    }
-    let is_unanswered = |weakness: &&Weakness| !fixes.is_skipped && fixes.question_for(weakness).is_none();
-    let unfixed: Vec<&Weakness> = with_effect(FixEffect::Unchanged).map(|(it, _)| it).filter(is_unanswered).collect();
-    sentences.extend(unfixed.first().map(|first| {
-        let (count, reason) = (count_weaknesses(unfixed.len()), wording::obstacle(first, survey, fixes).text);
-        let which = if unfixed.len() == 1 { "," } else { ", such as" };
-        Label::RemainingProblem.sentence(format!("{count} without a fix{which} {}: {reason}", first.id.name()))
-    }));
-    let left = with_effect(FixEffect::Improved).take(1).flat_map(|(weakness, _)| fixes.findings_left(weakness, survey));
-    let left: SortedSet<&WeaknessId> = left.map(|finding| &finding.impact.cause.id).collect();
-    let is_new = |new: &&Weakness| {
-        new.decides && !deciding().any(|(old, _)| has_same_subject(old, new)) && !left.contains(&&new.id)
-    };
-    let new: Vec<String> = fixes.remaining.iter().filter(is_new).map(|weakness| weakness.id.name()).collect();
-    sentences.extend(
-        (!new.is_empty()).then(|| Label::Caveat.sentence(format!("With the changes, an audit finds {}", list(new)))),
-    );
-    sentences
+    lost_data.into_iter().chain(background).chain(dropped).map(Entry::also).chain(rarer).collect()
 }
 
 /// Returns whether two weaknesses have the same name, or are about the same object and `other` may be a form of `one`.
@@ -294,27 +244,27 @@ fn has_same_subject(one: &Weakness, other: &Weakness) -> bool {
             && other.id.kind != Cause::FailoverTrigger
 }
 
-fn caveats(survey: &Survey, weaknesses: &[Weakness]) -> Vec<Sentence> {
+fn caveats(survey: &Survey, weaknesses: &[Weakness]) -> Vec<Entry> {
     let doubt = |weakness: &Weakness| {
         Some(format!("{} may not be real: {}", weakness.id.name(), policy_doubt(weakness, survey)?))
     };
-    let mut sentences =
-        Vec::from_iter(weaknesses.iter().filter(|it| it.decides).find_map(doubt).map(|it| Label::Caveat.sentence(it)));
+    let mut entries =
+        Vec::from_iter(weaknesses.iter().filter(|it| it.decides).find_map(doubt).map(|it| Label::Caveat.entry(it)));
     let is_excused =
         |it: &&Weakness| !it.decides && it.accepted.is_none() && it.main().impact.cause.id.kind.is(Role::Margin);
     let excused: Vec<&Weakness> = weaknesses.iter().filter(is_excused).collect();
-    sentences.extend(excused.first().map(|first| {
+    entries.extend(excused.first().map(|first| {
         let more = if excused.len() > 1 {
             format!(" ({} in all)", counted(excused.len(), "thin margin"))
         } else {
             String::new()
         };
-        Label::Caveat.sentence(format!("{}{more}", first.main().impact.explanation))
+        Label::Caveat.entry(format!("{}{more}", first.main().impact.explanation))
     }));
     let is_unlisted = |finding: &&Finding| !weaknesses.iter().any(|it| it.decides && it.id == finding.impact.cause.id);
     let assumed: SortedSet<&str> = assumed_findings(survey).map(|finding| &finding.impact.root[..]).collect();
-    sentences.extend((!assumed.is_empty()).then(|| {
-        Label::Caveat.sentence(format!(
+    entries.extend((!assumed.is_empty()).then(|| {
+        Label::Caveat.entry(format!(
             "A single replica of {} would miss a limit, and the input has no spec.replicas. State the count with --set \
              deployments.NAME.replicas=N, or add what scales it",
             list(assumed.iter())
@@ -328,23 +278,22 @@ fn caveats(survey: &Survey, weaknesses: &[Weakness]) -> Vec<Sentence> {
             "Some placements harm {services}, too few to call a miss. In {incident}, {}",
             first.impact.explanation
         );
-        sentences.push(Label::Caveat.sentence(text));
+        entries.push(Label::Caveat.entry(text));
     }
     let is_missed = weaknesses.iter().any(|weakness| weakness.decides);
-    sentences.extend(undecided_limit(survey).filter(|_| !is_missed).map(|it| Label::Caveat.sentence(it)));
+    entries.extend(undecided_limit(survey).filter(|_| !is_missed).map(|it| Label::Caveat.entry(it)));
     for (case, problem) in survey.impossible.iter() {
         let title = survey.cluster.cases[*case].title();
-        sentences.push(Label::Warning.sentence(format!("{title} could not be simulated: {problem}")));
+        entries.push(Label::Warning.entry(format!("{title} could not be simulated: {problem}")));
     }
     let accepted = survey.cluster.model.objects.service_limits.iter().flat_map(|limits| limits.accepted.keys());
     let accepted = accepted.filter(|name| !name.starts_with(REGRESSION_PREFIX));
     let found = || survey.findings.iter().chain(&survey.dropped).flat_map(|it| it.impact.accepting_names());
     let unused: Vec<&String> = accepted.filter(|name| found().all(|other| other != **name)).collect();
     if !unused.is_empty() {
-        sentences
-            .push(Label::Warning.sentence(format!("service_limits.accepted names no weakness with {}", list(unused))));
+        entries.push(Label::Warning.entry(format!("service_limits.accepted names no weakness with {}", list(unused))));
     }
-    sentences
+    entries
 }
 
 fn policy_doubt<'s>(weakness: &Weakness, survey: &'s Survey) -> Option<&'s str> {

@@ -128,7 +128,7 @@ pub(super) fn fix(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String
 }
 
 /// Returns a clause on what the changes leave of a weakness that they do not remove.
-pub(super) fn remainder(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String {
+fn remainder(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String {
     let left = fixes.findings_left(weakness, survey);
     let worst = left.iter().max_by(|a, b| a.impact.downtime_s.total_cmp(&b.impact.downtime_s));
     let Some((worst, after)) = worst.zip(fixes.after.as_ref()) else {

@@ -4,9 +4,9 @@
 use super::services::ServiceYear;
 use super::{Availability, Incident, REQUEST_AVAILABILITY};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
-use reports::internal::answer::{ShortAnswer, Topic, Weight};
-use reports::internal::{Label, incident_name};
-use reports::{Cell, Column, Detail, Row, Sentence, StudyResult, show_value, significant};
+use reports::internal::answer::{Answer, Entry, Label, NextStep, Weight};
+use reports::internal::incident_name;
+use reports::{Cell, Column, Detail, Row, StudyResult, show_value, significant};
 use serde_json::json;
 use sim_eks::quantity::counted;
 use sim_kernel::internal::CompactSort;
@@ -41,35 +41,25 @@ pub(super) fn build_result(
     order.retain(|at| *at > 0 || causes[0].minutes() > 0.0);
     order.compact_sort_by(|a, b| causes[*b].minutes().total_cmp(&causes[*a].minutes()));
     let mean_availability = show_value(Unit::Share, (1.0 - mean.value / MINUTES_OF_A_YEAR).max(0.0));
-    let mut sentences = vec![
-        Sentence::answer(
-            None,
-            format!(
-                "The chance of meeting {target} availability over a year, or at most {} of downtime, is {}{}",
-                format_minutes(allowed),
-                format_with_interval(probability, format_probability),
-                describe_subject(services)
-            ),
-        ),
-        Sentence::answer(
-            None,
-            format!(
-                "A typical year has {} of downtime, and a bad year (chance 5 %) has {}",
-                format_minutes(typical),
-                format_minutes(bad)
-            ),
-        ),
-        Sentence::answer(
-            None,
-            format!(
-                "The long-term average is {} of downtime a year, or {mean_availability} availability",
-                format_with_interval(mean, format_minutes)
-            ),
-        ),
-    ];
+    let chance = format!(
+        "The chance of meeting {target} availability over a year, or at most {} of downtime, is {}{}",
+        format_minutes(allowed),
+        format_with_interval(probability, format_probability),
+        describe_subject(services)
+    );
+    let mut answer = Answer::new(None, chance);
+    let [in_typical, in_bad] = [typical, bad].map(format_minutes);
+    answer.add(Entry::conclusion(
+        None,
+        format!("A typical year has {in_typical} of downtime, and a bad year (chance 5 %) has {in_bad}"),
+    ));
+    let average = format_with_interval(mean, format_minutes);
+    let average = format!("The long-term average is {average} of downtime a year, or {mean_availability} availability");
+    answer.add(Entry::also(average).weighing(Weight::Background));
     let worst = order.first().filter(|_| mean.value > 0.0);
-    sentences.extend(worst.map(|&at| main_cause_sentence(availability, at, 100.0 * causes[at].minutes() / mean.value)));
-    sentences.extend(caveat(availability, by_metric, mean.value).map(|text| Label::Caveat.sentence(text)));
+    answer.extend(worst.map(|&at| main_cause(availability, at, 100.0 * causes[at].minutes() / mean.value)));
+    answer.extend(caveat(availability, by_metric, mean.value).map(|text| Label::Caveat.entry(text)));
+    answer.suggest(NextStep::Audit);
     let named = [
         ("chance", json!(probability)),
         ("minutes_a_year", json!(mean)),
@@ -86,7 +76,6 @@ pub(super) fn build_result(
     ];
     let result = StudyResult {
         title: "Availability over a year".to_owned(),
-        sentences,
         named: named.into_iter().chain(worst_service).map(|(name, value)| (name.to_owned(), value)).collect(),
         heading: "cause".to_owned(),
         columns: columns.map(|(name, heading)| Column::new(name, heading)).into(),
@@ -96,33 +85,25 @@ pub(super) fn build_result(
         pictures: vec![downtime_exceedance_chart(causes, (allowed, &target), bad)],
         ..empty
     };
-    let figures = [
+    answer.screen.figures = vec![
         (format!("chance of {target}"), format_probability(probability.value)),
-        ("downtime in a typical year".to_owned(), format_minutes(typical)),
-        ("downtime in a bad year".to_owned(), format_minutes(bad)),
+        ("downtime in a typical year".to_owned(), in_typical),
+        ("downtime in a bad year".to_owned(), in_bad),
     ];
-    let answer = ShortAnswer { figures: figures.into(), ..short_answer(&result.for_display()) };
-    result.with_short_answer(answer)
+    // The chances without a cause are details.
+    let shown = result.for_display().into_owned();
+    answer.screen.add_rows("incident", &shown.heading, &shown.columns[..3], &shown.rows);
+    shown.details.iter().for_each(|it| answer.screen.add_rows("service", &it.heading, &it.columns, &it.rows));
+    result.with_answer(answer)
 }
 
-fn main_cause_sentence(availability: &Availability, incident: usize, percent: f64) -> Sentence {
-    Sentence::why(match incident {
+fn main_cause(availability: &Availability, incident: usize, percent: f64) -> Entry {
+    Label::Why.entry(match incident {
         0 => format!(
             "{percent:.0} % of the downtime occurs without any incident. For details, run `ekssim run incidents/none`"
         ),
         _ => format!("{} causes {percent:.0} % of the downtime", incident_name(&availability.incidents[incident].name)),
     })
-}
-
-/// The conclusion is the chance and the years. The long-term average and the chances without a cause are details.
-fn short_answer(result: &StudyResult) -> ShortAnswer {
-    let (conclusion, others) = result.sentences.split_at(2);
-    let mut answer = ShortAnswer::new(None, conclusion.iter().map(|sentence| sentence.text.clone()));
-    answer.add_rows("incident", &result.heading, &result.columns[..3], &result.rows);
-    result.details.iter().for_each(|it| answer.add_rows("service", &it.heading, &it.columns, &it.rows));
-    answer.add(Topic::Also, Weight::Background, &others[0].text);
-    answer.add_sentences(&others[1..]);
-    answer
 }
 
 /// Returns the end of the headline, which names the service that it is about.

@@ -1,15 +1,16 @@
-//! Builds the short answer of `ekssim benchmark`: a row for every architecture, and an entry for each scenario in which
+//! Builds the answer of `ekssim benchmark`: a row for every architecture, and an entry for each scenario in which
 //! one misses an objective.
 
-use reports::internal::answer::{Problem, Remark, ShortAnswer, Table, TableRow, Topic, Weight, capitalized};
+use reports::internal::answer::{Answer, Entry, Label, Problem, Table, TableRow, Topic, Weight, capitalized};
 use reports::{Cell, Column, Row, StudyResult, VerdictStatus};
 use serde_json::json;
+use sim_eks::quantity::counted;
 use sim_kernel::internal::CompactSort;
 
 /// The last row of `result` must hold the prices.
-pub(super) fn build(result: &StudyResult) -> ShortAnswer {
-    let mut answer = ShortAnswer::new(None, result.sentences.first().map(|first| first.text.clone()));
-    let Some((prices, scenarios)) = result.rows.split_last() else { return answer };
+pub(super) fn build(result: &StudyResult) -> Answer {
+    let Some((prices, scenarios)) = result.rows.split_last() else { return Answer::default() };
+    let mut answer = Answer::new(None, conclusion(&result.columns, scenarios));
     // A pass in a scenario whose fault does not apply says nothing about the architecture.
     let outcome = |row: &Row, column: usize| {
         let cell = json!({ "row": row.name, "column": result.columns[column].name });
@@ -35,7 +36,12 @@ pub(super) fn build(result: &StudyResult) -> ShortAnswer {
         TableRow::new(None, Weight::Essential, cells)
     };
     let rows = result.columns.iter().enumerate().map(row).collect();
-    answer.add_table(Table::new("architecture", &["architecture", "missed", "open", "met", "a month"], 1..5, rows));
+    answer.screen.add_table(Table::new(
+        "architecture",
+        &["architecture", "missed", "open", "met", "a month"],
+        1..5,
+        rows,
+    ));
     let tally = |column: usize, verdict| scenarios.iter().filter(|row| outcome(row, column) == Some(verdict)).count();
     let beats = |one: usize, other: usize| {
         tally(one, VerdictStatus::Missed) < tally(other, VerdictStatus::Missed)
@@ -43,22 +49,46 @@ pub(super) fn build(result: &StudyResult) -> ShortAnswer {
     };
     let all = 0..result.columns.len();
     let best = all.clone().find(|one| all.len() > 1 && all.clone().all(|other| other == *one || beats(*one, other)));
-    answer.conclusion.extend(best.map(|best| format!("The most scenarios are met with {}", result.columns[best].name)));
-    let has = |row: &Row, verdict| row.cells.iter().any(|cell| cell.outcome == Some(verdict));
+    answer.extend(
+        best.map(|best| {
+            Entry::conclusion(None, format!("The most scenarios are met with {}", result.columns[best].name))
+        }),
+    );
     let mut missed: Vec<&Row> = scenarios.iter().filter(|row| has(row, VerdictStatus::Missed)).collect();
     missed.compact_sort_by_key(|row| !has(row, VerdictStatus::Met));
     for (index, row) in missed.into_iter().enumerate() {
-        answer.problems.push(problem(row, &result.columns));
+        answer.add(Entry::problem(problem(row, &result.columns)));
         let mut cells = row.cells.iter().zip(&result.columns);
         let fix = cells.find_map(|(cell, column)| Some(format!("For {}: {}", column.name, cell.fix.as_ref()?)));
-        answer.remarks.extend(fix.map(|text| Remark {
-            topic: Topic::Fix,
-            text,
-            weight: Weight::Important,
-            problem: Some(index),
-        }));
+        answer
+            .extend(fix.map(|text| Label::Fix.entry(text).under(Topic::Fix).weighing(Weight::Important).about(index)));
     }
+    let undecided = scenarios.iter().filter(|row| has(row, VerdictStatus::Open) || has(row, VerdictStatus::Unknown));
+    let undecided = undecided.map(|row| row.name.clone()).reduce(|all, next| format!("{all}; {next}"));
+    answer.extend(
+        undecided.map(|names| Entry::also(format!("Some results are inconclusive when: {names}")).only_in_account()),
+    );
     answer
+}
+
+fn has(row: &Row, verdict: VerdictStatus) -> bool {
+    row.cells.iter().any(|cell| cell.outcome == Some(verdict))
+}
+
+fn conclusion(architectures: &[Column], scenarios: &[Row]) -> String {
+    let missed = || scenarios.iter().filter(|row| has(row, VerdictStatus::Missed));
+    let all = counted(scenarios.len(), "scenario");
+    match (architectures, missed().count(), missed().filter(|row| has(row, VerdictStatus::Met)).count()) {
+        ([only], 0, _) => format!("{} misses no objective in {all}", only.name),
+        ([only], missed, _) => format!("{} misses an objective in {missed} of {all}", only.name),
+        (_, 0, _) => format!("No architecture misses an objective in {all}"),
+        (_, missed, 0) => {
+            format!("Objectives are missed in {missed} of {all}, and no architecture is shown to avoid that")
+        }
+        (_, missed, differing) => format!(
+            "Objectives are missed in {missed} of {all}, and the choice of architecture decides {differing} of them"
+        ),
+    }
 }
 
 /// Gives the value of each architecture that misses the objective, and that of the first one that meets it.
@@ -81,5 +111,22 @@ fn problem(row: &Row, architectures: &[Column]) -> Problem {
             misses.join(", "),
             passing.map_or_else(String::new, |it| format!(". Met: {}", value(it)))
         ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn inconclusive_result_is_summarized_as_neither_missed_nor_met() {
+        use VerdictStatus::{Met, Missed, Open};
+        let conclude = |outcomes: [VerdictStatus; 2]| {
+            let cells = outcomes.map(|outcome| Cell { outcome: Some(outcome), ..Cell::default() }).into();
+            conclusion(&["one", "other"].map(|name| Column::new(name, name)), &[Row { cells, ..Row::default() }])
+        };
+        assert!(conclude([Missed, Open]).ends_with("1 of 1 scenario, and no architecture is shown to avoid that"));
+        assert!(conclude([Missed, Met]).ends_with("the choice of architecture decides 1 of them"));
+        assert_eq!(conclude([Met, Open]), "No architecture misses an objective in 1 scenario");
     }
 }

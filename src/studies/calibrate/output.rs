@@ -3,8 +3,8 @@
 
 use super::{Calibration, EXPLAINED_GAP_TOLERANCE, ParameterFit, is_uncertain};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
-use reports::internal::Label;
-use reports::{Cell, Column, Row, Sentence, StudyResult, set_flags, show_value};
+use reports::internal::answer::{Answer, Entry, Label};
+use reports::{Cell, Column, Row, StudyResult, set_flags, show_value};
 use serde_json::json;
 use sim_eks::quantity::counted;
 use sim_kernel::internal::CompactSort;
@@ -35,10 +35,10 @@ pub(super) fn build_result(
         .filter(|explanation| explains(explanation))
         .map(|explanation| explanation.sets(calibration))
         .collect();
-    let mut sentences = comparison_sentences(calibration, findings, gap);
+    let mut answer = compare(calibration, findings, gap);
     if gap.is_some() {
-        sentences.push(conclusion_sentence(sets.len()));
-        sentences.push(Label::NextStep.sentence("pass the drill's events with --observed to compare each stage"));
+        answer.add(describe_explanations(sets.len()));
+        answer.add(Label::NextStep.entry("pass the drill's events with --observed to compare each stage"));
     }
     let columns = [
         ("confidence", "confidence"),
@@ -53,7 +53,6 @@ pub(super) fn build_result(
     ];
     StudyResult {
         title: calibration.plan.title.clone(),
-        sentences,
         named: named.map(|(name, value)| (name.to_owned(), value)).into(),
         heading: "parameter".to_owned(),
         columns: columns.map(|(name, heading)| Column::new(name, heading)).into(),
@@ -72,19 +71,17 @@ pub(super) fn build_result(
             .collect(),
         ..empty
     }
+    .with_answer_and_tables(answer, 1)
 }
 
 /// Returns the sentence that concludes the result for a single measurement. The sentence names no parameter, because a
 /// delay in any stage would give the same total duration.
-fn conclusion_sentence(explanation_count: usize) -> Sentence {
+fn describe_explanations(explanation_count: usize) -> Entry {
     let found = match explanation_count {
         0 => "No parameter reproduces it between 0.25 and 4 times its value".to_owned(),
         count => format!("The table has {} that would reproduce it", counted(count, "change")),
     };
-    Sentence::answer(
-        None,
-        format!("One measurement cannot tell which stage differs, or whether a mechanism is missing. {found}"),
-    )
+    Entry::also(format!("One measurement cannot tell which stage differs, or whether a mechanism is missing. {found}"))
 }
 
 fn explanation_row(calibration: &Calibration<'_>, explanation: &ParameterFit, explained: f64) -> Row {
@@ -119,7 +116,7 @@ impl ParameterFit {
 
 /// Returns sentences that compare the measured value with the simulated mean. A drill is only one observation, so the
 /// sentences also compare the value with the range of the individual runs.
-fn comparison_sentences(calibration: &Calibration<'_>, findings: &Findings, gap: Option<f64>) -> Vec<Sentence> {
+fn compare(calibration: &Calibration<'_>, findings: &Findings, gap: Option<f64>) -> Answer {
     let simulated = Cell::measured(findings, &calibration.measure);
     let show = |value: f64| show_value(simulated.unit.unwrap_or(Unit::Count), value);
     let agreement = match (gap, simulated.value) {
@@ -142,8 +139,9 @@ fn comparison_sentences(calibration: &Calibration<'_>, findings: &Findings, gap:
         show(calibration.measured),
         simulated.text
     );
-    let mut sentences =
-        vec![Sentence::answer(calibration.agrees_with_drill(&simulated).then_some(VerdictStatus::Met), first)];
+    let mut answer = Answer::new(calibration.agrees_with_drill(&simulated).then_some(VerdictStatus::Met), first);
+    // Agreement with a drill is no verdict on the cluster.
+    answer.screen.verdict = None;
     if let [low, .., high] = sorted_run_values(calibration, findings)[..]
         && gap.is_some()
         && simulated.value.is_some()
@@ -158,9 +156,9 @@ fn comparison_sentences(calibration: &Calibration<'_>, findings: &Findings, gap:
             show(low),
             show(high)
         );
-        sentences.push(Sentence::answer(None, text));
+        answer.add(Entry::also(text));
     }
-    sentences
+    answer
 }
 
 fn response_curves_chart(calibration: &Calibration<'_>, found: &[ParameterFit]) -> Option<Diagram> {

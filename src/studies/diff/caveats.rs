@@ -5,8 +5,8 @@ use super::incident_comparison::IncidentResult;
 use super::incidents::{Incident, IncidentKind};
 use super::renames::former_names;
 use super::statistics::MIN_RUNS_FOR_INTERVAL;
-use reports::internal::Label;
-use reports::{Sentence, show_value};
+use reports::internal::answer::{Entry, Label};
+use reports::show_value;
 use scenarios::UnsimulatedChange;
 use sim_eks::Model;
 use sim_eks::internal::NoteTopic;
@@ -49,7 +49,7 @@ impl Diff<'_> {
     }
 
     /// Returns the caveats and warnings to print after the diff's verdict.
-    pub(super) fn caveats(&self, rows: &[IncidentResult]) -> Vec<Sentence> {
+    pub(super) fn caveats(&self, rows: &[IncidentResult]) -> Vec<Entry> {
         let mut texts = truncate_and_note_remainder(
             self.unsimulated_changes_where(|change| !change.is_removal),
             "change that is not simulated",
@@ -78,11 +78,11 @@ impl Diff<'_> {
         }
         let assumed = self.incidents.iter().filter_map(|incident| self.transition_of(incident)?.assumption.clone());
         texts.extend(assumed.collect::<SortedSet<String>>());
-        let qualifications = texts.into_iter().map(|text| Label::Caveat.sentence(text));
+        let qualifications = texts.into_iter().map(|text| Label::Caveat.entry(text));
         let warnings =
             self.new_warnings().into_iter().map(|note| format!("new with this change: {}", warning_text(note)));
         let warnings = truncate_and_note_remainder(warnings.collect(), "new warning", "new warnings").into_iter();
-        qualifications.chain(warnings.map(|text| Label::Warning.sentence(text))).collect()
+        qualifications.chain(warnings.map(|text| Label::Warning.entry(text))).collect()
     }
 
     /// Returns the input warnings that the change introduces: those that appear after the change but not before it.

@@ -5,7 +5,7 @@ use super::classification::MetricFinding;
 use super::cost::REPORTED_DIFFERENCE_MIN_USD;
 use super::incident_comparison::IncidentResult;
 use super::incidents::IncidentKind;
-use reports::{Cell, Sentence};
+use reports::Cell;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::quantity::counted;
 use sim_study::VerdictStatus;
@@ -47,7 +47,7 @@ impl Diff<'_> {
         }
     }
 
-    pub(super) fn headline(&self, rows: &[IncidentResult]) -> Sentence {
+    pub(super) fn headline(&self, rows: &[IncidentResult]) -> String {
         let [before, after] = self.monthly_costs(rows).unwrap_or_default();
         let limit = self.limits.cost.filter(|_| self.exceeds_cost_limit(rows));
         let limit_note = limit.map_or_else(String::new, |limit| format!(" (the limit is {limit})"));
@@ -55,7 +55,7 @@ impl Diff<'_> {
         let (broken_count, deletion_count) = (self.comparison.broken_references().len(), self.deletions().count());
         let deletion_clause = (deletion_count > 0)
             .then(|| format!("removes {} whose loss is not checked", counted(deletion_count, "resource")));
-        let text = match (self.comparison.before(), self.comparison.after()) {
+        match (self.comparison.before(), self.comparison.after()) {
             (None, Some(_)) => {
                 let misses = |row: &IncidentResult| {
                     row.lines.iter().any(|line| line.cells[1].outcome == Some(VerdictStatus::Missed))
@@ -109,8 +109,7 @@ impl Diff<'_> {
                     deletion_clause.into_iter().chain(cost).chain(self.effect_clauses(rows)).collect();
                 format!("This change {}", join_with_and(&clauses))
             }
-        };
-        Sentence::answer(self.verdict(rows), text)
+        }
     }
 
     /// Returns the headline's clauses on how the change affects normal operation and the incidents, and on what happens

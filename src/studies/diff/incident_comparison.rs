@@ -307,7 +307,8 @@ fn run_warnings_after_change(kind: IncidentKind, sides: &[RunsByZone; 2]) -> Vec
     });
     let mut kept: Vec<RunWarning> = Vec::new();
     for warning in after.into_iter().filter(|warning| is_chosen || !warning.is_gap()) {
-        let is_among = |others: &[RunWarning]| others.iter().any(|other| other.kind == warning.kind);
+        let is_among =
+            |others: &[RunWarning]| others.iter().any(|other| reports::internal::is_same_warning(other, &warning));
         if !(is_among(&kept) || warning.is_about_verdict() && is_among(&before)) {
             kept.push(warning);
         }

@@ -10,8 +10,8 @@ use super::incidents::Incident;
 use super::limits::format_percent;
 use super::table_lines::TableLine;
 use crate::RunOptions;
-use reports::internal::answer::ShortAnswer;
-use reports::{Cell, Column, Detail, RunWarning, Sentence, StudyResult};
+use reports::internal::answer::{Answer, Entry, Label};
+use reports::{Cell, Column, Detail, RunWarning, StudyResult};
 use serde_json::{Value, json};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::quantity::counted;
@@ -23,19 +23,11 @@ const MAX_LISTED: usize = 3;
 
 impl Diff<'_> {
     pub(super) fn build_output(&self, rows: &[IncidentResult], study: &RunOptions<'_>) -> StudyResult {
-        let fixes = rows.iter().filter_map(|row| row.safer_update_advice.clone()).map(Sentence::fix);
-        let sentences = [self.headline(rows)]
-            .into_iter()
-            .chain(self.removal_sentences())
-            .chain(regression_causes_sentence(rows))
-            .chain(fixes)
-            .chain(self.caveats(rows));
         let mut ordered: Vec<(&Incident, &IncidentResult)> = self.incidents.iter().zip(rows).collect();
         ordered.compact_sort_by_key(|(_, row)| row.most_severe_finding());
         let result = StudyResult {
             title: "Resilience and cost of this change".to_owned(),
             verdict: self.verdict(rows),
-            sentences: sentences.collect(),
             named: self.json_fields(rows),
             heading: "incident".to_owned(),
             columns: ["metric", "before", "after", "result", "cause"].map(|name| Column::new(name, name)).into(),
@@ -47,8 +39,8 @@ impl Diff<'_> {
         let warnings = self.incidents.iter().zip(rows).flat_map(|(incident, row)| {
             row.warnings.iter().map(|warning| warning.clone().in_configuration(&incident.title))
         });
-        let answer = self.short_answer(&result, rows);
-        let result = result.with_short_answer(answer).with_run_warnings(&warnings.collect::<Vec<RunWarning>>());
+        let answer = self.build_answer(&result, rows);
+        let result = result.with_answer(answer).with_run_warnings(&warnings.collect::<Vec<RunWarning>>());
         // The model's warnings are about assumptions that apply both before and after the change. Such assumptions
         // affect only simulated results, so omit the warnings if nothing was simulated.
         match self.model_with_preexisting_warnings() {
@@ -58,10 +50,13 @@ impl Diff<'_> {
     }
 
     /// The table leaves out the causes, which have their own sentence.
-    fn short_answer(&self, result: &StudyResult, rows: &[IncidentResult]) -> ShortAnswer {
-        let mut answer = ShortAnswer::new(result.verdict, result.sentences.first().map(|first| first.text.clone()));
-        answer.add_rows("row", &result.heading, &result.columns[..4], &result.rows);
-        answer.add_sentences(result.sentences.iter().skip(1));
+    fn build_answer(&self, result: &StudyResult, rows: &[IncidentResult]) -> Answer {
+        let mut answer = Answer::new(result.verdict, self.headline(rows));
+        answer.screen.add_rows("row", &result.heading, &result.columns[..4], &result.rows);
+        answer.extend(self.removal_entries());
+        answer.extend(regression_causes(rows));
+        answer.extend(rows.iter().filter_map(|row| Some(Label::Fix.entry(row.safer_update_advice.as_ref()?))));
+        answer.extend(self.caveats(rows));
         if let Some([before, after]) = self.monthly_costs(rows) {
             let count = |finding| rows.iter().filter(|row| row.most_severe_finding() == finding).count().to_string();
             let figures = [
@@ -70,9 +65,9 @@ impl Diff<'_> {
                 ("a month before", Cell::usd(before).text),
                 ("a month after", Cell::usd(after).text),
             ];
-            answer.figures = figures.map(|(caption, value)| (caption.to_owned(), value)).into();
+            answer.screen.figures = figures.map(|(caption, value)| (caption.to_owned(), value)).into();
         }
-        answer.not_covered =
+        answer.screen.not_covered =
             ["weaknesses that the cluster already has", "changes to application code"].map(str::to_owned).into();
         answer
     }
@@ -218,7 +213,7 @@ impl Diff<'_> {
 }
 
 /// Lists the distinct changes that cause the regressions.
-fn regression_causes_sentence(rows: &[IncidentResult]) -> Option<Sentence> {
+fn regression_causes(rows: &[IncidentResult]) -> Option<Entry> {
     let lines = rows.iter().flat_map(|row| &row.lines).filter(|line| line.finding == MetricFinding::Worse);
     let mut causes: Vec<&str> = Vec::new();
     for cause in lines.flat_map(|line| &line.responsible_changes) {
@@ -228,5 +223,5 @@ fn regression_causes_sentence(rows: &[IncidentResult]) -> Option<Sentence> {
     }
     let more = causes.split_off(causes.len().min(MAX_LISTED)).len();
     let rest = if more > 0 { format!("; and {}", counted(more, "other change")) } else { String::new() };
-    (!causes.is_empty()).then(|| Sentence::why(causes.join("; ") + &rest))
+    (!causes.is_empty()).then(|| Label::Why.entry(causes.join("; ") + &rest))
 }

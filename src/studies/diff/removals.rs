@@ -2,8 +2,7 @@
 
 use super::Diff;
 use super::caveats::truncate_and_note_remainder;
-use reports::Sentence;
-use reports::internal::Label;
+use reports::internal::answer::{Entry, Label};
 use scenarios::UnsimulatedChange;
 
 impl Diff<'_> {
@@ -21,14 +20,14 @@ impl Diff<'_> {
             || self.limits.fails_on_deletion && self.deletions().next().is_some()
     }
 
-    /// Returns the sentences that follow the headline.
-    pub(super) fn removal_sentences(&self) -> Vec<Sentence> {
+    /// Returns the entries that follow the headline.
+    pub(super) fn removal_entries(&self) -> Vec<Entry> {
         let broken = truncate_and_note_remainder(self.broken_references(), "broken reference", "broken references");
         let is_broken = |subject: &String| self.comparison.broken_references().iter().any(|it| it.subject == *subject);
         let deletions =
             self.deletions().filter(|it| !is_broken(&it.subject)).map(|it| format!("{} {}", it.subject, it.reason));
         let deletions = truncate_and_note_remainder(deletions.collect(), "deletion", "deletions");
-        let broken = broken.into_iter().map(|text| Label::Broken.sentence(text));
-        broken.chain(deletions.into_iter().map(|text| Label::Unchecked.sentence(text))).collect()
+        let broken = broken.into_iter().map(|text| Label::Broken.entry(text));
+        broken.chain(deletions.into_iter().map(|text| Label::Unchecked.entry(text))).collect()
     }
 }

@@ -9,9 +9,8 @@ use super::{Headroom, fix};
 use crate::studies::advice::remedy_for_margin;
 use crate::studies::margins::{Margin, unjudged_resources};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
-use reports::internal::answer::{Action, ShortAnswer, Topic, Weight};
-use reports::internal::{Label, TIER_LABEL};
-use reports::{Cell, Column, Detail, Row, Sentence, StudyResult, set_flags, show_value, significant};
+use reports::internal::answer::{Answer, Entry, Label, NextStep, Topic, Weight};
+use reports::{Cell, Column, Detail, Row, StudyResult, set_flags, show_value, significant};
 use serde_json::{Value, json};
 use sim_eks::internal::RequestStream;
 use sim_eks::plan::WorkloadCall;
@@ -76,20 +75,23 @@ pub(super) fn build_result(
     let today = tiers.iter().find(|tier| tier.tier == study.tier()).and_then(|tier| tier.replays.first());
     let cheapest = tiers.iter().find(|tier| tier.reach() > study.required_growth).filter(|_| is_load_known);
 
-    let mut sentences = vec![Sentence::answer(Some(verdict), format!("{}: {headline}", verdict.word().to_uppercase()))];
-    sentences.extend(caveats_and_tiers(study, limits, tiers, latency_caveat(&streams, today)));
-    let fixes = describe_fixes(study, margins, fix.as_ref());
-    let (next, unmeasured) = (next_command(study, nearest), describe_unmeasured(study, limits, margins, etcd));
-    let mut answer = ShortAnswer::new(Some(verdict), [headline]);
-    answer.add_sentences(&sentences[1..]);
-    sentences.extend(fixes.iter().map(|(text, sets)| fix_sentence(text, sets)));
-    fixes.into_iter().for_each(|(text, sets)| add_fix(&mut answer, text, &sets));
-    sentences.extend(next.iter().map(|command| Label::NextStep.sentence(format!("to see it break: {command}"))));
-    let first_unanswered = sentences.len();
-    sentences.extend(busiest.as_ref().map(|busiest| Label::PeakLoad.sentence(describe_load(study, &streams, busiest))));
-    sentences.extend(unmeasured.map(|text| Label::InputToVerify.sentence(text)));
-    answer.add_sentences(&sentences[first_unanswered..]);
-    (answer.next_command, answer.not_covered) = (next, vec!["failures, for which ekssim size plans".to_owned()]);
+    let mut answer = Answer::naming_verdict(Some(verdict), vec![headline], "");
+    let caveats = [latency_caveat(&streams, today), margin_caveat(study, limits), fixed_size_caveat(study, limits)];
+    answer.extend(caveats.into_iter().flatten().map(|text| Label::Caveat.entry(text)));
+    answer.extend(describe_tiers(study, tiers).map(|text| Label::Tier.entry(text)));
+    for (text, sets) in describe_fixes(study, margins, fix.as_ref()) {
+        let in_full = if sets.is_empty() { text.clone() } else { format!("{text}. Try it with {}", set_flags(&sets)) };
+        let brief = if verdict == VerdictStatus::Met { format!("Only to grow further: {text}") } else { text };
+        answer.add(Label::Fix.entry(brief).in_full(in_full));
+        answer.extend((!sets.is_empty()).then(|| Entry::context(Topic::Change, Weight::Useful, set_flags(&sets))));
+    }
+    if let Some(command) = next_command(study, nearest) {
+        answer.add(Label::NextStep.entry(format!("to see it break: {command}")).only_in_account());
+        answer.suggest(NextStep::Command(command));
+    }
+    answer.extend(busiest.as_ref().map(|busiest| Label::PeakLoad.entry(describe_load(study, &streams, busiest))));
+    answer.extend(describe_unmeasured(study, limits, margins, etcd).map(|text| Label::InputToVerify.entry(text)));
+    answer.screen.not_covered.push("failures, for which ekssim size plans".to_owned());
     let named = json!({
         "growth": nearest.and_then(|limit| limit.breaks_at),
         "required_growth": study.required_growth,
@@ -106,11 +108,10 @@ pub(super) fn build_result(
     rows.compact_sort_by_key(|row| (row.is_minor, row.outcome != Some(VerdictStatus::Missed)));
     let columns = [("used", "used"), ("breaks_at", "breaks at"), ("effect", "what happens")];
     let columns: Vec<Column> = columns.map(|(name, heading)| Column::new(name, heading)).into();
-    answer.add_rows("limit", "limit", &columns, &rows);
+    answer.screen.add_rows("limit", "limit", &columns, &rows);
     let result = StudyResult {
         title: format!("Headroom of {}", study.model.cluster.name),
         verdict: Some(verdict),
-        sentences,
         named: [("headroom".to_owned(), named)].into(),
         heading: "limit".to_owned(),
         columns,
@@ -123,30 +124,7 @@ pub(super) fn build_result(
         pictures: charts(study, tiers),
         ..empty
     };
-    result.with_short_answer(answer)
-}
-
-fn caveats_and_tiers(
-    study: &Headroom<'_>,
-    limits: &[Limit],
-    tiers: &[TierReach],
-    on_latency: Option<String>,
-) -> Vec<Sentence> {
-    let caveats = [on_latency, margin_caveat(study, limits), fixed_size_caveat(study, limits)].into_iter().flatten();
-    let on_tiers = describe_tiers(study, tiers).map(|text| Sentence { label: Some(TIER_LABEL), text, outcome: None });
-    caveats.map(|text| Label::Caveat.sentence(text)).chain(on_tiers).collect()
-}
-
-fn fix_sentence(text: &str, sets: &[String]) -> Sentence {
-    Sentence::fix(if sets.is_empty() { text.to_owned() } else { format!("{text}. Try it with {}", set_flags(sets)) })
-}
-
-fn add_fix(answer: &mut ShortAnswer, text: String, sets: &[String]) {
-    let text = if answer.verdict == Some(VerdictStatus::Met) { format!("Only to grow further: {text}") } else { text };
-    answer.actions.push(Action { text, ..Action::default() });
-    if !sets.is_empty() {
-        answer.add(Topic::Change, Weight::Useful, set_flags(sets));
-    }
+    result.with_answer(answer)
 }
 
 /// Returns the fix for the thinnest margin if it is missed, and that for the nearest limit, each with its settings.

@@ -1,19 +1,16 @@
-//! Builds the short answer of `ekssim size`: the chosen size, and for each other size that matters its price and the
+//! Builds the first screen of `ekssim size`: the chosen size, and for each other size that matters its price and the
 //! reason why it is rejected.
 
 use super::output::format_usd;
 use super::search::{CandidateState, SearchState};
-use reports::internal::Label;
-use reports::internal::answer::{ShortAnswer, Table, TableRow, Topic, Weight};
-use reports::{Cell, Column, Row, Sentence, StudyResult, VerdictStatus};
+use reports::internal::answer::{Answer, Entry, Table, TableRow, Topic, Weight};
+use reports::{Cell, Column, Row, StudyResult, VerdictStatus};
 use sim_study::Unit;
 
 /// The number of objectives whose values the row of a size that is not rejected gives.
 const STATED_OBJECTIVES_MAX: usize = 2;
 
-/// `rejection` is the sentence on the next smaller size, which the table replaces.
-pub(super) fn build(result: &StudyResult, searcher: &SearchState<'_>, rejection: Option<&Sentence>) -> ShortAnswer {
-    let mut answer = ShortAnswer::new(result.verdict, result.sentences.first().map(|first| first.text.clone()));
+pub(super) fn add_sizes(answer: &mut Answer, result: &StudyResult, searcher: &SearchState<'_>) {
     let rows: Vec<&Row> = result.rows.iter().filter(|row| !row.is_minor).collect();
     let chosen = rows.iter().position(|row| row.is_chosen);
     let row = |(index, row): (usize, &&Row)| {
@@ -30,29 +27,19 @@ pub(super) fn build(result: &StudyResult, searcher: &SearchState<'_>, rejection:
         ];
         TableRow { is_chosen: row.is_chosen, ..TableRow::new(row.outcome, weight, cells) }
     };
-    answer.add_table(Table::new(
+    answer.screen.add_table(Table::new(
         "size",
         &["size", "a month", "result"],
         1..2,
         rows.iter().enumerate().map(row).collect(),
     ));
-    for sentence in result.sentences.iter().skip(1).filter(|sentence| Some(*sentence) != rejection) {
-        match Label::of(sentence) {
-            // Fargate has its row, unless it is the best choice and needs an explanation.
-            Some(Label::Fargate) if result.named.get("fargate").is_some_and(|it| it["is_cheapest"] == true) => {
-                answer.add(Topic::Also, Weight::Essential, sentence.told());
-            }
-            _ => answer.add_sentences([sentence]),
-        }
-    }
     if let Some((at, _)) = &searcher.chosen {
         let state = &searcher.candidate_states[*at];
-        answer.figures.push(("chosen size".to_owned(), state.candidate.name.clone()));
-        answer.figures.push(("monthly cost".to_owned(), format_usd(state.monthly_cost_usd)));
+        answer.screen.figures.push(("chosen size".to_owned(), state.candidate.name.clone()));
+        answer.screen.figures.push(("monthly cost".to_owned(), format_usd(state.monthly_cost_usd)));
     }
-    answer.add(Topic::Tested, Weight::Important, &result.title);
-    answer.not_covered.push("other incidents and loads".to_owned());
-    answer
+    answer.add(Entry::context(Topic::Tested, Weight::Important, &result.title));
+    answer.screen.not_covered.push("other incidents and loads".to_owned());
 }
 
 fn state_of<'s, 'c>(row: &Row, searcher: &'s SearchState<'c>) -> Option<&'s CandidateState<'c>> {

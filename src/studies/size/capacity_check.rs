@@ -7,6 +7,7 @@
 use super::groups::{is_autoscaled, max_autoscaled_size};
 use super::ip_addresses::{POD_IP_ADDRESSES_LABEL, cap_pod_slots_at_ip_addresses, format_address_count};
 use super::peak_load::raise_needs_to_peak_usage;
+use super::rejection_reason::Rejection;
 use super::rejection_reason::{RejectionReason, Resource, format_name_list};
 use sim_eks::plan::ZoneId;
 use sim_eks::quantity::counted;
@@ -108,7 +109,7 @@ impl<'m> CapacityCheck<'m> {
         let name = self.model.workload_full_name(workload);
         let verb = self.need_or_request_verb();
         RejectionReason::new(
-            "node-type",
+            Rejection::NodeType,
             format!("a {name} pod {verb}s {cpu} and {memory}, and does not fit on this instance type"),
         )
     }
@@ -127,7 +128,7 @@ impl<'m> CapacityCheck<'m> {
         let available = i64::from(nodes) * per_node;
         let needed_text = Resource::Volumes.format_amount(needed);
         let text = format!("EBS volumes: {needed_text} needed, {available} available ({per_node} per node)");
-        (needed > available).then(|| RejectionReason::new(Resource::Volumes.key(), text))
+        (needed > available).then(|| RejectionReason::new(Rejection::Shortage(Resource::Volumes), text))
     }
 
     /// Returns the number of volume attachments that the pods need, and the entries of `capacity.nodes` that can run
@@ -146,7 +147,7 @@ impl<'m> CapacityCheck<'m> {
         self.zones_with_nodes(node_counts).into_iter().find_map(|zone| {
             let shortage = self.shortage_without_zone(node_counts, Some(zone))?;
             let name = &self.model.cluster.zones[zone.index()].name;
-            Some(RejectionReason::new("zone-capacity", format!("without {name}, {}", shortage.text)))
+            Some(RejectionReason::new(Rejection::ZoneCapacity, format!("without {name}, {}", shortage.text)))
         })
     }
 
@@ -204,7 +205,7 @@ impl<'m> CapacityCheck<'m> {
         let [lacking, needed, available] = [needed - available, needed, available].map(show);
         let (name, place) = (self.resource_name(resource, kinds), self.describe_location(kinds, failed_zone));
         Some(RejectionReason::new(
-            resource.key(),
+            Rejection::Shortage(resource),
             format!("{name}{place}: {needed} needed, {available} available, {lacking} short"),
         ))
     }
@@ -247,7 +248,7 @@ impl<'m> CapacityCheck<'m> {
                     "the {replicas} {name} pods each need their own node (anti-affinity or a host port), but can use \
                      only {nodes}"
                 );
-                return Some(RejectionReason::new("anti-affinity", text));
+                return Some(RejectionReason::new(Rejection::AntiAffinity, text));
             }
             let fits: Vec<_> =
                 pods.fits.iter().map(|kind| fitting_pod_count(self.capacity.nodes[*kind].free, pods)).collect();
@@ -270,7 +271,7 @@ impl<'m> CapacityCheck<'m> {
                     self.resource_name(resource, &pods.fits),
                     self.need_or_request_verb()
                 );
-                return Some(RejectionReason::new(resource.key(), text));
+                return Some(RejectionReason::new(Rejection::Shortage(resource), text));
             }
         }
         None

@@ -3,6 +3,7 @@
 //! Most objectives apply to the mean over all runs. A real cluster has only one outage, so a size that meets a target
 //! on average and misses it in every fourth run is not good enough.
 
+use super::rejection_reason::Rejection;
 use super::rejection_reason::RejectionReason;
 use super::run_analysis::{MissedObjective, results_by_zone};
 use crate::trial::{FailureLimit, Task, Trial, is_external_client_metric, replications_that_miss};
@@ -99,7 +100,7 @@ impl<'t> FailingRuns<'t> {
             true => "and a size must work in 9 runs of 10",
             false => "which is too close to 1 in 10",
         };
-        RejectionReason::new("failing-runs", format!("{}, {rule}", self.describe()))
+        RejectionReason::new(Rejection::FailingRuns, format!("{}, {rule}", self.describe()))
     }
 }
 

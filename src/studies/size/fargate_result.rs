@@ -4,13 +4,13 @@
 use super::failing_runs::FailingRuns;
 use super::output::format_usd;
 use super::pricing::monthly_cost;
+use super::rejection_reason::Rejection;
 use super::rejection_reason::RejectionReason;
 use super::run_analysis;
 use super::search::SizeCandidate;
 use super::size_sequence::has_zone_failure;
 use crate::trial::Trial;
-use reports::Sentence;
-use reports::internal::Label;
+use reports::internal::answer::{Entry, Label};
 use serde_json::{Value, json};
 use sim_eks::quantity::counted;
 use sim_study::VerdictStatus;
@@ -58,7 +58,7 @@ impl FargateResult<'_> {
         format!("{claim} meets every objective for {} a month{caveat}", format_usd(self.monthly_cost_usd()))
     }
 
-    pub fn sentence(&self) -> Sentence {
+    pub fn entry(&self) -> Entry {
         let (cost, runs) =
             (format_usd(self.monthly_cost_usd()), counted(self.trial.findings.replications as usize, "run"));
         let needs = match has_zone_failure(&self.candidate.model) {
@@ -74,7 +74,7 @@ impl FargateResult<'_> {
             None if self.may_be_best() => format!("{cost} a month, but inconclusive after {runs}. {needs}"),
             None => format!("{cost} a month, and it misses no objective in {runs}"),
         };
-        Label::Fargate.sentence(text)
+        Label::Fargate.entry(text)
     }
 
     pub fn json(&self) -> Value {
@@ -101,7 +101,7 @@ impl FargateResult<'_> {
         if has_zone_failure(&self.candidate.model) {
             text = format!("{text}. {UNEVEN_ZONES}");
         }
-        (self.requires_services_up && !down.is_empty()).then(|| RejectionReason::new("downtime", text))
+        (self.requires_services_up && !down.is_empty()).then(|| RejectionReason::new(Rejection::Downtime, text))
     }
 
     fn monthly_cost_usd(&self) -> Option<f64> {

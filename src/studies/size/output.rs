@@ -7,6 +7,7 @@ use super::failing_runs::FailingRuns;
 use super::fargate_result::FargateResult;
 use super::missing_requests::MissingRequests;
 use super::pricing::{monthly_cost, surplus_credit_cost};
+use super::rejection_reason::Rejection;
 use super::rejection_reason::{RejectionReason, format_name_list};
 use super::request_range::SizeRange;
 use super::run_analysis::{self, MissedObjective};
@@ -15,8 +16,8 @@ use super::search::{CandidateState, ComparisonResults, FargateOption, SearchStat
 use super::size_sequence::has_zone_failure;
 use crate::studies::pod_limit::lacks_addresses;
 use crate::trial::{Trial, replications_that_miss};
-use reports::internal::Label;
-use reports::{Cell, Column, Detail, Row, RunWarning, Sentence, StudyResult};
+use reports::internal::answer::{Answer, Entry, Label, NextStep, Weight};
+use reports::{Cell, Column, Detail, Row, RunWarning, StudyResult};
 use serde_json::{Value, json};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::quantity::counted;
@@ -73,22 +74,30 @@ pub(super) fn build_result(
 ) -> StudyResult {
     let (search, entries) = (searcher.search, &searcher.candidate_states);
     let chosen = searcher.chosen.as_ref().map(|(at, trial)| ChosenSize::new(searcher, *at, trial));
-    let mut sentences =
-        chosen.as_ref().map_or_else(|| explain_no_sufficient_size(searcher), |chosen| chosen.sentences(comparisons));
-    let (is_met, current) =
-        (searcher.are_objectives_met(), chosen.as_ref().and_then(|it| it.describe_current(comparisons)));
-    let rejection = match &chosen {
-        Some(chosen) => chosen.explain_next_smaller_size().filter(|it| Label::of(it) != Some(Label::Caveat)),
-        None => entries.last().and_then(explain_rejection),
+    let (verdict, mut conclusion, entries_of_size) = match &chosen {
+        Some(it) => (it.state.outcome(), it.headline(comparisons.request_range.as_ref()), it.entries(comparisons)),
+        None => explain_no_sufficient_size(searcher),
     };
-    sentences.extend(inconclusive_candidates_sentence(
+    let (best_fargate, other_fargate): (Vec<_>, Vec<_>) = comparisons.fargate.iter().partition(|it| it.is_best());
+    best_fargate.iter().for_each(|fargate| conclusion += &format!(". {}", fargate.headline_suffix()));
+    let (mut answer, is_met) = (Answer::new(verdict, conclusion), searcher.are_objectives_met());
+    // Fargate has its row, and needs an explanation only if it is the best choice.
+    answer.extend(best_fargate.iter().map(|fargate| fargate.entry().weighing(Weight::Essential)));
+    answer.extend(entries_of_size);
+    answer.extend(inconclusive_candidates(
         &entries[..chosen.as_ref().filter(|_| is_met).map_or(entries.len(), |it| it.state_index)],
     ));
-    add_fargate_sentences(&mut sentences, search, comparisons);
+    if let Some(FargateOption::Impossible(reason)) = &search.fargate {
+        answer.add(Label::Fargate.entry(format!("not a candidate, because {reason}")));
+    }
+    answer.extend(other_fargate.into_iter().map(FargateResult::entry));
+    let has_outage = chosen.as_ref().is_some_and(|chosen| chosen.outages().is_some());
+    let confirmation = chosen.as_ref().filter(|_| verdict == Some(VerdictStatus::Met) && !has_outage);
+    let confirmation = confirmation.map(|chosen| NextStep::Run(chosen.changes.sets.clone()));
 
     let objectives = entries.first().map_or(&[][..], |entry| &entry.candidate.model.objectives);
     let mut columns = reports::columns(objectives, &[]);
-    let is_minor = comparisons.rows_by_zone.iter().all(|zone| zone.outcome == sentences[0].outcome);
+    let is_minor = comparisons.rows_by_zone.iter().all(|zone| zone.outcome == verdict);
     let zones = comparisons.rows_by_zone.iter().map(|zone| Row { why: None, is_minor, ..zone.clone() }).collect();
     let zones =
         Detail { heading: "recommended size, by failed zone".to_owned(), columns: columns.clone(), rows: zones };
@@ -109,8 +118,7 @@ pub(super) fn build_result(
         ("missing_requests".to_owned(), fields)
     }));
     let result = StudyResult {
-        verdict: sentences[0].outcome,
-        sentences,
+        verdict,
         named,
         heading: search.title.clone(),
         details: std::iter::once(zones).chain(nodes.filter(|table| !table.rows.is_empty())).collect(),
@@ -125,9 +133,10 @@ pub(super) fn build_result(
             .collect(),
         ..empty
     };
-    let mut answer = super::answer::build(&result, searcher, rejection.as_ref());
-    answer.conclusion.extend(current);
-    result.with_short_answer(answer)
+    let has_problem = has_outage || result.rows.iter().any(|row| row.outcome == Some(VerdictStatus::Missed));
+    answer.screen.next_steps.extend(confirmation.or(has_problem.then_some(NextStep::Advise(Vec::new()))));
+    super::answer::add_sizes(&mut answer, &result, searcher);
+    result.with_answer(answer)
 }
 
 /// Builds the table row of a candidate that was simulated. `rejection_reason` is the reason why the candidate is rejected, if it
@@ -247,27 +256,29 @@ impl<'c> ChosenSize<'c> {
         sizes.map(|size| self.running_nodes_in_group(size.group_index).saturating_sub(size.nodes)).sum()
     }
 
-    fn sentences(&self, comparisons: &ComparisonResults<'_>) -> Vec<Sentence> {
-        let mut sentences = vec![self.headline(comparisons.request_range.as_ref())];
-        sentences.extend(self.frequent_failures_caveat());
+    fn entries(&self, comparisons: &ComparisonResults<'_>) -> Vec<Entry> {
+        let mut entries = Vec::from_iter(self.describe_current(comparisons).map(|text| Entry::conclusion(None, text)));
+        entries.extend(self.frequent_failures_caveat());
         let search = self.searcher.search;
         let is_decisive = search.missing_requests.as_ref().is_some_and(MissingRequests::makes_sizing_unreliable);
-        sentences.extend(missing_requests_warning(search).filter(|_| is_decisive));
-        sentences.extend(assumed_replicas_warning(search));
-        sentences.extend(hpa_cap_warning(search));
-        sentences.extend(self.explain_size_independent_misses());
-        sentences.extend(self.explain_next_smaller_size());
-        sentences.extend(self.outage_sentence());
-        sentences.extend(
+        entries.extend(missing_requests_warning(search).filter(|_| is_decisive));
+        entries.extend(assumed_replicas_warning(search));
+        entries.extend(hpa_cap_warning(search));
+        entries.extend(self.explain_size_independent_misses());
+        entries.extend(self.explain_next_smaller_size());
+        entries.extend(self.outages());
+        entries.extend(
             self.running_nodes
                 .iter()
-                .flat_map(|running| [self.node_count_sentence(running, comparisons), self.headroom_sentence(running)])
+                .flat_map(|running| {
+                    [(running.peak_count > 0).then(|| Label::Nodes.entry(running.describe())), self.headroom(running)]
+                })
                 .flatten(),
         );
-        sentences.extend(missing_requests_warning(search).filter(|_| !is_decisive));
+        entries.extend(missing_requests_warning(search).filter(|_| !is_decisive));
         match &self.changes.display_lines[..] {
-            [] => sentences.push(Sentence::change("none, the cluster already has this size")),
-            lines => sentences.extend(lines.iter().map(Sentence::change)),
+            [] => entries.push(Label::Change.entry("none, the cluster already has this size")),
+            lines => entries.extend(lines.iter().map(|line| Label::Change.entry(line))),
         }
         for zone in comparisons
             .rows_by_zone
@@ -276,9 +287,9 @@ impl<'c> ChosenSize<'c> {
         {
             let why = zone.why.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
             let text = format!("this size misses an objective if the fault is in {}{why}", zone.name);
-            sentences.push(Sentence { outcome: zone.outcome, ..Label::Caveat.sentence(text) });
+            entries.push(Label::Caveat.entry(text).stating(zone.outcome));
         }
-        sentences
+        entries
     }
 
     fn summary(&self) -> ChosenSizeSummary {
@@ -298,7 +309,7 @@ impl<'c> ChosenSize<'c> {
         ChosenSizeSummary { name, nodes_before, monthly_cost_usd: self.state.monthly_cost_usd }
     }
 
-    fn headline(&self, request_range: Option<&SizeRange>) -> Sentence {
+    fn headline(&self, request_range: Option<&SizeRange>) -> String {
         let (search, summary) = (self.searcher.search, self.summary());
         let lacks_requests = search.missing_requests.as_ref().is_some_and(MissingRequests::makes_sizing_unreliable);
         let credits = if surplus_credit_cost(&self.trial.findings) > 0.0 { " with surplus CPU credits" } else { "" };
@@ -310,7 +321,7 @@ impl<'c> ChosenSize<'c> {
         let unschedulable: Vec<&str> = run_analysis::unschedulable_before_fault(self.trial).into_keys().collect();
         let kept =
             if search.has_smaller_candidates { "" } else { ", because it is not safe to shrink the cluster yet" };
-        let text = match (self.searcher.are_objectives_met(), request_range.and_then(SizeRange::describe)) {
+        match (self.searcher.are_objectives_met(), request_range.and_then(SizeRange::describe)) {
             (false, _) if !unschedulable.is_empty() => format!(
                 "No size that was tried can schedule {}, so the capacity is unknown. The results are for {size}",
                 format_name_list(&unschedulable)
@@ -325,13 +336,12 @@ impl<'c> ChosenSize<'c> {
             }
             (true, None) => self.headline_for_met_objectives(&size),
             (false, None) => format!("There is enough capacity with {size}. {none} every objective"),
-        };
-        Sentence::answer(self.state.outcome(), text)
+        }
     }
 
     /// Says so if the size is not shown to work in 9 runs of 10. The search accepts such a size only if no larger size
     /// that it tried does better.
-    fn frequent_failures_caveat(&self) -> Option<Sentence> {
+    fn frequent_failures_caveat(&self) -> Option<Entry> {
         let failing = FailingRuns::of(self.trial, self.searcher.size_independent_metrics(self.state_index))?;
         let family = self.searcher.family_of(self.state_index);
         let heading = Column::of_measure(failing.metric()).heading;
@@ -348,8 +358,8 @@ impl<'c> ChosenSize<'c> {
             it.measure != failing.metric()
                 && replications_that_miss(it, &self.trial.findings).into_iter().next().is_some()
         });
-        let is_counted = !has_other_misses && warnings.iter().any(|it| it.kind == "met_on_average");
-        Some(Label::Caveat.sentence(if is_counted { reason } else { format!("{}, and {reason}", failing.describe()) }))
+        let is_counted = !has_other_misses && warnings.iter().any(reports::internal::is_met_on_average);
+        Some(Label::Caveat.entry(if is_counted { reason } else { format!("{}, and {reason}", failing.describe()) }))
     }
 
     /// Returns a headline that says that the size meets every objective, and names the services that still go down.
@@ -383,7 +393,7 @@ impl<'c> ChosenSize<'c> {
     }
 
     /// Describes the objectives that are missed for reasons other than size.
-    fn explain_size_independent_misses(&self) -> Vec<Sentence> {
+    fn explain_size_independent_misses(&self) -> Vec<Entry> {
         let mut misses: Vec<MissedObjective<'_>> = Vec::new();
         // The services over their limits have one line of their own.
         for miss in run_analysis::missed_objectives(self.trial).filter(|it| it.describe_exceeded_limits().is_none()) {
@@ -401,7 +411,7 @@ impl<'c> ChosenSize<'c> {
         if let Some(first) = problems.first_mut() {
             *first += &format!(". More nodes do not help{largest}. {next_step}");
         }
-        problems.into_iter().map(Sentence::why).collect()
+        problems.into_iter().map(|text| Label::Why.entry(text)).collect()
     }
 
     fn describe_miss(&self, miss: &MissedObjective<'_>) -> String {
@@ -410,7 +420,7 @@ impl<'c> ChosenSize<'c> {
     }
 
     /// Explains why the next smaller size is not enough.
-    fn explain_next_smaller_size(&self) -> Option<Sentence> {
+    fn explain_next_smaller_size(&self) -> Option<Entry> {
         let chosen = self.state.candidate;
         let before = self.searcher.candidate_states[..self.state_index].iter();
         let smaller = before
@@ -421,9 +431,9 @@ impl<'c> ChosenSize<'c> {
         let nearest = smaller.min_by_key(|entry| chosen.nodes - entry.candidate.nodes);
         let label = if self.searcher.are_objectives_met() { Label::Why } else { Label::LimitingFactor };
         match nearest {
-            Some(entry) => explain_rejection(entry).map(|why| label.sentence(why.text)),
+            Some(entry) => explain_rejection(entry, label),
             None if chosen.nodes > 1 && self.searcher.search.has_explicit_node_counts => {
-                Some(Label::Caveat.sentence("a smaller size may be enough. Widen --nodes to test it"))
+                Some(Label::Caveat.entry("a smaller size may be enough. Widen --nodes to test it"))
             }
             None => None,
         }
@@ -436,13 +446,8 @@ impl<'c> ChosenSize<'c> {
         Some(format!("The cluster currently has {nodes}, at {} a month", format_usd(monthly_cost(&trial.findings))))
     }
 
-    fn node_count_sentence(&self, running: &RunningNodes<'_>, comparisons: &ComparisonResults<'_>) -> Option<Sentence> {
-        let current = self.describe_current(comparisons).map_or_else(String::new, |text| format!(". {text}"));
-        (running.peak_count > 0).then(|| Label::Nodes.sentence(running.describe() + &current))
-    }
-
     /// Describes the nodes' utilization, and whether the other zones can absorb a zone failure without new nodes.
-    fn headroom_sentence(&self, running: &RunningNodes<'_>) -> Option<Sentence> {
+    fn headroom(&self, running: &RunningNodes<'_>) -> Option<Entry> {
         let (_, mut text) = running.most_utilized_resource()?;
         let chosen = self.state.candidate;
         let zone_loss_shortage = |candidate: &SizeCandidate| {
@@ -460,7 +465,7 @@ impl<'c> ChosenSize<'c> {
             });
         }
         if running.only_zone().is_some() {
-            return Some(Label::Headroom.sentence(text));
+            return Some(Label::Headroom.entry(text));
         }
         if has_zone_failure(&chosen.model) && zone_loss_shortage(chosen).is_some() {
             text.push_str(". After a zone outage, some pods must wait for new nodes");
@@ -474,16 +479,16 @@ impl<'c> ChosenSize<'c> {
         } else if has_zone_failure(&chosen.model) && !has_pools {
             text.push_str(". The other zones have enough free capacity for the pods of a failed zone");
         }
-        Some(Label::Headroom.sentence(text))
+        Some(Label::Headroom.entry(text))
     }
 
     /// Names the services that go down although the size is sufficient, and leaves their causes to `ekssim audit`.
-    fn outage_sentence(&self) -> Option<Sentence> {
+    fn outages(&self) -> Option<Entry> {
         let (trial, search) = (self.trial, self.searcher.search);
         let only_zone = self.running_nodes.as_ref().and_then(RunningNodes::only_zone);
         if let Some(zone) = only_zone.filter(|_| has_zone_failure(&trial.model)) {
             let text = format!("all nodes run in {zone}, so an outage of that zone takes every service down. {AUDIT}");
-            return Some(Label::ServicesDown.sentence(text));
+            return Some(Label::ServicesDown.entry(text));
         }
         let replicated = run_analysis::services_down(trial, true);
         let over_limit = trial.outcomes.over_limit().map(|service| service.name.clone());
@@ -504,7 +509,7 @@ impl<'c> ChosenSize<'c> {
             format!(". {} is down for {bound}{time}, over its limit{cause}", service.name)
         });
         (!names.is_empty())
-            .then(|| Label::ServicesDown.sentence(format!("{} {verb} down {size}{worst}", format_name_list(&names))))
+            .then(|| Label::ServicesDown.entry(format!("{} {verb} down {size}{worst}", format_name_list(&names))))
     }
 
     fn json(&self) -> Value {
@@ -529,7 +534,7 @@ impl<'c> ChosenSize<'c> {
     }
 }
 
-fn missing_requests_warning(search: &SizeSearch) -> Option<Sentence> {
+fn missing_requests_warning(search: &SizeSearch) -> Option<Entry> {
     let missing = search.missing_requests.as_ref()?;
     let consequence = match (missing.makes_sizing_unreliable(), search.has_smaller_candidates) {
         (true, false) => {
@@ -539,10 +544,10 @@ fn missing_requests_warning(search: &SizeSearch) -> Option<Sentence> {
         (true, true) => "Such pods fit on any node, so a size below the current one may not be safe",
         (false, _) => "The size reserves no capacity for them, so check their usage before you remove nodes",
     };
-    Some(Label::InputToVerify.sentence(format!("{}. {consequence}", missing.describe())))
+    Some(Label::InputToVerify.entry(format!("{}. {consequence}", missing.describe())))
 }
 
-fn assumed_replicas_warning(search: &SizeSearch) -> Option<Sentence> {
+fn assumed_replicas_warning(search: &SizeSearch) -> Option<Entry> {
     let verb = match search.assumed_replicas.len() {
         0 => return None,
         1 => "has",
@@ -552,35 +557,35 @@ fn assumed_replicas_warning(search: &SizeSearch) -> Option<Sentence> {
         true => "a size below the current one may not be safe",
         false => "no smaller cluster is recommended",
     };
-    Some(Label::InputToVerify.sentence(format!(
+    Some(Label::InputToVerify.entry(format!(
         "{} {verb} no spec.replicas and no autoscaler in the input. The size rests on an assumed single replica, so \
          {consequence}. Add the autoscaler's manifest, or --set deployments.NAME.replicas=N",
         format_name_list(&search.assumed_replicas)
     )))
 }
 
-fn hpa_cap_warning(search: &SizeSearch) -> Option<Sentence> {
+fn hpa_cap_warning(search: &SizeSearch) -> Option<Entry> {
     let text = format!(
         "the HorizontalPodAutoscaler of {} allows fewer pods than the growth requires. The size is based on its \
          maxReplicas. If you need more pods, raise maxReplicas and run this again",
         format_name_list(&search.hpa_capped_workloads)
     );
-    (!search.hpa_capped_workloads.is_empty()).then(|| Label::InputToVerify.sentence(text))
+    (!search.hpa_capped_workloads.is_empty()).then(|| Label::InputToVerify.entry(text))
 }
 
-fn explain_no_sufficient_size(searcher: &SearchState<'_>) -> Vec<Sentence> {
+fn explain_no_sufficient_size(searcher: &SearchState<'_>) -> (Option<VerdictStatus>, String, Vec<Entry>) {
     let entries = &searcher.candidate_states;
     let none = match entries.len() {
         1 => "No candidate size".to_owned(),
         all => format!("None of the {all} candidate sizes"),
     };
     let reason_key = entries.last().and_then(|entry| entry.rejection_reason.as_ref()).map(|reason| reason.key);
-    let first = match entries.iter().all(|entry| entry.outcome() == Some(VerdictStatus::Missed)) {
-        true if reason_key == Some("zones") => {
-            Sentence::answer(Some(VerdictStatus::Missed), format!("{none} keeps the services up"))
+    let (verdict, conclusion) = match entries.iter().all(|entry| entry.outcome() == Some(VerdictStatus::Missed)) {
+        true if reason_key == Some(Rejection::Zones) => {
+            (VerdictStatus::Missed, format!("{none} keeps the services up"))
         }
-        true => Sentence::answer(Some(VerdictStatus::Missed), format!("{none} meets every objective")),
-        false => Sentence::answer(Some(VerdictStatus::Open), format!("{none} is shown to meet every objective")),
+        true => (VerdictStatus::Missed, format!("{none} meets every objective")),
+        false => (VerdictStatus::Open, format!("{none} is shown to meet every objective")),
     };
     let has_no_fixed_nodes = entries.last().is_some_and(|entry| entry.candidate.nodes == 0);
     let has_too_many_slots = entries.last().is_some_and(|entry| {
@@ -588,48 +593,41 @@ fn explain_no_sufficient_size(searcher: &SearchState<'_>) -> Vec<Sentence> {
         model.cluster.node_groups.iter().any(|group| lacks_addresses(model, group))
     });
     let next = match (reason_key, has_no_fixed_nodes) {
-        (Some("zones"), true) => format!(
+        (Some(Rejection::Zones), true) => format!(
             "NodePools provision nodes where the pods need them, so spread the replicas across zones with \
              ScheduleAnyway. To get the change, run {ADVISE_COMMAND_FOR_OUTAGES}"
         ),
-        (Some("zones"), false) => "widen --nodes, or accept the outage with --allow-downtime".to_owned(),
-        (Some("ip-addresses"), _) if has_too_many_slots => {
+        (Some(Rejection::Zones), false) => "widen --nodes, or accept the outage with --allow-downtime".to_owned(),
+        (Some(Rejection::IpAddresses), _) if has_too_many_slots => {
             "lower maxPods, or enable prefix delegation. Run `ekssim advise` to test both".to_owned()
         }
-        (Some("ip-addresses"), _) => "more nodes do not add IP addresses. Run `ekssim advise` to find a fix".to_owned(),
+        (Some(Rejection::IpAddresses), _) => {
+            "more nodes do not add IP addresses. Run `ekssim advise` to find a fix".to_owned()
+        }
         (_, true) => "run `ekssim advise` to find other fixes".to_owned(),
         (_, false) => "widen --nodes or --types, or run `ekssim advise` to find other fixes".to_owned(),
     };
-    let why = entries.last().and_then(explain_rejection).map(|why| [why, Label::NextStep.sentence(next)]);
+    let why =
+        entries.last().and_then(|it| explain_rejection(it, Label::Why)).map(|why| [why, Label::NextStep.entry(next)]);
     let search = searcher.search;
     let checks = [missing_requests_warning(search), assumed_replicas_warning(search), hpa_cap_warning(search)];
-    std::iter::once(first).chain(checks.into_iter().flatten()).chain(why.into_iter().flatten()).collect()
+    (Some(verdict), conclusion, checks.into_iter().flatten().chain(why.into_iter().flatten()).collect())
 }
 
-fn explain_rejection(entry: &CandidateState<'_>) -> Option<Sentence> {
-    Some(Sentence::why(format!("{} misses: {}", entry.candidate.name, entry.rejection_reason.as_ref()?.text)))
+/// The first screen has the reason in its table.
+fn explain_rejection(entry: &CandidateState<'_>, label: Label) -> Option<Entry> {
+    Some(
+        label
+            .entry(format!("{} misses: {}", entry.candidate.name, entry.rejection_reason.as_ref()?.text))
+            .only_in_account(),
+    )
 }
 
-fn inconclusive_candidates_sentence(cheaper: &[CandidateState<'_>]) -> Option<Sentence> {
+fn inconclusive_candidates(cheaper: &[CandidateState<'_>]) -> Option<Entry> {
     let inconclusive: Vec<&CandidateState<'_>> =
         cheaper.iter().filter(|entry| entry.outcome() == Some(VerdictStatus::Open)).collect();
     let runs = counted(inconclusive.first()?.runs as usize, "run");
     let names = short_list(inconclusive.iter().map(|entry| &entry.candidate.name), MAX_LISTED, ListStyle::Commas);
     let text = format!("Inconclusive after {runs}: {names}, which might be enough. Raise --max-replications to decide");
-    Some(Sentence::answer(Some(VerdictStatus::Open), text))
-}
-
-/// Adds the Fargate result to the summary. It goes at the top if Fargate is cheaper than every sufficient EC2 size and
-/// meets all objectives, and at the end otherwise.
-fn add_fargate_sentences(sentences: &mut Vec<Sentence>, search: &SizeSearch, comparisons: &ComparisonResults<'_>) {
-    match (&search.fargate, &comparisons.fargate) {
-        (Some(FargateOption::Impossible(reason)), _) => {
-            sentences.push(Label::Fargate.sentence(format!("not a candidate, because {reason}")));
-        }
-        (_, Some(fargate)) if fargate.is_best() => {
-            sentences[0].text.push_str(&format!(". {}", fargate.headline_suffix()));
-            sentences.insert(1, fargate.sentence());
-        }
-        (_, fargate) => sentences.extend(fargate.iter().map(FargateResult::sentence)),
-    }
+    Some(Entry::also(text).stating(Some(VerdictStatus::Open)))
 }

@@ -3,7 +3,7 @@
 
 use super::rejection_reason::{Resource, format_name_list};
 use crate::studies::Growth;
-use reports::internal::Label;
+use reports::internal::answer::Label;
 use reports::{StudyResult, significant};
 use scenarios::measured::{PodUsage, peak_usage_per_pod};
 use serde_json::json;
@@ -130,15 +130,10 @@ impl PeakLoad {
     pub fn add_to(&self, result: &mut StudyResult) {
         let load = if self.has_measured_peaks { "the measured peak" } else { "the measured load" };
         let times = self.growth.map(|factor| format!("{} times ", significant(factor, 3))).unwrap_or_default();
-        result.edit_with_answer(|result, answer| {
-            let texts = result.sentences.first_mut().map(|first| &mut first.text);
-            for text in texts.into_iter().chain(answer.conclusion.first_mut()) {
-                let mut letters = text.chars();
-                let initial = letters.next().map(|letter| letter.to_lowercase().to_string()).unwrap_or_default();
-                *text = format!("At {times}{load}, {initial}{}", letters.as_str());
-            }
+        result.edit_answer(|answer| {
+            answer.begin_with(&format!("At {times}{load}"));
+            answer.extend(self.describe().map(|text| Label::PeakLoad.entry(text)));
         });
-        result.sentences.extend(self.describe().map(|text| Label::PeakLoad.sentence(text)));
         let [milli_cpu, memory_mib] = self.usage;
         let fields = json!({
             "is_peak": self.has_measured_peaks,

@@ -17,8 +17,7 @@ pub(super) enum Resource {
 /// The reason why a candidate cluster size is rejected, which is usually a resource that runs out.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct RejectionReason {
-    /// The machine-readable name, such as `cpu-requests`.
-    pub key: &'static str,
+    pub key: Rejection,
     /// A clause that describes the shortage.
     pub text: String,
     /// The same without the cause of the shortage.
@@ -62,8 +61,26 @@ impl Resource {
     }
 }
 
+/// A kind of reason to reject a size.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Rejection {
+    Shortage(Resource),
+    AntiAffinity,
+    CpuUse,
+    Downtime,
+    FailingRuns,
+    IpAddresses,
+    MemoryUse,
+    NodeType,
+    Other,
+    Scheduling,
+    SpareCapacity,
+    ZoneCapacity,
+    Zones,
+}
+
 impl RejectionReason {
-    pub fn new(key: &'static str, text: impl Into<String>) -> RejectionReason {
+    pub fn new(key: Rejection, text: impl Into<String>) -> RejectionReason {
         let text = text.into();
         RejectionReason { key, brief: text.clone(), text }
     }

@@ -2,6 +2,7 @@
 //! could meet the missed objectives.
 
 use super::capacity_check::CapacityCheck;
+use super::rejection_reason::Rejection;
 use super::rejection_reason::{RejectionReason, format_name_list};
 use super::running_nodes::RunningNodes;
 use super::search::SizeCandidate;
@@ -204,35 +205,35 @@ impl MissedObjective<'_> {
 
     fn describe_bottleneck(&self, candidate: &SizeCandidate) -> RejectionReason {
         if self.objective.measure.starts_with("cpu.") {
-            return RejectionReason::new("cpu-use", format!("CPU usage ({})", self.describe()));
+            return RejectionReason::new(Rejection::CpuUse, format!("CPU usage ({})", self.describe()));
         }
         if self.objective.measure.starts_with("memory.")
             && candidate.model.objects.measured.load == Some(MeasuredLoad::Peak)
         {
-            return RejectionReason::new("memory-use", format!("memory usage ({})", self.describe()));
+            return RejectionReason::new(Rejection::MemoryUse, format!("memory usage ({})", self.describe()));
         }
         let causes = self.diagnosis.map(Diagnosis::causes).unwrap_or_default();
         let Some(cause) =
             causes.iter().find(|cause| depends_on_size(cause.cause) && cause.share >= LIMITING_CAUSE_MIN_FRACTION)
         else {
             let cause = self.describe_exceeded_limits().or_else(|| self.diagnosis?.summary());
-            return RejectionReason::new("other", cause.unwrap_or_else(|| self.describe()));
+            return RejectionReason::new(Rejection::Other, cause.unwrap_or_else(|| self.describe()));
         };
         let value = |metric: &str| Cell::measured(self.findings, metric);
         match cause.cause {
             Cause::IpAddresses => {
                 let pods = value("pods.without_address.peak").value.unwrap_or(0.0).ceil();
-                RejectionReason::new("ip-addresses", format!("IP addresses, {pods} short: {}", cause.text()))
+                RejectionReason::new(Rejection::IpAddresses, format!("IP addresses, {pods} short: {}", cause.text()))
             }
             Cause::NodeCpu | Cause::CpuCredits => {
                 let busiest = value("cpu.node.peak");
                 RejectionReason::new(
-                    "cpu-use",
+                    Rejection::CpuUse,
                     format!("CPU usage is {} on the busiest node: {}", busiest.brief(), cause.text()),
                 )
             }
             Cause::MemoryRequest | Cause::NoMemoryLimit | Cause::NodeEvictionRate => {
-                RejectionReason::new("other", cause.text())
+                RejectionReason::new(Rejection::Other, cause.text())
             }
             _ => rejection_reason_for_capacity_shortage(candidate, cause.text(), self.findings),
         }
@@ -261,7 +262,7 @@ fn rejection_reason_for_capacity_shortage(
             let pending = findings.bands.iter().filter(|band| band.name == "pods.pending");
             let count = pending.flat_map(|band| band.mean.iter().flatten().copied()).fold(1.0, f64::max);
             let pods = counted(count.ceil() as usize, "pod");
-            RejectionReason::new("spare-capacity", format!("no free capacity for about {pods}")).because(cause)
+            RejectionReason::new(Rejection::SpareCapacity, format!("no free capacity for about {pods}")).because(cause)
         }
     }
 }
@@ -321,7 +322,7 @@ pub(super) fn rejection_reason_for_unschedulable(pods: &UnschedulablePods) -> Re
     let reason = pods.reason.as_ref().map(|reason| format!(": {}", reason.trim_end_matches('.'))).unwrap_or_default();
     let count = counted(pods.pods as usize, "pod");
     RejectionReason::new(
-        "scheduling",
+        Rejection::Scheduling,
         format!("{count} of {} cannot be scheduled even before the fault{reason}", pods.workload),
     )
 }
@@ -339,7 +340,7 @@ pub(super) fn rejection_reason_for_early_scale_up(candidate: &SizeCandidate, tri
     let nodes = RunningNodes::of(trial).filter(|_| is_uniform)?.count_in_groups(&candidate.sized_groups);
     (!candidate.sized_groups.is_empty() && nodes > candidate.nodes).then(|| {
         let text = format!("the pods do not all fit, so the autoscaler runs up to {nodes} nodes even before the fault");
-        RejectionReason::new("scheduling", text)
+        RejectionReason::new(Rejection::Scheduling, text)
     })
 }
 
@@ -351,7 +352,7 @@ pub(super) fn rejection_reason_for_single_zone(trial: &Trial) -> Option<Rejectio
     let is_exposed = running.only_zone().is_some() && has_zone_failure(&trial.model) && !lost.is_empty();
     (is_exposed && CapacityCheck::of(&trial.model).can_any_pod_use_several_zones()).then(|| {
         RejectionReason::new(
-            "zones",
+            Rejection::Zones,
             format!("all pods run on {nodes} in one zone, so an outage of that zone takes {}", describe_outages(&lost)),
         )
     })
@@ -449,7 +450,7 @@ pub(super) fn rejection_reason_for_outages(trial: &Trial, largest: &Trial) -> Op
     // runs, skip the comparison. The candidate already passed it earlier, when all zones had the same number of runs.
     let is_even = results_by_zone(trial).all(|(findings, _)| findings.replications == trial.findings.replications);
     let is_more_frequent = rate > allowed && (is_even || unavoidable.is_empty());
-    (has_new_outage || is_more_frequent).then(|| RejectionReason::new("downtime", text))
+    (has_new_outage || is_more_frequent).then(|| RejectionReason::new(Rejection::Downtime, text))
 }
 
 /// Returns whether more replicated services go down, or more services exceed their limit, than in `other`.
@@ -490,7 +491,7 @@ pub(super) fn rejection_reason_for_limits(trial: &Trial, largest: &Trial) -> Opt
     })?;
     let downtime = reports::show_value(Unit::Seconds, service.downtime_s);
     let text = format!("{} is down for {downtime}, which is over its limit ({})", service.name, service.cause);
-    Some(RejectionReason::new("downtime", text))
+    Some(RejectionReason::new(Rejection::Downtime, text))
 }
 
 /// Describes the services that go down, for a sentence that starts with "the fault takes". An example is `web down

@@ -5,6 +5,7 @@ use super::capacity_check::{CapacityCheck, node_pool_limit};
 use super::groups::{format_instance_types, is_autoscaled};
 use super::ip_addresses::{POD_IP_ADDRESSES_LABEL, format_address_count, slots_without_address};
 use super::peak_load::{net_usage_above_requests, usage_above_requests};
+use super::rejection_reason::Rejection;
 use super::rejection_reason::{RejectionReason, Resource, format_name_list, format_percent};
 use crate::trial::Trial;
 use reports::{Cell, Column, Detail, Row};
@@ -190,7 +191,7 @@ impl<'r> RunningNodes<'r> {
                 "the pods need {needed}, but the nodes that run for their requests have {available}. Autoscalers add no \
                  nodes for usage above requests"
             );
-            RejectionReason::new(if resource == Resource::Cpu { "cpu-use" } else { "memory-use" }, text)
+            RejectionReason::new(if resource == Resource::Cpu { Rejection::CpuUse } else { Rejection::MemoryUse }, text)
         })
     }
 

@@ -19,6 +19,7 @@ use super::larger_sizes::FamilyResults;
 use super::missing_requests::MissingRequests;
 use super::output;
 use super::pricing::{self, monthly_cost, run_in_one_zone, run_to_measure_cost, run_until_first_fault_or_change};
+use super::rejection_reason::Rejection;
 use super::rejection_reason::RejectionReason;
 use super::request_range::SizeRange;
 use super::run_analysis;
@@ -241,7 +242,7 @@ impl SizeSearch {
                 && check.can_any_pod_use_several_zones();
             let one_zone = || {
                 RejectionReason::new(
-                    "zones",
+                    Rejection::Zones,
                     "all its nodes are in one zone, so an outage of that zone takes every service down",
                 )
             };

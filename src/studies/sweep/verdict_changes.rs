@@ -2,7 +2,8 @@
 //! verdict. `result.json` lists these verdict changes under `cliffs`.
 
 use super::Series;
-use reports::{Cell, Column, Sentence};
+use reports::internal::answer::{Answer, Entry, Label};
+use reports::{Cell, Column};
 use serde_json::{Value, json};
 use sim_kernel::internal::CompactSort;
 use sim_study::{Unit, VerdictStatus};
@@ -12,21 +13,19 @@ const LISTED_METRICS_MAX: usize = 4;
 /// The maximum number of series that the summary describes individually. The others appear only in the table.
 const DESCRIBED_SERIES_MAX: usize = 12;
 
-/// Returns the summary sentences of a sweep. Each [`Series`] gets one sentence that describes its verdicts. Further
+/// Returns the answer of a sweep. Each [`Series`] gets one sentence that describes its verdicts. Further
 /// sentences give the cause of the first verdict change, and the metrics that change at the same point.
-pub(super) fn summary_sentences(all_series: &[Series<'_>], columns: &[Column]) -> Vec<Sentence> {
-    let mut sentences: Vec<Sentence> = all_series.iter().take(DESCRIBED_SERIES_MAX).map(describe_verdicts).collect();
-    if all_series.len() > DESCRIBED_SERIES_MAX {
-        sentences.push(Sentence::answer(
-            None,
-            format!("The table has {} more combinations", all_series.len() - DESCRIBED_SERIES_MAX),
-        ));
-    }
+pub(super) fn answer(all_series: &[Series<'_>], columns: &[Column]) -> Answer {
+    let mut described = all_series.iter().take(DESCRIBED_SERIES_MAX).map(describe_verdicts);
+    let mut answer = described.next().map(|(verdict, text)| Answer::new(verdict, text)).unwrap_or_default();
+    answer.extend(described.map(|(verdict, text)| Entry::also(text).stating(verdict)));
+    let more = all_series.len().saturating_sub(DESCRIBED_SERIES_MAX);
+    answer.extend((more > 0).then(|| Entry::also(format!("The table has {more} more combinations"))));
     match all_series.iter().find_map(|series| Some((series, *find_verdict_changes(&series.verdicts()).first()?))) {
-        Some((series, verdict_change)) => sentences.extend(describe_verdict_change(series, verdict_change)),
-        None => sentences.extend(describe_largest_change(all_series, columns)),
+        Some((series, verdict_change)) => answer.extend(describe_verdict_change(series, verdict_change)),
+        None => answer.extend(describe_largest_change(all_series, columns)),
     }
-    sentences
+    answer
 }
 
 /// Returns every change of the verdict as JSON.
@@ -66,7 +65,7 @@ fn find_verdict_changes(verdicts: &[VerdictStatus]) -> Vec<[usize; 2]> {
     decided.windows(2).map(|pair| [pair[0], pair[1]]).filter(|[a, b]| verdicts[*a] != verdicts[*b]).collect()
 }
 
-fn describe_verdicts(series: &Series<'_>) -> Sentence {
+fn describe_verdicts(series: &Series<'_>) -> (Option<VerdictStatus>, String) {
     let (path, verdicts) = (series.swept_setting, series.verdicts());
     let value = |at: usize| series.points[at].0;
     let values_with_verdict = |verdict: VerdictStatus| {
@@ -103,17 +102,17 @@ fn describe_verdicts(series: &Series<'_>) -> Sentence {
     } else {
         format!("With {}, the {text}", series.fixed_settings)
     };
-    Sentence::answer(same.filter(|verdict| *verdict != VerdictStatus::Unknown), text)
+    (same.filter(|verdict| *verdict != VerdictStatus::Unknown), text)
 }
 
 fn verdict_label(verdict: VerdictStatus) -> &'static str {
     if verdict == VerdictStatus::Open { "inconclusive" } else { verdict.word() }
 }
 
-fn describe_verdict_change(series: &Series<'_>, verdict_change: [usize; 2]) -> impl Iterator<Item = Sentence> {
+fn describe_verdict_change(series: &Series<'_>, verdict_change: [usize; 2]) -> impl Iterator<Item = Entry> {
     let [before, after] = verdict_change.map(|at| series.points[at].1);
     let missed = if before.row.outcome == Some(VerdictStatus::Missed) { &before.row } else { &after.row };
-    let why = missed.why.as_ref().map(|why| Sentence::why(format!("{} misses: {why}", missed.name)));
+    let why = missed.why.as_ref().map(|why| Label::Why.entry(format!("{} misses: {why}", missed.name)));
     let is_new = |(old, _): &(&Cell, &Cell)| before.row.cells.iter().all(|cell| cell.measure != old.measure);
     let others = changed_metrics(&before.summary_metrics, &after.summary_metrics).into_iter().filter(is_new);
     let all = changed_metrics(&before.row.cells, &after.row.cells).into_iter().chain(others);
@@ -121,27 +120,23 @@ fn describe_verdict_change(series: &Series<'_>, verdict_change: [usize; 2]) -> i
         .take(LISTED_METRICS_MAX)
         .map(|(old, new)| format_metric_change(old, new))
         .reduce(|all, next| format!("{all}; {next}"));
-    why.into_iter()
-        .chain(description.map(|description| Sentence::answer(None, format!("At the threshold: {description}"))))
+    why.into_iter().chain(description.map(|description| Entry::also(format!("At the threshold: {description}"))))
 }
 
 /// Describes the largest change of a metric between two adjacent points. The summary uses this sentence if the verdict
 /// never changes.
-fn describe_largest_change(all_series: &[Series<'_>], columns: &[Column]) -> Option<Sentence> {
+fn describe_largest_change(all_series: &[Series<'_>], columns: &[Column]) -> Option<Entry> {
     let adjacent =
         all_series.iter().flat_map(|series| series.points.windows(2)).map(|pair| [&pair[0].1.row, &pair[1].1.row]);
     let steps = adjacent
         .flat_map(|[a, b]| (0..columns.len()).map(move |at| (relative_change(&a.cells[at], &b.cells[at]), a, b, at)));
     let (_, a, b, at) = steps.filter(|(size, ..)| *size > 0.0).max_by(|a, b| a.0.total_cmp(&b.0))?;
-    Some(Sentence::answer(
-        None,
-        format!(
-            "The largest change is from {} to {}: {}",
-            a.name,
-            b.name,
-            format_metric_change(&a.cells[at], &b.cells[at])
-        ),
-    ))
+    Some(Entry::also(format!(
+        "The largest change is from {} to {}: {}",
+        a.name,
+        b.name,
+        format_metric_change(&a.cells[at], &b.cells[at])
+    )))
 }
 
 fn format_metric_change(old: &Cell, new: &Cell) -> String {
@@ -180,7 +175,7 @@ mod tests {
                 swept_setting: "n",
                 points: ["7", "8", "9"].into_iter().zip(&points).collect(),
             };
-            assert_eq!(describe_verdicts(&series).text, expected);
+            assert_eq!(describe_verdicts(&series).1, expected);
         }
     }
 }

@@ -4,8 +4,9 @@ use super::DrillComparison;
 use super::comparison::{ComparedStage, Comparison};
 use super::milestones::rule_of;
 use super::proposals::{Proposal, transitions_within};
-use reports::internal::{Agreement, ComparedMilestone, Label, MedianAndRange};
-use reports::{Cell, Column, Detail, Row, Sentence, StudyResult, set_flags, show_value};
+use reports::internal::answer::{Answer, Entry, Label};
+use reports::internal::{Agreement, ComparedMilestone, MedianAndRange};
+use reports::{Cell, Column, Detail, Row, StudyResult, set_flags, show_value};
 use scenarios::source::show_time;
 use serde_json::json;
 use sim_eks::internal::Transition;
@@ -31,11 +32,9 @@ pub(super) fn build_result(
 ) -> StudyResult {
     let first = comparison.first_difference();
     let is_first = |stage: &ComparedStage| first.is_some_and(|first| first.milestone.id == stage.milestone.id);
-    let mut sentences = match first {
-        Some(stage) => vec![difference_sentence(stage), explanation_sentence(comparison, stage, proposals)],
-        None => vec![agreement_sentence(comparison)],
-    };
-    sentences.extend(warnings(study, comparison).into_iter().map(|text| Label::Warning.sentence(text)));
+    let mut answer = Answer::new(None, first.map_or_else(|| describe_agreement(comparison), describe_difference));
+    answer.extend(first.map(|stage| explain(comparison, stage, proposals)));
+    answer.extend(warnings(study, comparison).into_iter().map(|text| Label::Warning.entry(text)));
     let named = [
         ("milestones", json!(Vec::from_iter(comparison.stages.iter().map(stored_milestone)))),
         ("first_difference", json!(first.map(|stage| stage.milestone.id))),
@@ -48,7 +47,6 @@ pub(super) fn build_result(
     );
     StudyResult {
         title: study.model.title.clone(),
-        sentences,
         named: named.map(|(name, value)| (name.to_owned(), value)).into(),
         heading: "milestone".to_owned(),
         columns: COLUMNS.map(|(name, heading)| Column::new(name, heading)).into(),
@@ -57,20 +55,20 @@ pub(super) fn build_result(
         notes: vec![note],
         ..empty
     }
+    .with_answer_and_tables(answer, 1)
 }
 
-fn agreement_sentence(comparison: &Comparison) -> Sentence {
+fn describe_agreement(comparison: &Comparison) -> String {
     let is_compared = |stage: &&ComparedStage| matches!(stage.agreement, Agreement::Agrees | Agreement::Close);
-    let text = match comparison.stages.iter().filter(is_compared).count() {
+    match comparison.stages.iter().filter(is_compared).count() {
         0 => "Nothing could be compared, because the files show no milestone after the fault".to_owned(),
         count => {
             format!("No stage of the drill differs from the simulation ({} compared)", counted(count, "milestone"))
         }
-    };
-    Sentence::answer(None, text)
+    }
 }
 
-fn difference_sentence(stage: &ComparedStage) -> Sentence {
+fn describe_difference(stage: &ComparedStage) -> String {
     let how = match (stage.observed, stage.predicted_duration()) {
         (Some(observed), Some(predicted)) => format!(
             "It came {} after {}, and the simulation predicts {}",
@@ -83,23 +81,23 @@ fn difference_sentence(stage: &ComparedStage) -> Sentence {
         }
         (None, _) => "It comes in every simulated run, but not in the drill".to_owned(),
     };
-    Sentence::answer(None, format!("The first milestone that differs is \"{}\". {how}", stage.milestone.name))
+    format!("The first milestone that differs is \"{}\". {how}", stage.milestone.name)
 }
 
-fn explanation_sentence(comparison: &Comparison, stage: &ComparedStage, proposals: &[Proposal]) -> Sentence {
+fn explain(comparison: &Comparison, stage: &ComparedStage, proposals: &[Proposal]) -> Entry {
     if let [best, others @ ..] = proposals {
         let others = match others.len() {
             0 => String::new(),
             count => format!(". The report lists {} that the files cannot rule out", counted(count, "alternative")),
         };
         let text = format!("{} reproduces this stage ({}){others}", set_flags(&best.sets), range(best.duration));
-        return Sentence::change(text);
+        return Label::Change.entry(text);
     }
     let rules: Vec<_> = transitions_within(comparison, stage).into_iter().map(rule_of).collect();
     let parameters = rules.iter().flat_map(|rule| rule.parameters.iter().copied());
     let tried: Vec<&str> = parameters.chain(rules.iter().filter_map(|rule| rule.setting)).collect();
     let missing = "a mechanism is missing from the simulation, or the scenario does not match the drill";
-    Sentence::why(match stage.agreement {
+    Label::Why.entry(match stage.agreement {
         Agreement::OnlyObserved if stage.milestone.transition == Transition::RequestFailed => {
             format!("{missing}. If the scenario sends no requests, add --traffic")
         }
