@@ -4,10 +4,11 @@
 
 pub(crate) mod audit;
 
-use crate::diagnosis::Diagnosis;
-use crate::{
-    Report, Row, RunResults, Sentence, StudyResult, Style, TrialSummary, WriteError, WriteOptions, diagnosed_row,
-};
+use crate::answer::alternatives::diagnosed_row;
+use crate::diagnosis::{Diagnosis, Report};
+use crate::formats::terminal::Style;
+use crate::formats::write::{WriteError, WriteOptions};
+use crate::results::{Row, RunResults, Sentence, StudyResult, TrialSummary};
 use sim_eks::record::DetailedRecord;
 use sim_eks::{Plan, Record};
 use sim_study::{Findings, Objective};

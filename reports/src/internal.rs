@@ -1,18 +1,18 @@
 //! Items that this crate exposes only for the `ekssim` crate. This module is not part of the public API, and may change
 //! in any release.
 
-pub use crate::audit::{AuditedIncident, AuditedService, OutageWithinLimit};
 pub use crate::compat::audit::{AuditData, AuditFinding, Harm, Weakness};
-pub use crate::drill_timeline::{Agreement, ComparedMilestone, MedianAndRange};
-pub use crate::html::replay_to_store;
-pub use crate::study_result::scorecard::incident_name;
-pub use crate::terminal::short_answer::brief_without_footer;
-pub use crate::verdict::limits::{decide, is_judged_by_placement, is_limit, judged_metric, reported_metric};
-pub use crate::warnings::{is_met_on_average, is_same_warning};
+pub use crate::diagnosis::run_warnings::{is_met_on_average, is_same_warning};
+pub use crate::diagnosis::verdict::limits::{decide, is_judged_by_placement, is_limit, judged_metric, reported_metric};
+pub use crate::formats::drill_timeline::{Agreement, ComparedMilestone, MedianAndRange};
+pub use crate::formats::html::replay_to_store;
+pub use crate::formats::terminal::short_answer::brief_without_footer;
+pub use crate::results::audit::{AuditedIncident, AuditedService, OutageWithinLimit};
+pub use crate::results::study_result::scorecard::incident_name;
 
 /// The data of an audit.
 pub mod audit {
-    pub use crate::audit::*;
+    pub use crate::results::audit::*;
 }
 
 /// The table of causes.
@@ -22,17 +22,19 @@ pub mod causes {
 
 /// The answer that each command builds.
 pub mod answer {
-    pub use crate::numbers::format_chance;
-    pub use crate::sentence_format::{capitalized, capitalized_unless_a_name};
-    pub use crate::short_answer::{
-        Action, Answer, Entry, NextStep, Problem, ShortAnswer, Table, TableRow, Topic, Weight, format_cell,
-        format_grouped_names, format_names,
+    pub use crate::answer::study::format_cell;
+    pub use crate::answer::{Answer, Entry};
+    pub use crate::results::numbers::format_chance;
+    pub use crate::results::sentence_format::{capitalized, capitalized_unless_a_name};
+    pub use crate::results::short_answer::{
+        Action, NextStep, Problem, ShortAnswer, Table, TableRow, Topic, Weight, format_grouped_names, format_names,
     };
-    pub use crate::study_result::label::Label;
+    pub use crate::results::study_result::label::Label;
 }
 
-use crate::blast_radius::{self, LimitResults, ServiceResult, ZoneRuns};
-use crate::{Difference, Judgement};
+use crate::diagnosis::Judgement;
+use crate::diagnosis::blast_radius::{self, LimitResults, ServiceResult, ZoneRuns};
+use crate::results::Difference;
 use sim_eks::Model;
 use sim_study::Estimate;
 

@@ -6,65 +6,53 @@
 //! the format-independent result of a run or of a study of several plans. This crate never runs a model, reads a clock
 //! or prints.
 
-mod alternatives;
-mod audit;
-pub mod blast_radius;
-pub mod chart;
-mod client_locations;
-mod cluster_creation;
+mod answer;
 mod compat;
-mod cost;
-mod cpu;
 pub mod diagnosis;
-mod drill_timeline;
-mod figures;
-pub mod fit;
-mod headline;
-mod html;
+mod formats;
 #[doc(hidden)]
 pub mod internal;
-mod network_paths;
-mod numbers;
-mod question;
-mod report;
-mod run_results;
-mod scope;
-pub mod sensitivity;
-mod sentence_format;
-mod short_answer;
-mod study_result;
-mod summary;
-mod table;
-mod terminal;
-mod text;
-mod traffic;
-mod variants;
-mod verdict;
-mod warnings;
-mod write;
+mod results;
 
-pub use alternatives::{by_interest, columns, diagnosed_row, frontiers, month, pairs, price, summary_cells};
-pub use cluster_creation::{CreationRun, creation_json, creation_text};
+/// The blast radius: the services that go down or lose replicas, over all replications and all evaluated zones.
+pub mod blast_radius {
+    pub use crate::diagnosis::blast_radius::*;
+}
+
+/// Compares measurements from the real cluster with a simulation of the healthy cluster at the same load.
+pub mod fit {
+    pub use crate::diagnosis::fit::*;
+}
+
+/// Sensitivity analysis: tests whether a verdict holds when each assumed value is set to the ends of its plausible
+/// range.
+pub mod sensitivity {
+    pub use crate::diagnosis::sensitivity::*;
+}
+
+pub use answer::alternatives::{by_interest, columns, diagnosed_row, frontiers, month, pairs, price, summary_cells};
+pub use answer::comparison::NotComparable;
+pub use answer::headline::set_flags;
 pub use compat::{choices, compared, headline, html, row, terminal, why, write_all};
-pub use headline::set_flags;
-pub use network_paths::{PathsAt, network_line, paths_json, paths_table};
-pub use numbers::{show as show_value, show_estimate, significant};
-pub use question::Question;
-pub use report::Report;
-pub use run_results::{Figure, Fix, FollowUp, ReadError, RunResults, TrialSummary, VariantFindings};
-pub use short_answer::View;
-pub use study_result::{
-    Cell, Column, Detail, Difference, NotComparable, RESULT_SCHEMA, ResultError, Row, Sentence, StudyResult,
+pub use diagnosis::report::Report;
+pub use diagnosis::run_warnings::RunWarning;
+pub use diagnosis::verdict::{Judgement, Verdict, judge_all, verdict};
+pub use formats::chart;
+pub use formats::cluster_creation::{CreationRun, creation_json, creation_text};
+pub use formats::network_paths::{PathsAt, network_line, paths_json, paths_table};
+pub use formats::terminal::{Style, comparison, warning_lines, where_the_files_are};
+pub use formats::write::{WriteError, WriteOptions, check_place, write_answer};
+pub use results::numbers::{show as show_value, show_estimate, significant};
+pub use results::study_result::{RESULT_SCHEMA, ResultError};
+pub use results::text::harmless;
+pub use results::{
+    Cell, Column, Detail, Difference, Figure, Fix, FollowUp, Question, ReadError, Row, RunResults, Sentence,
+    StudyResult, TrialSummary, VariantFindings, VerdictStatus, View,
 };
-pub use terminal::{Style, comparison, warning_lines, where_the_files_are};
-pub use text::harmless;
-pub use verdict::{Judgement, Verdict, VerdictStatus, judge_all, verdict};
-pub use warnings::RunWarning;
-pub use write::{WriteError, WriteOptions, check_place, write_answer};
 
 // Aliases that keep programs compiling if they use the type names of earlier releases.
 #[doc(hidden)]
-pub use {
-    cluster_creation::CreationRun as Created, run_results::RunResults as Document, run_results::TrialSummary as Tried,
-    study_result::StudyResult as Answer, verdict::VerdictStatus as Judged, write::WriteOptions as Writing,
+pub use self::{
+    CreationRun as Created, RunResults as Document, StudyResult as Answer, TrialSummary as Tried,
+    VerdictStatus as Judged, WriteOptions as Writing,
 };

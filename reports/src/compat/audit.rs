@@ -1,9 +1,9 @@
 //! The audit data as commit b3c9a91d released it. These types cannot grow, so they read only the fields that it had.
 
-#![allow(missing_docs)] // `crate::audit` documents each field
+#![allow(missing_docs)] // `crate::results::audit` documents each field
 
-use crate::StudyResult;
-use crate::audit::{AuditedIncident, AuditedService, OutageWithinLimit};
+use crate::results::StudyResult;
+use crate::results::audit::{AuditedIncident, AuditedService, OutageWithinLimit};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -68,12 +68,12 @@ pub enum Harm {
 
 impl AuditData {
     /// The key in `result.json`.
-    pub const KEY: &str = crate::audit::AuditData::KEY;
+    pub const KEY: &str = crate::results::audit::AuditData::KEY;
 
     /// Returns the audit data in `result`, without the findings whose harm [`Harm`] cannot express.
     pub fn of(result: &StudyResult) -> Option<AuditData> {
-        let mut data = crate::audit::AuditData::of(result)?;
-        data.findings.retain(|finding| finding.harm < crate::audit::Harm::LostData);
+        let mut data = crate::results::audit::AuditData::of(result)?;
+        data.findings.retain(|finding| finding.harm < crate::results::audit::Harm::LostData);
         serde_json::from_value(serde_json::to_value(data).ok()?).ok()
     }
 

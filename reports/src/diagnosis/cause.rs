@@ -7,7 +7,7 @@ mod table;
 pub use remedy_id::RemedyId;
 pub use table::{CAUSES, Cause};
 
-use crate::audit::Harm;
+use crate::results::audit::Harm;
 
 /// A row of the table of causes. A text is empty if it does not apply.
 #[derive(Debug)]

@@ -1,144 +1,302 @@
-//! Diagnoses CPU starvation of pods: a CPU limit, a saturated node, or exhausted CPU credits.
+//! CPU usage of nodes and pods: tables, the causes of CPU shortages, and warnings about exceeded limits.
 
-use super::metrics::{scale_to_total, workload_part};
-use super::{Cause, Part, Stage, Subject, faults};
-use crate::cpu::{
-    CpuShortageCause, baseline_cpu_if_out_of_credits, describe_bandwidth, describe_node_cpu_usage,
-    describe_surplus_credits,
-};
-use sim_eks::Model;
-use sim_eks::record::{DetailedRecord, NodeLoad, WorkloadLoad};
-use sim_kernel::SimTime;
+use crate::diagnosis::Report;
+use crate::results::numbers::{MISSING_VALUE, show, significant};
+use crate::results::summary::count_with_noun;
+use crate::results::text::harmless;
+use crate::results::text_table::TextTable;
+use sim_eks::Plan;
+use sim_eks::record::{CpuRecord, NodeLoad, WorkloadLoad};
+use sim_study::Unit;
 
-/// A workload counts as a noisy neighbor on a saturated node only if its CPU usage exceeds this multiple of its CPU
-/// request.
-const NOISY_NEIGHBOR_FACTOR: f64 = 1.2;
+/// A function that checks a run for one kind of problem, and returns the warning text if it finds the problem.
+type WarningCheck<'f> = &'f dyn Fn(&CpuRecord) -> Option<String>;
 
-/// Splits a CPU or bandwidth metric by cause. The amounts of the `Part`s are in the unit of the metric.
-pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &str, value: f64) -> Vec<Part> {
-    let Some(cpu) = &record.details.cpu else { return Vec::new() };
-    let node_by = |key: fn(&NodeLoad) -> f64| cpu.nodes.iter().max_by(|one, other| key(one).total_cmp(&key(other)));
-    let worst_workload = |key: fn(&WorkloadLoad) -> f64| {
-        let usage = cpu.workloads.iter().max_by(|one, other| key(one).total_cmp(&key(other)))?;
-        Some(cpu_shortage_causes(model, record, workload_index_of(model, usage)?, CpuShortageCause::of(cpu, usage)?))
-    };
-    let cluster_part = |cause, text| vec![Part::new(Stage::Serving, cause, Subject::Cluster, 1.0, text)];
-    let parts = match metric {
-        "cpu.node.mean" => node_by(|node| node.utilization).map(|node| node_usage_by_consumer(model, node)),
-        "cpu.node.peak" | "cpu.saturated" => cpu.nodes.first().map(|node| node_usage_by_consumer(model, node)),
-        "cpu.throttled" => worst_workload(|usage| usage.throttled),
-        "cpu.starved" => worst_workload(|usage| usage.starved),
-        "cpu.surplus_cost" => describe_surplus_credits(cpu).map(|text| cluster_part(Cause::CpuCredits, text)),
-        "network.node.peak" => node_by(NodeLoad::network_utilization)
-            .map(|node| cluster_part(Cause::NodeBandwidth, describe_bandwidth(node))),
-        _ => None,
-    };
-    scale_to_total(value, parts.unwrap_or_default())
+/// The minimum fraction of the time for which a workload must lack CPU before the shortage is reported as a cause. Both
+/// throttling at the CPU limit and starvation on a saturated node count.
+const SIGNIFICANT_SHORTAGE_FRACTION: f64 = 0.01;
+/// The mean utilization at which a node or a pod's CPU limit counts as exhausted. At this level, no CPU is left to work
+/// off queued requests.
+const CPU_EXHAUSTION_THRESHOLD: f64 = 0.95;
+/// The maximum number of a node's CPU consumers that a sentence names.
+const LISTED_CONSUMERS_MAX: usize = 3;
+
+/// Returns the CPU statistics of the run with the worst CPU shortage, among the runs whose full records were kept.
+pub(crate) fn worst_cpu_record(report: &Report) -> Option<&CpuRecord> {
+    let severity = |cpu: &&CpuRecord| cpu.nodes.first().map(|node| (node.saturated, node.peak_utilization));
+    cpu_records(report)
+        .max_by(|one, other| severity(one).partial_cmp(&severity(other)).unwrap_or(std::cmp::Ordering::Equal))
 }
 
-/// Returns the CPU usage of a workload's pods.
-pub(super) fn workload_cpu_usage<'r>(
-    model: &Model,
-    record: &'r DetailedRecord,
-    workload: usize,
-) -> Option<&'r WorkloadLoad> {
-    let name = model.workload_full_name(workload);
-    record.details.cpu.as_ref()?.workloads.iter().find(|usage| usage.workload == name)
+fn cpu_records(report: &Report) -> impl Iterator<Item = &CpuRecord> + Clone {
+    report.records.iter().filter_map(|record| report.details_of(record)?.cpu.as_ref())
 }
 
-fn workload_index_of(model: &Model, usage: &WorkloadLoad) -> Option<usize> {
-    (0..model.workload_count()).find(|index| model.workload_full_name(*index) == usage.workload)
+/// Returns whether a node was saturated, or a workload was throttled at its limit.
+pub(crate) fn had_cpu_shortage(cpu: &CpuRecord) -> bool {
+    cpu.saturated_nodes > 0
+        || cpu.workloads.iter().any(|workload| workload.throttled >= 5.0 * SIGNIFICANT_SHORTAGE_FRACTION)
 }
 
-/// Returns the cause of a workload's CPU starvation. The `Part` has amount 1, and the caller scales it.
-pub(super) fn cpu_shortage_cause(model: &Model, record: &DetailedRecord, workload: usize) -> Option<Part> {
-    let shortage = CpuShortageCause::of(record.details.cpu.as_ref()?, workload_cpu_usage(model, record, workload)?)?;
-    cpu_shortage_causes(model, record, workload, shortage).into_iter().next()
+fn format_millicores(amount: f64) -> String {
+    format!("{amount:.0}m")
 }
 
-/// Converts a CPU shortage to a `Part` with amount 1. If a noisy neighbor caused the shortage, the result has a second
-/// `Part` that blames the neighbor as a `Stage::Precondition`.
-pub(super) fn cpu_shortage_causes(
-    model: &Model,
-    record: &DetailedRecord,
-    workload: usize,
-    shortage: CpuShortageCause<'_>,
-) -> Vec<Part> {
-    let name = model.workload_name(workload);
-    let part = |cause, text| workload_part(model, workload, Stage::Queueing, cause, text);
-    let CpuShortageCause::SaturatedNode(node) = shortage else {
-        return vec![part(Cause::CpuLimit, shortage.describe(name, 0))];
-    };
-    if let Some(baseline) = baseline_cpu_if_out_of_credits(node) {
-        let instance = node.instance_type.as_deref().unwrap_or("burstable");
-        let text = format!("the {instance} nodes of {name} have no CPU credits left and are throttled to {baseline}m");
-        return vec![part(Cause::CpuCredits, text).with_detail(describe_node_cpu_usage(node))];
-    }
-    let is_stressed = node.users.first().is_some_and(|user| user.workload.is_none());
-    let stress =
-        faults::active_faults_cause(model, record, (SimTime::ZERO, model.end()), Stage::Queueing, faults::slows_pods);
-    if let Some(fault) = stress.filter(|_| is_stressed) {
-        return vec![fault.with_detail(describe_node_cpu_usage(node))];
-    }
-    let victim = format!("{name} {}", describe_cpu_request(workload_cpu_usage(model, record, workload)));
-    let Some((neighbour, usage)) = noisy_neighbor(model, record, node, name) else {
-        let text = format!("{victim}, and the pods on its node need more CPU than the node has");
-        return vec![part(Cause::NodeCpu, text).with_detail(describe_node_cpu_usage(node))];
-    };
-    let limit = usage.limit_milli.map_or_else(|| "has no limit".to_owned(), |limit| format!("has a limit of {limit}m"));
-    let (other, request) = (model.workload_name(neighbour), describe_cpu_request(Some(usage)));
-    let text = format!("{other}, which {request} and {limit}, saturates a node on which {victim}");
-    let neighbour_part = workload_part(model, neighbour, Stage::Precondition, Cause::NodeCpu, text.clone());
-    [part(Cause::NodeCpu, text), neighbour_part].map(|part| part.with_detail(describe_node_cpu_usage(node))).into()
+fn format_percent(fraction: f64) -> String {
+    format!("{:.0} %", fraction * 100.0)
 }
 
-fn describe_cpu_request(usage: Option<&WorkloadLoad>) -> String {
-    match usage.map_or(0, |usage| usage.request_milli) {
-        0 => "has no CPU request".to_owned(),
-        milli => format!("requests {milli}m of CPU"),
+fn name_without_namespace(workload: &WorkloadLoad) -> &str {
+    workload.workload.rsplit('/').next().unwrap_or_default()
+}
+
+fn node_display_name(node: &NodeLoad) -> String {
+    format!("node {} ({}, {})", node.number, node.instance_type.as_deref().unwrap_or("Fargate"), node.zone)
+}
+
+fn describe_consumers(node: &NodeLoad) -> String {
+    let named = node.users.iter().take(LISTED_CONSUMERS_MAX);
+    let mut users: Vec<String> = named
+        .map(|user| format!("{} ({})", user.workload.as_deref().unwrap_or("stress"), format_millicores(user.milli_cpu)))
+        .collect();
+    users.extend((node.users.len() > LISTED_CONSUMERS_MAX).then(|| "others".to_owned()));
+    harmless(&users.join(", "))
+}
+
+/// Returns the baseline CPU of a burstable node, in millicores, if the node was saturated because it ran out of CPU
+/// credits. Credits are blamed if the node had none for more than half of the time that it was saturated.
+pub(crate) fn baseline_cpu_if_out_of_credits(node: &NodeLoad) -> Option<u64> {
+    node.baseline_milli.filter(|_| node.out_of_credits * 2 > node.saturated)
+}
+
+/// Describes a node's CPU utilization, as a clause.
+pub(crate) fn describe_node_cpu_usage(node: &NodeLoad) -> String {
+    let (name, time) = (node_display_name(node), show(Unit::Seconds, node.saturated.as_secs_f64()));
+    match baseline_cpu_if_out_of_credits(node) {
+        Some(baseline) => {
+            format!(
+                "{name} has no CPU credits and is throttled to its baseline of {baseline}m for {time}, shared by {}",
+                describe_consumers(node)
+            )
+        }
+        None if node.was_saturated() => format!("{name} is saturated for {time} by {}", describe_consumers(node)),
+        None => format!(
+            "{name} peaks at {} CPU utilization, used by {}",
+            format_percent(node.peak_utilization),
+            describe_consumers(node)
+        ),
     }
 }
 
-/// Returns the noisy neighbor of the workload `victim` on `node`, if there is one. A noisy neighbor is the node's
-/// largest CPU consumer. Its usage must exceed both its own request and the usage of `victim` by
-/// `NOISY_NEIGHBOR_FACTOR`.
-fn noisy_neighbor<'r>(
-    model: &Model,
-    record: &'r DetailedRecord,
-    node: &NodeLoad,
-    victim: &str,
-) -> Option<(usize, &'r WorkloadLoad)> {
-    let (largest, victim_use) =
-        (node.users.first()?, node.users.iter().find(|user| user.workload.as_deref() == Some(victim)));
-    let index = workload_index_by_name(model, largest.workload.as_deref().filter(|name| *name != victim)?)?;
-    let usage = workload_cpu_usage(model, record, index)?;
-    let fair_use = (usage.request_milli as f64).max(victim_use.map_or(0.0, |victim_use| victim_use.milli_cpu));
-    (largest.milli_cpu > NOISY_NEIGHBOR_FACTOR * fair_use).then_some((index, usage))
+/// Describes the node or workload whose CPU usage came closest to its limit, as a sentence with a trailing space.
+/// Returns `None` if a control plane resource came closer to its own limit.
+pub(crate) fn describe_cpu_closest_to_limit(report: &Report) -> Option<String> {
+    let cpu = worst_cpu_record(report)?;
+    let node = cpu.nodes.first()?;
+    let limits = report.findings.total.iter().filter(|estimate| estimate.name.starts_with("limit."));
+    let control_plane_peak = limits.filter_map(|estimate| estimate.mean).fold(0.0, f64::max);
+    let throttled = cpu
+        .workloads
+        .iter()
+        .filter(|entry| entry.limit_milli.is_some() && entry.throttled >= 5.0 * SIGNIFICANT_SHORTAGE_FRACTION);
+    let subject = match throttled.max_by(|one, other| one.throttled.total_cmp(&other.throttled)) {
+        _ if node.was_saturated() => {
+            let others =
+                if cpu.saturated_nodes > 1 { format!(", one of {}", cpu.saturated_nodes) } else { String::new() };
+            format!(
+                "{}{others}, saturated for {}",
+                node_display_name(node),
+                show(Unit::Seconds, node.saturated.as_secs_f64())
+            )
+        }
+        Some(workload) if control_plane_peak < 1.0 => {
+            format!(
+                "{}, throttled for {} of the time",
+                harmless(name_without_namespace(workload)),
+                format_percent(workload.throttled)
+            )
+        }
+        _ if node.peak_utilization > control_plane_peak => {
+            format!("{}, which peaks at {}", node_display_name(node), show(Unit::Share, node.peak_utilization))
+        }
+        _ => return None,
+    };
+    Some(format!("Closest to its limit: the CPU of {subject}. "))
 }
 
-fn workload_index_by_name(model: &Model, name: &str) -> Option<usize> {
-    (0..model.workload_count()).find(|index| model.workload_name(*index) == name)
+/// The cause of a workload's CPU shortage.
+#[derive(Clone, Copy)]
+pub(crate) enum CpuShortageCause<'r> {
+    /// A node that was saturated or out of CPU credits.
+    SaturatedNode(&'r NodeLoad),
+    /// The pods' CPU limit, in millicores.
+    CpuLimit(u64),
+    /// The CPU size of the Fargate pods, in millicores.
+    FargatePodSize(u64),
 }
 
-/// Splits the CPU usage of a node into one `Part` for each consumer. Amounts are in millicores.
-fn node_usage_by_consumer(model: &Model, node: &NodeLoad) -> Vec<Part> {
-    let cause = if baseline_cpu_if_out_of_credits(node).is_some() { Cause::CpuCredits } else { Cause::NodeCpu };
-    let to_part = |user: &sim_eks::record::CpuUser| {
-        let part = match user.workload.as_deref().and_then(|name| workload_index_by_name(model, name)) {
-            Some(index) => {
-                let text = format!("{} uses the CPU of the busiest node", model.workload_name(index));
-                workload_part(model, index, Stage::Serving, cause, text)
-            }
-            None => Part::new(
-                Stage::Serving,
-                Cause::Fault,
-                Subject::Cluster,
-                1.0,
-                "the injected stress uses the CPU of the busiest node",
-            ),
+impl<'r> CpuShortageCause<'r> {
+    /// Returns the main cause of a workload's CPU shortage, either its node or its own limit; `None` if it had enough
+    /// CPU.
+    pub(crate) fn of(cpu: &'r CpuRecord, workload: &WorkloadLoad) -> Option<CpuShortageCause<'r>> {
+        let node = workload.worst_node.and_then(|number| cpu.node(number));
+        // Decide whether the CPU limit or the node is more to blame. If requests had to wait for CPU, compare the wait
+        // time that each caused. Otherwise compare the time throttled at the limit with the time starved on the node.
+        let (by_limit, by_node) = match workload.limit_wait_s + workload.node_wait_s > 0.0 {
+            true => (workload.limit_wait_s, workload.node_wait_s),
+            false => (workload.throttled, workload.starved),
         };
-        let part = part.scaled(user.milli_cpu).with_detail(describe_node_cpu_usage(node));
-        if node.was_saturated() { part } else { part.into_ordinary() }
+        let has_waited = workload.node_wait_s >= SIGNIFICANT_SHORTAGE_FRACTION * workload.cpu_seconds;
+        if by_node > by_limit {
+            return node
+                .filter(|_| has_waited || workload.starved >= SIGNIFICANT_SHORTAGE_FRACTION)
+                .map(CpuShortageCause::SaturatedNode);
+        }
+        if workload.throttled.max(workload.starved) < SIGNIFICANT_SHORTAGE_FRACTION {
+            return None;
+        }
+        let size = node.filter(|node| node.instance_type.is_none()).map(|node| node.milli_cpu);
+        match (workload.limit_milli, size) {
+            (limit, Some(size)) if limit.is_none_or(|limit| size < limit) => {
+                Some(CpuShortageCause::FargatePodSize(size))
+            }
+            (limit, _) => limit.map(CpuShortageCause::CpuLimit),
+        }
+    }
+
+    /// Describes the shortage as a clause, for the workload with this name and CPU request.
+    pub(crate) fn describe(self, name: &str, request_milli: u64) -> String {
+        match self {
+            CpuShortageCause::SaturatedNode(node) => {
+                format!("{}, and {name} requests {request_milli}m per pod", describe_node_cpu_usage(node))
+            }
+            CpuShortageCause::CpuLimit(limit) => format!("{name} is throttled at its CPU limit of {limit}m"),
+            CpuShortageCause::FargatePodSize(size) => format!("{name} is throttled at its Fargate pod size of {size}m"),
+        }
+    }
+}
+
+fn describe_shortage(cpu: &CpuRecord, workload: &WorkloadLoad) -> Option<String> {
+    Some(CpuShortageCause::of(cpu, workload)?.describe(name_without_namespace(workload), workload.request_milli))
+}
+
+pub(crate) fn describe_surplus_credits(cpu: &CpuRecord) -> Option<String> {
+    let node = cpu.nodes.iter().max_by(|one, other| one.surplus_usd.total_cmp(&other.surplus_usd))?;
+    let (used, baseline) = (format_millicores(node.utilization * node.milli_cpu as f64), node.baseline_milli?);
+    (node.surplus_usd > 0.0).then(|| {
+        format!(
+            "{} uses {used} of CPU, above its baseline of {baseline}m. If that continues, surplus credits \
+             cost {} per month, which is not included in the cost",
+            node_display_name(node),
+            show(Unit::Usd, node.surplus_usd)
+        )
+    })
+}
+
+pub(crate) fn describe_bandwidth(node: &NodeLoad) -> String {
+    let (name, peak) = (node_display_name(node), node.peak_mbps);
+    format!("{name} carries up to {peak:.0} Mbit/s, and its baseline bandwidth is about {} Mbit/s", node.baseline_mbps)
+}
+
+/// Describes a workload whose traffic uses all the CPU that its pods can get. The run may not show any failure: under a
+/// slight overload, the queues can take longer than the run to fill up.
+fn describe_overload(cpu: &CpuRecord) -> Option<String> {
+    let is_exhausted = |workload: &&WorkloadLoad| {
+        let node = workload.worst_node.and_then(|number| cpu.node(number));
+        let is_at_limit =
+            workload.limit_milli.is_some_and(|limit| workload.milli_cpu >= CPU_EXHAUSTION_THRESHOLD * limit as f64);
+        let has_waited = workload.limit_wait_s + workload.node_wait_s > workload.cpu_seconds;
+        has_waited && (is_at_limit || node.is_some_and(|node| node.utilization >= CPU_EXHAUSTION_THRESHOLD))
     };
-    node.users.iter().map(to_part).collect()
+    let workload = cpu.workloads.iter().find(is_exhausted)?;
+    let (name, why) = (name_without_namespace(workload), describe_shortage(cpu, workload)?);
+    Some(format!("{name} has no spare CPU, so its requests queue and may fail in a longer run: {why}"))
+}
+
+/// Returns warnings about CPU and bandwidth problems that no objective reveals. Such problems could still change the
+/// verdict or the cost. Each warning is a pair of kind and text, and each kind occurs at most once.
+pub(crate) fn cpu_and_bandwidth_warnings(
+    plan: &Plan,
+    runs: &[&CpuRecord],
+    is_missed: bool,
+) -> Vec<(&'static str, String)> {
+    let beyond_bandwidth = |cpu: &CpuRecord| {
+        let node =
+            cpu.nodes.iter().max_by(|one, other| one.network_utilization().total_cmp(&other.network_utilization()))?;
+        (node.network_utilization() > 1.0).then(|| {
+            format!("{}. EC2 would throttle this traffic, but the simulation does not", describe_bandwidth(node))
+        })
+    };
+    let has_load = |workload: &WorkloadLoad| {
+        let mut loaded =
+            plan.deployments.iter().enumerate().filter(|(_, entry)| entry.control.load_milli_cpu.is_some());
+        workload.requests_per_s == 0.0 && loaded.any(|(index, _)| plan.workload_full_name(index) == workload.workload)
+    };
+    let unserved_load = |cpu: &CpuRecord| {
+        let is_short =
+            |workload: &&WorkloadLoad| workload.throttled.max(workload.starved) >= 5.0 * SIGNIFICANT_SHORTAGE_FRACTION;
+        let workload = cpu.workloads.iter().filter(is_short).find(|workload| has_load(workload))?;
+        let time = format_percent(workload.throttled + workload.starved);
+        Some(format!(
+            "{} gets less CPU than its load needs {time} of the time: {}",
+            name_without_namespace(workload),
+            describe_shortage(cpu, workload)?
+        ))
+    };
+    // If an objective is missed, the explanation of the miss already names the CPU shortage. Omit the warning then.
+    let hidden_overload = |cpu: &CpuRecord| describe_overload(cpu).filter(|_| !is_missed);
+    let kinds: [(&str, WarningCheck<'_>); 4] = [
+        ("cpu_overload", &hidden_overload),
+        ("bandwidth", &beyond_bandwidth),
+        ("cpu_credits", &describe_surplus_credits),
+        ("cpu_shortage", &unserved_load),
+    ];
+    kinds.into_iter().filter_map(|(kind, find)| Some((kind, runs.iter().copied().find_map(find)?))).collect()
+}
+
+/// Returns the table of the busiest nodes.
+pub(crate) fn node_cpu_table(cpu: &CpuRecord, max_rows: usize) -> TextTable {
+    let title = format!(
+        "CPU of {} of {} (one run)",
+        cpu.nodes.len().min(max_rows),
+        count_with_noun(cpu.busy_nodes.into(), "busy node")
+    );
+    let headings = [title.as_str(), "mean", "peak", "saturated", "used by"];
+    let rows = cpu.nodes.iter().take(max_rows).map(|node| {
+        let saturated = show(Unit::Seconds, node.saturated.as_secs_f64());
+        vec![
+            node_display_name(node),
+            format_percent(node.utilization),
+            format_percent(node.peak_utilization),
+            saturated,
+            describe_consumers(node),
+        ]
+    });
+    TextTable::of_numbers(headings, rows.collect()).with_text_in(&["used by"])
+}
+
+/// Returns the table of per-pod CPU usage for the busiest workloads.
+pub(crate) fn pod_cpu_table(cpu: &CpuRecord, max_rows: usize) -> TextTable {
+    let headings = ["CPU per pod", "request", "limit", "mean", "busiest", "its traffic", "throttled", "starved"];
+    let rows = cpu.workloads.iter().take(max_rows).map(|workload| {
+        let busiest = workload.pods.first();
+        let requests = busiest
+            .zip(workload.busiest_pod_share)
+            .map(|(pod, share)| format!("{}/s, {}", significant(pod.requests_per_s, 3), format_percent(share)));
+        vec![
+            format!(
+                "{}, {}",
+                harmless(name_without_namespace(workload)),
+                count_with_noun(workload.pod_count.into(), "pod")
+            ),
+            format!("{}m", workload.request_milli),
+            workload.limit_milli.map_or(MISSING_VALUE.to_owned(), |limit| format!("{limit}m")),
+            format_millicores(workload.milli_cpu),
+            busiest.map_or(MISSING_VALUE.to_owned(), |pod| format_millicores(pod.milli_cpu)),
+            requests.unwrap_or_else(|| MISSING_VALUE.to_owned()),
+            format_percent(workload.throttled),
+            format_percent(workload.starved),
+        ]
+    });
+    TextTable::of_numbers(headings, rows.collect())
 }

@@ -5,7 +5,7 @@
 use super::RemedyId::*;
 use super::Trait::*;
 use super::{Area, CauseInfo, Role};
-use crate::audit::Harm::{BlockedOperation, Outage};
+use crate::results::audit::Harm::{BlockedOperation, Outage};
 use serde::{Deserialize, Serialize};
 
 /// Defines [`Cause`] and [`Cause::info`] from rows of the form `Variant(name, area, role) { fields of CauseInfo }`.

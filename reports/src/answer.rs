@@ -1,0 +1,19 @@
+//! The third floor: the typed answer of a run or a study, and its wording.
+
+pub(crate) mod alternatives;
+mod blast_radius;
+pub(crate) mod client_locations;
+pub(crate) mod comparison;
+pub(crate) mod cost;
+mod entry;
+mod from_report;
+pub(crate) mod headline;
+mod question;
+mod run;
+mod scope;
+mod sensitivity;
+pub(crate) mod study;
+pub(crate) mod traffic;
+pub(crate) mod warnings;
+
+pub use entry::{Answer, Entry};

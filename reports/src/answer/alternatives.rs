@@ -1,0 +1,133 @@
+//! Tables that compare alternative configurations. Each row has one alternative's verdict, its value for each
+//! objective, its monthly cost, and the cause of its verdict.
+
+mod comparison;
+mod pareto_frontier;
+
+pub use comparison::pairs;
+pub use pareto_frontier::{by_interest, frontiers};
+
+use crate::diagnosis::variants::survivor_bias;
+use crate::diagnosis::{Diagnosis, Report, Verdict};
+use crate::results::numbers::MISSING_VALUE;
+use crate::results::{Cell, Column, Difference, Row, RunResults, StudyResult, VariantFindings, summary};
+use sim_eks::Plan;
+use sim_study::{Estimate, Findings, Objective};
+
+const MONTHLY_COST_METRIC: &str = "cost.month.total";
+
+impl Report {
+    /// Returns a table of alternatives. The first row is the unmodified scenario, and the other rows are its variants.
+    /// `order` lists the indices of the variants to show.
+    pub fn choices(&self, order: &[usize]) -> StudyResult {
+        let RunResults { plan, findings, .. } = &self.document;
+        let why = self.diagnosis_of_verdict().and_then(|diagnosis| diagnosis.summary());
+        let first = Row { name: plan.base.clone(), why, ..verdict_row(&plan.objectives, findings) };
+        let others = order.iter().filter_map(|index| self.variants.get(*index)).map(|variant| Row {
+            name: variant.name.clone(),
+            why: variant.why.clone(),
+            ..row_with_differences(&plan.objectives, findings, &variant.findings, &variant.differences)
+        });
+        let rows: Vec<Row> = std::iter::once(first).chain(others).collect();
+        let runs = summary::count_with_noun(u64::from(findings.replications), "replication");
+        let note = format!(
+            "Each row has {runs}, with the same random numbers. Parentheses show the difference from the first row. \
+             The monthly cost is for the cluster before any fault."
+        );
+        StudyResult {
+            program: self.program.clone(),
+            title: plan.title.clone(),
+            heading: plan.title.clone(),
+            command: self.command.clone(),
+            seed: self.seed,
+            columns: columns(&plan.objectives, &[]),
+            pictures: frontiers(&plan.objectives, &rows),
+            rows,
+            notes: vec![note],
+            ..StudyResult::default()
+        }
+    }
+}
+
+/// Returns an unnamed table row for a plan. The row has a cell for each objective, one for the monthly cost, and one
+/// for each entry of `metrics`. The row also names the cause of the verdict.
+pub fn diagnosed_row(plan: &Plan, findings: &Findings, diagnoses: &[Diagnosis], metrics: &[String]) -> Row {
+    let mut row = verdict_row(&plan.objectives, findings);
+    row.cells.extend(metrics.iter().map(|metric| Cell::measured(findings, metric)));
+    Row { why: Diagnosis::of_verdict(diagnoses, plan, findings).and_then(Diagnosis::summary), ..row }
+}
+
+/// Returns a table cell for each metric that appears in the run summary of `plan`.
+pub fn summary_cells(plan: &Plan, findings: &Findings) -> Vec<Cell> {
+    let shown = findings
+        .total
+        .iter()
+        .filter(|estimate| crate::diagnosis::variants::is_shown_in_comparison(plan, &estimate.name));
+    shown.map(|estimate| Cell::measured(findings, &estimate.name)).collect()
+}
+
+/// Returns the columns of a table of alternatives: one for each objective, one for the monthly cost, and one for each
+/// metric in `metrics`. They match the cells of [`diagnosed_row`].
+pub fn columns(objectives: &[Objective], metrics: &[String]) -> Vec<Column> {
+    let objectives = objectives.iter().map(|objective| {
+        let Column { name, heading } = Column::of_measure(&objective.measure);
+        Column::new(name, format!("{heading} {}", objective.text))
+    });
+    let metrics = metrics.iter().map(|measure| Column::of_measure(measure));
+    objectives.chain([Column::new("usd_a_month", "monthly cost")]).chain(metrics).collect()
+}
+
+/// Returns the monthly cost of the cluster before any fault, in US dollars.
+pub fn month(findings: &Findings) -> Option<f64> {
+    summary::find_estimate(&findings.total, MONTHLY_COST_METRIC)?.mean
+}
+
+/// Returns a table cell with the monthly cost of the cluster before any fault.
+pub fn price(findings: &Findings) -> Cell {
+    let cell = |usd| Cell { text: Cell::usd(usd).text, ..Cell::measured(findings, MONTHLY_COST_METRIC) };
+    month(findings).map_or_else(|| Cell::words(MISSING_VALUE), cell)
+}
+
+/// Returns one table cell per configuration for `metric`. The unmodified scenario comes first. The cell of each variant
+/// also shows the difference from the first cell.
+pub(crate) fn metric_comparison_cells<'v>(
+    results: &RunResults,
+    variants: impl Iterator<Item = &'v VariantFindings>,
+    metric: &str,
+) -> Vec<Cell> {
+    let others = variants.map(|variant| Cell {
+        difference: metric_difference(metric, &results.findings, &variant.findings, &variant.differences),
+        ..Cell::measured(&variant.findings, metric)
+    });
+    std::iter::once(Cell::measured(&results.findings, metric)).chain(others).collect()
+}
+
+/// Returns the difference in a metric between `other` and `base`. The result is flagged if survivor bias may explain
+/// the difference. For example, a latency covers only successful requests, so the latency can fall when slow requests
+/// fail.
+fn metric_difference(metric: &str, base: &Findings, other: &Findings, differences: &[Estimate]) -> Option<Difference> {
+    let mut difference = Difference::of(summary::find_estimate(differences, metric)?)?;
+    if difference.is_significant && survivor_bias::is_biased(metric, base, other) {
+        difference.add_survivor_bias_remark();
+    }
+    Some(difference)
+}
+
+/// Returns an unnamed row with the overall verdict, a cell for each objective, and the monthly cost.
+fn verdict_row(objectives: &[Objective], findings: &Findings) -> Row {
+    let verdict = Verdict::evaluate(objectives, findings);
+    let cells = verdict.objectives.iter().map(|judgement| Cell::judged(findings, judgement));
+    Row { outcome: verdict.outcome(), cells: cells.chain([price(findings)]).collect(), ..Row::default() }
+}
+
+/// Returns the row for `other`, with each value's difference from `base`.
+fn row_with_differences(objectives: &[Objective], base: &Findings, other: &Findings, differences: &[Estimate]) -> Row {
+    let mut row = verdict_row(objectives, other);
+    let objective_differences =
+        objectives.iter().map(|objective| metric_difference(&objective.measure, base, other, differences));
+    let price_difference = month(other).zip(month(base)).map(|(other, base)| Difference::usd(other - base));
+    for (cell, difference) in row.cells.iter_mut().zip(objective_differences.chain([price_difference])) {
+        cell.difference = difference;
+    }
+    row
+}

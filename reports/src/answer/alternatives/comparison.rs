@@ -1,0 +1,163 @@
+//! Builds the result of `ekssim compare`, which lists every metric that differs, the largest differences first.
+
+use super::{columns, metric_comparison_cells, row_with_differences};
+use crate::answer::Answer;
+use crate::diagnosis::{Report, RunWarning, variants};
+use crate::results::short_answer::NextStep;
+use crate::results::study_result::label::Label;
+use crate::results::{Cell, Column, Detail, Row, RunResults, StudyResult, VerdictStatus};
+use sim_kernel::internal::CompactSort;
+use sim_study::{Unit, paired_among};
+
+/// The terminal shows the values of at most this many metrics that have no objective. Further metrics are listed by
+/// name only.
+const SHOWN_METRICS_MAX: usize = 12;
+
+impl Report {
+    /// Compares the unmodified scenario with its variants. The variants are sorted by their largest difference in a
+    /// metric that has an objective, in descending order. A second table lists the other metrics that differ.
+    pub fn compared(&self) -> StudyResult {
+        let mut order: Vec<usize> = (0..self.variants.len()).collect();
+        let distance_of = |index: usize| {
+            let metric_distance = |metric: &str| {
+                max_relative_difference(&metric_comparison_cells(self, std::iter::once(&self.variants[index]), metric))
+            };
+            self.plan.objectives.iter().map(|objective| metric_distance(&objective.measure)).fold(0.0, f64::max)
+        };
+        order.compact_sort_by(|a, b| distance_of(*b).total_cmp(&distance_of(*a)));
+        let mut result = StudyResult { study: "compare".to_owned(), ..self.choices(&order) };
+        let others = other_metrics_table(self, &order);
+        let mut answer = conclude(&result.rows, &others);
+        answer.extend(self.service_outage_sentences());
+        result.notes.extend(self.worst_zone().map(|_| "Each row shows the results for its worst zone.".to_owned()));
+        let minor = others.rows.iter().filter(|row| row.is_minor);
+        let minor: Vec<&str> =
+            minor.filter_map(|row| row.cells.iter().find_map(|cell| cell.measure.as_deref())).collect();
+        if !minor.is_empty() {
+            result.notes.insert(0, format!("These metrics differ too (see report.html): {}.", minor.join(", ")));
+        }
+        result.details.push(others);
+        // If the runs have no objectives in common, only the second table shows how they differ.
+        let tables = if answer.screen.verdict.is_none() { 2 } else { 1 };
+        let result = result.with_answer_and_tables(answer, tables);
+        result.with_run_warnings(&self.run_warnings_by_row()).with_warnings(&self.base_and_variant_plans())
+    }
+
+    /// Returns the warnings about the runs. Each warning is labeled with the name of its table row: the base plan or a
+    /// variant.
+    fn run_warnings_by_row(&self) -> Vec<RunWarning> {
+        let named = |warning: RunWarning| match warning.configuration {
+            Some(_) => warning,
+            None => warning.in_configuration(&self.plan.base),
+        };
+        self.run_warnings().into_iter().map(named).collect()
+    }
+}
+
+/// Returns a table that compares all pairs of alternatives, including the base plan. The 5 % significance level is
+/// divided among all comparisons (Bonferroni correction).
+pub fn pairs(results: &RunResults) -> Detail {
+    let objectives = &results.plan.objectives;
+    let findings = std::iter::once(&results.findings).chain(results.variants.iter().map(|variant| &variant.findings));
+    let all: Vec<_> = variants::names(results).into_iter().zip(findings).collect();
+    let comparisons = all.len() * (all.len() - 1) / 2 * objectives.len();
+    let mut rows = Vec::new();
+    for (index, (first, base)) in all.iter().enumerate() {
+        rows.extend(all[index + 1..].iter().map(|(second, other)| Row {
+            name: format!("{second} against {first}"),
+            outcome: None,
+            ..row_with_differences(objectives, base, other, &paired_among(base, other, comparisons as u32))
+        }));
+    }
+    Detail { heading: "each against each".to_owned(), columns: columns(objectives, &[]), rows }
+}
+
+fn conclude(rows: &[Row], others: &Detail) -> Answer {
+    let Some((base, verdict)) = rows.first().and_then(|row| Some((row, row.outcome?))) else {
+        let largest = others.rows.first().map(|row| format!("the largest difference is in {}", row.name));
+        return Answer::new(None, largest.unwrap_or_else(|| "no difference found".to_owned()));
+    };
+    let usd = |row: &Row| row.cells.last().and_then(|cell| cell.value).unwrap_or(0.0).round();
+    let passing_rows: Vec<&Row> = rows.iter().filter(|row| row.outcome == Some(VerdictStatus::Met)).collect();
+    let mut answer = match passing_rows.iter().min_by(|a, b| usd(a).total_cmp(&usd(b))) {
+        Some(best) => {
+            let qualifier = match passing_rows.len() {
+                1 => format!("the only one of {} alternatives that is shown to meet", rows.len()),
+                count => format!("the cheapest of {count} alternatives that meet"),
+            };
+            let price = Cell::usd(usd(best)).text;
+            Answer::new(
+                Some(VerdictStatus::Met),
+                format!("{}, at {price} a month, is {qualifier} every objective", best.name),
+            )
+        }
+        None => Answer::new(
+            Some(verdict),
+            format!("none of the {} alternatives is shown to meet every objective", rows.len()),
+        ),
+    };
+    let why = base.why.as_ref().filter(|_| verdict == VerdictStatus::Missed);
+    answer.extend(why.map(|why| Label::Why.entry(format!("\"{}\" misses: {why}", base.name))));
+    if verdict == VerdictStatus::Missed {
+        answer.suggest(NextStep::Advise(Vec::new()));
+    }
+    answer
+}
+
+/// Returns a table of the metrics that differ between configurations and have no objective. Metrics that the run
+/// summary shows come first. Within each group, the largest difference comes first.
+fn other_metrics_table(results: &RunResults, order: &[usize]) -> Detail {
+    let variants = || order.iter().map(|index| &results.variants[*index]);
+    let has_column = |name: &str| {
+        name == super::MONTHLY_COST_METRIC || results.plan.objectives.iter().any(|objective| objective.measure == name)
+    };
+    let mut names: Vec<&str> = Vec::new();
+    for estimate in results.findings.total.iter().chain(variants().flat_map(|variant| &variant.findings.total)) {
+        if !has_column(&estimate.name) && !names.contains(&estimate.name.as_str()) {
+            names.push(&estimate.name);
+        }
+    }
+    let mut found: Vec<(bool, f64, Row)> = Vec::new();
+    for name in names {
+        let cells = metric_comparison_cells(results, variants(), name);
+        let (is_in_summary, distance) =
+            (variants::is_shown_in_comparison(&results.plan, name), max_relative_difference(&cells));
+        if distance > 0.0 {
+            found.push((
+                is_in_summary,
+                distance,
+                Row { name: Column::of_measure(name).heading, cells, ..Row::default() },
+            ));
+        }
+    }
+    found.compact_sort_by(|a, b| b.0.cmp(&a.0).then(b.1.total_cmp(&a.1)));
+    let names = std::iter::once(&results.plan.base).chain(variants().map(|variant| &variant.name));
+    Detail {
+        heading: "what else differs".to_owned(),
+        columns: names.map(|name| Column::new(name, name)).collect(),
+        rows: found
+            .into_iter()
+            .enumerate()
+            .map(|(index, (_, _, row))| Row { is_minor: index >= SHOWN_METRICS_MAX, ..row })
+            .collect(),
+    }
+}
+
+/// Returns the largest relative difference between the first cell and any other cell, from 0 to 1. Differences that are
+/// not statistically significant count as 0.
+///
+/// For an availability, the function compares the unavailabilities. For example, 99 % and 99.9 % become 1 % and 0.1 %,
+/// whose relative difference is 0.9.
+fn max_relative_difference(cells: &[Cell]) -> f64 {
+    let Some((base, others)) = cells.split_first() else { return 0.0 };
+    let distance_to = |other: &Cell| match (base.value, other.value, &other.difference) {
+        _ if base.brief() == other.brief() => 0.0,
+        (_, _, Some(difference)) if difference.interval.is_some() && !difference.is_significant => 0.0,
+        (Some(a), Some(b), _) if base.unit == Some(Unit::Share) && a.min(b) > 0.5 && a.max(b) <= 1.0 => {
+            (a - b).abs() / (1.0 - a.min(b))
+        }
+        (Some(a), Some(b), _) => (a - b).abs() / a.abs().max(b.abs()),
+        _ => 1.0,
+    };
+    others.iter().map(distance_to).fold(0.0, f64::max)
+}

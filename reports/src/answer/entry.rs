@@ -1,0 +1,251 @@
+//! The entries of an answer. Each is rendered for the first screen, and as a labeled sentence of the detailed account.
+
+use crate::results::short_answer::{Action, NextStep, Problem, Remark, ShortAnswer, Topic, Weight};
+use crate::results::study_result::label::Label;
+use crate::results::{Sentence, VerdictStatus};
+
+/// What a study has to say.
+#[derive(Clone, Debug, Default)]
+pub struct Answer {
+    /// The first screen. Studies set its tables and figures, and leave the rest to [`Answer::add`].
+    pub screen: ShortAnswer,
+    pub(crate) account: Vec<Sentence>,
+}
+
+/// One statement of an answer.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Entry {
+    pub(crate) label: Option<Label>,
+    pub(crate) text: String,
+    /// The wording of the account, if that says more.
+    detail: Option<String>,
+    pub(crate) verdict: Option<VerdictStatus>,
+    /// What the entry is on the first screen; `None` if it is not there.
+    part: Option<Part>,
+    pub(crate) weight: Weight,
+    problem: Option<usize>,
+    is_in_account: bool,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+enum Part {
+    Conclusion,
+    Problem(Problem),
+    Action(Action),
+    Remark(Topic),
+    /// A remark that needs its label, because no topic has that meaning.
+    LabeledRemark,
+}
+
+impl Label {
+    /// Creates an entry with the usual topic and weight of this label.
+    pub fn entry(self, text: impl Into<String>) -> Entry {
+        use Weight::{Background, Essential, Important, Useful};
+        let (topic, weight) = match self {
+            Label::Fix | Label::NextStep => {
+                return Entry::action(self, Action { text: text.into(), ..Action::default() });
+            }
+            Label::Broken => (Topic::Broken, Essential),
+            Label::Unchecked => (Topic::Removed, Essential),
+            Label::Caveat => (Topic::But, Essential),
+            Label::UnhealthyBaseline => (Topic::Warning, Essential),
+            Label::InputToVerify => (Topic::Check, Essential),
+            Label::ServicesDown => (Topic::Down, Essential),
+            Label::RemainingProblem => (Topic::Left, Essential),
+            Label::Change => (Topic::Change, Essential),
+            Label::Why => (Topic::Cause, Essential),
+            Label::After => (Topic::After, Essential),
+            Label::LimitingFactor => (Topic::Cause, Important),
+            Label::Warning => (Topic::Warning, Important),
+            Label::Dependency => (Topic::Down, Important),
+            Label::PeakLoad => (Topic::Load, Important),
+            Label::Requests => (Topic::Requests, Important),
+            Label::Api => (Topic::Api, Important),
+            Label::Tier => (Topic::Tier, Important),
+            Label::Question => (Topic::Question, Useful),
+            Label::Outcome => (Topic::Also, Useful),
+            Label::Headroom => (Topic::Margin, Useful),
+            Label::Accepted => (Topic::Accepted, Useful),
+            Label::Stages => (Topic::Cause, Background),
+            Label::OtherZones => (Topic::Tested, Background),
+            Label::CurrentState => (Topic::Also, Background),
+            _ => return Entry::new(Some(self), Part::LabeledRemark, Background, text.into()),
+        };
+        Entry::new(Some(self), Part::Remark(topic), weight, text.into())
+    }
+}
+
+impl Entry {
+    fn new(label: Option<Label>, part: Part, weight: Weight, text: String) -> Entry {
+        Entry { label, text, detail: None, verdict: None, part: Some(part), weight, problem: None, is_in_account: true }
+    }
+
+    /// Creates a further finding, which has no label.
+    pub fn also(text: impl Into<String>) -> Entry {
+        Entry::new(None, Part::Remark(Topic::Also), Weight::Important, text.into())
+    }
+
+    /// Creates a remark that only the first screen and the page need.
+    pub fn context(topic: Topic, weight: Weight, text: impl Into<String>) -> Entry {
+        Entry::new(None, Part::Remark(topic), weight, text.into()).only_on_screen()
+    }
+
+    /// Creates a further sentence of the conclusion.
+    pub fn conclusion(label: Option<Label>, text: impl Into<String>) -> Entry {
+        Entry::new(label, Part::Conclusion, Weight::Essential, text.into())
+    }
+
+    /// Creates the entry of a cause.
+    pub fn problem(problem: Problem) -> Entry {
+        let text = format!("{}. {}", problem.heading(), problem.harm);
+        Entry::new(Some(Label::Why), Part::Problem(problem), Weight::Essential, text)
+    }
+
+    /// Creates the entry of a change.
+    pub fn action(label: Label, action: Action) -> Entry {
+        let (weight, text, problem) = (action.weight, action.text.clone(), action.problem);
+        Entry { problem, ..Entry::new(Some(label), Part::Action(action), weight, text) }
+    }
+
+    /// Reads a sentence that an earlier release stored, or that a program added to a result.
+    pub(crate) fn of_sentence(sentence: &Sentence) -> Entry {
+        match Label::label_and_text(sentence) {
+            Some((label, text)) => label.entry(text),
+            None if sentence.label.is_some() => Entry::also(sentence.told()).weighing(Weight::Background),
+            None => Entry::also(&sentence.text),
+        }
+    }
+
+    /// Sets the weight.
+    pub fn weighing(self, weight: Weight) -> Entry {
+        Entry { weight, ..self }
+    }
+
+    /// Sets the topic.
+    pub fn under(self, topic: Topic) -> Entry {
+        Entry { part: Some(Part::Remark(topic)), ..self }
+    }
+
+    /// Sets the index of the problem that the entry belongs to.
+    pub fn about(self, problem: usize) -> Entry {
+        Entry { problem: Some(problem), ..self }
+    }
+
+    /// Sets the verdict that the entry states.
+    pub fn stating(self, verdict: Option<VerdictStatus>) -> Entry {
+        Entry { verdict, ..self }
+    }
+
+    /// Sets a longer wording for the account.
+    pub fn in_full(self, detail: impl Into<String>) -> Entry {
+        Entry { detail: Some(detail.into()), ..self }
+    }
+
+    /// Leaves the entry out of the account.
+    pub fn only_on_screen(self) -> Entry {
+        Entry { is_in_account: false, ..self }
+    }
+
+    /// Leaves the entry out of the first screen and the page.
+    pub fn only_in_account(self) -> Entry {
+        Entry { part: None, ..self }
+    }
+
+    pub(crate) fn is_caveat(&self) -> bool {
+        matches!(self.part, Some(Part::Remark(topic)) if topic.is_caveat())
+    }
+
+    /// Returns the entry as a sentence of the account, if it is there.
+    pub(crate) fn sentence(&self) -> Option<Sentence> {
+        let text = self.detail.as_ref().unwrap_or(&self.text).clone();
+        self.is_in_account.then(|| Sentence { label: self.label.map(Label::name), text, outcome: self.verdict })
+    }
+}
+
+impl ShortAnswer {
+    /// Adds an entry, if it is for the first screen.
+    pub(crate) fn show(&mut self, Entry { label, text, part, weight, problem, .. }: Entry) {
+        let lacks_remedy = self.actions.is_empty() && self.verdict == Some(VerdictStatus::Missed);
+        let weight = if lacks_remedy && label == Some(Label::Question) { Weight::Essential } else { weight };
+        let mut remark = |topic, text| self.remarks.push(Remark { topic, text, weight, problem });
+        match part {
+            Some(Part::Remark(topic)) => remark(topic, text),
+            Some(Part::LabeledRemark) => remark(Topic::Also, format!("{}: {text}", label.map_or("", Label::name))),
+            Some(Part::Conclusion) => self.conclusion.push(text),
+            Some(Part::Problem(problem)) => self.problems.push(problem),
+            Some(Part::Action(action)) => self.actions.push(Action { weight, problem, ..action }),
+            None => {}
+        }
+    }
+}
+
+impl Answer {
+    /// Creates an answer that has only its conclusion.
+    pub fn new(verdict: Option<VerdictStatus>, conclusion: String) -> Answer {
+        Answer {
+            account: vec![Sentence::answer(verdict, &conclusion)],
+            screen: ShortAnswer::new(verdict, [conclusion]),
+        }
+    }
+
+    /// Like [`Answer::new`], but the account begins with the verdict, and continues the conclusion with `detail`.
+    pub fn naming_verdict(verdict: Option<VerdictStatus>, conclusion: Vec<String>, detail: &str) -> Answer {
+        let word = verdict.map_or_else(String::new, |verdict| format!("{}: ", verdict.word().to_uppercase()));
+        let first = Sentence::answer(verdict, format!("{word}{}{detail}", conclusion.join(". ")));
+        Answer { account: vec![first], screen: ShortAnswer::new(verdict, conclusion) }
+    }
+
+    /// Adds an entry.
+    pub fn add(&mut self, entry: Entry) {
+        self.account.extend(entry.sentence());
+        self.screen.show(entry);
+    }
+
+    /// Adds a step to suggest, unless an earlier one is possible.
+    pub fn suggest(&mut self, step: NextStep) {
+        self.screen.next_steps.push(step);
+    }
+
+    /// Puts a condition, such as `At the measured peak`, before the conclusion.
+    pub fn begin_with(&mut self, condition: &str) {
+        for text in
+            self.account.first_mut().map(|first| &mut first.text).into_iter().chain(self.screen.conclusion.first_mut())
+        {
+            let mut letters = text.chars();
+            let initial = letters.next().map(|letter| letter.to_lowercase().to_string()).unwrap_or_default();
+            *text = format!("{condition}, {initial}{}", letters.as_str());
+        }
+    }
+}
+
+impl Extend<Entry> for Answer {
+    fn extend<T: IntoIterator<Item = Entry>>(&mut self, entries: T) {
+        entries.into_iter().for_each(|entry| self.add(entry));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn account(answer: &Answer) -> Vec<String> {
+        answer.account.iter().map(Sentence::told).collect()
+    }
+
+    #[test]
+    fn entry_reaches_the_screen_briefly_and_the_account_in_full() {
+        let mut answer = Answer::naming_verdict(Some(VerdictStatus::Missed), vec!["web is down".to_owned()], "");
+        answer.add(Label::Fix.entry("add a node").in_full("add a node. Try it with --set nodes=4"));
+        assert_eq!(answer.screen.conclusion, ["web is down"]);
+        assert_eq!(answer.screen.actions[0].text, "add a node");
+        assert_eq!(account(&answer), ["MISSED: web is down", "fix: add a node. Try it with --set nodes=4"]);
+    }
+
+    #[test]
+    fn stored_sentence_gives_the_entry_that_it_was_rendered_from() {
+        for entry in [Label::Caveat.entry("web: slow"), Label::Nodes.entry("3 nodes"), Entry::also("so: far")] {
+            let stored = serde_json::from_value(serde_json::json!(entry.sentence())).expect("a sentence");
+            assert_eq!(Entry::of_sentence(&stored), entry);
+        }
+    }
+}

@@ -1,0 +1,289 @@
+//! The headline sentences for a scenario with service limits: the services over their limits, the other affected
+//! services, and the state of the Kubernetes API and of application requests.
+
+use crate::answer::Entry;
+use crate::diagnosis::Report;
+use crate::diagnosis::blast_radius::{LimitResults, ServiceResult, format_outage_duration};
+use crate::results::VerdictStatus;
+use crate::results::numbers::{format_chance, format_longest_time, show};
+use crate::results::short_answer::format_names;
+use crate::results::study_result::label::Label;
+use crate::results::summary::{count_with_noun, find_estimate};
+use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::record::{LOCKED_OUT_CLIENTS, LimitStatus};
+use sim_study::Unit;
+use std::collections::BTreeSet;
+
+/// The maximum number of services that a sentence names.
+const LISTED_NAMES_MAX: usize = 3;
+/// The classes of API clients that can represent the Kubernetes API. The first one that sent requests is used.
+const API_CLIENT_CLASSES: [&str; 2] = ["admin", "kubelet"];
+/// The assumed length, in seconds, of the last fault or change if it has no duration. It bounds the "during" window.
+const INSTANT_STEP_WINDOW_S: f64 = 600.0;
+/// The minimum success rate at which the report says that services keep "working". Below it, the word is "running".
+const WORKING_SUCCESS_RATE_MIN: f64 = 0.99;
+
+/// Returns a clause that names the services responsible for `outcome`, which is missed or inconclusive.
+pub(crate) fn describe_unmet_limits(limits: &LimitResults, outcome: VerdictStatus) -> Option<String> {
+    let over = limits.with_status(LimitStatus::Over);
+    let Some(first) = over.first() else {
+        let undecided = limits.with_status(LimitStatus::Undecided);
+        if let Some(seconds) = undecided.iter().filter_map(|service| service.losing_requests_s).reduce(f64::max) {
+            let losing: Vec<_> = undecided.into_iter().filter(|service| service.losing_requests_s.is_some()).collect();
+            let (name, time) = (name_or_count(&losing), show(Unit::Seconds, seconds));
+            return Some(format!(
+                "over 10 % of the requests to {name} fail for up to {time}, too few to count as downtime"
+            ));
+        }
+        let verb = if undecided.len() == 1 { "is" } else { "are" };
+        let when = if undecided.first()?.never_ran { "even before the fault" } else { "when the run ends" };
+        return Some(format!("{} {verb} down {when}, so the limits cannot be judged", name_or_count(&undecided)));
+    };
+    let remark = if outcome == VerdictStatus::Open { " (too close to call)" } else { "" };
+    let (verb, chance) = match first.chance() {
+        chance if chance < 1.0 => ("can go", format!(", with a chance of {}", format_chance(chance))),
+        _ => ("goes", String::new()),
+    };
+    let (name, time) = (name_or_count(&[first]), longest_downtime(&[first]));
+    let limit = show(Unit::Seconds, first.limit_s.unwrap_or_default());
+    Some(format!("{name} {verb} down for {time}, over its limit of {limit}{chance}{remark}"))
+}
+
+/// Counts the services that exceed their limits besides the first, and says how many of them are public.
+pub(super) fn describe_others_over_limit(limits: &LimitResults) -> Option<String> {
+    let over = limits.with_status(LimitStatus::Over);
+    let (first, others) = over.split_first()?;
+    let public = match others.iter().filter(|service| service.is_public).count() {
+        _ if !first.is_public && others.is_empty() => return Some("no public service exceeds its limit".to_owned()),
+        _ if others.is_empty() => return None,
+        0 if others.len() == 1 => "not ".to_owned(),
+        0 => "none ".to_owned(),
+        1 if others.len() == 1 => String::new(),
+        count => format!("{count} "),
+    };
+    let verb = if others.iter().any(|service| service.chance() < 1.0) { "can" } else { "also" };
+    Some(match others.len() {
+        1 if verb == "also" => format!("1 other service also exceeds its limit ({public}public)"),
+        1 => format!("1 other service can exceed its limit ({public}public)"),
+        count => format!("{count} other services {verb} exceed their limits ({public}public)"),
+    })
+}
+
+/// Returns a clause on the services of a run whose limits are met.
+pub(crate) fn describe_met_limits(limits: &LimitResults) -> String {
+    let paused: Vec<&ServiceResult> = limits.services.iter().filter(|service| !service.is_brief()).collect();
+    match &paused[..] {
+        _ if paused.iter().any(|service| service.status != LimitStatus::Within) => {
+            "services stay within their limits with a chance of at least 90 %".to_owned()
+        }
+        [] if limits.services.is_empty() => "every service keeps working".to_owned(),
+        [] => "every service stays within its limit".to_owned(),
+        [only] => format!(
+            "{} pauses for {}, {}",
+            name_or_count(&paused),
+            longest_downtime(&paused),
+            describe_limit_status(only)
+        ),
+        _ => format!("{} pause for {}, which their limits allow", name_or_count(&paused), longest_downtime(&paused)),
+    }
+}
+
+fn describe_limit_status(service: &ServiceResult) -> &'static str {
+    match service.limit_s {
+        None => "and has no limit",
+        Some(limit) if service.downtime_s > limit => "which is expected of a failover",
+        Some(_) => "within its limit",
+    }
+}
+
+/// Returns the name of a single service, or the number of several: `public service shop/web`, `3 services`.
+fn name_or_count(services: &[&ServiceResult]) -> String {
+    let noun = if services.iter().all(|service| service.is_public) { "public service" } else { "service" };
+    match services {
+        [only] if only.is_dependency => format!("dependency {}", only.name),
+        [only] => format!("{noun} {}", only.name),
+        _ => count_with_noun(services.len() as u64, noun),
+    }
+}
+
+fn longest_downtime(services: &[&ServiceResult]) -> String {
+    let seconds = services.iter().map(|service| service.downtime_s).fold(0.0, f64::max);
+    match services {
+        _ if services.iter().any(|service| service.is_unfinished) => {
+            format!("more than {}", show(Unit::Seconds, seconds))
+        }
+        [_] => show(Unit::Seconds, seconds),
+        _ => format_longest_time(services.iter().map(|service| service.longest_downtime_s), seconds),
+    }
+}
+
+/// Returns the sentence that names the services over their limits. `is_met` is true if the limits are exceeded too
+/// rarely to count as a miss.
+pub(super) fn over_limit_sentence(limits: &LimitResults, is_met: bool) -> Option<Entry> {
+    let describe = |service: &&ServiceResult| {
+        let time = format_outage_duration(service.downtime_s, service.is_unfinished);
+        let limit = show(Unit::Seconds, service.limit_s.unwrap_or_default());
+        format!("{} ({time}, limit {limit}, {})", service.name, format_chance(service.chance()))
+    };
+    let over = limits.with_status(LimitStatus::Over);
+    let names = short_list(over.iter().map(describe), LISTED_NAMES_MAX, ListStyle::Commas);
+    (!over.is_empty()).then(|| match is_met {
+        true => Label::Caveat.entry(format!("a limit is exceeded too rarely to count as a miss: {names}")),
+        false => Label::OverLimit.entry(names),
+    })
+}
+
+/// Returns a caveat that names the API clients locked out by a change, unless an objective already covers lockouts.
+pub(super) fn lockout_caveat(report: &Report) -> Option<Entry> {
+    let is_judged = report.plan.objectives.iter().any(|objective| objective.measure == LOCKED_OUT_CLIENTS);
+    if is_judged || report.spec().steps().all(|step| step.is_fault()) {
+        return None;
+    }
+    let (record, _) = crate::diagnosis::explaining_run::run_explaining_verdict(report)?;
+    let locked_out = record.places.iter().filter(|client| client.way_at_start.open && !client.way_at_end.open);
+    let names: Vec<&String> = locked_out.map(|client| &client.name).collect();
+    (!names.is_empty()).then(|| {
+        Label::Caveat.entry(format!(
+            "the lockout of {} is no miss, because only clients that you declare in [[clients]] count",
+            format_names(&names)
+        ))
+    })
+}
+
+/// Returns one short sentence each on the callers that are probably affected, the services within their limits, reduced
+/// redundancy, the Kubernetes API and the requests. Returns nothing for a scenario without limits.
+pub(super) fn overview_sentences(report: &Report) -> Vec<Entry> {
+    let Some(limits) = &report.blast_radius.limits else { return Vec::new() };
+    let texts = [
+        (Label::ProbablyAffected, describe_guessed_callers(limits)),
+        (Label::WithinLimits, describe_services_within_limits(report, limits, true)),
+        (Label::Redundancy, describe_reduced_redundancy(limits)),
+        (Label::Api, API_CLIENT_CLASSES.into_iter().find_map(|class| describe_api(report, class))),
+        (Label::Requests, describe_requests(report)),
+    ];
+    texts.into_iter().filter_map(|(label, text)| Some(label.entry(text?))).collect()
+}
+
+fn describe_guessed_callers(limits: &LimitResults) -> Option<String> {
+    let called: Vec<&ServiceResult> =
+        limits.services.iter().filter(|it| !it.is_brief() && !it.probably_affected.is_empty()).collect();
+    let calls = match &called[..] {
+        [] => return None,
+        [only] => format!("a guessed call to {}", only.name),
+        _ => format!("guessed calls to {} services", called.len()),
+    };
+    let callers: BTreeSet<&String> = called.iter().flat_map(|service| &service.probably_affected).collect();
+    Some(format!("{}, by {calls}", format_names(&Vec::from_iter(callers))))
+}
+
+/// Describes the services that the table of the short answer leaves out. It lists the pauses only if no service exceeds
+/// its limit.
+pub(crate) fn describe_services_not_in_table(report: &Report) -> Option<String> {
+    let limits = report.blast_radius.limits.as_ref()?;
+    let lists_pauses =
+        limits.services.iter().all(|it| it.status == LimitStatus::Within) && limits.has_outage_longer_than(0.0);
+    describe_services_within_limits(report, limits, !lists_pauses)
+}
+
+fn describe_services_within_limits(report: &Report, limits: &LimitResults, has_pauses: bool) -> Option<String> {
+    let paused = limits.with_status(LimitStatus::Within);
+    let callers = limits.services.iter().filter(|it| !it.is_brief()).flat_map(|it| &it.probably_affected);
+    let names: BTreeSet<&String> = limits.services.iter().map(|service| &service.name).chain(callers).collect();
+    let is_listed = |name: &String| names.contains(name);
+    // DaemonSets and dependencies have no namespace in their names, and do not count as services.
+    let listed = names.iter().filter(|name| name.contains('/')).count();
+    let up = (report.blast_radius.services as usize).saturating_sub(listed);
+    let degraded = report.blast_radius.degraded.iter().filter(|service| !is_listed(&service.name)).count();
+    // A service is down only while most of its requests fail, so one that is up may still fail many.
+    let success_rate = find_estimate(&report.findings.total, "traffic.availability").and_then(|it| it.mean);
+    let fails_requests = success_rate.is_some_and(|it| it < WORKING_SUCCESS_RATE_MIN);
+    let is_understated = fails_requests && paused.iter().any(|service| service.is_public);
+    let remark = if is_understated { "apart from failed requests, " } else { "" };
+    // The headline leaves out brief outages, so they are counted separately here.
+    let (brief, lasting): (Vec<&ServiceResult>, Vec<_>) =
+        paused.iter().copied().partition(|service| service.is_brief());
+    let paused = match &paused[..] {
+        [] => None,
+        _ if !brief.is_empty() && !lasting.is_empty() => {
+            let (count, verb) =
+                (count_with_noun(lasting.len() as u64, "service"), if lasting.len() == 1 { "pauses" } else { "pause" });
+            Some(format!("{count} {verb} for {}, and {} briefly", longest_downtime(&lasting), brief.len()))
+        }
+        [only] => Some(format!("{} pauses for {}", only.name, longest_downtime(&paused))),
+        _ => Some(format!("{} services pause for {}", paused.len(), longest_downtime(&paused))),
+    };
+    let up = (up > 0).then(|| {
+        let verb = if up == 1 { "keeps" } else { "keep" };
+        let fewer = match degraded {
+            0 => String::new(),
+            all if all == up => " with fewer replicas".to_owned(),
+            some => format!(", {some} with fewer replicas"),
+        };
+        let noun = if paused.is_some() { "other" } else { "service" };
+        let state = if fails_requests { "running" } else { "working" };
+        format!("{} {verb} {state}{fewer}", count_with_noun(up as u64, noun))
+    });
+    paused
+        .filter(|_| has_pauses)
+        .into_iter()
+        .chain(up)
+        .reduce(|paused, up| format!("{paused}; {up}"))
+        .map(|text| format!("{remark}{text}"))
+}
+
+fn describe_reduced_redundancy(limits: &LimitResults) -> Option<String> {
+    let (first, others) = limits.reduced_redundancy.split_first()?;
+    let time = format_outage_duration(first.duration.as_secs_f64(), first.is_unfinished);
+    let more = if others.is_empty() {
+        String::new()
+    } else {
+        format!("; likewise {}", count_with_noun(others.len() as u64, "other workload"))
+    };
+    let (name, verb) = (&first.workload, if first.waiting == 1 { "waits" } else { "wait" });
+    Some(format!("{} of {} {name} replicas {verb} up to {time} for a volume{more}", first.waiting, first.replicas))
+}
+
+fn mean_of(report: &Report, metric: &str) -> Option<String> {
+    let estimate = find_estimate(&report.findings.total, metric)?;
+    Some(show(estimate.unit, estimate.mean?))
+}
+
+fn describe_api(report: &Report, class: &str) -> Option<String> {
+    let availability = mean_of(report, &format!("api.availability.{class}"))?;
+    let overall = || Some(format!("p99 latency {}", mean_of(report, &format!("api.latency.p99.{class}"))?));
+    let latency = peak_api_latency(report, class).or_else(overall).map_or_else(String::new, |it| format!("; {it}"));
+    Some(format!("{availability} of {class} requests succeed{latency}"))
+}
+
+/// Describes the peak p99 API latency of a client class, both before and during the faults and changes. Each peak is
+/// the highest value of any time window.
+fn peak_api_latency(report: &Report, class: &str) -> Option<String> {
+    let band = report.findings.bands.iter().find(|band| band.name == format!("api.latency.p99.{class}"))?;
+    let seconds = |time: sim_kernel::SimTime| time.saturating_since(sim_kernel::SimTime::ZERO).as_secs_f64();
+    let steps = || report.spec().steps();
+    let start = seconds(steps().map(|step| step.start_time()).min()?);
+    let ends = steps()
+        .map(|step| seconds(step.start_time()) + step.duration().map_or(INSTANT_STEP_WINDOW_S, |it| it.as_secs_f64()));
+    let peak = |from: f64, until: f64| {
+        let windows = band.mean.iter().take((until / band.window_s) as usize).skip((from / band.window_s) as usize);
+        windows.flatten().copied().reduce(f64::max)
+    };
+    // The first connections of a run are slower than usual, so leave out as much of the warm-up as possible.
+    let before = peak(report.plan.warm_up.as_secs_f64().min(start / 2.0), start)?;
+    let highest = peak(start, ends.fold(start, f64::max))?.max(before);
+    let [before, highest] = [before, highest].map(|latency| show(Unit::Seconds, latency));
+    Some(match before == highest {
+        true => format!("p99 latency is at most {highest} on average"),
+        false => format!("p99 latency rises from {before} to {highest}"),
+    })
+}
+
+fn describe_requests(report: &Report) -> Option<String> {
+    let availability = mean_of(report, "traffic.availability")?;
+    let latency = match ["before", "during"].map(|phase| mean_of(report, &format!("traffic.latency.p99.{phase}"))) {
+        [Some(before), Some(during)] => format!("; p99 latency {before} before, {during} during"),
+        _ => mean_of(report, "traffic.latency.p99")
+            .map_or_else(String::new, |latency| format!("; p99 latency {latency}")),
+    };
+    Some(format!("{availability} succeed{latency}"))
+}

@@ -1,0 +1,256 @@
+//! Builds the short answer of a run.
+
+mod services;
+mod tables;
+
+use super::{Answer, Entry};
+use crate::answer::headline::focus::{Focus, Subject};
+use crate::answer::headline::{self, clause, conclusion};
+use crate::diagnosis::scope::Scope;
+use crate::diagnosis::scope::uses_examples;
+use crate::diagnosis::verdict::verdict;
+use crate::diagnosis::{Report, RunWarning, Verdict};
+use crate::results::sentence_format::capitalized;
+use crate::results::short_answer::{Action, Remark, ShortAnswer, Table, TableRow, Topic, Weight};
+use crate::results::study_result::label::Label;
+use crate::results::summary::{self, count_with_noun};
+use crate::results::{Cell, Fix, TrialSummary, VerdictStatus, View};
+use sim_eks::record::{LimitStatus, SERVICES_OVER_LIMIT};
+use sim_eks::spec::Spec;
+use std::borrow::Cow;
+
+/// The most words of an explanation that the answer gives in full. Of a longer one, it gives the main cause.
+const CAUSE_WORDS_MAX: usize = 40;
+
+impl Report {
+    /// Returns the key results of this run, for the short summary and the top of the HTML report.
+    pub fn view(&self) -> View {
+        View(self.short_answer())
+    }
+
+    /// Builds the answer of this run.
+    pub(crate) fn short_answer(&self) -> ShortAnswer {
+        let mut answer = self.prepared_answer.clone();
+        if let Some(reason) = Spec::of_plan(&self.plan).why_not_applicable() {
+            return ShortAnswer {
+                verdict: Some(VerdictStatus::Unknown),
+                conclusion: vec![reason.to_owned()],
+                ..answer
+            };
+        }
+        let report = &*self.without_secondary_variants();
+        let verdict = verdict(report);
+        let focus = Focus::infer(report, &verdict);
+        (answer.verdict, answer.conclusion) = (verdict.outcome(), conclusion::sentences(report, &focus));
+        answer.conclusion.iter_mut().for_each(|sentence| *sentence = capitalized(sentence));
+        answer.add(Topic::Tested, Weight::Essential, describe_scenario(report));
+        services::add_outages(&mut answer, report, &verdict);
+        tables::add_tables(&mut answer, report, &verdict, &focus);
+        let is_caveat = |entry: &Entry| matches!(entry.label, Some(Label::Warning | Label::InputToVerify));
+        let (caveats, explanations): (Vec<Entry>, _) = report.explanations().into_iter().partition(is_caveat);
+        add_explanations(&mut answer, explanations, report, &focus);
+        add_fix(&mut answer, report, &verdict);
+        add_caveats(&mut answer, report, &focus);
+        caveats.into_iter().for_each(|entry| answer.show(entry));
+        answer.figures = figures(report);
+        answer.not_covered = not_covered(report, &focus);
+        Scope::of_report(report).qualify(&mut answer);
+        answer.incidents = incident_table(report, answer.verdict);
+        answer
+    }
+
+    /// Adds the verdict of this run and its cause to the answer of a study that tried to improve on it.
+    #[doc(hidden)]
+    pub fn add_as_baseline(&self, answer: &mut Answer, repeated: &[RunWarning]) {
+        let (today, first) = (self.short_answer(), self.headline().swap_remove(0));
+        let verdict = crate::diagnosis::verdict::verdict(self)
+            .outcome()
+            .map_or_else(String::new, |it| format!(" {}", it.word().to_uppercase()));
+        let brief = format!("Today{verdict}: {}", today.conclusion.first().map_or("", String::as_str));
+        let state = Entry::conclusion(Some(Label::CurrentState), brief).in_full(first.text).stating(first.outcome);
+        answer.add(if crate::diagnosis::verdict::verdict(self).outcome() == Some(VerdictStatus::Met) {
+            state.only_in_account()
+        } else {
+            state
+        });
+        for entry in self.explanations().into_iter().filter(|it| repeated.iter().all(|warning| warning.text != it.text))
+        {
+            match entry.label {
+                Some(Label::Why) => answer.add(entry.only_in_account()),
+                Some(Label::UnhealthyBaseline | Label::Caveat) => answer.add(entry),
+                _ => {}
+            }
+        }
+        let is_context = |it: &Remark| matches!(it.topic, Topic::Cause | Topic::Tested | Topic::Limits);
+        answer.screen.remarks.extend(today.remarks.into_iter().filter(is_context));
+        (answer.screen.not_covered, answer.screen.incidents) = (today.not_covered, today.incidents);
+        answer.screen.incidents.iter_mut().flat_map(|table| &mut table.rows).for_each(|row| row.cells[0] += ", today");
+    }
+
+    /// Returns the report without the variants that only the detailed output shows, as for the user's own cluster.
+    fn without_secondary_variants(&self) -> Cow<'_, Report> {
+        if !Spec::of_plan(&self.plan).has_secondary_variants() {
+            return Cow::Borrowed(self);
+        }
+        let mut shown = self.clone();
+        shown.document.plan.variants.clear();
+        shown.document.variants.clear();
+        shown.variant_blast_radii.clear();
+        Cow::Owned(shown)
+    }
+}
+
+fn describe_scenario(report: &Report) -> String {
+    let zones = match report.blast_radius.zones {
+        zones if zones > 1 => format!(", in each of {zones} zones"),
+        _ => String::new(),
+    };
+    let subject = Spec::of_plan(&report.plan).subject().map(capitalized);
+    format!("{}{zones}{}", report.plan.title, subject.map_or_else(String::new, |text| format!(". {text}")))
+}
+
+/// Adds the explanations that the conclusion and the tables do not already state.
+fn add_explanations(answer: &mut ShortAnswer, entries: Vec<Entry>, report: &Report, focus: &Focus<'_>) {
+    let base_outages = report.blast_radius.entry();
+    for entry in entries.into_iter().filter(|it| Some(it) != base_outages.as_ref()) {
+        match entry.label {
+            Some(Label::Why) => add_cause(answer, report, focus, &entry.text),
+            // The services of the base plan have their table, so this one is about a variant.
+            Some(Label::ServicesDown | Label::ProbablyAffected) => answer.show(entry.weighing(Weight::Useful)),
+            // The conclusion or the table of API clients already says so.
+            Some(Label::WithinLimits) if focus.leads_with_services(report) && report.blast_radius.is_empty() => {}
+            Some(Label::Api) if answer.tables.iter().any(|table| table.noun == "client") => {
+                answer.show(entry.weighing(Weight::Background))
+            }
+            Some(Label::WithinLimits) => {
+                let others = headline::limits::describe_services_not_in_table(report);
+                others.into_iter().for_each(|text| answer.add(Topic::Services, Weight::Important, text));
+            }
+            Some(Label::Redundancy) => answer.show(entry.weighing(Weight::Important)),
+            Some(Label::OverLimit | Label::Fix | Label::Question) => {}
+            _ => answer.show(entry),
+        }
+    }
+}
+
+fn add_cause(answer: &mut ShortAnswer, report: &Report, focus: &Focus<'_>, explanation: &str) {
+    let is_unmet = focus.unmet_objective().is_some();
+    // Next to a table of chances, the count of runs in an explanation would be a second estimate.
+    let has_chances = answer.tables.iter().any(|table| table.noun == "service");
+    let is_short = explanation.split_whitespace().count() <= CAUSE_WORDS_MAX && is_unmet;
+    let objective = focus.deciding_objective.map(|it| &it.objective).filter(|it| it.variant.is_none());
+    let objective = objective.filter(|it| it.measure != SERVICES_OVER_LIMIT && (has_chances || !is_short));
+    let main = objective.and_then(|objective| report.diagnosis(&objective.measure)).and_then(|diagnosis| {
+        if has_chances { diagnosis.main_cause().map(|cause| cause.text().to_owned()) } else { diagnosis.summary() }
+    });
+    let weight = match focus.met_objective_estimates.first() {
+        Some(estimate) if clause::has_best_possible_value(estimate) => Weight::Background,
+        Some(_) => Weight::Useful,
+        // The table of services has the cause in a few words.
+        None if !answer.tables.is_empty()
+            && focus.deciding_objective.is_some_and(|it| it.objective.measure == SERVICES_OVER_LIMIT) =>
+        {
+            Weight::Important
+        }
+        None => Weight::Essential,
+    };
+    answer.add(Topic::Cause, weight, main.as_deref().unwrap_or(explanation));
+    if main.is_some() {
+        answer.add(Topic::Cause, Weight::Background, explanation);
+    }
+}
+
+/// Adds the fix, unless the search has prepared its steps, and the questions.
+fn add_fix(answer: &mut ShortAnswer, report: &Report, verdict: &Verdict) {
+    let untested = headline::untested_fix(report, verdict).map(str::to_owned);
+    let stored = report.follow_up.fix.as_ref().filter(|_| answer.actions.is_empty() && untested.is_none());
+    match stored {
+        Some(fix @ Fix::Found { .. }) => answer.actions.push(Action { text: fix.told(), ..Action::default() }),
+        Some(none) => answer.add(Topic::Fix, Weight::Important, none.told()),
+        None => answer.actions.extend(untested.map(|text| Action { text, ..Action::default() })),
+    }
+    // A fix for outages that the verdict allows is optional.
+    if !verdict.missed {
+        answer.actions.iter_mut().for_each(|action| action.weight = Weight::Useful);
+        answer.remarks.iter_mut().filter(|it| it.topic.is_about_actions()).for_each(|it| it.weight = Weight::Useful);
+    }
+    report.questions.iter().for_each(|question| answer.show(question.entry()));
+}
+
+impl ShortAnswer {
+    /// Adds what the quick trial of a run's fix shows, and the `caveats` on it.
+    pub fn add_result_of_fix(&mut self, trial: &TrialSummary, caveats: Vec<String>) {
+        let misses = trial.figures.iter().filter(|figure| figure.outcome == VerdictStatus::Missed);
+        let missed = misses.min_by_key(|figure| figure.estimate.name != SERVICES_OVER_LIMIT);
+        let result = missed.or(trial.figures.first()).map(|figure| clause::clause_with_mean(&figure.estimate));
+        match (result, missed) {
+            (Some(result), Some(_)) => {
+                self.add(Topic::Left, Weight::Essential, format!("Not enough: in an average run, {result}"))
+            }
+            (Some(result), None) => self.add(Topic::After, Weight::Important, format!("in a quick trial, {result}")),
+            (None, _) => {}
+        }
+        caveats.into_iter().for_each(|text| self.add(Topic::Left, Weight::Essential, text));
+    }
+}
+
+fn add_caveats(answer: &mut ShortAnswer, report: &Report, focus: &Focus<'_>) {
+    match focus.deciding_objective {
+        Some(first) if first.outcome == VerdictStatus::Open => {
+            let doubt = first.caveats().pop().map(|text| format!("the verdict is open: {text}"));
+            doubt.into_iter().for_each(|text| answer.add(Topic::Check, Weight::Essential, text));
+        }
+        Some(first) if first.decision.runs == 1 => {
+            answer.add(Topic::Check, Weight::Essential, "the verdict rests on a single run");
+        }
+        _ => {}
+    }
+    summary::validity_warnings(report).into_iter().for_each(|text| answer.add(Topic::Warning, Weight::Essential, text));
+}
+
+fn figures(report: &Report) -> Vec<(String, String)> {
+    let mut figures = Vec::new();
+    if let Some(limits) = &report.blast_radius.limits {
+        let over = limits.with_status(LimitStatus::Over);
+        let public = over.iter().filter(|service| service.is_public).count();
+        figures.push(("public services over their limit".to_owned(), public.to_string()));
+        figures.push(("other services over their limit".to_owned(), (over.len() - public).to_string()));
+    }
+    let effects = headline::effect_estimates(report).into_iter().take(3 - figures.len());
+    let judged = |estimate: &'_ sim_study::Estimate| {
+        let value = Cell::words(crate::results::numbers::show_estimate(
+            report.judged_estimate(&estimate.name).unwrap_or(estimate),
+        ));
+        (
+            headline::metric_display_name(&estimate.name),
+            crate::results::numbers::without_interval(&value.text).to_owned(),
+        )
+    };
+    figures.extend(effects.filter(|estimate| estimate.name != "cost.month.total").map(judged));
+    figures.extend(
+        crate::answer::alternatives::month(&report.findings)
+            .map(|usd| ("monthly cost".to_owned(), Cell::usd(usd).text)),
+    );
+    figures
+}
+
+fn incident_table(report: &Report, verdict: Option<VerdictStatus>) -> Option<Table> {
+    let steps = report.schedule();
+    let steps = steps.iter().map(|step| format!("At {} {}.", summary::format_clock_time(step.at), step.description));
+    let happens = steps.reduce(|text, step| format!("{text} {step}"))?;
+    let happens = happens + if report.blast_radius.zones > 1 { " The same was tried in each other zone." } else { "" };
+    let (count, worst) = services::count_and_worst(report);
+    let row = TableRow::new(verdict, Weight::Essential, vec![report.plan.title.clone(), happens, count, worst]);
+    Some(Table::new("incident", &["incident", "what happens", "services", "longest outage"], 0..0, vec![row]))
+}
+
+fn not_covered(report: &Report, focus: &Focus<'_>) -> Vec<String> {
+    let unjudged = report.blast_radius.limits.is_none() && focus.subject != Subject::Api;
+    let gaps = [
+        (true, if report.schedule().is_empty() { "any incident" } else { "other incidents" }.to_owned()),
+        (!report.plan.has_traffic() && focus.subject != Subject::Api, "overload (no traffic is stated)".to_owned()),
+        (unjudged, format!("anything but {}", count_with_noun(report.plan.objectives.len() as u64, "objective"))),
+        (uses_examples(&report.plan), "your own cluster (add it with -f)".to_owned()),
+    ];
+    gaps.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text).collect()
+}

@@ -1,0 +1,92 @@
+//! Says in an answer what its scope lacks.
+
+use super::Answer;
+use crate::diagnosis::scope::{Gap, Scope};
+use crate::results::sentence_format::capitalized;
+use crate::results::short_answer::{NextStep, ShortAnswer, format_names};
+use crate::results::summary::count_with_noun;
+use crate::results::{Sentence, StudyResult, VerdictStatus};
+use serde::Deserialize;
+use sim_eks::Plan;
+
+/// The key of the scope in `result.json`.
+const JSON_KEY: &str = "scope";
+
+impl Scope {
+    /// Turns a MET into OPEN if something is missing, and puts the reason before the conclusion. Returns whether it did.
+    pub fn qualify(&self, answer: &mut ShortAnswer) -> bool {
+        let Some(reason) = self.describe_first_gap().filter(|_| self.overrules(answer.verdict)) else { return false };
+        answer.verdict = Some(VerdictStatus::Open);
+        answer.conclusion.iter_mut().take(1).for_each(|first| first.insert_str(0, "Apart from that: "));
+        answer.conclusion.insert(0, reason);
+        answer
+            .next_steps
+            .iter_mut()
+            .filter(|step| **step == NextStep::Headroom)
+            .for_each(|step| *step = NextStep::Check);
+        true
+    }
+
+    fn describe_first_gap(&self) -> Option<String> {
+        let releases = self.missing.iter().filter_map(|gap| match gap {
+            Gap::Unrendered { name, .. } => Some(name),
+            _ => None,
+        });
+        Some(match self.missing.first()? {
+            Gap::FaultWithoutEffect { text } | Gap::UndeliveredLoad { text } => capitalized(text),
+            Gap::NoWorkloads => "Your files have no workloads, so example pods were judged".to_owned(),
+            Gap::Unrendered { .. } => {
+                let names = Vec::from_iter(releases);
+                let verb = if names.len() == 1 { "was" } else { "were" };
+                format!("{} {verb} not read ({})", count_with_noun(names.len() as u64, "release"), format_names(&names))
+            }
+        })
+    }
+
+    pub fn store_in(&self, result: &mut StudyResult) {
+        result.named.insert(JSON_KEY.to_owned(), serde_json::json!(self));
+    }
+}
+
+impl StudyResult {
+    pub(crate) fn scope(&self) -> Scope {
+        self.named.get(JSON_KEY).and_then(|stored| Scope::deserialize(stored).ok()).unwrap_or_default()
+    }
+
+    /// Adds to the stored scope. A MET becomes OPEN if something is then missing.
+    pub(crate) fn extend_scope(&mut self, extend: impl FnOnce(&mut Scope)) {
+        let mut scope = self.scope();
+        extend(&mut scope);
+        self.edit_answer(|Answer { screen, account }| {
+            if scope.qualify(screen)
+                && let Some(first) = account.first_mut()
+            {
+                *first = Sentence::answer(screen.verdict, format!("OPEN: {}", screen.conclusion.join(". ")));
+            }
+            screen.next_steps.retain(|step| !(scope.uses_examples && *step == NextStep::Audit));
+        });
+        self.verdict = scope.limit(self.verdict);
+        scope.store_in(self);
+    }
+
+    /// Notes that the study is about the user's services, but had only example pods.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_missing_workloads(mut self) -> StudyResult {
+        self.extend_scope(|scope| scope.add(Gap::NoWorkloads));
+        self
+    }
+
+    /// Stores the scope of a result that shows no warnings. A MET becomes OPEN if part of the input is missing.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_scope(mut self, plan: Option<&Plan>) -> StudyResult {
+        self.extend_scope(|scope| scope.add_plans(plan.as_slice()));
+        self
+    }
+
+    /// Returns whether the stored scope lists anything as missing.
+    pub(crate) fn has_gaps(&self) -> bool {
+        !self.scope().missing.is_empty()
+    }
+}

@@ -1,0 +1,335 @@
+//! Warnings that could change a verdict. They come from the input files or from the simulation runs. Every output
+//! format shows them next to the verdict.
+
+mod relevance;
+
+use crate::answer::{Answer, Entry};
+use crate::diagnosis::Report;
+use crate::diagnosis::RunWarning;
+use crate::diagnosis::fit::Fit;
+use crate::diagnosis::run_warnings::is_same_warning;
+use crate::results::short_answer::{Topic, Weight};
+use crate::results::study_result::label::Label;
+use crate::results::summary::count_with_noun;
+use crate::results::{Sentence, StudyResult, VerdictStatus};
+use serde_json::{Value, json};
+use sim_eks::Plan;
+use sim_eks::internal::NoteTopic;
+use sim_eks::plan::{Note, NoteKind};
+use sim_kernel::internal::CompactSort;
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+/// The key of the list of warnings in `result.json`.
+const WARNINGS_JSON_KEY: &str = "warnings";
+/// The maximum number of warnings that are shown in full. Any further warnings are only counted.
+const SHOWN_WARNINGS_MAX: usize = 3;
+/// The maximum number of warnings about assumed traffic that are shown in full. They do not count towards
+/// `SHOWN_WARNINGS_MAX`.
+const SHOWN_TRAFFIC_WARNINGS_MAX: usize = 6;
+/// If at least this many other configurations have the same run warning, the text counts them instead of naming them.
+const LISTED_CONFIGURATIONS_LIMIT: usize = 3;
+
+/// Returns the caveat to add to a MET verdict if routes or calls of the input lead to no pod.
+pub(crate) fn broken_reference_caveat(plan: &Plan, outcome: Option<VerdictStatus>) -> Option<String> {
+    let count = plan.notes.iter().filter(|note| NoteTopic::of(note) == NoteTopic::BrokenReference).count();
+    (count > 0 && outcome == Some(VerdictStatus::Met))
+        .then(|| format!("apart from {}", count_with_noun(count as u64, "broken reference")))
+}
+
+/// Returns whether the warnings on a topic are essential to a short answer.
+fn is_pinned(topic: NoteTopic<'_>) -> bool {
+    use NoteTopic::{BrokenReference, Fit, Replication, ServiceLimits, Unrendered};
+    matches!(topic, Fit | Unrendered(..) | BrokenReference | ServiceLimits | Replication)
+}
+
+/// A warning about the input, with the number of plans in a study that produce it.
+struct InputWarning<'p> {
+    note: &'p Note,
+    plan_count: usize,
+    /// Whether the warning can change the verdict. Only such warnings are shown next to the verdict.
+    affects_verdict: bool,
+}
+
+/// Returns whether a warning can change the verdict. That is true for every warning except the one about a Kubernetes
+/// version's support period. The support period affects only the cost, so that warning matters only if the plan has a
+/// cost objective.
+fn can_change_verdict(note: &Note, plan: &Plan) -> bool {
+    NoteTopic::of(note) != NoteTopic::SupportPeriod
+        || plan.objectives.iter().any(|objective| objective.measure.starts_with("cost."))
+}
+
+/// Returns the distinct warnings of `plans`. Warnings that concern the whole cluster or all requests come first. The
+/// others are sorted by the number of plans that have them, except that warnings about the Kubernetes version come
+/// last.
+///
+/// Warnings of different plans count as the same if they have the same location and field. Their texts are not
+/// compared, because they may contain different numbers. The text of the first plan is kept.
+fn distinct_warnings<'p>(plans: &[&'p Plan], is_study: bool) -> Vec<InputWarning<'p>> {
+    let is_included =
+        |note: &&Note| note.kind == NoteKind::Warning || is_study && NoteTopic::of(note) == NoteTopic::ExampleInput;
+    let mut warnings: Vec<InputWarning<'p>> = Vec::new();
+    let mut positions: BTreeMap<(&str, &str, usize), usize> = BTreeMap::new();
+    for &plan in plans {
+        let mut seen: BTreeMap<(&str, &str), usize> = BTreeMap::new();
+        for note in plan.notes.iter().filter(is_included) {
+            let (place, field) = (note.place.as_str(), note.field.as_str());
+            let occurrence = seen.entry((place, field)).or_default();
+            *occurrence += 1;
+            let position = *positions.entry((place, field, *occurrence)).or_insert(warnings.len());
+            if position == warnings.len() {
+                warnings.push(InputWarning { note, plan_count: 0, affects_verdict: can_change_verdict(note, plan) });
+            }
+            warnings[position].plan_count += 1;
+        }
+    }
+    warnings.compact_sort_by_key(|warning| {
+        let (rank, guess) = match NoteTopic::of(warning.note) {
+            NoteTopic::NoWorkloads | NoteTopic::ExampleInput => (0, None),
+            topic if is_pinned(topic) => (1, None),
+            NoteTopic::AssumedNat => (2, None),
+            NoteTopic::AssumedTraffic(guess) => (3, Some(guess)),
+            NoteTopic::Version | NoteTopic::SupportPeriod => (5, None),
+            _ => (4, None),
+        };
+        (rank, guess, Reverse(warning.plan_count))
+    });
+    warnings
+}
+
+/// Returns each warning that can change the verdict, with its text. Warnings with the same text are merged.
+fn input_warning_texts<'p>(warnings: &[InputWarning<'p>], plans: usize) -> Vec<(&'p Note, String)> {
+    let mut groups: Vec<(&InputWarning<'p>, usize)> = Vec::new();
+    let mut positions: BTreeMap<&str, usize> = BTreeMap::new();
+    for warning in warnings.iter().filter(|warning| warning.affects_verdict) {
+        let position = *positions.entry(&warning.note.text).or_insert(groups.len());
+        match groups.get_mut(position) {
+            Some((_, others)) => *others += 1,
+            None => groups.push((warning, 0)),
+        }
+    }
+    let describe = |(warning, others): (&InputWarning<'p>, usize)| {
+        let note = warning.note;
+        let text = match (NoteTopic::of(note), others) {
+            // These warnings already say what they are about, so they need no field prefix.
+            (NoteTopic::General | NoteTopic::ExampleInput | NoteTopic::SingleReplicas | NoteTopic::Fit, _) => {
+                note.text.clone()
+            }
+            (_, 0) => format!("{}: {}", note.field, note.text),
+            (_, others) => format!("{} and {}: {}", note.field, count_with_noun(others as u64, "other"), note.text),
+        };
+        match warning.plan_count < plans {
+            true => (note, format!("in {} of {plans} configurations, {text}", warning.plan_count)),
+            false => (note, text),
+        }
+    };
+    groups.into_iter().map(describe).collect()
+}
+
+/// Returns the entries of warnings about the input. The account has the first few, and counts the others. On the first
+/// screen, one that plays no part in the result is only counted, and any other matters less if the verdict is MISSED.
+fn input_warning_entries(
+    warnings: Vec<(&Note, String)>,
+    is_missed: bool,
+    plays_a_part: impl Fn(&Note) -> bool,
+) -> Vec<Entry> {
+    let (mut on_traffic, mut others) = (0..SHOWN_TRAFFIC_WARNINGS_MAX, 0..SHOWN_WARNINGS_MAX);
+    let (mut entries, mut unlisted) = (Vec::new(), 0);
+    for (note, text) in warnings {
+        let topic = NoteTopic::of(note);
+        let weight = match is_missed {
+            _ if is_pinned(topic) => Weight::Essential,
+            _ if !plays_a_part(note) => Weight::Background,
+            true => Weight::Useful,
+            false => Weight::Important,
+        };
+        let entry = Label::Warning.entry(text).weighing(weight);
+        let (entry, is_listed) = match topic {
+            NoteTopic::AssumedTraffic(_) => (entry.under(Topic::Assumed), on_traffic.next().is_some()),
+            _ => (entry, topic == NoteTopic::Fit || others.next().is_some()),
+        };
+        unlisted += u64::from(!is_listed);
+        entries.push(if is_listed { entry } else { entry.only_on_screen() });
+    }
+    let rest = format!("{}; result.json lists them all", count_with_noun(unlisted, "more warning"));
+    entries.extend((unlisted > 0).then(|| Label::Warning.entry(rest).only_in_account()));
+    entries
+}
+
+/// Removes the first gap if the objectives are met, because the first line then states it.
+fn without_stated_gap(mut warnings: Vec<RunWarning>, is_met: bool) -> Vec<RunWarning> {
+    if let Some(first) = warnings.iter().position(RunWarning::is_gap).filter(|_| is_met) {
+        warnings.remove(first);
+    }
+    warnings
+}
+
+/// Converts run warnings to entries. Warnings of the same kind from several configurations share one.
+fn run_warning_entries(warnings: &[RunWarning], weight: Weight) -> Vec<Entry> {
+    let mut entries = Vec::new();
+    for (at, warning) in warnings.iter().enumerate() {
+        let is_same_kind = |other: &&RunWarning| is_same_warning(other, warning) && other.configuration.is_some();
+        let Some(first) = &warning.configuration else {
+            let label = if warning.is_about_verdict() { Label::Caveat } else { Label::Warning };
+            entries.push(label.entry(&warning.text).weighing(weight));
+            continue;
+        };
+        if warnings[..at].iter().any(|earlier| is_same_kind(&earlier)) {
+            continue;
+        }
+        let names = warnings[at..].iter().filter(is_same_kind).filter_map(|other| other.configuration.as_deref());
+        let mut others: Vec<&str> = names.filter(|name| name != first).collect();
+        others.dedup();
+        let likewise = match others.len() {
+            0 => String::new(),
+            count if count < LISTED_CONFIGURATIONS_LIMIT => {
+                format!(" (likewise with \"{}\")", others.join("\" and \""))
+            }
+            count => format!(" (likewise in {count} more configurations)"),
+        };
+        let text = format!("with \"{first}\", {}{likewise}", warning.text);
+        entries.push(Label::Warning.entry(text).weighing(weight));
+    }
+    entries
+}
+
+impl Answer {
+    /// Adds warnings about the runs. They come before those about the input, and after the first problems.
+    fn add_run_warnings(&mut self, warnings: &[RunWarning]) {
+        let weight = if self.screen.problems.is_empty() { Weight::Essential } else { Weight::Important };
+        self.extend(run_warning_entries(warnings, weight));
+    }
+}
+
+impl Report {
+    /// Returns the warnings that are shown next to a run's verdict. Input warnings are read only from the base plan,
+    /// because its notes already include the notes of the variants.
+    pub(crate) fn warning_entries(&self) -> Vec<Entry> {
+        let verdict = crate::diagnosis::verdict::verdict(self).outcome();
+        let on_runs = without_stated_gap(self.run_warnings(), verdict == Some(VerdictStatus::Met));
+        let warnings = input_warning_texts(&distinct_warnings(&[&self.plan], false), 1);
+        let topics: Vec<NoteTopic<'_>> = warnings.iter().map(|(note, _)| NoteTopic::of(note)).collect();
+        let is_missed = verdict == Some(VerdictStatus::Missed);
+        let on_input = input_warning_entries(warnings, is_missed, |note| relevance::is_relevant(note, self));
+        // The first screen already has the targets, and its table the single replicas.
+        let shows_single_replicas = self.blast_radius.down.iter().any(|it| it.replicas == 1 && !it.is_brief());
+        let on_input = on_input.into_iter().enumerate().map(|(at, entry)| match topics.get(at) {
+            Some(NoteTopic::ScenarioTargets) => entry.only_in_account(),
+            Some(NoteTopic::SingleReplicas) if shows_single_replicas => entry.only_in_account(),
+            _ => entry,
+        });
+        run_warning_entries(&on_runs, Weight::Essential).into_iter().chain(on_input).collect()
+    }
+}
+
+impl StudyResult {
+    /// Adds the warnings about the input of a study's plans. The first few warnings are appended to `sentences`. All
+    /// warnings are listed in `result.json`, and so is the scope. A MET becomes OPEN if part of the input is missing.
+    #[must_use]
+    pub fn with_warnings(mut self, plans: &[&Plan]) -> StudyResult {
+        self.extend_scope(|scope| scope.add_plans(plans));
+        let warnings = distinct_warnings(plans, true);
+        let texts = input_warning_texts(&warnings, plans.len());
+        self.edit_answer(|answer| {
+            let is_missed = answer.screen.verdict == Some(VerdictStatus::Missed);
+            let names_outages = answer.screen.remarks.iter().any(|it| matches!(it.topic, Topic::Down | Topic::Left));
+            let plays_a_part = |note: &Note| !(names_outages && NoteTopic::of(note) == NoteTopic::SingleReplicas);
+            answer.extend(input_warning_entries(texts, is_missed, plays_a_part));
+        });
+        self.add_json_warnings(warnings.iter().map(input_warning_json));
+        self
+    }
+
+    /// Adds the warnings from the runs on which a study's result is based. A MET becomes OPEN if a fault had no effect,
+    /// or the stated load was not delivered.
+    #[must_use]
+    pub fn with_run_warnings(mut self, warnings: &[RunWarning]) -> StudyResult {
+        let was_met = self.verdict == Some(VerdictStatus::Met);
+        self.extend_scope(|scope| scope.add_runs(warnings));
+        self.edit_answer(|answer| answer.add_run_warnings(&without_stated_gap(warnings.to_vec(), was_met)));
+        self.add_json_warnings(warnings.iter().map(run_warning_json));
+        self
+    }
+
+    /// Adds a warning if the simulation matches the user's measurements poorly. The warning is put before all other
+    /// warnings.
+    #[must_use]
+    pub fn with_fit(mut self, fit: &Fit) -> StudyResult {
+        let warning = Vec::from_iter(fit.warning());
+        let is_warning = |sentence: &Sentence| sentence.label == Some(Label::Warning.name());
+        let first = self.sentences.iter().position(is_warning).unwrap_or(self.sentences.len());
+        self.edit_answer(|answer| {
+            let (sentences, remarks) = (answer.account.split_off(first), std::mem::take(&mut answer.screen.remarks));
+            answer.add_run_warnings(&warning);
+            answer.account.extend(sentences);
+            answer.screen.remarks.extend(remarks);
+        });
+        self.add_json_warnings(warning.iter().map(run_warning_json));
+        self
+    }
+
+    /// Adds all warnings of `report` to the list in `result.json`.
+    pub(crate) fn add_json_warnings_from_report(&mut self, report: &Report) {
+        self.add_json_warnings(distinct_warnings(&[&report.plan], false).iter().map(input_warning_json));
+        self.add_json_warnings(report.run_warnings().iter().map(run_warning_json));
+    }
+
+    /// Copies the warnings of `other` into this result, and skips duplicates. It is used when this result is derived
+    /// from the stored result `other`.
+    pub(crate) fn merge_warnings(&mut self, other: &StudyResult) {
+        let is_new = |sentence: &&Sentence| self.sentences.iter().all(|existing| existing.told() != sentence.told());
+        let new: Vec<Sentence> = other.warning_sentences().filter(is_new).cloned().collect();
+        self.sentences.extend(new);
+        let new: Vec<Value> =
+            other.json_warnings().iter().filter(|entry| !self.json_warnings().contains(entry)).cloned().collect();
+        self.add_json_warnings(new.into_iter());
+    }
+
+    /// Returns the sentences that are warnings.
+    pub(crate) fn warning_sentences(&self) -> impl Iterator<Item = &Sentence> {
+        self.sentences.iter().filter(|sentence| Label::of(sentence) == Some(Label::Warning))
+    }
+
+    /// Returns the location, field and text of every warning.
+    pub(crate) fn all_warnings(&self) -> impl Iterator<Item = [&str; 3]> {
+        self.json_warnings()
+            .iter()
+            .map(|entry| ["place", "field", "text"].map(|key| entry[key].as_str().unwrap_or_default()))
+    }
+
+    /// Returns the warnings that no entry of `self.sentences` mentions. Output formats with enough space list these
+    /// warnings separately.
+    pub(crate) fn omitted_warnings(&self) -> impl Iterator<Item = String> {
+        // A sentence has no link to its entry in the JSON list of warnings, so compare their texts.
+        let is_shown = |text: &str| self.sentences.iter().any(|sentence| sentence.text.contains(text));
+        let hidden = self.all_warnings().filter(move |[_, _, text]| !is_shown(text));
+        hidden.map(|parts| {
+            [Label::Warning.name()]
+                .into_iter()
+                .chain(parts)
+                .filter(|part| !part.is_empty())
+                .collect::<Vec<_>>()
+                .join(": ")
+        })
+    }
+
+    fn json_warnings(&self) -> &[Value] {
+        self.named.get(WARNINGS_JSON_KEY).and_then(Value::as_array).map_or(&[], Vec::as_slice)
+    }
+
+    fn add_json_warnings(&mut self, entries: impl Iterator<Item = Value>) {
+        let all: Vec<Value> = self.json_warnings().iter().cloned().chain(entries).collect();
+        if !all.is_empty() {
+            self.named.insert(WARNINGS_JSON_KEY.to_owned(), all.into());
+        }
+    }
+}
+
+fn input_warning_json(InputWarning { note, .. }: &InputWarning<'_>) -> Value {
+    json!({ "place": note.place, "field": note.field, "text": note.text })
+}
+
+fn run_warning_json(warning: &RunWarning) -> Value {
+    let place = warning.configuration.as_deref().unwrap_or_default();
+    json!({ "place": place, "field": warning.kind, "text": warning.text })
+}

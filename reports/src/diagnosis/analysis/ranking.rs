@@ -1,0 +1,142 @@
+//! Ranks the causes of a diagnosis by how much removing each would help to meet the objective.
+
+use crate::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
+use sim_kernel::internal::CompactSort;
+use std::collections::BTreeMap;
+
+/// The ranking weight of a normal delay, such as an image pull, which also occurs in a healthy cluster. Other causes
+/// have weight 1. A normal delay weighs less because a user can shorten it but not remove it.
+const ORDINARY_CAUSE_WEIGHT: f64 = 0.5;
+/// The ranking weight of a normal delay that comes from a control plane setting. Users cannot change such settings on
+/// EKS.
+const EKS_MANAGED_CAUSE_WEIGHT: f64 = 0.25;
+
+/// One cause of a diagnosis, aggregated over all the objects and stages in which it occurs.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct RankedCause<'d> {
+    /// The setting, limit or client that is responsible.
+    pub cause: Cause,
+    /// The fraction of [`Diagnosis::loss`] that removing the cause would eliminate, from 0 to 1.
+    pub share: f64,
+    /// Whether the cause also occurs in a healthy cluster.
+    pub is_ordinary: bool,
+    /// The number of replications in which the cause had an impact.
+    pub runs: u32,
+    /// The cause's contributions to the loss, by descending impact. Never empty.
+    pub parts: Vec<&'d Part>,
+}
+
+impl<'d> RankedCause<'d> {
+    /// Returns the description of the cause, taken from the part with the largest impact.
+    pub fn text(&self) -> &'d str {
+        &self.parts[0].text
+    }
+
+    /// Returns the distinct objects, such as workloads, to which this cause applies, by descending impact.
+    pub fn subjects(&self) -> Vec<&'d Subject> {
+        let mut seen = std::collections::BTreeSet::new();
+        self.parts.iter().map(|part| &part.subject).filter(|subject| seen.insert(*subject)).collect()
+    }
+
+    /// Returns whether the cause made the outage or shortage possible, as a single replica does. Other causes, such as
+    /// a slow image pull, only make the disruption last longer.
+    pub fn is_precondition(&self) -> bool {
+        self.parts[0].stage == Stage::Precondition
+    }
+}
+
+impl Diagnosis {
+    /// Returns all causes, starting with the one whose removal would help most to meet the objective. A cause is listed
+    /// twice if it is normal behavior for some objects (see [`Part::is_ordinary`]) and abnormal for others.
+    pub fn causes(&self) -> Vec<RankedCause<'_>> {
+        let mut groups: BTreeMap<(Cause, bool), Vec<&Part>> = BTreeMap::new();
+        for part in &self.parts {
+            groups.entry((part.cause, part.is_ordinary)).or_default().push(part);
+        }
+        let total = self.total_impact();
+        let mut causes: Vec<RankedCause<'_>> = Vec::new();
+        for ((cause, is_ordinary), parts) in groups {
+            let impact_of = |preconditions: bool| -> f64 {
+                let chosen = parts.iter().filter(|part| (part.stage == Stage::Precondition) == preconditions);
+                chosen.map(|part| part.impact).sum()
+            };
+            let share = if total > 0.0 { (impact_of(true).max(impact_of(false)) / total).min(1.0) } else { 0.0 };
+            // Round the fraction. Otherwise floating-point error would decide the order of causes with equal impact.
+            let share = (share * 1e6).round() / 1e6;
+            let counted = self.runs_by_cause.get(&cause).copied().filter(|_| !is_ordinary);
+            let runs = counted.or(parts.iter().map(|part| part.runs).max()).unwrap_or(0);
+            causes.push(RankedCause { cause, share, is_ordinary, runs, parts });
+        }
+        let amount = |cause: &RankedCause<'_>| cause.parts.iter().map(|part| part.amount).fold(0.0, f64::max);
+        causes.compact_sort_by(|a, b| {
+            (self.ranking_score(b).total_cmp(&self.ranking_score(a)))
+                .then(a.is_ordinary.cmp(&b.is_ordinary))
+                .then(b.share.total_cmp(&a.share))
+                .then(b.is_precondition().cmp(&a.is_precondition()))
+                .then(amount(b).total_cmp(&amount(a)))
+        });
+        causes
+    }
+
+    /// Returns the cause whose removal would help most to meet the objective.
+    pub fn main_cause(&self) -> Option<RankedCause<'_>> {
+        self.causes().into_iter().next()
+    }
+
+    /// Returns the total impact of each stage, in the order of [`Stage`]. [`Stage::Precondition`] and stages without
+    /// impact are omitted.
+    pub fn stages(&self) -> Vec<(Stage, f64)> {
+        let mut stages: BTreeMap<Stage, f64> = BTreeMap::new();
+        for part in self.parts.iter().filter(|part| part.stage != Stage::Precondition && part.impact > 0.0) {
+            *stages.entry(part.stage).or_default() += part.impact;
+        }
+        stages.into_iter().collect()
+    }
+
+    /// Returns the diagnosis restricted to one workload (`namespace/name`), as if the metric covered only that
+    /// workload.
+    pub fn of_workload(&self, workload: &str) -> Diagnosis {
+        self.restricted_to(|part| match (&part.workload, &part.subject) {
+            (Some(name), _) | (None, Subject::Workload(name)) => name == workload,
+            _ => false,
+        })
+    }
+
+    /// Returns the diagnosis as if the metric covered only the parts that `is_included` accepts.
+    pub(super) fn restricted_to(&self, is_included: impl Fn(&Part) -> bool) -> Diagnosis {
+        let mut parts: Vec<Part> = self
+            .parts
+            .iter()
+            .filter(|part| is_included(part))
+            .map(|part| Part { impact: part.amount, ..part.clone() })
+            .collect();
+        parts.compact_sort_by(|a, b| b.impact.total_cmp(&a.impact));
+        let runs_by_cause =
+            parts.iter().rev().filter(|part| !part.is_ordinary).map(|part| (part.cause, part.runs)).collect();
+        let restricted =
+            Diagnosis { metric: self.metric.clone(), runs: self.runs, parts, runs_by_cause, ..Self::default() };
+        Diagnosis { loss: restricted.total_impact(), ..restricted }
+    }
+
+    /// Returns the sum of `Part::impact` over all parts outside `Stage::Precondition`. If that sum is zero, returns the
+    /// sum over the preconditions instead.
+    pub(super) fn total_impact(&self) -> f64 {
+        let stage_total: f64 = self.stages().iter().map(|(_, impact)| impact).sum();
+        if stage_total > 0.0 { stage_total } else { self.parts.iter().map(|part| part.impact).sum() }
+    }
+
+    /// Returns the ranking score of a cause: the fraction of the loss that the cause accounts for, times the cause's
+    /// weight. The score is capped at the fraction by which the loss must fall to meet the objective. All causes whose
+    /// removal would be enough therefore get the same score.
+    fn ranking_score(&self, cause: &RankedCause<'_>) -> f64 {
+        let required_reduction =
+            self.allowed_loss.filter(|allowed| *allowed < self.loss).map(|allowed| 1.0 - allowed / self.loss);
+        let weight = match cause.cause {
+            _ if !cause.is_ordinary => 1.0,
+            Cause::NodeMonitorGracePeriod | Cause::NodeEvictionRate | Cause::ControllerRate => EKS_MANAGED_CAUSE_WEIGHT,
+            _ => ORDINARY_CAUSE_WEIGHT,
+        };
+        (cause.share * weight).min(required_reduction.unwrap_or(1.0))
+    }
+}

@@ -1,0 +1,99 @@
+//! Finds the runs that did not ask the scenario's question: a fault had no effect, or the load was not delivered.
+
+use super::RunWarning;
+use crate::results::numbers::show;
+use crate::results::summary;
+use sim_eks::record::{EventKind, TimelineEvent};
+use sim_eks::spec::{Spec, StepSpec};
+use sim_eks::{Plan, Record};
+use sim_kernel::SimTime;
+use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_study::{Findings, Unit};
+
+pub(crate) const FAULT_WITHOUT_EFFECT_KIND: &str = "fault_without_effect";
+const UNDELIVERED_LOAD_KIND: &str = "undelivered_load";
+/// The fraction of the stated load below which it counts as not delivered. The value is an assumption.
+const DELIVERED_FRACTION_MIN: f64 = 0.9;
+/// The number of pods that may still await their replacement when a healthy run ends. The value is an assumption.
+const PODS_IN_FLIGHT_MAX: f64 = 5.0;
+
+/// The requests of a rare client that may still be in flight when a run ends. The value is an assumption.
+const REQUESTS_IN_FLIGHT_MAX: f64 = 10.0;
+/// The metrics that show a control plane at a limit, each with its threshold and its meaning.
+const SATURATION_SIGNS: [(&str, f64, &str); 5] = [
+    ("etcd.alarm", f64::MIN_POSITIVE, "etcd is full"),
+    ("limit.api_server.memory", 1.0, "the API servers run out of memory"),
+    ("limit.api_server.cpu", 0.95, "the API servers' CPU is saturated"),
+    ("limit.etcd.cpu", 0.95, "etcd is saturated"),
+    ("limit.api_server.seats", 0.95, "the seats of their priority level are saturated"),
+];
+
+impl RunWarning {
+    /// Returns the warnings for which [`RunWarning::is_gap`] holds.
+    pub(crate) fn of_gaps<'r>(
+        plan: &Plan,
+        findings: &Findings,
+        records: impl Iterator<Item = &'r Record> + Clone,
+    ) -> Vec<RunWarning> {
+        let faults = faults_without_effect(plan, records).into_iter().map(|text| (FAULT_WITHOUT_EFFECT_KIND, text));
+        let loads = undelivered_churn(plan, findings).into_iter().chain(unserved_requests(plan, findings));
+        let all = faults.chain(loads.map(|text| (UNDELIVERED_LOAD_KIND, text)));
+        all.map(|(kind, text)| RunWarning { kind: kind.to_owned(), text, configuration: None }).collect()
+    }
+
+    /// Returns whether the warning says that the stated load was not delivered.
+    pub fn is_undelivered_load(&self) -> bool {
+        self.kind == UNDELIVERED_LOAD_KIND
+    }
+
+    /// Returns whether the warning says that the runs did not ask the scenario's question. They cannot then be MET.
+    pub fn is_gap(&self) -> bool {
+        [FAULT_WITHOUT_EFFECT_KIND, UNDELIVERED_LOAD_KIND].contains(&self.kind.as_str())
+    }
+}
+
+/// Describes each fault that has no effect in any run. A repeated fault counts only if no repetition has one.
+fn faults_without_effect<'r>(plan: &Plan, records: impl Iterator<Item = &'r Record> + Clone) -> Vec<String> {
+    let event_at = |record: &'r Record, at: SimTime| -> Option<&'r TimelineEvent> {
+        record.timeline.iter().find(|event| event.first == at && event.is(EventKind::FaultNoTarget))
+    };
+    let mut times_by_fault: SortedMap<String, Vec<SimTime>> = SortedMap::new();
+    for step in Spec::of_plan(plan).steps().filter(|step| StepSpec::is_fault(*step)) {
+        times_by_fault.entry(step.description()).or_default().push(step.start_time());
+    }
+    let is_in_all_runs = |at: &SimTime| records.clone().all(|record| event_at(record, *at).is_some());
+    let ineffective = times_by_fault.into_values().filter(|times| times.iter().all(is_in_all_runs));
+    let describe = |at: SimTime| {
+        let event = event_at(records.clone().next()?, at)?;
+        Some(format!("at {}, a {}", show(Unit::Seconds, (at - SimTime::ZERO).as_secs_f64()), event.text))
+    };
+    ineffective.map(|times| times[0]).collect::<SortedSet<_>>().into_iter().filter_map(describe).collect()
+}
+
+fn undelivered_churn(plan: &Plan, findings: &Findings) -> Option<String> {
+    // A churn of two is one deletion and one creation.
+    let (offered_per_s, seconds) = (plan.churn / 2.0, plan.duration.as_secs_f64());
+    let created = summary::find_estimate(&findings.total, "pods.recreated")?.mean?;
+    (created + PODS_IN_FLIGHT_MAX < DELIVERED_FRACTION_MIN * offered_per_s * seconds).then(|| {
+        format!(
+            "the churn asks for {offered_per_s:.1} new pods a second, but only {:.1} are created",
+            created / seconds
+        )
+    })
+}
+
+/// Describes the API load that a saturated control plane did not serve. Requests that fail in an incident are its
+/// result, and no gap.
+fn unserved_requests(plan: &Plan, findings: &Findings) -> Option<String> {
+    let mean = |metric: &str| summary::find_estimate(&findings.total, metric)?.mean;
+    let (_, _, reason) = SATURATION_SIGNS.iter().find(|(metric, least, _)| mean(metric) >= Some(*least))?;
+    let rates = |name: &str| mean(&format!("client.{name}.offered")).zip(mean(&format!("client.{name}.rate")));
+    let all = plan.workloads.iter().filter_map(|client| rates(&client.name)).filter(|_| plan.steps.is_empty());
+    let seconds = (plan.duration - plan.warm_up).as_secs_f64();
+    let (offered, served) = all
+        .filter(|(offered, served)| *served < DELIVERED_FRACTION_MIN * offered)
+        .filter(|(offered, served)| (offered - served) * seconds > REQUESTS_IN_FLIGHT_MAX)
+        .reduce(|a, b| (a.0 + b.0, a.1 + b.1))?;
+    let [offered, served] = [offered, served].map(|rate| crate::results::numbers::significant(rate, 2));
+    Some(format!("only {served} of {offered} API requests a second are served, because {reason}"))
+}

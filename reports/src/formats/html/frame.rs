@@ -1,0 +1,119 @@
+//! The frame of every page: the cluster, the answer, the actions and the incidents, then the page's own evidence, and
+//! last the scope with the model's accuracy. Long lists are folded, so that the first three parts print on one sheet.
+
+use super::render_template;
+use crate::results::sentence_format::{capitalized, format_sentence};
+use crate::results::short_answer::{Action, Remark, ShortAnswer, Table, TableRow, Topic, Weight};
+use crate::results::text::harmless;
+use serde::Serialize;
+use serde_json::{Value, json};
+use sim_kernel::internal::CompactSort;
+
+/// The number of entries that each list shows before it is unfolded.
+const ROWS_SHOWN: usize = 8;
+const PROBLEMS_SHOWN: usize = 5;
+const REMARKS_SHOWN: usize = 5;
+const CAVEATS_SHOWN: usize = 3;
+
+/// What a page says about itself.
+#[derive(Default, Serialize)]
+pub(super) struct Page {
+    pub title: String,
+    /// The name of the scenario or of the command.
+    pub subject: String,
+    pub program: String,
+    /// The cluster, with its Region and size.
+    pub cluster: String,
+    pub not_covered: Vec<String>,
+    pub notes: Vec<String>,
+    pub seed: String,
+    pub hashes: Vec<(&'static str, String)>,
+    pub data_file: &'static str,
+    pub command: String,
+}
+
+/// Renders a page around `evidence`, which is HTML. `script` runs after it.
+pub(super) fn render(page: &Page, answer: &ShortAnswer, evidence: &str, script: &str) -> String {
+    let data = json!({
+        "page": sanitized(json!(page)),
+        "answer": sanitized(answer_parts(answer)),
+        "style": include_str!("../../../templates/report.css"),
+        "evidence": evidence,
+        "script": format!("{}{script}", include_str!("../../../templates/columns.js")),
+    });
+    render_template("frame.html", include_str!("../../../templates/frame.html"), &data)
+}
+
+fn sanitized(value: Value) -> Value {
+    match value {
+        Value::String(text) => harmless(&text).into(),
+        Value::Array(items) => items.into_iter().map(sanitized).collect(),
+        Value::Object(fields) => fields.into_iter().map(|(name, field)| (name, sanitized(field))).collect(),
+        other => other,
+    }
+}
+
+fn answer_parts(answer: &ShortAnswer) -> Value {
+    let is_method = |remark: &Remark| matches!(remark.topic, Topic::Tested | Topic::Limits | Topic::Trust);
+    let remarks = |belongs: &dyn Fn(&Remark) -> bool, limit| {
+        let mut remarks: Vec<&Remark> = answer.remarks.iter().filter(|remark| belongs(remark)).collect();
+        remarks.compact_sort_by_key(|remark| remark.topic);
+        fold(remarks.into_iter().map(|remark| (remark.weight, describe(remark))).collect(), limit)
+    };
+    let is_finding = |it: &Remark| !(is_method(it) || it.topic.is_caveat() || it.topic.is_about_actions());
+    let problems =
+        answer.problems.iter().zip(1..).map(|(problem, number)| (Weight::Important, json!([number, problem])));
+    json!({
+        "verdict": answer.verdict,
+        "conclusion": answer.conclusion_text(),
+        "input_files": answer.input_files,
+        "input_hash": answer.input_hash.chars().take(12).collect::<String>(),
+        "figures": answer.figures,
+        "tables": answer.tables.iter().map(|it| table(it, ROWS_SHOWN)).collect::<Value>(),
+        "problems": fold(problems.collect(), PROBLEMS_SHOWN),
+        "findings": remarks(&is_finding, REMARKS_SHOWN),
+        "caveats": remarks(&|remark| remark.topic.is_caveat(), CAVEATS_SHOWN),
+        "scope": answer.scope_text(),
+        "actions": actions_table(&answer.actions).map(|it| table(&it, ROWS_SHOWN)),
+        "remainder": remarks(&|remark| remark.topic.is_about_actions(), REMARKS_SHOWN),
+        "next_command": answer.next_command,
+        "incidents": answer.incidents.as_ref().map(|it| table(it, usize::MAX)),
+        "method": answer.remarks.iter().filter(|remark| is_method(remark)).map(describe).collect::<Value>(),
+    })
+}
+
+fn describe(remark: &Remark) -> Value {
+    let subject = remark.problem.map_or_else(String::new, |index| format!("Problem {}: ", index.saturating_add(1)));
+    json!({ "heading": remark.topic.heading(), "is_caveat": remark.topic.is_caveat(), "text": subject + &format_sentence(&remark.text) })
+}
+
+/// Splits a list into the `limit` entries that matter most and the others. Both parts keep their order.
+fn fold(entries: Vec<(Weight, Value)>, limit: usize) -> Value {
+    let mut ranked: Vec<usize> = (0..entries.len()).filter(|at| entries[*at].0 != Weight::Background).collect();
+    ranked.compact_sort_by_key(|at| entries[*at].0);
+    // Folding a single entry would save no space.
+    ranked.truncate(if entries.len().saturating_sub(1) > limit { limit } else { entries.len() });
+    ranked.compact_sort();
+    let (shown, folded): (Vec<_>, Vec<_>) =
+        entries.into_iter().enumerate().partition(|(at, _)| ranked.binary_search(at).is_ok());
+    let [shown, folded] = [shown, folded].map(|part| part.into_iter().map(|(_, (_, entry))| entry).collect::<Value>());
+    json!({ "shown": shown, "folded": folded })
+}
+
+fn table(table: &Table, limit: usize) -> Value {
+    json!({
+        "columns": table.columns,
+        "has_headings": table.has_headings(),
+        "has_verdicts": table.rows.iter().any(|row| row.verdict.is_some()),
+        "rows": fold(table.rows.iter().map(|row| (row.weight, json!(row))).collect(), limit),
+    })
+}
+
+fn actions_table(actions: &[Action]) -> Option<Table> {
+    let row = |Action { text, protects, before, after, cost, check, .. }: &Action| {
+        let cells = [&capitalized(text), protects, before, after, cost, &format_sentence(check)];
+        TableRow::new(None, Weight::Essential, cells.map(String::clone).into())
+    };
+    let headings = ["change", "protects", "before", "after all changes", "cost", "what to check"];
+    Table::new("change", &headings, 0..0, actions.iter().map(row).collect()).without_empty_columns()
+}

@@ -1,0 +1,330 @@
+//! Renders a short answer for a terminal, in at most 25 lines and 180 words.
+//!
+//! An answer is meant to fit. If it does not, whole entries are left out and counted, the least important first. The
+//! entries are chosen at 80 columns, so that a wider terminal shows the same answer.
+
+mod table;
+
+use super::{Style, verdict_tone};
+use crate::formats::table::Tone;
+use crate::results::sentence_format::format_sentence;
+use crate::results::short_answer::{Problem, Remark, ShortAnswer, Topic, Weight};
+use crate::results::summary::{count_with_noun, shell_quote};
+use crate::results::text::{harmless, width, wrap_breaking_words};
+use crate::results::{VerdictStatus, View};
+use sim_kernel::internal::CompactSort;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+const LINES_MAX: usize = 25;
+const WORDS_MAX: usize = 180;
+/// The least and the greatest width of the screen, and the width at which its entries are chosen, in columns.
+const WIDTHS: [usize; 3] = [40, 100, 80];
+/// The width of a heading with its gap.
+const HEADING_WIDTH: usize = 9;
+/// The indentation of what belongs to a numbered problem, and the width of a heading there.
+const PROBLEM_INDENT: usize = 3;
+const PROBLEM_HEADING_WIDTH: usize = 6;
+
+/// A part of the answer that is shown whole or not at all, as an index into its list.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Entry {
+    Problem(usize),
+    Action(usize),
+    Row { table: usize, row: usize },
+    Remark(usize),
+}
+
+struct Screen<'a> {
+    answer: &'a ShortAnswer,
+    style: Style,
+    page: Option<&'a Path>,
+    /// Whether the result is complete, and the screen ends with the next command and the report.
+    has_footer: bool,
+    shown: BTreeSet<Entry>,
+}
+
+impl View {
+    /// Renders the short summary. `page` is the path of the HTML report, if one was written. Lines end with `\n`.
+    ///
+    /// It has at most 25 lines of 100 columns, unless the conclusion, the next command or the path alone need more.
+    pub fn to_brief(&self, style: Style, page: Option<&Path>) -> String {
+        render(&self.0, style, page, true)
+    }
+}
+
+/// Renders the short summary without its closing lines, for a result that is not complete yet.
+pub fn brief_without_footer(view: &View, style: Style) -> String {
+    render(&view.0, style, None, false)
+}
+
+fn render(answer: &ShortAnswer, style: Style, page: Option<&Path>, has_footer: bool) -> String {
+    let narrow = Style { colour: false, width: style.width.clamp(WIDTHS[0], WIDTHS[2]) };
+    let mut screen = Screen { answer, style: narrow, page, has_footer, shown: BTreeSet::new() };
+    screen.choose_entries();
+    screen.style = Style { width: style.width.clamp(WIDTHS[0], WIDTHS[1]), ..style };
+    screen.lines().into_iter().map(|line| line + "\n").collect()
+}
+
+/// Returns each entry with its weight and its position among its like.
+fn ranked_entries(answer: &ShortAnswer) -> Vec<(Weight, usize, Entry)> {
+    let problems = (0..answer.problems.len()).map(|at| (Problem::weight_at(at), at, Entry::Problem(at)));
+    let position = |at: usize| match answer.actions[at].problem {
+        // The first fix of the next problem comes before a further one of this problem.
+        Some(problem) if answer.actions[..at].iter().any(|it| it.problem == Some(problem)) => problem.saturating_add(2),
+        Some(problem) => problem,
+        None => at,
+    };
+    let actions = answer.actions.iter().enumerate().map(|(at, it)| (it.weight, position(at), Entry::Action(at)));
+    let mut all: Vec<_> = problems.chain(actions).collect();
+    for (table, rows) in answer.tables.iter().map(|table| &table.rows).enumerate() {
+        let position = |row: usize| if rows[row].is_chosen { 0 } else { row.min(1) };
+        all.extend((0..rows.len()).map(|row| (rows[row].weight, position(row), Entry::Row { table, row })));
+    }
+    let mut counts: BTreeMap<(Topic, Weight), usize> = BTreeMap::new();
+    for (at, remark) in answer.remarks.iter().enumerate() {
+        let earlier = *counts.entry((remark.topic, remark.weight)).and_modify(|count| *count += 1).or_default();
+        // The first caveats that could overturn a pass rank with the first fix, and so does what the fixes achieve.
+        let is_urgent = matches!(remark.topic, Topic::Tested | Topic::After | Topic::Left)
+            || remark.topic.is_caveat() && answer.verdict != Some(VerdictStatus::Missed);
+        all.push((
+            remark.weight,
+            remark.problem.unwrap_or(if is_urgent { earlier / 2 } else { earlier + 1 }),
+            Entry::Remark(at),
+        ));
+    }
+    all.retain(|(weight, ..)| *weight != Weight::Background);
+    all.compact_sort();
+    all
+}
+
+impl Screen<'_> {
+    fn choose_entries(&mut self) {
+        let ranked = ranked_entries(self.answer);
+        self.shown = ranked.iter().map(|(.., entry)| *entry).collect();
+        if ranked.len() <= LINES_MAX && self.fits() {
+            return;
+        }
+        self.shown.clear();
+        // A list that has lost an entry takes no later one, so that it shows its most important entries.
+        let mut closed: Vec<(Weight, Entry)> = Vec::new();
+        for (weight, _, entry) in ranked {
+            // Context does not take the place of a part of the answer.
+            let is_part = |(it, entry): &(Weight, Entry)| match entry {
+                Entry::Row { .. } => *it == Weight::Essential,
+                _ => *it <= Weight::Important,
+            };
+            let is_displacing = weight == Weight::Useful && closed.iter().any(is_part);
+            if is_displacing
+                || !self.has_subject(entry)
+                || closed.iter().any(|(_, other)| self.share_a_list(*other, entry))
+            {
+                continue;
+            }
+            let before = self.shown.clone();
+            self.shown.extend([entry].into_iter().chain(self.caveat_on(entry)));
+            if !self.fits() {
+                self.shown = before;
+                closed.push((weight, entry));
+            }
+            if closed.len() > LINES_MAX {
+                break;
+            }
+        }
+    }
+
+    /// Returns the first remark on what the changes leave, if `entry` is a change. It is never shown without that.
+    fn caveat_on(&self, entry: Entry) -> Option<Entry> {
+        let Entry::Action(at) = entry else { return None };
+        let action = &self.answer.actions[at];
+        let is_caveat =
+            |it: &Remark| it.topic == Topic::Left && it.problem == action.problem && it.weight <= action.weight;
+        self.answer.remarks.iter().position(is_caveat).map(Entry::Remark)
+    }
+
+    /// Returns whether what an entry refers to is shown: its problem, or the changes whose result it gives.
+    fn has_subject(&self, entry: Entry) -> bool {
+        let problem = match entry {
+            Entry::Remark(at) if self.answer.remarks[at].topic == Topic::After => {
+                return self.shown.iter().any(|other| matches!(other, Entry::Action(_)));
+            }
+            Entry::Action(at) => self.answer.actions[at].problem,
+            Entry::Remark(at) => self.answer.remarks[at].problem,
+            Entry::Problem(_) | Entry::Row { .. } => None,
+        };
+        problem.is_none_or(|at| self.shown.contains(&Entry::Problem(at)))
+    }
+
+    fn share_a_list(&self, one: Entry, other: Entry) -> bool {
+        match (one, other) {
+            (Entry::Row { table: one, .. }, Entry::Row { table: other, .. }) => one == other,
+            (Entry::Remark(one), Entry::Remark(other)) => {
+                let [one, other] = [one, other].map(|at| &self.answer.remarks[at]);
+                one.topic == other.topic && (one.weight < other.weight || one.topic == Topic::Change)
+            }
+            (Entry::Problem(_), Entry::Problem(_)) => true,
+            _ => false,
+        }
+    }
+
+    fn fits(&self) -> bool {
+        let lines = self.lines();
+        lines.len() <= LINES_MAX && lines.iter().flat_map(|line| line.split_whitespace()).count() <= WORDS_MAX
+    }
+
+    fn lines(&self) -> Vec<String> {
+        let answer = self.answer;
+        let mut blocks = vec![self.conclusion_lines()];
+        for (index, table) in answer.tables.iter().enumerate() {
+            let rows = (0..table.rows.len()).filter(|row| self.shown.contains(&Entry::Row { table: index, row: *row }));
+            blocks.push(table::lines(table, &rows.map(|row| &table.rows[row]).collect::<Vec<_>>(), self.style));
+        }
+        let problems = (0..answer.problems.len()).filter(|at| self.shown.contains(&Entry::Problem(*at)));
+        blocks.extend(problems.map(|index| self.problem_lines(index)));
+        let mut last = self.remark_lines(None, 0, HEADING_WIDTH);
+        let scope = answer.scope_text().filter(|_| answer.verdict == Some(VerdictStatus::Met));
+        last.extend(scope.iter().flat_map(|text| self.paragraph("Scope", Tone::Strong, [0, HEADING_WIDTH], text)));
+        last.extend(if self.has_footer { self.footer_lines() } else { Vec::new() });
+        blocks.push(last);
+        blocks.retain(|block| !block.is_empty());
+        blocks.join(&String::new())
+    }
+
+    fn conclusion_lines(&self) -> Vec<String> {
+        let word = self.answer.verdict.map(|verdict| verdict.word().to_uppercase()).unwrap_or_default();
+        let indent = if word.is_empty() { 0 } else { word.len() + 2 };
+        let lines = wrap_breaking_words(&harmless(&self.answer.conclusion_text()), self.style.width - indent);
+        let lines = lines.iter().map(|line| Tone::Strong.paint(line, self.style.colour)).collect();
+        self.with_heading(&word, self.answer.verdict.map_or(Tone::Plain, verdict_tone), [0, indent], lines)
+    }
+
+    fn problem_lines(&self, index: usize) -> Vec<String> {
+        let problem = &self.answer.problems[index];
+        let title = wrap_breaking_words(&harmless(&problem.heading()), self.style.width - PROBLEM_INDENT);
+        let title = title.iter().map(|line| Tone::Strong.paint(line, self.style.colour)).collect();
+        let mut lines = self.with_heading(&(index + 1).to_string(), Tone::Strong, [0, PROBLEM_INDENT], title);
+        lines.extend(self.paragraph("", Tone::Plain, [PROBLEM_INDENT, 0], &format_sentence(&problem.harm)));
+        lines.extend(self.remark_lines(Some(index), PROBLEM_INDENT, PROBLEM_HEADING_WIDTH));
+        lines
+    }
+
+    /// Renders the actions and remarks of a problem, or those of no problem. A repeated heading is left out.
+    fn remark_lines(&self, problem: Option<usize>, indent: usize, heading_width: usize) -> Vec<String> {
+        let is_shown = |entry| self.shown.contains(&entry);
+        let entries =
+            self.answer.entries_of(problem, |at| is_shown(Entry::Action(at)), |at| is_shown(Entry::Remark(at)));
+        let lines = entries.iter().enumerate().flat_map(|(at, (topic, text))| {
+            let is_repeated = at > 0 && entries[at - 1].0 == *topic && !topic.is_caveat();
+            let tone = if topic.is_caveat() { Tone::Warning } else { Tone::Strong };
+            self.paragraph(
+                &if is_repeated { String::new() } else { topic.heading() },
+                tone,
+                [indent, heading_width],
+                text,
+            )
+        });
+        lines.collect()
+    }
+
+    fn paragraph(&self, heading: &str, tone: Tone, margins: [usize; 2], text: &str) -> Vec<String> {
+        let columns = self.style.width - margins[0] - margins[1];
+        self.with_heading(heading, tone, margins, wrap_breaking_words(&harmless(text), columns))
+    }
+
+    fn with_heading(&self, heading: &str, tone: Tone, [indent, gap]: [usize; 2], lines: Vec<String>) -> Vec<String> {
+        let start = |index: usize| match index {
+            0 if !heading.is_empty() => {
+                tone.paint(heading, self.style.colour) + &" ".repeat(gap.saturating_sub(heading.len()).max(1))
+            }
+            _ => " ".repeat(gap),
+        };
+        lines.iter().enumerate().map(|(index, line)| format!("{}{}{line}", " ".repeat(indent), start(index))).collect()
+    }
+
+    fn footer_lines(&self) -> Vec<String> {
+        let columns = self.style.width - HEADING_WIDTH;
+        let folder = self.page.and_then(Path::parent).map(|folder| folder.to_string_lossy());
+        let details =
+            folder.map(|it| format!("ekssim report {} --verbose", shell_quote(if it.is_empty() { "." } else { &it })));
+        let next =
+            self.answer.next_command.clone().or(details).map(|command| wrap_command(&harmless(&command), columns));
+        let mut lines = self.with_heading("Next", Tone::Strong, [0, HEADING_WIDTH], next.unwrap_or_default());
+        let more = format!("More: --verbose{}", harmless(&self.describe_omitted()));
+        let mut hint: Vec<String> = wrap_breaking_words(&more, columns);
+        hint.iter_mut().for_each(|line| *line = Tone::Dim.paint(line, self.style.colour));
+        let Some(path) = self.page.map(|page| harmless(&page.to_string_lossy())) else { return [lines, hint].concat() };
+        let report = match width(&path) + 4 + width(&more) <= columns {
+            true => vec![format!("{path}    {}", hint.concat())],
+            false => [vec![path], hint].concat(),
+        };
+        lines.extend(self.with_heading("Report", Tone::Strong, [0, HEADING_WIDTH], report));
+        lines
+    }
+
+    /// Counts what is left out: ` (not shown: 2 problems, 3 warnings)`.
+    fn describe_omitted(&self) -> String {
+        let answer = self.answer;
+        let mut counts: Vec<(String, usize)> = Vec::new();
+        let mut count = |entry: Entry, noun: &str, count: usize| match counts.iter_mut().find(|(it, _)| it == noun) {
+            _ if self.shown.contains(&entry) => {}
+            Some((_, total)) => *total = total.saturating_add(count),
+            None => counts.push((noun.to_owned(), count)),
+        };
+        (0..answer.problems.len()).for_each(|at| count(Entry::Problem(at), "problem", 1));
+        (0..answer.actions.len()).for_each(|at| count(Entry::Action(at), "change", 1));
+        for (table, source) in answer.tables.iter().enumerate() {
+            for (row, it) in source.rows.iter().enumerate() {
+                let missed = if it.verdict == Some(VerdictStatus::Missed) { "missed " } else { "" };
+                count(Entry::Row { table, row }, &format!("{missed}{}", source.noun), it.folded.saturating_add(1));
+            }
+        }
+        for (at, remark) in answer.remarks.iter().enumerate() {
+            match remark.topic {
+                topic if topic.is_caveat() => count(Entry::Remark(at), "warning", 1),
+                _ if remark.weight == Weight::Background => {}
+                Topic::Change => count(Entry::Remark(at), "edit", 1),
+                _ => count(Entry::Remark(at), "note", 1),
+            }
+        }
+        let counts: Vec<String> = counts.iter().map(|(noun, count)| count_with_noun(*count as u64, noun)).collect();
+        if counts.is_empty() { String::new() } else { format!(" (not shown: {})", counts.join(", ")) }
+    }
+}
+
+/// Wraps a command so that it can be pasted into a shell. An option stays with its value, and no word is broken.
+pub(super) fn wrap_command(command: &str, columns: usize) -> Vec<String> {
+    let (mut parts, mut is_quoted, mut is_escaped) = (vec![String::new()], false, false);
+    for letter in command.chars() {
+        let Some(part) = parts.last_mut() else { break };
+        match letter {
+            ' ' if !is_quoted && (!part.starts_with('-') || part.contains(' ')) => parts.push(String::new()),
+            _ => part.push(letter),
+        }
+        is_quoted ^= letter == '\'' && !is_escaped;
+        is_escaped = letter == '\\' && !is_quoted;
+    }
+    let mut lines: Vec<String> = Vec::new();
+    for part in parts {
+        match lines.last_mut() {
+            Some(line) if width(line) + width(&part) + "  \\".len() <= columns => *line += &format!(" {part}"),
+            Some(line) => {
+                *line += " \\";
+                lines.push(part);
+            }
+            None => lines.push(part),
+        }
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn command_wraps_between_options_and_never_inside_quotes() {
+        let command = r"ekssim run 'my zone'\''s end.toml' -f cluster.yaml --set 'a=b c'";
+        let lines = [r"ekssim run \", r"'my zone'\''s end.toml' \", r"-f cluster.yaml \", "--set 'a=b c'"];
+        assert_eq!(wrap_command(command, 20), lines);
+    }
+}

@@ -1,0 +1,246 @@
+//! Writes the output directory of a run or study atomically.
+
+mod directory;
+mod plots;
+
+use crate::diagnosis::Report;
+use crate::formats::chart::PngError;
+use crate::formats::terminal::Style;
+use crate::results::{RunResults, StudyResult};
+pub use directory::check_place;
+use directory::replace_directory;
+use plots::Plot;
+use std::borrow::Cow;
+use std::fs;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// The style of `summary.txt`.
+const SUMMARY_STYLE: Style = Style { colour: false, width: 100 };
+
+/// The reason why the output could not be written. No partial output remains, and any earlier output is unchanged.
+#[derive(Debug, thiserror::Error)]
+pub enum WriteError {
+    /// A file or directory could not be written, for example because the disk is full or permission is denied.
+    #[error("cannot write {}: {problem}", path.display())]
+    File {
+        /// The path that could not be written.
+        path: PathBuf,
+        /// The I/O error.
+        problem: io::Error,
+    },
+    /// The output directory contains a file that this program did not write.
+    #[error(
+        "cannot replace {}: it contains {}, which ekssim did not write; move it or choose another directory",
+        directory.display(), entry.display()
+    )]
+    NotOurs {
+        /// The directory that was to be replaced.
+        directory: PathBuf,
+        /// The first file or subdirectory that an earlier ekssim run did not write.
+        entry: PathBuf,
+    },
+    /// A file exists where a directory is expected.
+    #[error("{}: is not a directory; choose another path", path.display())]
+    NoDirectory {
+        /// The path of the file that should be a directory.
+        path: PathBuf,
+    },
+    /// [`WriteOptions::stop`] was set.
+    #[error("interrupted before anything was written")]
+    Stopped,
+    /// A chart could not be rendered.
+    #[error("cannot draw {name}: {problem}")]
+    Picture {
+        /// The plot's name.
+        name: String,
+        /// The rendering error.
+        problem: PngError,
+    },
+}
+
+impl WriteError {
+    /// Returns a function that converts an I/O error into a `WriteError::File` for `path`.
+    fn io_error_mapper(path: &Path) -> impl FnOnce(io::Error) -> WriteError {
+        let path = path.to_owned();
+        move |problem| WriteError::File { path, problem }
+    }
+
+    /// Replaces the prefix `staging` in the error's path with `out`. Users know the output directory, but not the
+    /// temporary staging directory.
+    fn with_output_path(self, staging: &Path, out: &Path) -> WriteError {
+        match self {
+            WriteError::File { path, problem } => {
+                let path = match path.strip_prefix(staging) {
+                    Ok(rest) if rest.as_os_str().is_empty() => out.to_owned(),
+                    Ok(rest) => out.join(rest),
+                    Err(_) => path,
+                };
+                WriteError::File { path, problem }
+            }
+            other => other,
+        }
+    }
+}
+
+/// Options for writing an output directory.
+#[derive(Clone, Copy, Default)]
+pub struct WriteOptions<'a> {
+    /// A callback that returns the text of `run.log`. It is called after all other files are written. If this is
+    /// `None`, no `run.log` is written.
+    pub log: Option<&'a dyn Fn() -> String>,
+    /// A cancellation flag. Once it is set, writing stops and leaves no output.
+    pub stop: Option<&'a AtomicBool>,
+}
+
+impl WriteOptions<'_> {
+    fn check_cancelled(&self) -> Result<(), WriteError> {
+        match self.stop.is_some_and(|stop| stop.load(Ordering::SeqCst)) {
+            true => Err(WriteError::Stopped),
+            false => Ok(()),
+        }
+    }
+}
+
+impl Report {
+    /// Writes `record.json`, `result.json`, `report.html`, `summary.txt`, the plots and `run.log` to the directory
+    /// `out`, and returns their paths.
+    ///
+    /// The output of an earlier run is replaced atomically. If `out` is a mount point or its parent is not writable,
+    /// the files are replaced one by one instead.
+    ///
+    /// # Errors
+    /// `WriteError` if the output cannot be written. Existing files are then unchanged.
+    pub fn write(&self, out: &Path, options: WriteOptions<'_>) -> Result<Vec<PathBuf>, WriteError> {
+        replace_directory(out, |directory| {
+            let (report, record) = self.reduce_to_size_limit();
+            report.write_files(Cow::Owned(record), directory, options)
+        })
+    }
+
+    /// Like [`Report::write`], for a report that was parsed from the JSON text `record`. That text is copied to
+    /// `record.json` unchanged, because serializing the report again would add defaults for parameters that did not
+    /// exist when it was recorded.
+    ///
+    /// # Errors
+    /// `WriteError` if the output cannot be written. Existing files are then unchanged.
+    pub fn write_with_record(
+        &self,
+        record: &str,
+        out: &Path,
+        options: WriteOptions<'_>,
+    ) -> Result<Vec<PathBuf>, WriteError> {
+        replace_directory(out, |directory| self.write_files(Cow::Borrowed(record), directory, options))
+    }
+
+    fn write_files(
+        &self,
+        record: Cow<'_, str>,
+        directory: &Path,
+        options: WriteOptions<'_>,
+    ) -> Result<Vec<PathBuf>, WriteError> {
+        let mut files = OutputWriter { directory, options, written_paths: Vec::new() };
+        files.write("record.json", record.as_bytes())?;
+        // Drawing the page and the plots is the command's peak in memory.
+        drop(record);
+        files.write_with_plots(plots::report_plots(self), |files| {
+            files.write("result.json", self.answer().without_minor_detail_rows().to_json().as_bytes())?;
+            files.write("report.html", self.to_html().as_bytes())?;
+            files.write("summary.txt", self.to_text(SUMMARY_STYLE).as_bytes())
+        })?;
+        if let Some(log) = options.log {
+            files.write("run.log", log().as_bytes())?;
+        }
+        Ok(files.written_paths)
+    }
+}
+
+/// Writes `result.json`, `report.html`, `summary.txt` and the charts of a study to the directory `out`, as
+/// [`Report::write`] does for a run. An audit also gets `results.sarif`.
+///
+/// # Errors
+/// `WriteError` if the output cannot be written. Existing files are then unchanged.
+pub fn write_answer(study: &StudyResult, out: &Path, options: WriteOptions<'_>) -> Result<Vec<PathBuf>, WriteError> {
+    study.write_with_result(&study.to_json(), out, options)
+}
+
+impl StudyResult {
+    /// Like [`write_answer`], for a study result that was parsed from the JSON text `result`. That text is copied to
+    /// `result.json` unchanged.
+    ///
+    /// # Errors
+    /// `WriteError` if the output cannot be written. Existing files are then unchanged.
+    pub fn write_with_result(
+        &self,
+        result: &str,
+        out: &Path,
+        options: WriteOptions<'_>,
+    ) -> Result<Vec<PathBuf>, WriteError> {
+        write_study(self, result, out, options)
+    }
+}
+
+fn write_study(
+    study: &StudyResult,
+    result: &str,
+    out: &Path,
+    options: WriteOptions<'_>,
+) -> Result<Vec<PathBuf>, WriteError> {
+    replace_directory(out, |directory| {
+        let mut files = OutputWriter { directory, options, written_paths: Vec::new() };
+        files.write_with_plots(plots::study_plots(study), |files| {
+            files.write("result.json", result.as_bytes())?;
+            files.write("report.html", study.to_html().as_bytes())?;
+            if let Some(sarif) = study.to_sarif() {
+                files.write("results.sarif", sarif.as_bytes())?;
+            }
+            files.write("summary.txt", study.to_text(SUMMARY_STYLE).as_bytes())
+        })?;
+        Ok(files.written_paths)
+    })
+}
+
+/// Writes files to one output directory and records their paths.
+struct OutputWriter<'a> {
+    directory: &'a Path,
+    options: WriteOptions<'a>,
+    written_paths: Vec<PathBuf>,
+}
+
+impl OutputWriter<'_> {
+    /// Calls `write_others` while other threads draw the plots, and then writes `plots/NAME.svg` and `plots/NAME.png`
+    /// for each plot.
+    fn write_with_plots(
+        &mut self,
+        plots: Vec<Plot<'_>>,
+        write_others: impl FnOnce(&mut Self) -> Result<(), WriteError>,
+    ) -> Result<(), WriteError> {
+        plots::draw_concurrently(&plots, self.options.stop, || write_others(self))?;
+        let path = self.directory.join("plots");
+        fs::create_dir(&path).map_err(|problem| WriteError::File { path, problem })?;
+        for mut plot in plots {
+            let drawn = plot.take_rendered()?;
+            self.write(&format!("plots/{}.svg", plot.name), drawn.svg.as_bytes())?;
+            self.write(&format!("plots/{}.png", plot.name), &drawn.png)?;
+        }
+        Ok(())
+    }
+
+    fn write(&mut self, name: &str, bytes: &[u8]) -> Result<(), WriteError> {
+        self.options.check_cancelled()?;
+        let path = self.directory.join(name);
+        if name.ends_with(".json") && bytes.len() as u64 > RunResults::FILE_MIB_MAX << 20 {
+            let problem = format!("it would exceed {} MiB; run fewer variants at a time", RunResults::FILE_MIB_MAX);
+            return Err(WriteError::File { path, problem: io::Error::new(io::ErrorKind::FileTooLarge, problem) });
+        }
+        let written = fs::File::create_new(&path).and_then(|mut file| {
+            file.write_all(bytes)?;
+            // A full or failed disk may not report an error until the data is synced.
+            file.sync_data()
+        });
+        written.map_err(|problem| WriteError::File { path, problem })?;
+        self.written_paths.push(PathBuf::from(name));
+        Ok(())
+    }
+}

@@ -1,0 +1,19 @@
+//! The lowest floor: what is stored in `record.json` and `result.json`, and how its values are written as text.
+
+pub(crate) mod audit;
+pub(crate) mod diagram;
+pub(crate) mod numbers;
+pub(crate) mod question;
+pub(crate) mod run_results;
+pub(crate) mod sentence_format;
+pub(crate) mod short_answer;
+pub(crate) mod study_result;
+pub(crate) mod summary;
+pub(crate) mod text;
+pub(crate) mod text_table;
+
+pub use question::Question;
+pub use run_results::{Figure, Fix, FollowUp, ReadError, RunResults, TrialSummary, VariantFindings};
+pub use short_answer::View;
+pub use sim_study::VerdictStatus;
+pub use study_result::{Cell, Column, Detail, Difference, Row, Sentence, StudyResult};

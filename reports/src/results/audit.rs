@@ -1,0 +1,184 @@
+//! The data of `ekssim audit`, which `result.json` stores under the key `audit`. The page and SARIF are rendered from it.
+
+use crate::results::StudyResult;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+/// The services, the incidents, and what the incidents do to the services.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AuditData {
+    /// Every service and dependency that has a limit.
+    pub services: Vec<AuditedService>,
+    /// Every incident that was considered on its own, as opposed to in a pair.
+    pub incidents: Vec<AuditedIncident>,
+    /// The root causes of the findings, the most harmful first.
+    pub weaknesses: Vec<Weakness>,
+    /// One entry for each combination of a service and a minimal set of incidents that harms it.
+    pub findings: Vec<AuditFinding>,
+    /// The outages that stay within the service's downtime limit. Covers single incidents, but not pairs.
+    pub within_limit: Vec<OutageWithinLimit>,
+    /// What the audit did not test, as sentences without a final period.
+    pub not_covered: Vec<String>,
+    /// Whether SARIF leaves out the accepted weaknesses, instead of marking them as suppressed.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub omits_accepted: bool,
+}
+
+/// A service or dependency.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AuditedService {
+    /// A service as `namespace/name`, or the name of a dependency.
+    pub name: String,
+    /// Whether the service takes traffic from outside the cluster.
+    pub is_public: bool,
+    /// The downtime limit in seconds.
+    pub limit_s: f64,
+}
+
+/// A failure or a routine operation.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AuditedIncident {
+    /// The name, such as `zone-outage` or `node-upgrade:general`.
+    pub name: String,
+    /// A noun phrase, such as `a zone outage`.
+    pub title: String,
+    /// The number of runs with this incident alone.
+    pub runs: u32,
+}
+
+/// A root cause.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Weakness {
+    /// The name that a team uses to mark the weakness as accepted, such as `single-replica:shop/payments`.
+    pub name: String,
+    /// The kind of cause, such as `single-replica`.
+    pub cause: String,
+    /// A clause that states the weakness.
+    pub title: String,
+    /// A sentence that describes the incidents and their impact, without a final period.
+    pub effect: String,
+    /// The file and line to change, such as `web.yaml:12`; `None` if unknown.
+    pub source: Option<String>,
+    /// The `ekssim run` command that reproduces the worst finding.
+    pub command: String,
+    /// The changes that remove the weakness, or the reason why there are none, without a final period.
+    pub fix: String,
+    /// Whether the cause and its harm are gone when the cluster is audited again with all suggested changes applied.
+    pub is_fixed: bool,
+    /// What the suggested changes do to the weakness.
+    pub with_changes: FixEffect,
+    /// Whether the weakness makes the verdict MISSED. False if, for example, it is accepted or needs two failures.
+    pub decides: bool,
+    /// Whether it harms only background services, and only in the subnet cut.
+    pub is_background: bool,
+    /// Whether its harm was seen, but too rarely to show that a limit is missed.
+    pub is_rare: bool,
+    /// The team's reason for accepting the weakness.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub accepted: Option<String>,
+    /// The replay of the worst finding. Only the first few weaknesses have one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replay: Option<Value>,
+}
+
+/// The effect of an audit's changes on one weakness.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum FixEffect {
+    /// The cause and its harm are gone.
+    Removed,
+    /// The cause is still there, but no longer does harm.
+    Masked,
+    /// The harm is smaller.
+    Improved,
+    /// The harm is about the same, or no change was searched for.
+    #[default]
+    Unchanged,
+}
+
+/// The impact of a minimal set of incidents on one service.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AuditFinding {
+    /// The service. For an operation that never finishes, it is the service that blocks the operation.
+    pub service: String,
+    /// The names of one or two incidents. The second of a pair, such as `no-new-nodes`, might not appear in
+    /// [`AuditData::incidents`].
+    pub incidents: Vec<String>,
+    /// The kind of harm.
+    pub harm: Harm,
+    /// The longest downtime in any run, in seconds.
+    pub downtime_s: f64,
+    /// Whether the service was still down at the end of that run.
+    pub is_unfinished: bool,
+    /// The estimated fraction of pod placements in which the incidents cause this harm.
+    pub chance: f64,
+    /// The sentences that trace the failure to its root cause, without a final period.
+    pub explanation: String,
+    /// The `ekssim run` command that reproduces the finding.
+    pub command: String,
+    /// The [`Weakness::name`] of the root cause.
+    pub weakness: String,
+    /// Whether the finding is excluded from the verdict because it needs two failures or the loss of a node group.
+    pub is_secondary: bool,
+    /// Whether the finding is excluded from the verdict because it is harm to a background service in the subnet cut.
+    pub is_background: bool,
+    /// Whether the harm was seen too rarely to show that a limit is missed.
+    pub is_rare: bool,
+    /// Whether the finding makes the verdict MISSED; `None` in the results of earlier releases.
+    pub decides: Option<bool>,
+    /// The findings for the same incidents and service that have other root causes. None has a longer downtime than
+    /// this finding, unless it is rare.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub other_causes: Vec<AuditFinding>,
+}
+
+/// A kind of harm.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Harm {
+    /// The service is down for longer than its limit.
+    #[default]
+    Outage,
+    /// A rollout or upgrade never finishes.
+    BlockedOperation,
+    /// A routine operation fails requests, or some fail in normal operation.
+    LostRequests,
+    /// A store loses its data when its pod is replaced.
+    LostData,
+    /// Pods stay Pending indefinitely, whether or not their service is up.
+    StrandedPods,
+    /// Containers are killed or crash, and no outage is known to follow.
+    Restarts,
+}
+
+/// An outage within the service's limit.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct OutageWithinLimit {
+    /// The service.
+    pub service: String,
+    /// The name of the incident.
+    pub incident: String,
+    /// The longest downtime in any run, in seconds.
+    pub downtime_s: f64,
+}
+
+impl AuditData {
+    /// The key in `result.json`, and the value of [`StudyResult::study`].
+    pub const KEY: &str = "audit";
+
+    /// Returns the audit data in `result`, or `None` if `result` does not come from an audit.
+    pub fn of(result: &StudyResult) -> Option<AuditData> {
+        AuditData::deserialize(result.named.get(Self::KEY)?).ok()
+    }
+
+    /// Returns each finding, followed by its other causes.
+    pub fn findings_by_cause(&self) -> impl Iterator<Item = &AuditFinding> {
+        self.findings.iter().flat_map(|finding| std::iter::once(finding).chain(&finding.other_causes))
+    }
+}

@@ -1,0 +1,390 @@
+//! The short answer of a run or a study: what is wrong, how bad it is, and what to do.
+//!
+//! Each study builds an [`Answer`] from entries, and its first screen is a [`ShortAnswer`]. The terminal, Markdown and the top of the page render it,
+//! and never split or shorten a text. Where space is short, they leave out whole entries by their [`Weight`], and count
+//! them. The texts are not escaped.
+
+use crate::results::VerdictStatus;
+use crate::results::sentence_format::{capitalized, format_sentence};
+use serde::{Deserialize, Serialize};
+use sim_eks::internal::{ListStyle, short_list};
+use sim_kernel::internal::CompactSort;
+
+/// A list of names is given in full up to this many names, and up to this many characters.
+const LISTED_NAMES_MAX: usize = 8;
+const NAME_LIST_LENGTH_MAX: usize = 220;
+
+/// The key results of a run or a study, as the short summary and the top of the HTML report show them.
+///
+/// [`Report::view`](crate::diagnosis::Report::view) and [`StudyResult::view`](crate::results::StudyResult::view) build a view.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct View(pub(crate) ShortAnswer);
+
+/// The contents of a [`View`]. `result.json` stores them as `short_answer`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ShortAnswer {
+    /// The overall verdict, if the result has one.
+    pub verdict: Option<VerdictStatus>,
+    /// The sentences that say what is wrong and how bad it is, without the verdict and without final periods.
+    pub conclusion: Vec<String>,
+    /// The figures at the top of the page, each with its caption.
+    pub figures: Vec<(String, String)>,
+    /// The tables, each with few enough columns for a terminal.
+    pub tables: Vec<Table>,
+    /// The causes, the most harmful first.
+    pub problems: Vec<Problem>,
+    /// The recommended changes.
+    pub actions: Vec<Action>,
+    /// Everything else, in the order in which it was added.
+    pub remarks: Vec<Remark>,
+    /// What each incident does. Only the page shows this table.
+    pub incidents: Option<Table>,
+    /// What the verdict says nothing about, as short noun phrases.
+    pub not_covered: Vec<String>,
+    /// What the study suggests doing next, the best first. The command line makes `next_command` of it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub next_steps: Vec<NextStep>,
+    /// The command to run next.
+    pub next_command: Option<String>,
+    /// The user's input files.
+    pub input_files: String,
+    /// The hash of what was simulated.
+    pub input_hash: String,
+    /// The number of sentences in `answer` that this answer accounts for.
+    pub covered_sentences: usize,
+}
+
+/// A command that can follow a study, on the same input.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum NextStep {
+    /// Read the patch, if one is written.
+    ReadPatch,
+    /// Repeat the study with fixes and `--patch`.
+    WritePatch,
+    /// `ekssim run` with further settings.
+    Run(Vec<String>),
+    /// `ekssim advise` with further settings.
+    Advise(Vec<String>),
+    /// `ekssim audit`.
+    Audit,
+    /// `ekssim headroom`.
+    Headroom,
+    /// `ekssim check`.
+    Check,
+    /// A command that the study was told how to format.
+    Command(String),
+}
+
+/// How much an entry matters, from most to least.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Weight {
+    /// The answer would mislead without it.
+    #[default]
+    Essential,
+    /// A part of the answer.
+    Important,
+    /// Context.
+    Useful,
+    /// A detail that the terminal never shows, and that the page folds away.
+    Background,
+}
+
+/// A table whose first column names the rows.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Table {
+    /// What a row stands for, such as `service`.
+    pub noun: String,
+    /// The heading of each column, and whether the column holds numbers. A table of sentences has an empty heading.
+    pub columns: Vec<(String, bool)>,
+    /// The rows.
+    pub rows: Vec<TableRow>,
+}
+
+/// A row of a [`Table`].
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TableRow {
+    /// The row's own verdict.
+    pub verdict: Option<VerdictStatus>,
+    /// Whether the study recommends this row.
+    pub is_chosen: bool,
+    /// A text for each column.
+    pub cells: Vec<String>,
+    /// How much the row matters.
+    pub weight: Weight,
+    /// How many things the row stands for besides its first.
+    pub folded: usize,
+}
+
+/// A cause with its harm.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Problem {
+    /// A phrase that names the cause.
+    pub title: String,
+    /// The file and line to change, if known.
+    pub source: String,
+    /// The sentences on the harm, each duration with its incident.
+    pub harm: String,
+}
+
+/// A recommended change. A text is empty if it is unknown.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Action {
+    /// The change, as an instruction.
+    pub text: String,
+    /// The cost, such as `at no extra cost`.
+    pub cost: String,
+    /// The drawback, and what to check first.
+    pub check: String,
+    /// The services that the change helps.
+    pub protects: String,
+    /// The harm without the changes.
+    pub before: String,
+    /// The harm with all recommended changes.
+    pub after: String,
+    /// How much the change matters.
+    pub weight: Weight,
+    /// The index of the first problem that the change addresses.
+    pub problem: Option<usize>,
+}
+
+/// A few sentences under a heading.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Remark {
+    /// What the remark is about.
+    pub topic: Topic,
+    /// The sentences.
+    pub text: String,
+    /// How much the remark matters.
+    pub weight: Weight,
+    /// The index of the problem that the remark belongs to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub problem: Option<usize>,
+}
+
+/// The subject of a remark, in display order. The name of a variant is its heading.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Topic {
+    /// The scenario, and what it targets.
+    Tested,
+    /// An object that is still needed after a change, but is gone.
+    Broken,
+    /// An object that a change deletes, with an unknown effect.
+    Removed,
+    /// Services or dependencies that go down.
+    Down,
+    /// The services that stay within their limits.
+    Services,
+    /// The success rate and latency of application requests.
+    Requests,
+    /// The availability and latency of the Kubernetes API.
+    Api,
+    /// The cause of the verdict.
+    Cause,
+    /// The control plane tier that the cluster needs.
+    Tier,
+    /// A remedy that is no [`Action`]. The actions come right before the remarks of this topic.
+    Fix,
+    /// The edit that applies a recommendation.
+    Change,
+    /// The result with all actions.
+    After,
+    /// What the actions leave.
+    Left,
+    /// A change that helps, but that only the owner can tell is safe.
+    Question,
+    /// A weakness that the team accepts, with its reason.
+    Accepted,
+    /// A further finding.
+    Also,
+    /// Harm that needs two failures, or the loss of a node group.
+    Rarer,
+    /// The load that was planned for.
+    Load,
+    /// The spare capacity.
+    Margin,
+    /// The limits of the services, and who set them.
+    Limits,
+    /// A caveat on the verdict.
+    But,
+    /// A value that may decide the verdict, and that the user should verify.
+    Check,
+    /// A problem in the input or in the runs.
+    Warning,
+    /// A guess about the traffic.
+    Assumed,
+    /// How many assumptions were tested without changing the verdict.
+    Trust,
+}
+
+impl Topic {
+    pub(crate) fn heading(self) -> String {
+        if self == Topic::Api { "API".to_owned() } else { format!("{self:?}") }
+    }
+
+    /// Returns whether the topic is about the actions and what they leave.
+    pub(crate) fn is_about_actions(self) -> bool {
+        (Topic::Fix..=Topic::Accepted).contains(&self)
+    }
+
+    /// Returns whether a remark of this topic could invalidate the verdict.
+    pub(crate) fn is_caveat(self) -> bool {
+        (Topic::But..=Topic::Assumed).contains(&self) || matches!(self, Topic::Broken | Topic::Removed)
+    }
+}
+
+impl ShortAnswer {
+    /// Creates an answer that has only its conclusion.
+    pub(crate) fn new(verdict: Option<VerdictStatus>, conclusion: impl IntoIterator<Item = String>) -> ShortAnswer {
+        ShortAnswer { verdict, conclusion: conclusion.into_iter().collect(), ..ShortAnswer::default() }
+    }
+
+    /// Adds a remark.
+    pub(crate) fn add(&mut self, topic: Topic, weight: Weight, text: impl Into<String>) {
+        self.remarks.push(Remark { topic, text: text.into(), weight, problem: None });
+    }
+
+    /// Adds a table without its empty columns, unless it has no rows.
+    pub fn add_table(&mut self, table: Table) {
+        self.tables.extend(table.without_empty_columns());
+    }
+
+    /// Returns the conclusion as one paragraph.
+    pub(crate) fn conclusion_text(&self) -> String {
+        self.conclusion.iter().map(|sentence| format_sentence(sentence)).collect::<Vec<_>>().join(" ")
+    }
+
+    /// Returns the sentences of the actions and remarks that belong to `problem`, or to no problem, in display order.
+    /// The two functions select actions and remarks by their index.
+    pub(crate) fn entries_of(
+        &self,
+        problem: Option<usize>,
+        has_action: impl Fn(usize) -> bool,
+        has_remark: impl Fn(usize) -> bool,
+    ) -> Vec<(Topic, String)> {
+        let actions = self.actions.iter().enumerate().filter(|(at, it)| it.problem == problem && has_action(*at));
+        let remarks = self.remarks.iter().enumerate().filter(|(at, it)| it.problem == problem && has_remark(*at));
+        let mut entries: Vec<(Topic, String)> = actions.map(|(_, action)| (Topic::Fix, action.sentences())).collect();
+        entries.extend(remarks.map(|(_, remark)| (remark.topic, format_sentence(&remark.text))));
+        entries.compact_sort_by_key(|(topic, _)| *topic);
+        entries
+    }
+
+    /// Returns the sentence on what the verdict does not cover.
+    pub(crate) fn scope_text(&self) -> Option<String> {
+        (!self.not_covered.is_empty()).then(|| format!("Not covered: {}.", self.not_covered.join("; ")))
+    }
+}
+
+impl Table {
+    /// Creates a table. `numbers` has the indices of the columns that hold numbers.
+    pub fn new(noun: &str, headings: &[&str], numbers: std::ops::Range<usize>, rows: Vec<TableRow>) -> Table {
+        let columns = headings.iter().enumerate().map(|(at, heading)| ((*heading).to_owned(), numbers.contains(&at)));
+        Table { noun: noun.to_owned(), columns: columns.collect(), rows }
+    }
+
+    /// Removes the columns that have no text. Returns `None` if there are no rows.
+    pub(crate) fn without_empty_columns(mut self) -> Option<Table> {
+        for column in (1..self.columns.len()).rev() {
+            if self.rows.iter().all(|row| row.cells.get(column).is_some_and(String::is_empty)) {
+                self.columns.remove(column);
+                self.rows.iter_mut().for_each(|row| _ = row.cells.remove(column));
+            }
+        }
+        (!self.rows.is_empty()).then_some(self)
+    }
+
+    pub(crate) fn has_headings(&self) -> bool {
+        self.columns.iter().any(|(heading, _)| !heading.is_empty())
+    }
+}
+
+impl TableRow {
+    /// Creates a row.
+    pub fn new(verdict: Option<VerdictStatus>, weight: Weight, cells: Vec<String>) -> TableRow {
+        TableRow { verdict, weight, cells, ..TableRow::default() }
+    }
+
+    /// Returns the text of a cell. An arrow marks the recommended row.
+    pub(crate) fn text(&self, column: usize) -> String {
+        let mark = if self.is_chosen && column == 0 { "→ " } else { "" };
+        format!("{mark}{}", crate::results::text::harmless(self.cells.get(column).map_or("", String::as_str)))
+    }
+}
+
+impl Problem {
+    /// Returns how much the problem at `index` matters, and with it its fix.
+    pub fn weight_at(index: usize) -> Weight {
+        if index < 2 { Weight::Essential } else { Weight::Important }
+    }
+
+    /// Returns the title with the source.
+    pub(crate) fn heading(&self) -> String {
+        if self.source.is_empty() { self.title.clone() } else { format!("{} ({})", self.title, self.source) }
+    }
+}
+
+impl Action {
+    /// Returns the change with its drawback, as sentences. The cost of a problem's change is part of a total instead.
+    fn sentences(&self) -> String {
+        let has_cost = !self.cost.is_empty() && self.problem.is_none();
+        let change = if has_cost { format!("{}, {}", self.text, self.cost) } else { self.text.clone() };
+        format!("{} {}", format_sentence(&capitalized(&change)), format_sentence(&self.check)).trim_end().to_owned()
+    }
+}
+
+/// Lists names as `a, b and c`. Of a very long list, it gives the first two and counts the others.
+pub fn format_names(names: &[impl AsRef<str>]) -> String {
+    list_or_count(names, |names| names.iter().map(|name| name.as_ref().to_owned()).collect())
+}
+
+/// Like [`format_names`], but gives a shared namespace once: `shop/{web, api} and kube-system/coredns`. The detailed
+/// output does not use it, so that it can be searched for a name.
+pub fn format_grouped_names(names: &[impl AsRef<str>]) -> String {
+    list_or_count(names, group_by_namespace)
+}
+
+fn list_or_count<T>(names: &[T], to_items: fn(&[T]) -> Vec<String>) -> String {
+    let fits = |items: &Vec<String>| names.len() <= 3 || items.join(", ").len() <= NAME_LIST_LENGTH_MAX;
+    match (names.len() <= LISTED_NAMES_MAX).then(|| to_items(names)).filter(fits) {
+        Some(items) => short_list(items, usize::MAX, ListStyle::And),
+        None => format!("{} and {} others", to_items(&names[..2]).join(", "), names.len() - 2),
+    }
+}
+
+fn group_by_namespace(names: &[impl AsRef<str>]) -> Vec<String> {
+    let mut groups: Vec<(Option<&str>, Vec<&str>)> = Vec::new();
+    for name in names.iter().map(AsRef::as_ref) {
+        let parts = name.split_once('/').filter(|_| !name.contains(' '));
+        let (namespace, rest) = parts.map_or((None, name), |(namespace, rest)| (Some(namespace), rest));
+        match groups.iter_mut().find(|(known, _)| namespace.is_some() && *known == namespace) {
+            Some((_, members)) => members.push(rest),
+            None => groups.push((namespace, vec![rest])),
+        }
+    }
+    let format = |(namespace, members): (Option<&str>, Vec<&str>)| match (namespace, &members[..]) {
+        (Some(namespace), [only]) => format!("{namespace}/{only}"),
+        (Some(namespace), _) => format!("{namespace}/{{{}}}", members.join(", ")),
+        (None, _) => members.concat(),
+    };
+    groups.into_iter().map(format).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_share_their_namespace_and_are_never_cut() {
+        assert_eq!(format_grouped_names(&["shop/web", "dns", "shop/api", "ops/ci"]), "shop/{web, api}, dns and ops/ci");
+        let many: Vec<String> = (1..=31).map(|number| format!("apps/redis-{number}")).collect();
+        assert_eq!(format_grouped_names(&many), "apps/{redis-1, redis-2} and 29 others");
+    }
+}

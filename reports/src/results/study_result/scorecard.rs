@@ -1,0 +1,83 @@
+//! The scorecard of `ekssim benchmark`, formatted for display.
+//!
+//! The stored table has one column for each architecture, and each cell has its own metric and target. Programs rely on
+//! that layout. The displayed table has an extra column with each row's metric and target.
+
+use crate::results::{Cell, Column, Row, StudyResult};
+use serde_json::json;
+use sim_study::{Unit, VerdictStatus};
+use std::borrow::Cow;
+
+impl StudyResult {
+    pub(crate) fn is_scorecard(&self) -> bool {
+        self.study == "benchmark"
+    }
+
+    /// Returns the result with the tables that the terminal, Markdown and HTML show.
+    #[doc(hidden)]
+    pub fn for_display(&self) -> Cow<'_, StudyResult> {
+        if self.study == "availability" {
+            let mut shown = self.clone();
+            let causes = shown.details.iter_mut().flat_map(|table| &mut table.rows).flat_map(|row| &mut row.cells);
+            for name in shown.rows.iter_mut().map(|row| &mut row.name).chain(causes.map(|cell| &mut cell.text)) {
+                *name = incident_name(name).to_owned();
+            }
+            return Cow::Owned(shown);
+        }
+        if !self.is_scorecard() {
+            return Cow::Borrowed(self);
+        }
+        let columns = std::iter::once(Column::new("target", "target")).chain(self.columns.iter().cloned()).collect();
+        let rows = self.rows.iter().map(|row| self.scorecard_row(row)).collect();
+        Cow::Owned(StudyResult { columns, rows, ..self.clone() })
+    }
+
+    fn scorecard_row(&self, row: &Row) -> Row {
+        let mut targets: Vec<String> = Vec::new();
+        for target in row.cells.iter().filter_map(describe_target) {
+            if !targets.contains(&target) {
+                targets.push(target);
+            }
+        }
+        // Show "n/a" if the scenario passed but its fault did not apply. Such a pass says nothing about the
+        // architecture.
+        let cells = self.columns.iter().zip(&row.cells).map(|(column, cell)| match cell.outcome {
+            Some(VerdictStatus::Met) if self.runs_without_fault(row, column) => {
+                Cell { why: cell.why.clone(), ..Cell::words("n/a") }
+            }
+            _ => cell.clone(),
+        });
+        Row {
+            name: if row.is_monthly_cost() { "monthly cost".to_owned() } else { row.name.clone() },
+            cells: std::iter::once(Cell::words(targets.join(", "))).chain(cells).collect(),
+            ..row.clone()
+        }
+    }
+
+    fn runs_without_fault(&self, row: &Row, column: &Column) -> bool {
+        let listed = self.named.get("not_exposed").and_then(|cells| cells.as_array());
+        listed.is_some_and(|cells| cells.contains(&json!({ "row": row.name, "column": column.name })))
+    }
+}
+
+/// Returns the name that users read for an incident, given the name that `result.json` stores.
+pub fn incident_name(stored: &str) -> &str {
+    match stored {
+        "zone-lost" => "zone-outage",
+        "node-lost" => "node-failure",
+        other => other,
+    }
+}
+
+impl Row {
+    /// Returns whether the row holds prices and no verdicts, like the last row of a scorecard.
+    pub(crate) fn is_monthly_cost(&self) -> bool {
+        let units = || self.cells.iter().filter_map(|cell| cell.unit);
+        units().next().is_some() && units().all(|unit| unit == Unit::Usd)
+    }
+}
+
+/// Returns a cell's metric and target, such as `success rate >= 99%`.
+fn describe_target(cell: &Cell) -> Option<String> {
+    Some(format!("{} {}", Column::of_measure(cell.measure.as_ref()?).heading, cell.wanted.as_ref()?))
+}
