@@ -15,25 +15,14 @@ mod audit;
 mod availability;
 mod benchmark;
 mod calibrate;
-mod cluster_incidents;
-mod combination;
 mod diff;
-mod fit;
-mod growth;
 mod headroom;
-mod margins;
-mod plan_study;
-mod pod_limit;
-mod runner;
-mod sensitivity;
+mod shared;
 mod size;
-mod source;
 mod sweep;
 
 pub use crate::compat::{advice, follow_up, incidents, remedies};
-pub use advice::{
-    Advice, Advisor, Assessment, Recommendation, Remedy, advice_of, follow_up_report, remedies_for, runs_of_advice,
-};
+pub use advice::{Advice, Advisor, advice_of, follow_up_report, runs_of_advice};
 pub use audit::{Audit, AuditReport};
 #[doc(hidden)]
 pub use audit::{AuditObserver, AuditPhase};
@@ -42,16 +31,14 @@ pub use benchmark::Benchmark;
 pub use calibrate::Calibration;
 #[doc(hidden)]
 pub use calibrate::drill::DrillComparison;
-pub use combination::Combination;
 pub use diff::{CostLimit, Diff, DiffScenarios, Limits};
-pub use fit::FitCheck;
-pub use growth::{Growth, GrowthError};
 pub use headroom::Headroom;
 pub use reports::StudyResult;
-pub(crate) use runner::Runner;
-pub use sensitivity::{AssumptionCheck, Baseline, Depth};
+pub(crate) use shared::Runner;
+pub use shared::fixes::{Assessment, Recommendation};
+pub use shared::remedies::{Remedy, remedies_for};
+pub use shared::{AssumptionCheck, Baseline, Combination, Depth, FitCheck, Growth, GrowthError, Source};
 pub use size::{Candidate, Size, Sizing, SizingError, SizingOptions};
-pub use source::Source;
 pub use sweep::Sweep;
 
 use crate::{PlannedRuns, RunOptions};

@@ -41,8 +41,10 @@ mod wording;
 
 pub use progress::{AuditObserver, AuditPhase};
 
-use super::cluster_incidents::{InstancesInUse, SCENARIO, draw_placements};
-use super::{Recommendation, Runner, Source, StudyDefinition, StudyResult};
+use super::shared::cluster_incidents::{InstancesInUse, SCENARIO, draw_placements};
+use super::shared::fixes::Recommendation;
+use super::shared::{Runner, Source};
+use super::{StudyDefinition, StudyResult};
 use crate::trial::Task;
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use progress::Progress;

@@ -11,8 +11,10 @@ mod services;
 
 pub use incidents::{INCIDENTS, Incident, incidents_with_objects};
 
-use super::plan_study::PlanStudy;
-use super::runner::Runner;
+use super::StudyDefinition;
+use super::shared::plan_study::PlanStudy;
+use super::shared::plan_study::impl_study_definition;
+use super::shared::runner::Runner;
 use crate::trial::{Task, Trial};
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use downtime::Unavailability;
@@ -40,6 +42,8 @@ pub struct Availability {
 /// The metric for the fraction of application requests that succeed.
 const REQUEST_AVAILABILITY: &str = "traffic.availability";
 const VARIANT_SEED_STREAM: StreamId = StreamId::new("year/form");
+
+impl_study_definition!(Availability: "incident variants");
 
 impl PlanStudy for Availability {
     fn plans(&self) -> Vec<&Plan> {

@@ -3,9 +3,11 @@
 
 mod answer;
 
-use super::advice::{TestedFix, remedies_for_misses};
-use super::runner::Runner;
-use super::{Remedy, Source, StudyDefinition};
+use super::StudyDefinition;
+use super::shared::Source;
+use super::shared::fixes::{TestedFix, remedies_for_misses};
+use super::shared::remedies::Remedy;
+use super::shared::runner::Runner;
 use crate::trial::{Task, Trial};
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use reports::chart::{Diagram, Grid, Tile};

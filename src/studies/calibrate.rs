@@ -11,8 +11,9 @@ pub(super) mod drill;
 mod output;
 mod parameter_scaling;
 
-use super::runner::Runner;
-use super::{Source, StudyDefinition};
+use super::StudyDefinition;
+use super::shared::Source;
+use super::shared::runner::Runner;
 use crate::trial::Task;
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use reports::{Cell, StudyResult};

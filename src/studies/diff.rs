@@ -53,10 +53,10 @@ mod table_lines;
 mod trade_offs;
 mod transitions;
 
-pub(super) use acceptance::REGRESSION_PREFIX;
 pub use limits::{CostLimit, Limits};
 
-use super::{Runner, Source, StudyDefinition, StudyResult};
+use super::shared::{Runner, Source};
+use super::{StudyDefinition, StudyResult};
 use crate::{PlannedRuns, RunOptions, Store};
 use derived_incidents::ClusterAtRest;
 use incident_comparison::IncidentResult;

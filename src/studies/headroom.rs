@@ -21,8 +21,9 @@ mod replay;
 mod services;
 mod tiers;
 
-use super::margins::Margin;
-use super::{Runner, Source, StudyDefinition, StudyResult};
+use super::shared::margins::Margin;
+use super::shared::{Runner, Source};
+use super::{StudyDefinition, StudyResult};
 use crate::{PlannedRuns, RunOptions};
 use data_plane::DataPlane;
 use limit::{Limit, Usage};

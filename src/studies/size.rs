@@ -43,8 +43,10 @@ mod usage_objectives;
 
 pub use sizing::{Sizing, SizingError, SizingOptions};
 
-use super::Combination;
-use super::plan_study::PlanStudy;
+use super::StudyDefinition;
+use super::shared::Combination;
+use super::shared::plan_study::PlanStudy;
+use super::shared::plan_study::impl_study_definition;
 use crate::{PlannedRuns, RunOptions};
 use config_edits::{ConfigEdits, ResizePlan};
 use reports::StudyResult;
@@ -78,6 +80,8 @@ pub struct Size {
     /// Notes on how the candidates were chosen. They are printed with the result.
     pub notes: Vec<String>,
 }
+
+impl_study_definition!(Size: "candidates");
 
 impl PlanStudy for Size {
     fn plans(&self) -> Vec<&Plan> {

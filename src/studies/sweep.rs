@@ -4,9 +4,11 @@
 mod charts;
 mod verdict_changes;
 
-use super::Combination;
-use super::plan_study::PlanStudy;
-use super::runner::Runner;
+use super::StudyDefinition;
+use super::shared::Combination;
+use super::shared::plan_study::PlanStudy;
+use super::shared::plan_study::impl_study_definition;
+use super::shared::runner::Runner;
 use crate::trial::{MultipleTestCorrection, Task};
 use crate::{PlannedRuns, RunOptions};
 use reports::internal::answer::NextStep;
@@ -48,6 +50,8 @@ struct Series<'p> {
 
 /// The number of metrics to show if the scenario has no objectives and the user has requested no metrics.
 const DEFAULT_METRIC_COUNT: usize = 3;
+
+impl_study_definition!(Sweep: "combinations");
 
 impl PlanStudy for Sweep {
     fn plans(&self) -> Vec<&Plan> {

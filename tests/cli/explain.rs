@@ -38,7 +38,7 @@ fn reference_has_an_entry_for_every_cause() {
 #[test]
 fn every_incident_of_audit_and_availability_has_an_entry() {
     let dir = TestDir::new();
-    let of_audit = names_after("=> (", &read_source("src/studies/cluster_incidents.rs"));
+    let of_audit = names_after("=> (", &read_source("src/studies/shared/cluster_incidents.rs"));
     assert!(of_audit.len() >= 19, "{of_audit:?}");
     for name in of_audit.iter().map(String::as_str).chain(ekssim::studies::INCIDENTS) {
         assert!(output_of(&dir, &format!("explain {name}")).contains("(an incident)"), "{name}");

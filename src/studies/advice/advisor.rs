@@ -1,25 +1,24 @@
 //! The library entry point of `ekssim advise`. It evaluates the unchanged cluster, searches for changes, and confirms
 //! the chosen changes on runs with a different seed.
 
-use super::acceptance::TestedFix;
-use super::goals::Goal;
-use super::modified_cluster::ModifiedCluster;
-use super::paired::{Comparison, Effect, MIN_PAIRS_FOR_INTERVAL};
-use super::remedies::{EditedObject, Proposal, Trait};
-use super::search::{Alternative, FullRunResults, MarginalEffect, ModelLoader, Search};
-use crate::studies::{Runner, StudyDefinition, StudyResult};
-use crate::trial::{Outcomes, Task};
+use crate::studies::shared::Runner;
+use crate::studies::shared::fixes::acceptance::TestedFix;
+use crate::studies::shared::fixes::goals::Goal;
+use crate::studies::shared::fixes::modified_cluster::ModifiedCluster;
+use crate::studies::shared::fixes::paired::{Comparison, Effect, MIN_PAIRS_FOR_INTERVAL};
+use crate::studies::shared::fixes::recommendation::recommendations;
+use crate::studies::shared::fixes::search::{Alternative, ModelLoader, Search};
+use crate::studies::shared::fixes::{Assessment, Recommendation};
+use crate::studies::{StudyDefinition, StudyResult};
+use crate::trial::Task;
 use crate::{PlannedRuns, RunOptions, StoppingRule};
-use reports::blast_radius::BlastRadius;
-use reports::diagnosis::{Cause, Diagnosis};
-use reports::internal::answer::{Action, Entry, Label};
+use reports::diagnosis::Diagnosis;
 use reports::internal::causes::RemedyId;
 use reports::{Question, VerdictStatus, judge_all};
 use sim_eks::Model;
-use sim_eks::record::DetailedRecord;
 use sim_kernel::internal::CompactSort;
 use sim_study::internal::worst_verdict;
-use sim_study::{Estimate, Findings, StudyError};
+use sim_study::{Estimate, StudyError};
 use std::sync::Arc;
 
 /// The maximum number of rounds. Each round searches for changes and then confirms them.
@@ -64,86 +63,9 @@ pub struct Advice {
     study_result: StudyResult,
 }
 
-/// The verdict on one version of the cluster, with its metrics and their diagnoses.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct Assessment {
-    /// The simulated model. If the faults were tested in every zone, they target the zone with the worst result.
-    pub model: Arc<Model>,
-    /// The random seed of the runs.
-    pub seed: u64,
-    /// The verdict on all objectives together.
-    pub verdict: Option<VerdictStatus>,
-    /// The metrics for a fault in the zone with the worst result.
-    pub findings: Findings,
-    /// The diagnosis of each objective's metric, for a fault in the zone with the worst result.
-    pub diagnoses: Vec<Diagnosis>,
-    /// The services that go down for a fault in any of the tested zones.
-    pub blast_radius: BlastRadius,
-    /// The detailed records of some runs, one for each simulated assignment of the control plane's instances to zones.
-    pub records: Vec<DetailedRecord>,
-    /// What happened to each service in each run.
-    pub(super) outcomes: Outcomes,
-    /// The diagnoses for a fault in each of the other zones, which had better results.
-    pub(super) other_zone_diagnoses: Vec<Diagnosis>,
-    /// The metrics for a fault in each tested zone.
-    pub(super) findings_by_zone: Vec<Findings>,
-    /// The indices of the objectives that the recommended changes cannot affect. These objectives were not evaluated
-    /// again, and their verdicts are copied from the unchanged cluster.
-    pub(super) carried_over_objectives: Vec<usize>,
-}
-
-/// One recommended change.
-#[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
-pub struct Recommendation {
-    /// The description, such as `add a NAT gateway in each zone`.
-    pub name: String,
-    /// The `--set` arguments that apply the change.
-    pub sets: Vec<String>,
-    /// The diagnosed cause that the change addresses.
-    pub cause: Cause,
-    /// The increase of the monthly cost, in US dollars.
-    pub usd_a_month: f64,
-    /// Whether the change also has a cost that is not simulated, such as a database standby.
-    pub has_other_costs: bool,
-    /// The drawback, as a sentence without a final period.
-    pub drawback: String,
-    /// The names of all objects that the change edits.
-    pub objects: Vec<String>,
-    /// The checks and preparations to complete before making the change. Each entry names all workloads that it applies
-    /// to.
-    pub check_first: Vec<String>,
-    /// Whether the change is needed to meet an objective. If false, the change only prevents service outages.
-    pub serves_objectives: bool,
-    remedy: RemedyId,
-    pub(in crate::studies) edited: Vec<EditedObject>,
-    /// The same as `name`, unless that lists very many objects.
-    short_name: String,
-}
-
-impl Recommendation {
-    /// Returns whether this kind of change can remove `cause`.
-    pub(in crate::studies) fn is_remedy_for(&self, cause: Cause) -> bool {
-        cause.info().remedies.contains(&self.remedy)
-    }
-
-    /// Returns the change as it is on a first screen.
-    pub(in crate::studies) fn to_action(&self) -> Action {
-        let cost = super::format_cost(self.usd_a_month, self.has_other_costs);
-        Action { text: self.short_name.clone(), cost, check: self.drawback.clone(), ..Action::default() }
-    }
-
-    /// Returns the entry for `action`, which is this change. Its account names every object.
-    pub(in crate::studies) fn entry(&self, action: Action) -> Entry {
-        let in_full = format!("{}, {}. {}", self.name, action.cost, action.check);
-        Entry::action(Label::Fix, action).in_full(in_full)
-    }
-}
-
 impl<'a> Advisor<'a> {
     /// Creates an advisor for `model`. `resolve` loads the same model with additional `--set` arguments, as
-    /// [`crate::studies::Source::model_variation`] does. `resolve` must return `None` if the arguments are invalid.
+    /// [`crate::studies::shared::Source::model_variation`] does. `resolve` must return `None` if the arguments are invalid.
     pub fn new(model: Model, resolve: &'a dyn Fn(&[String]) -> Option<Model>) -> Self {
         Advisor { model: Arc::new(model.without_variants()), load_variation: resolve }
     }
@@ -292,28 +214,6 @@ fn evaluate_changes(
     Ok(Assessment { carried_over_objectives: carried_over, ..after })
 }
 
-pub(super) fn recommendations(search: &Search<'_>) -> Vec<Recommendation> {
-    let changes = search.current_version.changes.iter();
-    changes.map(|change| recommendation(change, search.effects_by_kind.get(&change.remedy))).collect()
-}
-
-pub(super) fn recommendation(change: &Proposal, effect: Option<&MarginalEffect>) -> Recommendation {
-    Recommendation {
-        name: change.description(),
-        short_name: change.short_description(),
-        sets: change.sets(),
-        cause: change.cause,
-        usd_a_month: effect.map_or(0.0, |effect| effect.added_monthly_cost_usd),
-        has_other_costs: change.kind().has(Trait::UnsimulatedCost),
-        drawback: change.drawback(),
-        objects: change.object_names(),
-        check_first: change.cautions(|names| names.join(", ")),
-        serves_objectives: effect.is_none_or(|effect| effect.is_required_by_objective),
-        remedy: change.remedy,
-        edited: change.edited_objects(),
-    }
-}
-
 impl StudyDefinition for Advisor<'_> {
     /// Returns the runs of the unchanged cluster. The runs of the search are not known in advance, because they depend
     /// on the diagnosis of the unchanged cluster.
@@ -345,56 +245,5 @@ impl Advice {
     /// Returns the advice as a study result, which every output format can render.
     pub fn answer(&self) -> StudyResult {
         self.study_result.clone()
-    }
-}
-
-impl Assessment {
-    fn evaluate(model: &Arc<Model>, seed: u64, runner: &Runner<'_>) -> Result<Assessment, StudyError> {
-        Assessment::of_task(&Task { seed, ..Task::new(model, runner.options) }, runner)
-    }
-
-    /// Runs `original`, which is the cluster without the changes, with the seed and the objectives of this
-    /// assessment's own runs.
-    pub(super) fn repeat_without_changes(
-        &self,
-        original: &Arc<Model>,
-        runs: u32,
-        runner: &Runner<'_>,
-    ) -> Result<Assessment, StudyError> {
-        let mut model = Model::clone(original);
-        for index in self.carried_over_objectives.iter().rev() {
-            model.objectives.remove(*index);
-        }
-        let task = Task { seed: self.seed, ..Task::new(&Arc::new(model), runner.options) };
-        Assessment::of_task(&task.with_exact_runs(runs).without_case_details(), runner)
-    }
-
-    pub(super) fn of_task(task: &Task, runner: &Runner<'_>) -> Result<Assessment, StudyError> {
-        let trial = runner.run_task(task)?;
-        let zones = std::iter::once(&trial.findings).chain(trial.other_zones.iter().map(|zone| &zone.findings));
-        let mut findings_by_zone: Vec<Findings> = zones.cloned().collect();
-        // The estimates for each placement of the control plane are large, and comparisons do not use them.
-        findings_by_zone.iter_mut().flat_map(|zone| &mut zone.cases).for_each(|case| case.measures = Vec::new());
-        Ok(Assessment {
-            model: trial.model,
-            seed: task.seed,
-            findings_by_zone,
-            verdict: trial.verdict,
-            findings: trial.findings,
-            diagnoses: trial.diagnoses,
-            blast_radius: trial.blast_radius,
-            outcomes: trial.outcomes,
-            records: trial.records,
-            other_zone_diagnoses: trial.other_zones.into_iter().flat_map(|zone| zone.diagnoses).collect(),
-            carried_over_objectives: Vec::new(),
-        })
-    }
-
-    pub(super) fn evidence(&self) -> FullRunResults<'_> {
-        FullRunResults {
-            findings: &self.findings,
-            diagnoses: self.diagnoses.iter().chain(&self.other_zone_diagnoses).collect(),
-            services_down: self.outcomes.services_down(),
-        }
     }
 }

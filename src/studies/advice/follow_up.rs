@@ -4,14 +4,15 @@
 //! The budget for these runs is counted in simulated events instead of wall-clock time. The result is therefore the
 //! same on every machine.
 
-use super::acceptance::TestedFix;
-use super::advisor::{confirmation_seed, recommendations};
-use super::goals::Goal;
-use super::output::format_cost;
-use super::paired::{Comparison, Effect};
-use super::search::{FullRunResults, Search};
-use super::{Assessment, Recommendation, Remedy};
-use crate::studies::Runner;
+use super::advisor::confirmation_seed;
+use crate::studies::shared::Runner;
+use crate::studies::shared::fixes::acceptance::TestedFix;
+use crate::studies::shared::fixes::goals::Goal;
+use crate::studies::shared::fixes::paired::{Comparison, Effect};
+use crate::studies::shared::fixes::recommendation::recommendations;
+use crate::studies::shared::fixes::search::{FullRunResults, Search};
+use crate::studies::shared::fixes::{Assessment, Recommendation, format_cost};
+use crate::studies::shared::remedies::Remedy;
 use crate::trial::{MultipleTestCorrection, ReportedOutages, Task, Trial, run_to_verdict};
 use crate::{Report, RunOptions, RunResults, StoppingRule};
 use reports::internal::answer::{ShortAnswer, format_names};

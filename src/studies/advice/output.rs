@@ -1,9 +1,11 @@
 //! Formats the advice: the overall effect, each change with its cost and drawback, and the remaining problems.
 
-use super::goals::Goal;
-use super::paired::Effect;
-use super::remedies::{format_names, quorums_in_too_few_zones};
-use super::{Advice, Assessment, Recommendation};
+use super::Advice;
+use crate::studies::shared::fixes::format_cost;
+use crate::studies::shared::fixes::goals::Goal;
+use crate::studies::shared::fixes::paired::Effect;
+use crate::studies::shared::fixes::{Assessment, Recommendation};
+use crate::studies::shared::remedies::{format_names, quorums_in_too_few_zones};
 use crate::{PROGRAM, Report};
 use reports::diagnosis::{Cause, Diagnosis, Subject};
 use reports::internal::answer::{
@@ -11,8 +13,7 @@ use reports::internal::answer::{
 };
 use reports::internal::{chance_of_outage, difference_of, format_verdict_value, is_limit};
 use reports::{
-    Cell, Column, Difference, Fix, Judgement, Question, Row, RunWarning, StudyResult, VerdictStatus, judge_all,
-    set_flags,
+    Cell, Column, Difference, Judgement, Question, Row, RunWarning, StudyResult, VerdictStatus, judge_all, set_flags,
 };
 use scenarios::internal::{ReplicaSafety, keeps_data};
 use serde_json::{Value, json};
@@ -197,14 +198,6 @@ fn describe_effects(
         }
     }
     clauses
-}
-
-pub(in crate::studies) fn format_cost(usd_a_month: f64, has_other_costs: bool) -> String {
-    match has_other_costs {
-        true if usd_a_month.abs() < 0.5 => "at a cost that is not simulated".to_owned(),
-        true => format!("{}, plus a cost that is not simulated", Fix::price(usd_a_month)),
-        false => Fix::price(usd_a_month),
-    }
 }
 
 fn no_change_summary(advice: &Advice) -> String {

@@ -1,7 +1,7 @@
 //! Ranks remedies that the caller has already simulated, each as a variant of the same scenario.
 
-use super::Remedy;
-use super::goals::{Goal, MIN_IMPROVEMENT};
+use crate::studies::shared::fixes::goals::{Goal, MIN_IMPROVEMENT};
+use crate::studies::shared::remedies::Remedy;
 use crate::{Report, StoppingRule};
 use reports::internal::answer::{Answer, Label};
 use reports::{Fix, StudyResult, set_flags};

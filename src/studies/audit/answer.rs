@@ -5,8 +5,7 @@ use super::fixes::Fixes;
 use super::survey::Survey;
 use super::weaknesses::Weakness;
 use super::wording::{self, Obstacle};
-use crate::studies::Recommendation;
-use crate::studies::advice::format_cost;
+use crate::studies::shared::fixes::{Recommendation, format_cost};
 use reports::internal::answer::{
     Action, Answer, Entry, Label, Problem, Topic, Weight, capitalized, capitalized_unless_a_name, format_chance,
     format_grouped_names,

@@ -8,7 +8,7 @@ use super::harm::{Impact, source_of};
 use super::root_cause::{RootCause, WeaknessId};
 use super::schedule::PlannedRun;
 use super::survey::{Cluster, Survey};
-use crate::studies::cluster_incidents::{Scope, rollout_of, running_workloads};
+use crate::studies::shared::cluster_incidents::{Scope, rollout_of, running_workloads};
 use crate::trial::RunOutcomes;
 use reports::diagnosis::{Diagnosis, Part, Stage};
 use reports::internal::audit::Harm;

@@ -4,7 +4,7 @@
 
 use super::findings::Finding;
 use super::weaknesses::Weakness;
-use crate::studies::advice::EditedObject;
+use crate::studies::shared::remedies::EditedObject;
 use reports::diagnosis::{Cause, Subject};
 use reports::internal::causes::{Role, Trait};
 use sim_eks::Model;

@@ -11,7 +11,7 @@ use super::naming::usual_cause;
 use super::root_cause::{WeaknessId, service_object};
 use super::schedule::PlannedRun;
 use super::survey::{Cluster, Survey};
-use crate::studies::cluster_incidents::{Event, Kind, Scope, node_failure_of};
+use crate::studies::shared::cluster_incidents::{Event, Kind, Scope, node_failure_of};
 use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::Harm;
 use reports::internal::causes::Role;

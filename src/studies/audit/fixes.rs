@@ -2,18 +2,17 @@
 //!
 //! The search is the same as in `ekssim advise`. It handles one incident at a time, and keeps the changes found so far.
 
-use super::dropped_requests;
 use super::editable::{EditableWorkloads, is_exempt};
 use super::findings::Finding;
 use super::fix_effect::SMALLER_HARM_FRACTION;
-use super::margins;
 use super::progress::AuditPhase;
 use super::schedule::PlannedRun;
 use super::survey::{Cluster, Simulator, Survey};
 use super::weaknesses::{self, Weakness, expected_harm_s};
-use crate::studies::Recommendation;
-use crate::studies::advice::{AccumulatedChanges, EditedObject, TestedFix};
-use crate::studies::cluster_incidents::{Kind, SCENARIO, Scope, ZONE_OUTAGE};
+use super::{dropped_requests, margins};
+use crate::studies::shared::cluster_incidents::{Kind, SCENARIO, Scope, ZONE_OUTAGE};
+use crate::studies::shared::fixes::{AccumulatedChanges, Recommendation, TestedFix};
+use crate::studies::shared::remedies::EditedObject;
 use reports::Question;
 use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::FixEffect;

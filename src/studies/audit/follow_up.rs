@@ -5,7 +5,7 @@ use super::findings::{Finding, Sample};
 use super::harm::OutageWithinLimit;
 use super::schedule::{FIRST_PLACEMENTS, PlannedRun};
 use super::survey::{Simulator, Survey};
-use crate::studies::cluster_incidents::{Scope, node_failure_of};
+use crate::studies::shared::cluster_incidents::{Scope, node_failure_of};
 use sim_eks::plan::ZoneId;
 use sim_kernel::internal::{SortedMap, SortedSet};
 

@@ -2,7 +2,7 @@
 
 use super::dropped_requests;
 use super::root_cause::{RootCause, WeaknessId, service_object};
-use crate::studies::cluster_incidents::FAILED_REQUESTS;
+use crate::studies::shared::cluster_incidents::FAILED_REQUESTS;
 use crate::trial::{RunOutcomes, ServiceOutcome, outages_by_root};
 use reports::diagnosis::{Cause, Diagnosis, OutageDiagnosis, Part, Subject, diagnose_outages};
 use reports::internal::audit::Harm;

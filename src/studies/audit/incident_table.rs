@@ -3,7 +3,7 @@
 use super::findings::Finding;
 use super::survey::Survey;
 use super::wording;
-use crate::studies::cluster_incidents::Event;
+use crate::studies::shared::cluster_incidents::Event;
 use reports::internal::answer::{Table, TableRow, Weight, capitalized};
 use reports::{VerdictStatus, show_value};
 use sim_eks::quantity::counted;

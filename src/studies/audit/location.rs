@@ -2,8 +2,8 @@
 
 use super::root_cause::RootCause;
 use super::survey::Cluster;
-use crate::studies::Source;
-use crate::studies::cluster_incidents::{SCENARIO, autoscaler_workloads};
+use crate::studies::shared::Source;
+use crate::studies::shared::cluster_incidents::{SCENARIO, autoscaler_workloads};
 use reports::diagnosis::{Cause, Subject};
 use scenarios::internal::{place_of_nat_gateways, place_of_workload, place_with_directory};
 use scenarios::{Request, place_of_pool_key};

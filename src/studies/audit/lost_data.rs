@@ -7,7 +7,7 @@ use super::harm::{Impact, source_of};
 use super::root_cause::RootCause;
 use super::schedule::PlannedRun;
 use super::survey::{Cluster, Survey};
-use crate::studies::cluster_incidents::{Scope, rollout_of, running_workloads};
+use crate::studies::shared::cluster_incidents::{Scope, rollout_of, running_workloads};
 use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::Harm;
 use sim_eks::spec::Spec;

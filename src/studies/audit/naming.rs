@@ -8,7 +8,7 @@ use super::harm::{Impact, source_of};
 use super::root_cause::{RootCause, WeaknessId};
 use super::schedule::Case;
 use super::survey::Cluster;
-use crate::studies::cluster_incidents::{Event, Scope};
+use crate::studies::shared::cluster_incidents::{Event, Scope};
 use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::Harm;
 use reports::internal::causes::{Role, Trait};

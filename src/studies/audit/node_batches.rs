@@ -7,7 +7,7 @@
 use super::harm::Outcome;
 use super::schedule::PlannedRun;
 use super::survey::Cluster;
-use crate::studies::cluster_incidents::Scope;
+use crate::studies::shared::cluster_incidents::Scope;
 
 /// The number of cluster nodes required for each node that a run stops. With 20, a batch stops at most 5 % of the
 /// nodes.

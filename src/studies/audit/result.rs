@@ -1,17 +1,16 @@
 //! Builds the result of an audit: its verdict, answer, tables and data.
 
-use super::Audit;
 use super::findings::Finding;
 use super::fixes::Fixes;
 use super::location::locate;
 use super::survey::{Cluster, Survey};
 use super::weaknesses::Weakness;
 use super::wording::{self, count_weaknesses, list};
-use super::{answer, incident_table, table};
+use super::{Audit, answer, incident_table, table};
 use crate::RunOptions;
 use crate::replays::record_for_audit;
-use crate::studies::diff::REGRESSION_PREFIX;
-use crate::studies::margins::{not_judged, thinnest_passing};
+use crate::studies::shared::REGRESSION_PREFIX;
+use crate::studies::shared::margins::{not_judged, thinnest_passing};
 use reports::diagnosis::{Cause, Subject};
 use reports::internal::answer::{Answer, Entry, Label, NextStep, Topic, Weight};
 use reports::internal::audit::{

@@ -8,7 +8,7 @@
 //! of an empty NodePool, gets no runs.
 
 use super::survey::Cluster;
-use crate::studies::cluster_incidents::{
+use crate::studies::shared::cluster_incidents::{
     Event, Incident, InstancesInUse, Kind, Placement, Scope, groups_with_nodes, node_failure_in, node_failure_of,
     rollout_of, running_workloads,
 };

@@ -8,12 +8,12 @@ use super::root_cause::WeaknessId;
 use super::schedule::{Case, FIRST_PLACEMENTS, PlannedRun, SCREENED_PLACEMENTS, Schedule};
 use super::{dropped_requests, follow_up, lost_data, margins, naming, node_batches};
 use crate::run_source::with_metric_collection;
-use crate::studies::cluster_incidents::{
+use crate::studies::shared::cluster_incidents::{
     Event, InstancesInUse, Kind, Placement, SCENARIO, Scope, ZONE_OUTAGE, draw_placements, groups_with_nodes,
     incidents_of, rollout_of, running_workloads,
 };
-use crate::studies::margins::Margin;
-use crate::studies::{Runner, Source};
+use crate::studies::shared::margins::Margin;
+use crate::studies::shared::{Runner, Source};
 use crate::trial::{Task, default_test_count};
 use reports::diagnosis::Subject;
 use reports::internal::audit::Harm;

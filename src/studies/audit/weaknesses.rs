@@ -2,7 +2,7 @@
 
 use super::findings::Finding;
 use super::root_cause::WeaknessId;
-use crate::studies::cluster_incidents::Kind;
+use crate::studies::shared::cluster_incidents::Kind;
 use reports::diagnosis::Cause;
 use reports::internal::causes::Trait;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};

@@ -1,7 +1,7 @@
 //! The incidents that can affect a cluster in a year, with their rates and durations.
 
 use super::minutes_after_warm_up;
-use crate::studies::Source;
+use crate::studies::shared::Source;
 use scenarios::{InputErrors, applications};
 use sim_eks::Plan;
 use sim_eks::objects::Objects;

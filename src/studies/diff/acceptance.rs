@@ -8,11 +8,10 @@ use super::classification::MetricFinding;
 use super::incident_comparison::IncidentResult;
 use super::incidents::Incident;
 use super::table_lines::TableLine;
+use crate::studies::shared::REGRESSION_PREFIX;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_kernel::internal::SortedSet;
 
-/// The start of every regression's name.
-pub(in crate::studies) const REGRESSION_PREFIX: &str = "regression:";
 /// The maximum number of names that a note lists.
 const LISTED_NAMES_MAX: usize = 5;
 

@@ -7,7 +7,7 @@
 //! Node failures target only edited workloads, because the suite fails a random node.
 
 use super::incidents::{Incident, IncidentKind, IncidentLoader};
-use crate::studies::cluster_incidents::{
+use crate::studies::shared::cluster_incidents::{
     self, Event, Kind, SCENARIO, Scope, incidents_of, node_failure_of, rollout_of, running_workloads,
 };
 use sim_eks::Model;

@@ -1,9 +1,7 @@
 //! Simulates one incident before and after the change. Replications are added until the comparison is conclusive or
 //! their limit is reached.
 
-use super::Diff;
 use super::classification::MetricFinding;
-use super::cost;
 use super::impairment::Impairment;
 use super::incidents::{Incident, IncidentKind};
 use super::metric::{Aggregation, Metric, ValueSource};
@@ -14,7 +12,8 @@ use super::statistics::{FALSE_POSITIVE_RATE, FalsePositiveRates};
 use super::table_lines::{ComparedMetric, TableLine, mean_cell};
 use super::trade_offs::GainsAndLosses;
 use super::transitions::{excuse_disruption_within_limits, show_exceeded_limit};
-use crate::studies::Runner;
+use super::{Diff, cost};
+use crate::studies::shared::Runner;
 use crate::{RunOptions, StoppingRule};
 use reports::{Cell, RunWarning};
 use scenarios::Transition;

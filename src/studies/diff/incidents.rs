@@ -5,8 +5,8 @@
 use super::DiffScenarios;
 use super::derived_incidents::ClusterAtRest;
 use super::pinned_scenario::{PinnedScenario, fingerprint, with_imported_files};
-use crate::studies::Source;
-use crate::studies::cluster_incidents::SCENARIO as AUDIT_SCENARIO;
+use crate::studies::shared::Source;
+use crate::studies::shared::cluster_incidents::SCENARIO as AUDIT_SCENARIO;
 use scenarios::{Comparison, Imported, InputErrors, Suite, Transition, TransitionVariant};
 use sim_eks::Model;
 use sim_eks::plan::NodeGroup;

@@ -2,7 +2,7 @@
 //! models behave the same.
 
 use super::incidents::IncidentKind;
-use crate::studies::Source;
+use crate::studies::shared::Source;
 use scenarios::{Extras, Imported, InputErrors};
 use sim_eks::Model;
 use sim_eks::internal::NoteTopic;

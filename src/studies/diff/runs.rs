@@ -5,7 +5,7 @@ use super::metric::{Aggregation, Metric, ValueSource};
 use super::statistics::PairedLosses;
 use crate::RunOptions;
 use crate::run_source::models_per_fault_zone;
-use crate::studies::Runner;
+use crate::studies::shared::Runner;
 use crate::trial::{Outcomes, ServiceOutcome, Task, Trial};
 use reports::diagnosis::{Diagnosis, RankedCause};
 use scenarios::Suite;

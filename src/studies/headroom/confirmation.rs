@@ -6,7 +6,7 @@
 use super::Headroom;
 use super::limit::{Basis, Kind, Limit, Usage};
 use crate::RunOptions;
-use crate::studies::Runner;
+use crate::studies::shared::Runner;
 use crate::trial::{Task, Trial};
 use sim_eks::Collection;
 use sim_study::StudyError;

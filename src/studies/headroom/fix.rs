@@ -4,7 +4,7 @@ use super::Headroom;
 use super::limit::{Kind, Limit};
 use super::output::tier_name;
 use super::tiers::TierReach;
-use crate::studies::size::config_edits::{node_group_setting, quote_path_segment};
+use crate::studies::shared::settings::{node_group_setting, quote_path_segment};
 use sim_eks::spec::Spec;
 
 /// The share by which a new limit exceeds the estimated need, because pods never pack perfectly. The value is an

@@ -4,7 +4,7 @@
 //! kept as one entry with a count. A NodePool gets the cheapest instance type for the sum of its pods. Topology spread
 //! and affinity to other workloads are left to the simulation.
 
-use crate::studies::pod_limit::usable_pod_slots;
+use crate::studies::shared::pod_limit::usable_pod_slots;
 use scenarios::internal::serves_daemon_set;
 use sim_eks::plan::Offering;
 use sim_eks::spec::Spec;

@@ -2,9 +2,9 @@
 
 use super::Headroom;
 use super::limit::{Kind, Usage};
-use crate::studies::Runner;
-use crate::studies::cluster_incidents::SCENARIO;
-use crate::studies::margins::{Crash, Evidence, Margin, Resource, load_margins, service_of, weakness_name};
+use crate::studies::shared::Runner;
+use crate::studies::shared::cluster_incidents::SCENARIO;
+use crate::studies::shared::margins::{Crash, Evidence, Margin, Resource, load_margins, service_of, weakness_name};
 use crate::trial::Task;
 use reports::diagnosis::Cause;
 use reports::{Cell, Row, show_value};

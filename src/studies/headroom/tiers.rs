@@ -4,7 +4,7 @@ use super::limit::{Kind, Limit};
 use super::replay::{self, Replay};
 use super::{Headroom, control_plane};
 use crate::RunOptions;
-use crate::studies::Runner;
+use crate::studies::shared::Runner;
 use crate::trial::Task;
 use sim_eks::internal::{ClusterSize, control_plane_parameters};
 use sim_eks::quantity::Tier;

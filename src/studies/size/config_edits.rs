@@ -2,7 +2,8 @@
 //! files.
 
 use super::groups::{format_instance_types, is_autoscaled};
-use crate::studies::Source;
+use crate::studies::shared::Source;
+use crate::studies::shared::settings::node_group_setting;
 use scenarios::SourceValue;
 use sim_eks::Model;
 use sim_eks::plan::NodeGroup;
@@ -155,14 +156,4 @@ fn terraform_attribute<'k>(group: &NodeGroup, key: &'k str) -> &'k str {
         ("instance_type", true) => "instance_types",
         _ => key,
     }
-}
-
-/// Returns the `--set` argument for a key of a node group.
-pub(crate) fn node_group_setting(group: &NodeGroup, key: &str, value: &str) -> String {
-    format!("cluster.node_groups.{}.{key}={value}", quote_path_segment(&group.name))
-}
-
-/// Quotes a name for a `--set` path if necessary.
-pub(crate) fn quote_path_segment(name: &str) -> String {
-    if name.contains(['.', '[', '"']) { format!("{name:?}") } else { name.to_owned() }
 }

@@ -3,8 +3,7 @@
 //! Most objectives apply to the mean over all runs. A real cluster has only one outage, so a size that meets a target
 //! on average and misses it in every fourth run is not good enough.
 
-use super::rejection_reason::Rejection;
-use super::rejection_reason::RejectionReason;
+use super::rejection_reason::{Rejection, RejectionReason};
 use super::run_analysis::{MissedObjective, results_by_zone};
 use crate::trial::{FailureLimit, Task, Trial, is_external_client_metric, replications_that_miss};
 use reports::Column;

@@ -2,7 +2,7 @@
 //!
 //! Source: awsdocs/amazon-eks-user-guide, latest/ug/nodes/fargate.adoc, "AWS Fargate considerations".
 
-use super::config_edits::node_group_setting;
+use crate::studies::shared::settings::node_group_setting;
 use sim_eks::Model;
 use sim_eks::internal::fargate_size;
 use sim_eks::internal::{ListStyle, short_list};

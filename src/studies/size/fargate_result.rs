@@ -4,8 +4,7 @@
 use super::failing_runs::FailingRuns;
 use super::output::format_usd;
 use super::pricing::monthly_cost;
-use super::rejection_reason::Rejection;
-use super::rejection_reason::RejectionReason;
+use super::rejection_reason::{Rejection, RejectionReason};
 use super::run_analysis;
 use super::search::SizeCandidate;
 use super::size_sequence::has_zone_failure;

@@ -1,7 +1,8 @@
 //! Limits the pod capacity of nodes that have fewer pod IP addresses than their `maxPods` setting.
 
-use super::config_edits::{ConfigEdits, quote_path_segment};
-use crate::studies::pod_limit::{LowerPodLimit, usable_pod_slots};
+use super::config_edits::ConfigEdits;
+use crate::studies::shared::pod_limit::{LowerPodLimit, usable_pod_slots};
+use crate::studies::shared::settings::quote_path_segment;
 use sim_eks::record::NodeGroupUse;
 use sim_eks::{Capacity, Model};
 

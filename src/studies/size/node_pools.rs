@@ -2,10 +2,11 @@
 //! higher limits and a capacity buffer.
 
 use super::capacity_check::{CapacityCheck, node_pool_limit};
-use super::config_edits::{ConfigEdits, quote_path_segment};
+use super::config_edits::ConfigEdits;
 use super::rejection_reason::{Resource, format_name_list};
 use super::size_sequence::peak_replicas;
-use crate::studies::Source;
+use crate::studies::shared::Source;
+use crate::studies::shared::settings::quote_path_segment;
 use scenarios::{Request, place_of_pool_key};
 use sim_eks::spec::Spec;
 

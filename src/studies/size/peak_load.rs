@@ -2,7 +2,7 @@
 //! describes it in the study's result.
 
 use super::rejection_reason::{Resource, format_name_list};
-use crate::studies::Growth;
+use crate::studies::shared::Growth;
 use reports::internal::answer::Label;
 use reports::{StudyResult, significant};
 use scenarios::measured::{PodUsage, peak_usage_per_pod};

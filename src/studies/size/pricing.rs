@@ -2,7 +2,8 @@
 //! the fault.
 
 use super::run_analysis;
-use crate::studies::{Runner, is_burstable};
+use crate::studies::is_burstable;
+use crate::studies::shared::Runner;
 use crate::trial::{Task, Trial};
 use sim_eks::Model;
 use sim_eks::record::UnschedulablePods;

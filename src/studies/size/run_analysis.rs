@@ -2,8 +2,7 @@
 //! could meet the missed objectives.
 
 use super::capacity_check::CapacityCheck;
-use super::rejection_reason::Rejection;
-use super::rejection_reason::{RejectionReason, format_name_list};
+use super::rejection_reason::{Rejection, RejectionReason, format_name_list};
 use super::running_nodes::RunningNodes;
 use super::search::SizeCandidate;
 use super::size_sequence::{has_zone_failure, peak_replicas};

@@ -1,8 +1,7 @@
 //! Builds the candidate cluster configurations that `ekssim size` tests, based on the user's input files.
 
 use super::capacity_check::CapacityCheck;
-use super::config_edits::{ConfigEdits, GroupSize, NodeGroupDefinitions, ResizePlan, node_group_setting};
-use super::fargate;
+use super::config_edits::{ConfigEdits, GroupSize, NodeGroupDefinitions, ResizePlan};
 use super::groups::{self, EquallySizedGroups, format_instance_types, is_autoscaled};
 use super::ip_addresses::changes_to_lower_pod_limits;
 use super::missing_requests::MissingRequests;
@@ -13,10 +12,10 @@ use super::request_range::{ASSUMED_REQUESTS, AssumedRequests};
 use super::run_analysis::results_by_zone;
 use super::search::{FargateOption, SearchResult, SizeCandidate, SizeSearch};
 use super::size_sequence::{NodeCounts, SizeConstraints, SizeSequence, has_zone_failure};
-use super::usage_objectives;
-use crate::studies::{
-    AssumptionCheck, Baseline, Depth, FitCheck, Growth, GrowthError, Source, StudyDefinition, StudyResult,
-};
+use super::{fargate, usage_objectives};
+use crate::studies::shared::settings::node_group_setting;
+use crate::studies::shared::{AssumptionCheck, Baseline, Depth, FitCheck, Growth, GrowthError, Source};
+use crate::studies::{StudyDefinition, StudyResult};
 use crate::{PlannedRuns, RunOptions};
 use scenarios::InputErrors;
 use scenarios::measured::{self, AT_PEAK};

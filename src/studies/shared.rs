@@ -1,0 +1,26 @@
+//! What the studies share: their input, incidents, margins, growth, remedies and the search for fixes. Nothing here knows
+//! a study, and no study knows another.
+
+pub(crate) mod cluster_incidents;
+pub(crate) mod combination;
+mod fit;
+pub(crate) mod fixes;
+pub(crate) mod growth;
+pub(crate) mod margins;
+pub(crate) mod plan_study;
+pub(crate) mod pod_limit;
+pub(crate) mod remedies;
+pub(crate) mod runner;
+mod sensitivity;
+pub(crate) mod settings;
+pub(crate) mod source;
+
+pub use combination::Combination;
+pub use fit::FitCheck;
+pub use growth::{Growth, GrowthError};
+pub(crate) use runner::Runner;
+pub use sensitivity::{AssumptionCheck, Baseline, Depth};
+pub use source::Source;
+
+/// The start of every regression's name.
+pub(crate) const REGRESSION_PREFIX: &str = "regression:";

@@ -1,0 +1,119 @@
+//! Simulates a version of the cluster, which is the original cluster plus some proposed changes. The runs are repeated
+//! with the scenario's faults in each zone in turn. All versions use the same random numbers, so their results are
+//! comparable.
+
+use super::goals::Goal;
+use super::paired::worst_per_placement;
+use crate::studies::shared::Runner;
+use crate::studies::shared::remedies::{PeakDemand, Proposal};
+use crate::trial::{Task, Trial};
+use reports::diagnosis::Diagnosis;
+use sim_eks::Model;
+use sim_eks::record::DEADLOCKED_ROLLOUTS;
+use sim_kernel::internal::SortedSet;
+use sim_study::{Findings, StudyError};
+use std::cell::OnceCell;
+use std::sync::Arc;
+
+/// The names of the metrics that measure how long a rollout, a node group update or a control plane update takes.
+const UPDATE_DURATION_METRICS: [&str; 3] = ["deployments.rollout", "node_groups.update", "control_plane.update"];
+
+/// The cluster with a set of changes applied.
+#[derive(Clone)]
+pub(crate) struct ModifiedCluster {
+    pub changes: Vec<Proposal>,
+    pub model: Arc<Model>,
+}
+
+/// The results of a few simulation runs of one [`ModifiedCluster`].
+pub(crate) struct ClusterRunResults {
+    pub model: Arc<Model>,
+    /// The metric estimates, one entry for each zone in which the faults were placed.
+    findings_by_zone: Vec<Findings>,
+    /// The diagnoses from all runs, whichever zone the faults were placed in.
+    pub diagnoses: Vec<Diagnosis>,
+    /// The services that went down in any run.
+    pub services_down: SortedSet<String>,
+    /// The mean number of services that go down per run. A mean is computed for each zone in which the faults were
+    /// placed, and these means are added up.
+    pub outages_per_run: f64,
+    /// The services that exceeded their limit in any run.
+    over_limit: SortedSet<String>,
+    demand: OnceCell<PeakDemand>,
+}
+
+impl ModifiedCluster {
+    /// Returns the `--set` arguments of all changes.
+    pub fn sets(&self) -> Vec<String> {
+        set_arguments_of(&self.changes)
+    }
+}
+
+pub(crate) fn set_arguments_of(changes: &[Proposal]) -> Vec<String> {
+    changes.iter().flat_map(Proposal::sets).collect()
+}
+
+impl ClusterRunResults {
+    /// Runs all tasks in parallel, and returns the results of each. A model whose faults can be placed in several
+    /// zones gets its task's runs for each of those zones.
+    pub fn run_all(tasks: &[Task], runner: &Runner<'_>) -> Result<Vec<ClusterRunResults>, StudyError> {
+        let trials = runner.run_tasks_in_each_zone(tasks)?;
+        Ok(tasks.iter().zip(trials).map(|(task, zones)| ClusterRunResults::new(task, zones)).collect())
+    }
+
+    fn new(task: &Task, zones: Vec<Trial>) -> ClusterRunResults {
+        let mut results = ClusterRunResults {
+            model: Arc::clone(&task.plan),
+            findings_by_zone: Vec::new(),
+            diagnoses: Vec::new(),
+            services_down: SortedSet::new(),
+            outages_per_run: 0.0,
+            over_limit: SortedSet::new(),
+            demand: OnceCell::new(),
+        };
+        for Trial { findings, diagnoses, outcomes, .. } in zones {
+            results.findings_by_zone.push(findings);
+            results.diagnoses.extend(diagnoses);
+            let outages = outcomes.significant_outages();
+            let runs_down: u32 = outages.iter().map(|outage| outage.runs_down).sum();
+            results.outages_per_run += f64::from(runs_down) / f64::from(task.max_runs());
+            results.services_down.extend(outages.into_iter().map(|outage| outage.name));
+            results.over_limit.extend(outcomes.over_limit().map(|it| it.name.clone()));
+        }
+        results
+    }
+
+    pub fn demand(&self) -> &PeakDemand {
+        self.demand.get_or_init(|| PeakDemand::estimate(&self.model))
+    }
+
+    /// Returns how far the runs are from meeting `goal` (see [`Goal::gap_to_objective`]). The result is the mean over
+    /// the zones in which the faults were placed, unless the objective is judged by the worst zone of each placement.
+    pub fn gap_to_goal(&self, goal: &Goal, margin: f64) -> f64 {
+        if let Some(worst) = worst_per_placement(&self.model, &goal.objective, &self.findings_by_zone) {
+            return goal.gap_to_objective(&self.model, &worst, margin);
+        }
+        let gaps = self.findings_by_zone.iter().map(|findings| goal.gap_to_objective(&self.model, findings, margin));
+        gaps.sum::<f64>() / self.findings_by_zone.len() as f64
+    }
+
+    /// Returns whether a service that exceeds its limit in `other` never does so in these runs, while no service
+    /// newly exceeds its limit. Services without a fix therefore cannot hide the progress of another service.
+    pub fn brings_service_within_limit(&self, other: &ClusterRunResults) -> bool {
+        self.over_limit.len() < other.over_limit.len() && self.over_limit.is_subset(&other.over_limit)
+    }
+
+    /// Returns whether a rollout or an update fails or does not finish within a run.
+    pub fn has_stalled_update(&self) -> bool {
+        let mut estimates = self.findings_by_zone.iter().flat_map(|findings| &findings.total);
+        estimates.any(|estimate| match estimate.name.as_str() {
+            DEADLOCKED_ROLLOUTS => estimate.mean.is_some_and(|count| count > 0.0),
+            metric => estimate.unfinished > 0 && UPDATE_DURATION_METRICS.contains(&metric),
+        })
+    }
+
+    /// Returns the monthly cost in US dollars.
+    pub fn monthly_cost_usd(&self) -> f64 {
+        self.findings_by_zone.iter().filter_map(reports::month).sum::<f64>() / self.findings_by_zone.len() as f64
+    }
+}

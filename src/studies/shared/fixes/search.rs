@@ -1,0 +1,436 @@
+//! A greedy search for changes that make the cluster meet its objectives. It applies the best change for the main
+//! diagnosed cause, diagnoses the result, and repeats. Finally it drops the changes that are unnecessary.
+//!
+//! All versions of the cluster use the same random numbers and only a few replications. The caller must therefore
+//! confirm the result with the full number of replications.
+
+mod change_impact;
+mod combinations;
+mod pruning;
+mod questions;
+
+pub(crate) use pruning::MarginalEffect;
+pub(crate) use questions::to_questions;
+
+use super::goals::Goal;
+use super::hypotheses::{Hypotheses, Hypothesis, ProposalBatch, Urgency};
+use super::modified_cluster::{ClusterRunResults, ModifiedCluster, set_arguments_of};
+use crate::studies::shared::Runner;
+use crate::studies::shared::remedies::{EditedObject, Effort, PeakDemand, Proposal, Trait};
+use crate::trial::Task;
+pub(crate) use change_impact::Alternative;
+use change_impact::ChangeImpact;
+use reports::diagnosis::{Cause, Diagnosis};
+use reports::internal::causes::{self, RemedyId};
+use scenarios::internal::ReplicaSafety;
+use sim_eks::spec::ServiceGraph;
+use sim_eks::{Collection, Model};
+use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_study::{Findings, StudyError};
+use std::cell::OnceCell;
+use std::rc::Rc;
+use std::sync::Arc;
+
+/// The number of runs for the first test of a single change. The runs are divided among the zones in which the faults
+/// are placed.
+const SCREENING_RUNS: u32 = 2;
+/// The number of runs for testing the accepted changes in combination, and for finding the unnecessary ones among them.
+/// The runs are divided among the zones in which the faults are placed.
+const COMBINED_TEST_RUNS: u32 = 6;
+/// The maximum number of changes that one greedy pass applies.
+const APPLIED_CHANGES_MAX: usize = 16;
+/// The maximum number of changes that the whole search tests.
+const TESTED_CHANGES_MAX: usize = 60;
+/// The maximum number of side effects of one change for which the search tests further remedies. For example, a larger
+/// CPU request can have the side effect of making pods unschedulable.
+const FOLLOW_UP_CAUSES_MAX: usize = 2;
+
+/// Loads the model with additional `--set` arguments, or returns `None` if they are invalid.
+pub(crate) type ModelLoader<'a> = &'a dyn Fn(&[String]) -> Option<Model>;
+
+/// The starting point of a search: the results of running the current version of the cluster with all replications.
+pub(crate) struct FullRunResults<'e> {
+    pub findings: &'e Findings,
+    pub diagnoses: Vec<&'e Diagnosis>,
+    /// The services that went down.
+    pub services_down: Vec<String>,
+}
+
+pub(crate) struct Search<'a> {
+    original_model: Arc<Model>,
+    /// The metrics that the caller's runs of the original model have collected, if these are more than a search needs.
+    /// Asking for the same metrics lets the search reuse those runs from the store.
+    pub original_collection: Option<Collection>,
+    load_model: ModelLoader<'a>,
+    runner: &'a Runner<'a>,
+    pub goals: Vec<Goal>,
+    /// Whether an outage gets a fix even if it misses no objective.
+    pub fixes_all_outages: bool,
+    /// Returns true if the named object must not be changed to address the given cause. An empty name stands for the
+    /// cluster-wide settings.
+    pub is_exempt: &'a dyn Fn(Cause, &EditedObject) -> bool,
+    /// Whether the search tests the changes that only the owner can tell are safe, instead of the safe ones.
+    pub asks_questions: bool,
+    /// The service graph of the original model, once it is needed.
+    original_graph: OnceCell<ServiceGraph>,
+    /// The cluster with all changes that the search has accepted so far.
+    pub current_version: ModifiedCluster,
+    seed: u64,
+    /// The number of runs of a version of the cluster for each zone in which the faults are placed.
+    runs_per_zone: u32,
+    /// The number of runs that are left for testing changes. The final step, which drops unnecessary changes, may
+    /// exceed this budget by a few runs.
+    runs_left: u32,
+    cached_results: SortedMap<(Vec<String>, u32), Rc<ClusterRunResults>>,
+    /// The `--set` arguments of each change that did not help.
+    rejected_changes: SortedSet<Vec<String>>,
+    /// The name of the last tested change of each kind of remedy, keyed by the kind's remedy.
+    pub last_tested_by_kind: SortedMap<RemedyId, String>,
+    tested_change_count: usize,
+    /// The changes that helped the original cluster on their own, the best first.
+    pub alternatives: Vec<Alternative>,
+    /// The effect of each change that [`Search::prune`] has kept, keyed by `RemedyKind::remedy`.
+    pub effects_by_kind: SortedMap<RemedyId, MarginalEffect>,
+    /// The services that went down in the original cluster.
+    pub services_down_before: SortedSet<String>,
+    /// The services that still go down with the current changes.
+    pub services_down_after: SortedSet<String>,
+    /// The increase of the monthly cost with the current changes, in US dollars.
+    pub added_monthly_cost_usd: f64,
+}
+
+/// A candidate step of the search: a version of the cluster with one more change, and the results of its runs.
+struct CandidateStep {
+    version: ModifiedCluster,
+    results: Rc<ClusterRunResults>,
+    impact: ChangeImpact,
+}
+
+impl<'a> Search<'a> {
+    /// Creates a search that may use up to `budget` runs.
+    pub fn new(model: &Arc<Model>, load_model: ModelLoader<'a>, runner: &'a Runner<'a>, budget: u32) -> Self {
+        Search {
+            original_model: Arc::clone(model),
+            original_collection: None,
+            load_model,
+            runner,
+            goals: Goal::for_objectives(model),
+            fixes_all_outages: true,
+            is_exempt: &|_, _| false,
+            asks_questions: false,
+            original_graph: OnceCell::new(),
+            current_version: ModifiedCluster { changes: Vec::new(), model: Arc::clone(model) },
+            seed: runner.options.seed,
+            runs_per_zone: 1,
+            runs_left: budget,
+            cached_results: SortedMap::new(),
+            rejected_changes: SortedSet::new(),
+            last_tested_by_kind: SortedMap::new(),
+            tested_change_count: 0,
+            alternatives: Vec::new(),
+            effects_by_kind: SortedMap::new(),
+            services_down_before: SortedSet::new(),
+            services_down_after: SortedSet::new(),
+            added_monthly_cost_usd: 0.0,
+        }
+    }
+
+    /// Searches for fixes to the problems that `evidence` shows. The runs use `seed`, and start at replication 0.
+    /// Returns whether the search added or removed any change.
+    pub fn find_fixes(&mut self, evidence: &FullRunResults<'_>, seed: u64) -> Result<bool, StudyError> {
+        Goal::update_all(&mut self.goals, &self.current_version.model, evidence.findings);
+        let (start, model) = (self.current_version.clone(), Arc::clone(&self.current_version.model));
+        let has_new_outages = evidence.services_down.iter().any(|service| !self.services_down_after.contains(service));
+        let failing: Vec<&Goal> = self.goals.iter().filter(|goal| goal.needs_improvement).collect();
+        let hypotheses_for = |goals: &[&Goal], outages| {
+            let metrics: Vec<&str> = goals.iter().map(|goal| goal.objective.measure.as_str()).collect();
+            Hypotheses::new(&model, evidence.diagnoses.iter().copied(), &metrics, outages)
+        };
+        let (mut known, demand) =
+            (hypotheses_for(&failing, has_new_outages && self.fixes_all_outages), PeakDemand::estimate(&model));
+        let is_promising = |hypotheses: &Hypotheses| {
+            hypotheses.proposal_batches(&model, &demand).iter().any(|it| !self.untried_proposals(it).is_empty())
+        };
+        let services_down: SortedSet<String> = evidence.services_down.iter().cloned().collect();
+        let can_add_redundancy = || has_new_outages && self.with_zone_redundancy(&services_down).is_some();
+        if !is_promising(&known) && !can_add_redundancy() {
+            return Ok(false);
+        }
+        // An objective may be missed in only some runs. So keep adding runs until they reproduce every missed objective
+        // that has a remedy to test.
+        let mut unreproduced_goals: Vec<Goal> =
+            failing.iter().filter(|it| is_promising(&hypotheses_for(&[it], false))).copied().cloned().collect();
+        let (zones, max_runs) = (model.zones_judged() as u32, evidence.findings.replications.max(1));
+        (self.seed, self.cached_results) = (seed, SortedMap::new());
+        let checking = COMBINED_TEST_RUNS.div_ceil(zones).min(max_runs);
+        self.runs_per_zone = SCREENING_RUNS.div_ceil(zones).min(max_runs);
+        while let Some(sample) = self.run_version(&self.current_version.clone())? {
+            unreproduced_goals.retain(|goal| sample.gap_to_goal(goal, 1.0) == 0.0);
+            if self.current_version.changes.is_empty() {
+                self.services_down_before.extend(sample.services_down.iter().cloned());
+            }
+            self.apply_greedily(sample, &mut known)?;
+            let has_changed = self.current_version.sets() != start.sets();
+            if self.runs_per_zone >= max_runs
+                || (self.runs_per_zone >= checking && (unreproduced_goals.is_empty() || has_changed))
+            {
+                break;
+            }
+            self.runs_per_zone =
+                (3 * self.runs_per_zone).min(if self.runs_per_zone < checking { checking } else { max_runs });
+        }
+        self.runs_left = u32::MAX;
+        self.prune(&start.changes)?;
+        self.fix_rarely_triggered_weaknesses(known)?;
+        self.record_overall_effect()?;
+        Ok(self.current_version.sets() != start.sets())
+    }
+
+    /// Discards all changes.
+    pub fn discard_changes(&mut self) {
+        self.current_version = ModifiedCluster { changes: Vec::new(), model: Arc::clone(&self.original_model) };
+        self.added_monthly_cost_usd = 0.0;
+    }
+
+    /// Fixes the configuration weaknesses that caused outages in the full set of replications, but not in the search's
+    /// few runs. Those few runs cannot show the benefit of such a fix, so the fix is accepted if it does no harm.
+    fn fix_rarely_triggered_weaknesses(&mut self, mut known: Hypotheses) -> Result<(), StudyError> {
+        let Some(mut sample) = self.run_version(&self.current_version.clone())? else { return Ok(()) };
+        known.retain(|hypothesis| {
+            hypothesis.cause.has(causes::Trait::HarmsOnlySomeRuns)
+                && hypothesis.attributed_loss(&sample.diagnoses) == 0.0
+        });
+        for batch in known.proposal_batches(&sample.model, sample.demand()) {
+            let is_new = |it: &Proposal| self.current_version.changes.iter().all(|applied| applied.remedy != it.remedy);
+            let first =
+                self.untried_proposals(&batch).into_iter().find(|it| it.kind().effort == Effort::Setting && is_new(it));
+            let Some(proposal) = first.filter(|_| batch.hypothesis.urgency == Urgency::ServiceOutage) else { continue };
+            let remedy = proposal.remedy;
+            let steps = self.try_each(&self.current_version.clone(), &[proposal], &batch.hypothesis, &sample)?;
+            if let Some(step) = steps.into_iter().find(|step| !step.impact.is_harmful()) {
+                let added_cost_usd = step.results.monthly_cost_usd() - sample.monthly_cost_usd();
+                self.effects_by_kind.insert(
+                    remedy,
+                    MarginalEffect { added_monthly_cost_usd: added_cost_usd, is_required_by_objective: false },
+                );
+                (self.current_version, sample) = (step.version, step.results);
+            }
+        }
+        Ok(())
+    }
+
+    /// Applies the best change repeatedly, until the runs show no more problems or no change helps.
+    fn apply_greedily(&mut self, mut sample: Rc<ClusterRunResults>, known: &mut Hypotheses) -> Result<(), StudyError> {
+        for _ in 0..APPLIED_CHANGES_MAX {
+            let mut hypotheses = self.suspected_causes(&sample);
+            hypotheses.add_affected_objects_from(known);
+            let batches = hypotheses.proposal_batches(&sample.model, sample.demand());
+            let Some(step) = self.find_next_step(&batches, &sample)? else { break };
+            // `known` has the causes that were suspected from the full set of replications. Drop each cause that an
+            // applied change addresses, because that change was already applied to all objects affected by the cause.
+            known.retain(|hypothesis| step.version.changes.iter().all(|change| change.cause != hypothesis.cause));
+            // A change that did not help, such as a second replica, may help once another zone is usable.
+            if combinations::makes_another_zone_usable(&self.current_version, &step.version) {
+                self.rejected_changes = SortedSet::new();
+            }
+            (self.current_version, sample) = (step.version, step.results);
+        }
+        Ok(())
+    }
+
+    fn suspected_causes(&self, sample: &ClusterRunResults) -> Hypotheses {
+        let missed = self.goals.iter().filter(|goal| goal.needs_improvement && sample.gap_to_goal(goal, 1.0) > 0.0);
+        let metrics: Vec<&str> = missed.map(|goal| goal.objective.measure.as_str()).collect();
+        Hypotheses::new(
+            &sample.model,
+            sample.diagnoses.iter(),
+            &metrics,
+            self.fixes_all_outages && sample.outages_per_run > 0.0,
+        )
+    }
+
+    /// Finds the next change to apply. Each batch has the proposals for one suspected cause, and the batches are tested
+    /// in order. Returns the best proposal of the first batch that contains an improvement.
+    ///
+    /// If no proposal helps alone, several are tested together. The last resort is a proposal that unblocks a stalled
+    /// update.
+    fn find_next_step(
+        &mut self,
+        batches: &[ProposalBatch],
+        sample: &ClusterRunResults,
+    ) -> Result<Option<CandidateStep>, StudyError> {
+        let (from, mut failed, mut unblocking) = (self.current_version.clone(), Vec::new(), None);
+        for batch in batches {
+            let proposals = self.untried_proposals(batch);
+            let mut steps = self.try_each(&from, &proposals, &batch.hypothesis, sample)?;
+            if let Some(best) = change_impact::best_step_index(&steps) {
+                return Ok(Some(steps.swap_remove(best)));
+            }
+            if let Some(step) = steps.iter().find(|step| step.impact.has_harmful_side_effect())
+                && let Some(further) = self.try_follow_up_changes(step, &batch.hypothesis, sample)?
+            {
+                return Ok(Some(further));
+            }
+            self.rejected_changes.extend(proposals.iter().map(Proposal::sets));
+            if unblocking.is_none() {
+                let unblocks = |step: &CandidateStep| {
+                    step.impact.unblocks_update(
+                        step.version.changes.last().is_some_and(|it| it.kind().has(Trait::CausesDowntime)),
+                    )
+                };
+                unblocking = steps.iter().position(unblocks).map(|at| steps.remove(at));
+            }
+            let is_harmless = |step: &CandidateStep| !step.impact.is_harmful();
+            let first = steps.into_iter().find(is_harmless).and_then(|mut step| step.version.changes.pop());
+            let is_diagnosed = matches!(batch.hypothesis.urgency, Urgency::MissedObjective | Urgency::NormalBehavior);
+            failed.extend(first.filter(|it| is_diagnosed && it.kind().effort != Effort::Workaround));
+        }
+        if let Some(step) = self.try_zone_redundancy(sample)? {
+            return Ok(Some(step));
+        }
+        Ok(self.try_together(&failed, sample)?.or(unblocking))
+    }
+
+    /// Returns the proposals of a batch that have not been rejected and can affect a failing metric.
+    fn untried_proposals(&self, batch: &ProposalBatch) -> Vec<Proposal> {
+        let can_help = |sets: &[String]| {
+            batch.hypothesis.urgency == Urgency::ServiceOutage
+                || self.goals.iter().any(|it| it.needs_improvement && it.is_affected_by(sets))
+        };
+        let is_new =
+            |proposal: &&Proposal| !self.rejected_changes.contains(&proposal.sets()) && can_help(&proposal.sets());
+        // A question may unmask a problem that a safe change solves.
+        let allows_safe = !self.asks_questions || !self.current_version.changes.is_empty();
+        let to_test = |proposal: &Proposal| {
+            let question = proposal.part(true).filter(|_| self.asks_questions);
+            question.or_else(|| proposal.part(false).filter(|_| allows_safe))
+        };
+        batch.proposals.iter().filter_map(to_test).filter(|it| is_new(&it)).collect()
+    }
+
+    /// Tests remedies for the side effects of the change in `step`, on top of that change. For example, a larger
+    /// resource request can make pods unschedulable.
+    fn try_follow_up_changes(
+        &mut self,
+        step: &CandidateStep,
+        hypothesis: &Hypothesis,
+        before: &ClusterRunResults,
+    ) -> Result<Option<CandidateStep>, StudyError> {
+        let missed = self.goals.iter().filter(|goal| step.results.gap_to_goal(goal, 1.0) > 0.0);
+        let metrics: Vec<&str> = missed.map(|goal| goal.objective.measure.as_str()).collect();
+        let mut hypotheses = Hypotheses::new(&step.results.model, step.results.diagnoses.iter(), &metrics, false);
+        hypotheses
+            .retain(|new| new.attributed_loss(&step.results.diagnoses) > 2.0 * new.attributed_loss(&before.diagnoses));
+        for batch in
+            hypotheses.proposal_batches(&step.results.model, step.results.demand()).iter().take(FOLLOW_UP_CAUSES_MAX)
+        {
+            let mut steps = self.try_each(&step.version, &batch.proposals, hypothesis, before)?;
+            if let Some(best) = change_impact::best_step_index(&steps) {
+                return Ok(Some(steps.swap_remove(best)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Applies each proposal separately to the version `from`, simulates that cluster, and compares the results with
+    /// `before`.
+    fn try_each(
+        &mut self,
+        from: &ModifiedCluster,
+        proposals: &[Proposal],
+        hypothesis: &Hypothesis,
+        before: &ClusterRunResults,
+    ) -> Result<Vec<CandidateStep>, StudyError> {
+        let mut versions: Vec<ModifiedCluster> = Vec::new();
+        for proposal in proposals.iter().take(TESTED_CHANGES_MAX.saturating_sub(self.tested_change_count)) {
+            let Some(version) = self.apply_proposal(from, proposal) else { continue };
+            if versions.iter().all(|other| other.sets() != version.sets()) {
+                versions.push(version);
+            }
+        }
+        let (samples, earlier) = (self.run_versions(&versions)?, self.current_version.sets());
+        let mut steps = Vec::new();
+        for (version, sample) in versions.into_iter().zip(samples) {
+            self.last_tested_by_kind.extend(version.changes.last().map(|change| (change.remedy, change.description())));
+            self.tested_change_count += 1;
+            let new: Vec<String> = version.sets().into_iter().filter(|set| !earlier.contains(set)).collect();
+            let progress = self.measure_impact(before, &sample, &new, Some(hypothesis));
+            if let ([only], true) = (&version.changes[..], from.changes.is_empty()) {
+                self.record_alternative(only, progress);
+            }
+            steps.push(CandidateStep { version, results: sample, impact: progress });
+        }
+        Ok(steps)
+    }
+
+    /// Returns the version `from` with `proposal` applied. If the user's files reject some of the proposal's settings,
+    /// applies only the others. Returns `None` if the model stays the same.
+    fn apply_proposal(&self, from: &ModifiedCluster, proposal: &Proposal) -> Option<ModifiedCluster> {
+        // An earlier change may have removed the sign that a workload must run alone, so ask the original model.
+        let (original, graph) = (&self.original_model, &self.original_graph);
+        let must_run_alone = |index| {
+            let graph = graph.get_or_init(|| ServiceGraph::of(original));
+            index < original.deployments.len()
+                && matches!(ReplicaSafety::of(original, graph, index), ReplicaSafety::Unsafe(_))
+        };
+        let proposal = proposal.without_exempt(self.is_exempt)?.without_scaling(must_run_alone)?;
+        let proposal = &if self.asks_questions { proposal } else { proposal.part(false)? };
+        let version = self.load_version(with_proposal_merged(&from.changes, proposal)).or_else(|| {
+            let accepts = |sets: &[String]| (self.load_model)(&[&from.sets(), sets].concat()).is_some();
+            self.load_version(with_proposal_merged(&from.changes, &proposal.filter_accepted(accepts)?))
+        })?;
+        (version.model.cluster != from.model.cluster || !from.model.differences(&version.model).is_empty())
+            .then_some(version)
+    }
+
+    fn load_version(&self, changes: Vec<Proposal>) -> Option<ModifiedCluster> {
+        if changes.is_empty() {
+            return Some(ModifiedCluster { changes, model: Arc::clone(&self.original_model) });
+        }
+        let mut model = (self.load_model)(&set_arguments_of(&changes))?.without_variants();
+        model.objectives.clone_from(&self.original_model.objectives);
+        Some(ModifiedCluster { changes, model: Arc::new(model) })
+    }
+
+    fn task_for(&self, version: &ModifiedCluster) -> Task {
+        let task =
+            Task::new(&version.model, self.runner.options).with_exact_runs(self.runs_per_zone).without_case_details();
+        let collection = self.original_collection.filter(|_| version.changes.is_empty());
+        Task { seed: self.seed, metric_collection: collection.unwrap_or(task.metric_collection), ..task }
+    }
+
+    /// Returns the results of running a version, or `None` if too few runs are left in the budget.
+    fn run_version(&mut self, version: &ModifiedCluster) -> Result<Option<Rc<ClusterRunResults>>, StudyError> {
+        Ok(self.run_versions(std::slice::from_ref(version))?.pop())
+    }
+
+    /// Returns the results of running each of `versions`, in order, and caches them. If the run budget is exhausted,
+    /// the results of the last versions are missing.
+    fn run_versions(&mut self, versions: &[ModifiedCluster]) -> Result<Vec<Rc<ClusterRunResults>>, StudyError> {
+        let (mut keys, mut missing, mut tasks) = (Vec::new(), Vec::new(), Vec::new());
+        for version in versions {
+            let key = (version.sets(), self.runs_per_zone);
+            if !self.cached_results.contains_key(&key) {
+                let cost = self.runs_per_zone.saturating_mul(version.model.zones_judged() as u32);
+                let Some(left) = self.runs_left.checked_sub(cost) else { break };
+                self.runs_left = left;
+                missing.push(key.clone());
+                tasks.push(self.task_for(version));
+            }
+            keys.push(key);
+        }
+        let taken = ClusterRunResults::run_all(&tasks, self.runner)?;
+        self.cached_results.extend(missing.into_iter().zip(taken.into_iter().map(Rc::new)));
+        Ok(keys.iter().map(|key| Rc::clone(&self.cached_results[key])).collect())
+    }
+}
+
+/// Appends `proposal` to `changes`, merging it with an earlier change of the same kind.
+fn with_proposal_merged(changes: &[Proposal], proposal: &Proposal) -> Vec<Proposal> {
+    let (same, mut others): (Vec<Proposal>, Vec<Proposal>) =
+        changes.iter().cloned().partition(|change| change.remedy == proposal.remedy);
+    let mut merged = proposal.clone();
+    same.iter().for_each(|earlier| merged.merge(earlier));
+    others.push(merged);
+    others
+}

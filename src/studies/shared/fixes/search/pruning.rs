@@ -1,0 +1,175 @@
+//! Removes changes that have no effect or that other changes have made redundant.
+
+use super::Search;
+use crate::studies::shared::fixes::goals::{MIN_GAP_REDUCTION, MIN_IMPROVEMENT};
+use crate::studies::shared::fixes::modified_cluster::{ClusterRunResults, ModifiedCluster};
+use crate::studies::shared::fixes::paired::Comparison;
+use crate::studies::shared::remedies::Proposal;
+use reports::internal::causes::RemedyId;
+use sim_eks::record::SERVICES_OVER_LIMIT;
+use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_study::StudyError;
+
+/// A safety margin for dropping a change. The change is kept if the cluster would otherwise use more than this fraction
+/// of an objective's error budget.
+const SAFE_ERROR_BUDGET_FRACTION: f64 = 0.9;
+
+/// A change of the monthly cost below this many US dollars is noise from the simulated traffic and node hours.
+const NEGLIGIBLE_MONTHLY_COST_USD: f64 = 5.0;
+
+/// The effect of one change, given that all other changes are applied.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct MarginalEffect {
+    pub added_monthly_cost_usd: f64,
+    /// Whether an objective requires the change. If not, the change is kept only because it prevents service outages.
+    pub is_required_by_objective: bool,
+}
+
+impl Search<'_> {
+    /// Drops unnecessary changes. Simulates the cluster without each change in turn, starting with the highest effort,
+    /// and drops the change if nothing gets worse.
+    ///
+    /// The changes in `settled` have already proved necessary and are kept. If the search has since extended such a
+    /// change with more settings, only those additional settings can be dropped.
+    pub(super) fn prune(&mut self, settled: &[Proposal]) -> Result<(), StudyError> {
+        let is_new = |change: &&Proposal| settled.iter().all(|old| old.sets() != change.sets());
+        let mut new: Vec<Proposal> = self.current_version.changes.iter().filter(is_new).cloned().collect();
+        new.compact_sort_by_key(|change| std::cmp::Reverse(change.kind().effort));
+        for change in new {
+            let remedy = change.remedy;
+            let earlier = settled.iter().find(|old| old.remedy == remedy);
+            let others = self
+                .current_version
+                .changes
+                .iter()
+                .filter_map(|it| if it.remedy == remedy { earlier } else { Some(it) });
+            let is_relied_on = self.current_version.changes.iter().any(|other| other.relies_on(&change));
+            // Keep the change if another change relies on it, or if the model is invalid without it.
+            let Some(without) = self.load_version(others.cloned().collect()).filter(|_| !is_relied_on) else {
+                continue;
+            };
+            let samples = self.run_versions(&[self.current_version.clone(), without.clone()])?;
+            let [with_change, without_change] = &samples[..] else { continue };
+            let added_cost_usd = with_change.monthly_cost_usd() - without_change.monthly_cost_usd();
+            // A change that improves an objective without meeting it must be worth its cost: its relative improvement
+            // must exceed this relative increase in cost.
+            let relative_cost_increase = (added_cost_usd / without_change.monthly_cost_usd().max(1.0)).max(0.0);
+            let is_required_by_objective =
+                self.is_needed_for_objectives(&change, with_change, without_change, relative_cost_increase);
+            let prevents_outages = !without_change.services_down.is_subset(&with_change.services_down)
+                && without_change.outages_per_run - with_change.outages_per_run
+                    > relative_cost_increase * without_change.outages_per_run;
+            if is_required_by_objective || prevents_outages {
+                let before = earlier.and_then(|_| self.effects_by_kind.get(&remedy).copied()).unwrap_or_default();
+                let (added_cost_usd, is_required_by_objective) = (
+                    added_cost_usd + before.added_monthly_cost_usd,
+                    is_required_by_objective || before.is_required_by_objective,
+                );
+                self.effects_by_kind.insert(
+                    remedy,
+                    MarginalEffect { added_monthly_cost_usd: added_cost_usd, is_required_by_objective },
+                );
+            } else {
+                self.current_version = without;
+            }
+        }
+        Ok(())
+    }
+
+    /// Repeats [`Search::prune`] on `placements` pod placements, for the changes whose cost this search has raised.
+    /// `settled` has the changes from before this search, and `settled_effects` has their effects and costs.
+    pub(crate) fn prune_costly_changes(
+        &mut self,
+        settled: &[Proposal],
+        settled_effects: &SortedMap<RemedyId, MarginalEffect>,
+        placements: u32,
+    ) -> Result<(), StudyError> {
+        let mut kept = Vec::new();
+        for change in &self.current_version.changes {
+            let remedy = change.remedy;
+            let [now, earlier] =
+                [&self.effects_by_kind, settled_effects].map(|it| it.get(&remedy).copied().unwrap_or_default());
+            if now.added_monthly_cost_usd - earlier.added_monthly_cost_usd < NEGLIGIBLE_MONTHLY_COST_USD {
+                kept.push(change.clone());
+            } else {
+                kept.extend(settled.iter().find(|old| old.remedy == remedy).cloned());
+                self.effects_by_kind.insert(remedy, earlier);
+            }
+        }
+        self.runs_per_zone = self.runs_per_zone.max(placements);
+        self.prune(&kept)
+    }
+
+    fn is_needed_for_objectives(
+        &self,
+        change: &Proposal,
+        with_change: &ClusterRunResults,
+        without_change: &ClusterRunResults,
+        relative_cost_increase: f64,
+    ) -> bool {
+        let sets = change.sets();
+        self.goals.iter().filter(|goal| goal.is_affected_by(&sets) && !goal.showed_no_improvement).any(|goal| {
+            if goal.objective.measure == SERVICES_OVER_LIMIT && with_change.brings_service_within_limit(without_change)
+            {
+                return true;
+            }
+            let rise = without_change.gap_to_goal(goal, SAFE_ERROR_BUDGET_FRACTION)
+                - with_change.gap_to_goal(goal, SAFE_ERROR_BUDGET_FRACTION);
+            match with_change.gap_to_goal(goal, 1.0) == 0.0 {
+                true => {
+                    rise >= MIN_IMPROVEMENT || (goal.needs_improvement && without_change.gap_to_goal(goal, 1.0) > 0.0)
+                }
+                false => {
+                    rise >= MIN_GAP_REDUCTION
+                        && 1.0 - libm::exp(-rise) >= MIN_GAP_REDUCTION / 2.0 + relative_cost_increase
+                }
+            }
+        })
+    }
+
+    /// Drops the changes whose benefit is not confirmed with all replications. Returns whether any were dropped.
+    ///
+    /// If the cluster misses an objective by about the same amount with and without the changes, on the same seed, the
+    /// search's few runs were misleading. The changes that were kept only for that objective are then dropped.
+    pub(crate) fn drop_unconfirmed_changes(&mut self, comparison: &Comparison<'_>) -> Result<bool, StudyError> {
+        let sets = self.current_version.sets();
+        let mut is_any_unimproved = false;
+        for goal in self.goals.iter_mut().filter(|goal| goal.is_affected_by(&sets)) {
+            let [gap_before, gap_after] = comparison.gaps(goal);
+            let helps_a_service =
+                goal.objective.measure == SERVICES_OVER_LIMIT && !comparison.brought_within_limit().is_empty();
+            goal.showed_no_improvement =
+                gap_before > MIN_GAP_REDUCTION && gap_before - gap_after < MIN_GAP_REDUCTION && !helps_a_service;
+            is_any_unimproved |= goal.showed_no_improvement;
+        }
+        if is_any_unimproved {
+            let is_required_by_objective =
+                |it: &Proposal| self.effects_by_kind.get(&it.remedy).is_none_or(|it| it.is_required_by_objective);
+            let others: Vec<Proposal> =
+                self.current_version.changes.iter().filter(|it| !is_required_by_objective(it)).cloned().collect();
+            self.prune(&others)?;
+            self.record_overall_effect()?;
+        }
+        Ok(self.current_version.sets() != sets)
+    }
+
+    /// Runs the cluster with and without all changes, and records the added cost and the services that go down in each
+    /// case. An objective that is still clearly missed is marked as unattainable, so later searches skip it.
+    pub(super) fn record_overall_effect(&mut self) -> Result<(), StudyError> {
+        let original = ModifiedCluster { changes: Vec::new(), model: self.original_model.clone() };
+        let Some(after) = self.run_version(&self.current_version.clone())? else { return Ok(()) };
+        let Some(before) = self.run_version(&original)? else { return Ok(()) };
+        self.added_monthly_cost_usd = after.monthly_cost_usd() - before.monthly_cost_usd();
+        if let [only] = &self.current_version.changes[..] {
+            self.effects_by_kind
+                .entry(only.remedy)
+                .and_modify(|effect| effect.added_monthly_cost_usd = self.added_monthly_cost_usd);
+        }
+        self.services_down_before.extend(before.services_down.iter().cloned());
+        self.services_down_after.clone_from(&after.services_down);
+        for goal in self.goals.iter_mut().filter(|goal| goal.needs_improvement) {
+            goal.is_unattainable = after.gap_to_goal(goal, 1.0) > MIN_GAP_REDUCTION;
+        }
+        Ok(())
+    }
+}

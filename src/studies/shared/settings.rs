@@ -1,0 +1,13 @@
+//! Formats `--set` arguments.
+
+use sim_eks::plan::NodeGroup;
+
+/// Returns the `--set` argument for a key of a node group.
+pub(crate) fn node_group_setting(group: &NodeGroup, key: &str, value: &str) -> String {
+    format!("cluster.node_groups.{}.{key}={value}", quote_path_segment(&group.name))
+}
+
+/// Quotes a name for a `--set` path if necessary.
+pub(crate) fn quote_path_segment(name: &str) -> String {
+    if name.contains(['.', '[', '"']) { format!("{name:?}") } else { name.to_owned() }
+}

@@ -1,0 +1,130 @@
+//! The input of a study. The user's files are read once, and can then be combined with any scenario and any additional
+//! settings.
+
+use scenarios::assumptions::{self, AppliedAssumption};
+use scenarios::price_file::CustomPrices;
+use scenarios::{Extras, InputErrors, Request, SourceValue, size_of_group};
+use sim_eks::internal::NoteTopic;
+use sim_eks::plan::PlannedWorkload;
+use sim_eks::{Model, Plan};
+use std::path::Path;
+
+/// The input files and settings that describe a cluster and its workloads. The default `Source` has no files, so each
+/// scenario runs on its own example cluster.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Source<'a> {
+    /// An eksctl file (`--cluster`).
+    pub cluster: Option<&'a Path>,
+    /// The additional input: the files imported with `-f`, a pod trace, and the values for variables in the files.
+    pub extras: Extras<'a>,
+    /// The `--set` overrides that apply to every loaded model.
+    pub sets: &'a [String],
+    /// The user's own prices (`--prices`).
+    pub prices: Option<&'a CustomPrices>,
+    /// Whether to disable jitter by replacing every distribution with its median (`--no-jitter`).
+    pub still: bool,
+}
+
+impl Source<'_> {
+    /// Loads the model of a scenario with additional settings in `--set` syntax.
+    ///
+    /// # Errors
+    /// Returns all errors in the input.
+    pub fn model(&self, scenario: &str, sets: &[String]) -> Result<Model, InputErrors> {
+        let model = self.load_as_written(scenario, sets)?;
+        match scenarios::fitted(scenario, &model) {
+            fitted if fitted.is_empty() => Ok(model),
+            fitted => self.load_as_written(scenario, &[sets, &fitted].concat()),
+        }
+    }
+
+    /// Loads the model with the additional settings `sets`, and without the scenario's variants.
+    ///
+    /// If the input has no workloads, the scenario generates example pods in proportion to the number of nodes. A
+    /// setting that adds nodes would then add pods too. To keep the workload constant, this function ignores the
+    /// `nodes` and `cluster` settings in `sets` when it generates the example pods.
+    ///
+    /// # Errors
+    /// Returns all errors in the input.
+    pub fn model_variation(&self, scenario: &str, sets: &[String]) -> Result<Model, InputErrors> {
+        let load_without_variants = |sets: &[String]| match self.model(scenario, sets) {
+            Ok(model) => Ok(model.without_variants()),
+            // A setting can be valid for the base scenario but invalid for one of its variants, so retry without the
+            // variants.
+            Err(errors) => self.model(scenario, &[sets, &["variants=null".to_owned()]].concat()).map_err(|_| errors),
+        };
+        let plan = load_without_variants(sets);
+        let is_cluster_setting =
+            |set: &String| matches!(set.split(['.', '=']).next().map(str::trim), Some("nodes" | "cluster"));
+        if !sets.iter().any(is_cluster_setting) || plan.as_ref().is_ok_and(|plan| !has_example_pods(plan)) {
+            return plan;
+        }
+        let others: Vec<String> = sets.iter().filter(|set| !is_cluster_setting(set)).cloned().collect();
+        match self.model(scenario, &others) {
+            Ok(unchanged) if has_example_pods(&unchanged) => {
+                load_without_variants(&[sets, &settings_to_pin_example_pods(&unchanged)].concat())
+            }
+            _ => plan,
+        }
+    }
+
+    /// Returns the values in the user's files that set a node group's size and instance type, each with its location.
+    pub fn size_of_group(&self, scenario: &str, group: &str) -> Vec<SourceValue> {
+        size_of_group(&Request { scenario, cluster: self.cluster, sets: &[], still: false }, self.extras, group)
+    }
+
+    /// Returns the `--set` arguments that make the plan `after` keep the example pods that were generated for the plan
+    /// `before`. The result is empty if the two plans already have the same pods, or if either plan has no example
+    /// pods.
+    pub(crate) fn settings_to_keep_example_pods(before: &Plan, after: &Plan) -> Vec<String> {
+        let differ = has_example_pods(before) && has_example_pods(after) && before.deployments != after.deployments;
+        if differ { settings_to_pin_example_pods(before) } else { Vec::new() }
+    }
+
+    /// Returns the file and address of the Terraform resource that defines a node group, if there is one.
+    pub(crate) fn terraform_resource_of_group(&self, group: &str) -> Option<String> {
+        self.extras.imported.filter(|_| self.cluster.is_none())?.resource_of_group(group)
+    }
+
+    /// Returns the assumed values that `model` relies on. `model` must have been loaded from `scenario` with the
+    /// additional settings `sets`.
+    pub(crate) fn assumptions(
+        &self,
+        scenario: &str,
+        sets: &[String],
+        model: &Model,
+    ) -> Result<Vec<AppliedAssumption>, InputErrors> {
+        let sets = [self.sets, sets].concat();
+        let request = Request { scenario, cluster: self.cluster, sets: &sets, still: self.still };
+        assumptions::of_model(model, &request, self.extras)
+    }
+
+    /// Loads a scenario exactly as written. [`Source::model`] also adapts a benchmark scenario to the user's cluster;
+    /// this function does not.
+    pub(crate) fn load_as_written(&self, scenario: &str, sets: &[String]) -> Result<Model, InputErrors> {
+        let sets = [self.prices.map_or(&[][..], |prices| &prices.sets), self.sets, sets].concat();
+        let request = Request { scenario, cluster: self.cluster, sets: &sets, still: self.still };
+        let mut model = scenarios::load_model(&request, self.extras)?;
+        self.prices.into_iter().for_each(|prices| prices.clone().credit(&mut model));
+        Ok(model)
+    }
+}
+
+fn has_example_pods(plan: &Plan) -> bool {
+    plan.pod_trace.is_none() && NoteTopic::ExamplePods.is_among(&plan.notes)
+}
+
+/// Returns the `--set` arguments that replace a plan's generated example workload with an explicit list of the same
+/// Deployments.
+fn settings_to_pin_example_pods(plan: &Plan) -> Vec<String> {
+    let table = |workload: &PlannedWorkload| {
+        let (cpu, memory) = (workload.requests.milli_cpu, workload.requests.memory_mib);
+        format!(
+            r#"{{ name = "{}", replicas = {}, cpu = "{cpu}m", memory = "{memory}Mi" }}"#,
+            workload.name, workload.replicas
+        )
+    };
+    let tables: Vec<String> = scenarios::applications(plan).map(table).collect();
+    let unset = ["pods_per_node", "deployments", "cpu", "memory"].map(|key| format!("workload.{key}=null"));
+    unset.into_iter().chain([format!("deployments=[{}]", tables.join(", "))]).collect()
+}
