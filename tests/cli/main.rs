@@ -7,6 +7,7 @@ mod advise;
 mod advise_patch;
 mod advise_safety;
 mod aliases;
+mod architecture;
 mod audit;
 mod autoscaler_advice;
 mod aws_network;

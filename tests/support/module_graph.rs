@@ -1,8 +1,9 @@
-//! Finds import cycles between the top-level modules of a crate. Test crates include this file with `#[path]`.
+//! Finds the imports between the modules of a crate. Test crates include this file with `#[path]`.
 //!
-//! The import graph has an edge for every path that starts with `crate::` or `super::`. Test code and the crate root
-//! are excluded. The imports of the `compat` module are excluded too, because that module only re-exports items under
-//! their older public paths.
+//! An import is any path that starts with `crate::` or `super::`. Test code and the crate root are excluded. The imports
+//! of the `compat` module are excluded too, because that module only re-exports items under their older public paths.
+
+#![allow(dead_code)] // Each test crate uses a part.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -19,7 +20,11 @@ type Graph = BTreeMap<String, BTreeSet<String>>;
 /// item.
 pub fn cycles(src: &Path) -> Vec<Vec<String>> {
     let mut graph = Graph::new();
-    add_folder(src, &[], &mut graph);
+    for file in source_files(src) {
+        let imports = graph.entry(file.module[0].clone()).or_default();
+        imports
+            .extend(file.imports().into_iter().filter(|_| file.module[0] != "compat").map(|path| path[0].to_owned()));
+    }
     assert!(graph.len() > 1, "{} has no modules", src.display());
     for (module, imports) in &graph {
         for name in imports {
@@ -29,7 +34,33 @@ pub fn cycles(src: &Path) -> Vec<Vec<String>> {
     cycles_in(&graph)
 }
 
-fn add_folder(folder: &Path, parent: &[&str], graph: &mut Graph) {
+/// A file of product code.
+pub struct SourceFile {
+    /// The path of its module below the crate root.
+    pub module: Vec<String>,
+    code: String,
+}
+
+impl SourceFile {
+    /// Returns each path that the file refers to, from the crate root.
+    pub fn imports(&self) -> Vec<Vec<&str>> {
+        imports_of(&self.code, &Vec::from_iter(self.module.iter().map(String::as_str)))
+    }
+
+    /// Returns the words and punctuation marks of the code, without tests, comments and literals.
+    pub fn tokens(&self) -> Vec<&str> {
+        without_tests(&tokenize(&self.code))
+    }
+}
+
+/// Returns the files in the folder `src`, apart from the crate root.
+pub fn source_files(src: &Path) -> Vec<SourceFile> {
+    let mut files = Vec::new();
+    add_folder(src, &[], &mut files);
+    files
+}
+
+fn add_folder(folder: &Path, parent: &[&str], files: &mut Vec<SourceFile>) {
     for entry in fs::read_dir(folder).expect("a readable source folder") {
         let path = entry.expect("a readable folder entry").path();
         let name = path.file_stem().and_then(|stem| stem.to_str()).expect("a UTF-8 file name");
@@ -38,13 +69,10 @@ fn add_folder(folder: &Path, parent: &[&str], graph: &mut Graph) {
         }
         let module = if name == "mod" { parent.to_vec() } else { [parent, &[name]].concat() };
         if path.is_dir() {
-            add_folder(&path, &module, graph);
+            add_folder(&path, &module, files);
         } else if path.extension().is_some_and(|extension| extension == "rs") {
-            let imports = graph.entry(module[0].to_owned()).or_default();
-            if module[0] != "compat" {
-                let code = fs::read_to_string(&path).expect("a readable source file");
-                imports.extend(imports_of(&code, module.len()).into_iter().map(str::to_owned));
-            }
+            let code = fs::read_to_string(&path).expect("a readable source file");
+            files.push(SourceFile { module: module.into_iter().map(str::to_owned).collect(), code });
         }
     }
 }
@@ -67,29 +95,26 @@ fn reachable_from<'a>(graph: &'a Graph, start: &'a String) -> BTreeSet<&'a Strin
     reached
 }
 
-/// Returns the top-level names that the source file `code` refers to, such as `a` for `crate::a::X`. `depth` is the
-/// nesting depth of the file's module, which is 1 for a top-level module.
-fn imports_of(code: &str, depth: usize) -> BTreeSet<&str> {
-    let tokens = tokenize(code);
-    let mut imports = BTreeSet::new();
-    // A stack with one entry for each unclosed `{`. An entry is true if that brace starts an inline module.
-    let mut braces: Vec<bool> = Vec::new();
+/// Returns the paths that the source file `code` of `module` refers to, such as `[a, X]` for `crate::a::X`.
+fn imports_of<'c>(code: &'c str, module: &[&'c str]) -> Vec<Vec<&'c str>> {
+    let tokens = without_tests(&tokenize(code));
+    let mut imports = Vec::new();
+    // A stack with one entry for each unclosed `{`, with the name of the inline module that the brace starts.
+    let mut braces: Vec<Option<&str>> = Vec::new();
     let mut rest = &tokens[..];
     loop {
         rest = match rest {
             [] => return imports,
-            ["#", "[", "cfg", "(", "test", ")", "]", item @ ..] => skip_item(item),
             ["pub", "(", "in", path @ ..] => &path[path.iter().take_while(|token| **token != ")").count()..],
             ["crate" | "super", "::", ..] => {
-                let inline_modules = braces.iter().filter(|is_module| **is_module).count();
-                read_path(rest, depth + inline_modules, &mut imports)
+                read_path(rest, module.iter().chain(braces.iter().flatten()).copied().collect(), &mut imports)
             }
-            ["mod", _, "{", after @ ..] => {
-                braces.push(true);
+            ["mod", name, "{", after @ ..] => {
+                braces.push(Some(name));
                 after
             }
             ["{", after @ ..] => {
-                braces.push(false);
+                braces.push(None);
                 after
             }
             ["}", after @ ..] => {
@@ -101,27 +126,41 @@ fn imports_of(code: &str, depth: usize) -> BTreeSet<&str> {
     }
 }
 
-/// Parses the path or `use` tree at the start of `tokens`, and returns the remaining tokens. Adds each top-level module
-/// in the path to `imports`. The path is relative to a module that is `depth` levels below the crate root.
-fn read_path<'t, 'c>(tokens: &'t [&'c str], depth: usize, imports: &mut BTreeSet<&'c str>) -> &'t [&'c str] {
+fn without_tests<'c>(mut rest: &[&'c str]) -> Vec<&'c str> {
+    let mut kept = Vec::new();
+    loop {
+        rest = match rest {
+            [] => return kept,
+            ["#", "[", "cfg", "(", "test", ")", "]", item @ ..] => skip_item(item),
+            [token, after @ ..] => {
+                kept.push(*token);
+                after
+            }
+        };
+    }
+}
+
+/// Parses the path or `use` tree at the start of `tokens`, which continues `path`, and returns the remaining tokens.
+/// Adds each complete path to `imports`.
+fn read_path<'t, 'c>(tokens: &'t [&'c str], mut path: Vec<&'c str>, imports: &mut Vec<Vec<&'c str>>) -> &'t [&'c str] {
     match tokens {
-        ["crate", "::", rest @ ..] => read_path(rest, 0, imports),
-        ["super", "::", rest @ ..] => read_path(rest, depth - 1, imports),
+        ["crate", "::", rest @ ..] => read_path(rest, Vec::new(), imports),
+        ["super", "::", rest @ ..] => read_path(rest, path[..path.len() - 1].to_vec(), imports),
         ["{", group @ ..] => {
             let mut rest = group;
             loop {
                 rest = match rest {
                     ["}", after @ ..] => return after,
                     ["as", _, after @ ..] | [",", after @ ..] => after,
-                    _ => read_path(rest, depth, imports),
+                    _ => read_path(rest, path.clone(), imports),
                 };
             }
         }
+        [name, "::", rest @ ..] => read_path(rest, [path, vec![name]].concat(), imports),
         [name, rest @ ..] => {
-            if depth == 0 {
-                imports.insert(name);
-            }
-            if let ["::", rest @ ..] = rest { read_path(rest, depth + 1, imports) } else { rest }
+            path.push(name);
+            imports.push(path);
+            rest
         }
         [] => panic!("a path is incomplete"),
     }
@@ -195,7 +234,9 @@ fn imports_are_found_in_use_groups_and_super_paths() {
         ("pub(in crate::a) fn f<'x>() { g('\"', \"crate::b \\\" {\", r#\"\"crate::c\"#) } // crate::d", 1, ""),
         ("#[cfg(test)] use crate::a; use crate::b; #[cfg(test)] mod tests { use crate::c; }", 1, "b"),
     ] {
-        assert_eq!(Vec::from_iter(imports_of(code, depth)).join(" "), expected, "{code}");
+        let top_level: BTreeSet<&str> =
+            imports_of(code, &["m", "n"][..depth]).into_iter().map(|path| path[0]).collect();
+        assert_eq!(Vec::from_iter(top_level.into_iter().filter(|name| *name != "m")).join(" "), expected, "{code}");
     }
 }
 

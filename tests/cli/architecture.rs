@@ -1,0 +1,89 @@
+//! Checks the floors of `reports/src` and `src/studies`, and that facts stay data in the studies. See ARCHITECTURE.md.
+
+#[path = "../support/module_graph.rs"]
+mod module_graph;
+
+use module_graph::{SourceFile, source_files};
+use std::collections::BTreeMap;
+use std::path::Path;
+
+/// The floors of `reports`, the lowest first.
+const FLOORS: [&str; 4] = ["results", "diagnosis", "answer", "formats"];
+
+fn files_in(folder: &str) -> Vec<SourceFile> {
+    source_files(&Path::new(env!("CARGO_MANIFEST_DIR")).join(folder))
+}
+
+/// Returns the files of `reports` that are on a floor, each with the floor's number.
+fn files_by_floor() -> Vec<(usize, SourceFile)> {
+    let files = files_in("reports/src").into_iter().filter(|file| !["compat", "internal"].contains(&&*file.module[0]));
+    let floor = |file: &SourceFile| FLOORS.iter().position(|floor| *floor == file.module[0]);
+    files.map(|file| (floor(&file).unwrap_or_else(|| panic!("{:?} is on no floor", file.module)), file)).collect()
+}
+
+/// Returns the files below `src/studies`.
+fn files_of_studies() -> Vec<SourceFile> {
+    files_in("src").into_iter().filter(|file| file.module.len() > 1 && file.module[0] == "studies").collect()
+}
+
+#[test]
+fn floor_of_reports_imports_only_from_those_below_it() {
+    let mut upward = Vec::new();
+    for (floor, file) in files_by_floor() {
+        let others = file.imports().into_iter().filter(|path| !FLOORS[..=floor].contains(&path[0]));
+        upward.extend(others.map(|path| format!("{} uses {}", file.module.join("::"), path.join("::"))));
+    }
+    assert!(upward.is_empty(), "{upward:#?}");
+}
+
+/// A higher floor can add methods to a type of a lower one, and calling those needs no import.
+#[test]
+fn floor_of_reports_calls_no_method_that_only_a_higher_one_defines() {
+    let (files, others) =
+        (files_by_floor(), ["sim-core/eks/src", "sim-core/study/src", "sim-core/kernel/src"].map(files_in));
+    let mut lowest: BTreeMap<&str, usize> = BTreeMap::new();
+    for (floor, file) in
+        files.iter().map(|(floor, file)| (*floor, file)).chain(others.iter().flatten().map(|it| (0, it)))
+    {
+        for definition in file.tokens().windows(3).filter(|it| it[1] == "fn") {
+            // Nothing outside its module can call a private function.
+            let floor = if ["pub", ")"].contains(&definition[0]) { floor } else { 0 };
+            lowest.entry(definition[2]).and_modify(|known| *known = floor.min(*known)).or_insert(floor);
+        }
+    }
+    let mut upward = Vec::new();
+    for (floor, file) in &files {
+        let tokens = file.tokens();
+        let called = tokens.windows(3).filter(|it| it[0] == "." && it[2] == "(").map(|it| it[1]);
+        let called = called.filter(|name| lowest.get(name).is_some_and(|defined| defined > floor));
+        upward.extend(called.map(|name| format!("{} calls {name}", file.module.join("::"))));
+    }
+    assert!(upward.is_empty(), "{upward:#?}");
+}
+
+#[test]
+fn study_imports_no_other_study() {
+    let mut foreign = Vec::new();
+    for file in files_of_studies() {
+        // `studies` also re-exports the items of each study, so only its own are allowed.
+        let allowed = [&file.module[1], "shared", "StudyDefinition", "StudyResult", "is_burstable"];
+        let others = file.imports().into_iter().filter(|path| path[0] == "studies" && !allowed.contains(&path[1]));
+        foreign.extend(others.map(|path| format!("{} uses {}", file.module.join("::"), path.join("::"))));
+    }
+    assert!(foreign.is_empty(), "{foreign:#?}");
+}
+
+#[test]
+fn study_builds_no_sentence_and_compares_no_title_or_field() {
+    let mut found = Vec::new();
+    for file in files_of_studies() {
+        let tokens = file.tokens();
+        let is_text = |it: &&[&str]| {
+            matches!(it, ["Sentence", ..] | [".", "sentences", ..] | [".", "title" | "field", "=" | "!", "="])
+                || matches!(it, [".", "field", ".", "as_str" | "starts_with" | "contains"])
+        };
+        found
+            .extend(tokens.windows(4).filter(is_text).map(|it| format!("{}: {}", file.module.join("::"), it.concat())));
+    }
+    assert!(found.is_empty(), "{found:#?}");
+}
