@@ -2,10 +2,14 @@
 
 A compatible change only adds lines. Where an addition breaks callers, one line names the whole set: the fields of a
 struct that can be built from outside, the variants of an exhaustive enum, the required items of a trait.
+
+What a caller can reach only through a crate's hidden `internal` module is left out. So is a hidden method, field or
+function whose signature has such a type, and a trait implementation that has one.
 """
 
+import re
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from signatures import Json, Printer, variant
 
@@ -14,6 +18,22 @@ Key = tuple[str, int]
 TYPES = ("struct", "enum", "trait")
 # Traits that stable Rust cannot name.
 INTERNAL_TRAITS = {"Freeze", "StructuralPartialEq", "TrivialClone", "UnsafeUnpin"}
+INTERNAL_PATH = re.compile(r"\b\w+::internal\b")
+
+
+def is_hidden(item: Json) -> bool:
+    return "doc(hidden)" in str(item["attrs"])
+
+
+def is_internal(text: str) -> bool:
+    """Whether a path or a line has a name in an `internal` module. A type has one only if it has no other."""
+    return INTERNAL_PATH.search(text) is not None
+
+
+def offered(lines: Iterable[str], is_hidden_item: bool) -> list[str]:
+    """The lines about one item, or none if it is hidden and has an internal type."""
+    lines = list(lines)
+    return [] if is_hidden_item and any(map(is_internal, lines)) else lines
 
 
 def is_exhaustive(item: Json) -> bool:
@@ -35,7 +55,7 @@ class Api:
             self.export((crate, data["root"]), crate)
         released_names = {line.split(" ")[0] for line in released if line.split(" ")[1] == "is"}
         self.names = {
-            key: min(paths, key=lambda path: (path not in released_names, path.count("::"), path))
+            key: min(paths, key=lambda path: (is_internal(path), path not in released_names, path.count("::"), path))
             for key, paths in self.paths.items()
         }
 
@@ -91,13 +111,15 @@ class Api:
 
     def lines(self) -> set[str]:
         lines: set[str] = set()
-        for key, paths in self.paths.items():
-            if variant(self.item(key)["inner"])[0] in TYPES:
+        for key, all_paths in self.paths.items():
+            paths = {path for path in all_paths if not is_internal(path)}
+            if paths and variant(self.item(key)["inner"])[0] in TYPES:
                 lines.update(f"{path} names {self.names[key]}" for path in paths - {self.names[key]})
                 lines.update(self.type_lines(key, self.names[key]))
             else:
                 for path in paths:
-                    lines.update(self.value_lines(self.item(key), path, self.printer(key[0])))
+                    item = self.item(key)
+                    lines.update(offered(self.value_lines(item, path, self.printer(key[0])), is_hidden(item)))
         return lines
 
     def value_lines(self, item: Json, path: str, printer: Printer) -> Iterator[str]:
@@ -131,7 +153,7 @@ class Api:
         else:
             yield from self.trait_lines(crate, content, name, printer)
         for number in content.get("impls", content.get("implementations")):
-            yield from self.impl_lines(crate, self.item((crate, number))["inner"]["impl"], name)
+            yield from self.impl_lines(crate, self.item((crate, number)), name)
 
     def field_lines(self, crate: str, item: Json, name: str, printer: Printer) -> Iterator[str]:
         shape, content = variant(variant(item["inner"])[1]["kind"])
@@ -145,7 +167,11 @@ class Api:
             )
         fields = [self.item((crate, number)) for number in numbers if number is not None]
         for field in fields:
-            yield f"{name}.{field['name']} field: {printer.type(field['inner']['struct_field'])}"
+            line = f"{name}.{field['name']} field: {printer.type(field['inner']['struct_field'])}"
+            if offered([line], is_hidden(field)):
+                yield line
+            else:
+                has_private = True
         if is_exhaustive(item) and not has_private:
             yield " ".join([name, "has exactly the", shape, "fields", *sorted(field["name"] for field in fields)])
 
@@ -160,7 +186,8 @@ class Api:
         if trait["is_dyn_compatible"]:
             yield f"{name} can be used with dyn"
 
-    def impl_lines(self, crate: str, impl: Json, name: str) -> Iterator[str]:
+    def impl_lines(self, crate: str, item: Json, name: str) -> Iterator[str]:
+        impl = item["inner"]["impl"]
         if impl["blanket_impl"] or impl["is_negative"]:
             return
         printer = self.printer(crate, self.printer(crate).type(impl["for"]))
@@ -168,12 +195,15 @@ class Api:
         members = [self.item((crate, number)) for number in impl["items"] if str(number) in self.crates[crate]["index"]]
         if impl["trait"] is None:
             for member in members:
-                for line in self.value_lines(member, f"{name}::{member['name']}", printer):
+                lines = self.value_lines(member, f"{name}::{member['name']}", printer)
+                for line in offered(lines, is_hidden(item) or is_hidden(member)):
                     yield line + (f" in impl{generics}" if generics else "")
         elif (trait := printer.path(impl["trait"])) not in INTERNAL_TRAITS:
             header = f"{name} impl{generics} {trait}" + (
                 "" if printer.self_type == name else f" for {printer.self_type}"
             )
+            if is_internal(header):
+                return
             yield header
             for member in members:
                 if associated := member["inner"].get("assoc_type"):

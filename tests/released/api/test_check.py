@@ -20,6 +20,13 @@ impl Open { pub const fn get(&self, scale: u32) -> Option<Kind> { None } }
 pub fn load(name: &str) -> Open { loop {} }
 pub mod inner { pub use crate::Open; }
 #[doc(hidden)] pub fn hidden() {}
+mod parts { pub struct Draft { pub d: u32 } pub struct Shared { pub e: u32 } pub fn helper() {} }
+#[doc(hidden)] pub mod internal { pub use crate::parts::*; }
+#[doc(hidden)] pub mod old { pub mod path { pub use crate::parts::Shared; } }
+pub struct Page { pub title: u32, #[doc(hidden)] pub draft: parts::Draft }
+impl Page { #[doc(hidden)] pub const fn edit(_: &parts::Draft) {} #[doc(hidden)] pub fn share(_: parts::Shared) {} }
+impl Page { pub fn preview() -> parts::Draft { loop {} } }
+impl From<parts::Draft> for Page { fn from(_: parts::Draft) -> Page { loop {} } }
 """
 BREAKING = [
     ("pub a: u32", "pub a: u32, pub new: u32", "demo::Open has exactly"),
@@ -37,6 +44,10 @@ BREAKING = [
     ("#[derive(Clone)]", "", "demo::Open impl Clone"),
     ("private: u8", "private: std::rc::Rc<u8>", "demo::Closed impl Send"),
     ("fn run(&self);", "fn run(&self); fn stop(&self);", "demo::Subject requires exactly"),
+    ("pub e: u32", "pub e: u64", "demo::old::path::Shared.e field"),
+    ("pub fn share", "fn share", "demo::Page::share fn"),
+    ("pub fn preview", "fn preview", "demo::Page::preview fn"),
+    ("pub title: u32", "pub title: u64", "demo::Page.title field"),
 ]
 COMPATIBLE = [
     ("private: u8", "private: u8, pub new: u32"),
@@ -48,6 +59,12 @@ COMPATIBLE = [
     ("pub enum Kind", "pub type Kind = A; pub enum A"),
     ("pub enum Kind", "#[doc(hidden)] pub use A as Kind; pub enum A"),
     ("pub mod inner", "#[doc(hidden)] pub mod inner"),
+    ("pub d: u32", "pub other: u64"),
+    ("pub fn helper() {}", ""),
+    ("pub use crate::parts::*;", "pub use crate::parts::Draft;"),
+    (", #[doc(hidden)] pub draft: parts::Draft", ""),
+    ("#[doc(hidden)] pub const fn edit(_: &parts::Draft) {}", ""),
+    ("impl From<parts::Draft> for Page { fn from(_: parts::Draft) -> Page { loop {} } }", ""),
 ]
 
 
