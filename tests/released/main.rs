@@ -10,6 +10,7 @@ mod names;
 mod outputs;
 mod records;
 mod scenario_format;
+mod stored;
 #[allow(dead_code)] // the tests of the command line use all of it
 #[path = "../cli/support.rs"]
 mod support;

@@ -4,7 +4,8 @@
 //! `EKSSIM_RELEASE=PATH/COMMIT`, where the last part is the name of the program.
 
 use crate::file;
-use crate::support::{Place, capture_output};
+use crate::stored;
+use crate::support::capture_output;
 use assert_cmd::Command;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -12,7 +13,7 @@ use std::fs;
 use std::path::Path;
 
 /// Each command writes to the directory `out`. A release that lacks a command has no entries for it.
-const COMMANDS: [&str; 10] = [
+const COMMANDS: [&str; 12] = [
     "run study.toml",
     "advise study.toml",
     "size study.toml",
@@ -23,6 +24,8 @@ const COMMANDS: [&str; 10] = [
     "availability -f cluster.yaml",
     "diff study.toml smaller.toml --scenario study.toml",
     "audit -f smaller.toml --set service_limits.other=1m",
+    "headroom -f smaller.toml",
+    "headroom -f snapshot",
 ];
 /// The depth to which `record.json` is listed. Deeper fields depend on what happens in a run.
 const RECORD_DEPTH: usize = 2;
@@ -35,7 +38,7 @@ fn released_files_and_json_fields_are_still_written() {
         return fs::write(file(&format!("outputs/{commit}.txt")), lines).expect("writable");
     }
     let current = outputs_of(Path::new(env!("CARGO_BIN_EXE_ekssim")));
-    for commit in ["da985f0", "b2905642", "b3c9a91d"] {
+    for commit in ["da985f0", "b2905642", "b3c9a91d", "ee6675dc"] {
         let released = fs::read_to_string(file(&format!("outputs/{commit}.txt"))).expect("a listing");
         let lost: Vec<&str> = released.lines().filter(|line| !current.contains(*line)).collect();
         assert!(!released.is_empty() && lost.is_empty(), "since {commit}: {lost:#?}");
@@ -46,16 +49,16 @@ fn released_files_and_json_fields_are_still_written() {
 fn outputs_of(program: &Path) -> BTreeSet<String> {
     let mut lines = BTreeSet::new();
     for line in COMMANDS {
-        let dir = Place::new();
-        for name in ["study.toml", "cluster.yaml"] {
-            fs::copy(file(name), dir.path().join(name)).expect("a copy");
-        }
+        let dir = stored::unpack("snapshot/");
         let smaller = dir.read("study.toml").replace("replicas = 6", "replicas = 1");
         dir.write("smaller.toml", &format!("{smaller}[[load_balancers]]\nname = \"web\"\n"));
-        let mut command = Command::new(program);
-        command.current_dir(dir.path()).args(line.split(' ')).args(["--replications", "2", "--out", "out"]);
-        capture_output(command);
         let name = line.split(' ').next().expect("a command");
+        let mut command = Command::new(program);
+        command.current_dir(dir.path()).args(line.split(' ')).args(["--out", "out"]);
+        if name != "headroom" {
+            command.args(["--replications", "2"]);
+        }
+        capture_output(command);
         list_files(&dir.path().join("out"), &format!("{name} "), &mut lines);
     }
     lines
