@@ -2,8 +2,6 @@
 //! calls the matching method of [`Report`]. Unlike a `RunResults`, a `Report` also holds the Kubernetes objects and the
 //! details of timeline events.
 
-pub(crate) mod audit;
-
 use crate::answer::alternatives::diagnosed_row;
 use crate::diagnosis::{Diagnosis, Report};
 use crate::formats::terminal::Style;

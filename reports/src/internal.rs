@@ -1,13 +1,11 @@
 //! Items that this crate exposes only for the `ekssim` crate. This module is not part of the public API, and may change
 //! in any release.
 
-pub use crate::compat::audit::{AuditData, AuditFinding, Harm, Weakness};
 pub use crate::diagnosis::run_warnings::{is_met_on_average, is_same_warning};
 pub use crate::diagnosis::verdict::limits::{decide, is_judged_by_placement, is_limit, judged_metric, reported_metric};
 pub use crate::formats::drill_timeline::{Agreement, ComparedMilestone, MedianAndRange};
 pub use crate::formats::html::replay_to_store;
 pub use crate::formats::terminal::short_answer::brief_without_footer;
-pub use crate::results::audit::{AuditedIncident, AuditedService, OutageWithinLimit};
 pub use crate::results::study_result::scorecard::incident_name;
 
 /// The data of an audit.
