@@ -18,14 +18,15 @@ use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use journal::{Journal, RecordPosition};
+use reports::internal::replace_file;
 use serde::{Deserialize, Serialize};
 use sim_eks::record::DetailedRecord;
 use sim_eks::{Collection, Model};
 use sim_kernel::Digest;
 use sim_study::RunCache;
 use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, BufWriter, Read, Write};
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -197,18 +198,11 @@ impl Store {
     /// # Errors
     /// [`StoreError::File`] if I/O fails.
     pub fn write(&self, header: &Header, path: &Path) -> Result<(), StoreError> {
-        let failed = |problem| StoreError::File { path: path.to_owned(), problem };
-        let temporary = path.with_extension(format!("part{}", std::process::id()));
-        let written = self.write_shard_file(header, &temporary).and_then(|()| fs::rename(&temporary, path));
-        written.map_err(|problem| {
-            // The partial file is useless, and a failure to remove it does not matter.
-            let _ = fs::remove_file(&temporary);
-            failed(problem)
-        })
+        replace_file(path, |file| self.write_shard_file(header, file))
+            .map_err(|problem| StoreError::File { path: path.to_owned(), problem })
     }
 
-    fn write_shard_file(&self, header: &Header, path: &Path) -> io::Result<()> {
-        let mut file = BufWriter::new(File::create(path)?);
+    fn write_shard_file(&self, header: &Header, file: &mut dyn Write) -> io::Result<()> {
         writeln!(file, "{}", serde_json::to_string(header)?)?;
         let mut sum = Checksum::default();
         for ((plan, replication), stored) in &*self.runs() {
@@ -217,8 +211,7 @@ impl Store {
             writeln!(file, "{plan} {replication} {}", record.len())?;
             file.write_all(record)?;
         }
-        writeln!(file, "{}", sum.trailer_line())?;
-        file.into_inner()?.sync_all()
+        writeln!(file, "{}", sum.trailer_line())
     }
 
     /// Loads all runs of a shard file and returns its header. On an error, no run is loaded.

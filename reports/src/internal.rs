@@ -6,6 +6,7 @@ pub use crate::diagnosis::verdict::limits::{decide, is_judged_by_placement, is_l
 pub use crate::formats::drill_timeline::{Agreement, ComparedMilestone, MedianAndRange};
 pub use crate::formats::html::replay_to_store;
 pub use crate::formats::terminal::short_answer::brief_without_footer;
+pub use crate::formats::write::{ExclusiveList, FileList, NewFile, OutputDirectory, replace_file, start_of_file};
 pub use crate::results::study_result::scorecard::incident_name;
 
 /// The data of an audit.

@@ -1,10 +1,10 @@
 //! Renders simulation results as terminal text, HTML, charts and machine-readable files.
 //!
 //! A [`Report`] holds the data for all formats, and is stored as `record.json`. [`Report::to_text`] renders a terminal
-//! summary, and [`Report::to_html`] a single page that works offline. [`Report::write`] atomically writes the summary,
-//! the page, the charts and `record.json` to a directory. [`verdict`] evaluates the objectives. A [`StudyResult`] is
-//! the format-independent result of a run or of a study of several plans. This crate never runs a model, reads a clock
-//! or prints.
+//! summary, and [`Report::to_html`] a single page that works offline. [`Report::write`] writes the summary, the page,
+//! the charts and `record.json` to a directory. [`verdict`] evaluates the objectives. A [`StudyResult`] is the
+//! format-independent result of a run or of a study of several plans. This crate never runs a model, reads a clock or
+//! prints.
 
 mod answer;
 mod compat;

@@ -104,7 +104,11 @@ fn limits_file_with(file: &Path, names: &[String]) -> Result<(String, usize), Fa
 
 fn accept_all(file: &Path, names: &[String]) -> Result<(), Failure> {
     let ((text, added), path) = (limits_file_with(file, names)?, file.display());
-    std::fs::write(file, text).map_err(|error| Failure::System(format!("cannot write {path}: {error}")))?;
+    // A rename alone would replace a read-only file, and a link instead of the file that it points to.
+    let target = std::fs::File::options().append(true).create(true).open(file).and_then(|_| file.canonicalize());
+    target
+        .and_then(|target| reports::internal::replace_file(&target, |new| new.write_all(text.as_bytes())))
+        .map_err(|error| Failure::System(format!("cannot write {path}: {error}")))?;
     let noun = if added == 1 { "weakness" } else { "weaknesses" };
     terminal::print_stderr(&reports::harmless(&format!(
         "Accepted {added} {noun} in {path}. Audit with -f {path} from now on."

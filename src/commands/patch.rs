@@ -31,7 +31,7 @@ impl<'a> PatchWriter<'a> {
         common: &CommonArgs,
     ) -> Result<(Self, ModelLoader<'a>), Failure> {
         directory::check_no_overlap(folder, scenario_args, common.out.as_deref())?;
-        directory::previously_generated_files(folder)?;
+        directory::check_contents(folder)?;
         let InputFiles { filenames, recursive } = &scenario_args.inputs.input_files;
         let files =
             Filenames { paths: filenames, recursive: *recursive, variables: env_lookup(scenario_args.inputs.env) };

@@ -31,6 +31,7 @@ fn patch_writes_a_kustomize_component_for_manifests_from_stdin() {
     let dir = input_dir();
     fs::create_dir_all(dir.path().join("fix/changes")).expect("writable");
     dir.write("fix/changes/outdated.yaml", "# Written by ekssim advise --patch.\n");
+    dir.write("fix/.ekssim-files", "changes/outdated.yaml\n");
     let mut command = dir.ekssim("advise question.toml -f in/cluster.yaml -f - --replications 4 --patch fix");
     command.write_stdin(MANIFESTS);
     let (_, out, err) = capture_output(command);
@@ -65,6 +66,26 @@ fn patch_rejects_a_directory_with_inputs_results_or_other_files() {
         assert!(code == 2 && err.contains(problem), "{options}: {err}");
     }
     assert_eq!((dir.read("in/web.yaml").as_str(), dir.entries().len()), (MANIFESTS, 3));
+}
+
+#[test]
+fn second_patch_replaces_an_edited_file_but_not_a_copy_or_a_rewritten_one() {
+    let dir = input_dir();
+    let line = "advise question.toml -f in --replications 2 --patch fix";
+    dir.run(line);
+    let generated = dir.read("fix/changes/deployment-web.yaml");
+    let edited = format!("{generated}# edited\n");
+    dir.write("fix/changes/deployment-web.yaml", &edited);
+    dir.run(line);
+    assert_eq!(dir.read("fix/changes/deployment-web.yaml"), generated);
+
+    for (name, text) in [("fix/changes/mine.yaml", edited.as_str()), ("fix/kustomization.yaml", "resources: []\n")] {
+        dir.write(name, text);
+        let (code, _, err) = dir.run(line);
+        assert!(code == 2 && err.contains(&format!("contains {name}, which ekssim did not write")), "{err}");
+        assert_eq!(dir.read(name), text);
+        fs::remove_file(dir.path().join(name)).expect("the file exists");
+    }
 }
 
 #[test]

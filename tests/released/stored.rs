@@ -1,4 +1,4 @@
-//! Directories that commit ee6675dc wrote, which today's commands must still open.
+//! Directories that commit ee6675dc wrote, which today's commands must still open and replace.
 //!
 //! `stored/ee6675dc.json.gz` maps the path of each file to its text. Pages, images and logs are empty. `snapshot` is
 //! that of `tests/data/snapshot`, with scrapes of two API servers. [`COMMANDS`] wrote the other directories.
@@ -38,6 +38,40 @@ fn released_snapshot_gives_its_cluster_and_its_api_load() {
     let result: Value = serde_json::from_str(&out).expect("JSON");
     assert_eq!(result["scope"]["cluster"], "shop");
     assert_eq!(result["headroom"]["limits"][0]["kind"], "api-seats");
+}
+
+#[test]
+fn released_directories_are_replaced_without_a_list_of_their_files() {
+    let dir = unpack("");
+    for (name, line) in COMMANDS {
+        let (code, _, err) = dir.run(line);
+        assert!(code == 99 && !dir.read(&format!("{name}/report.html")).is_empty(), "{line}: {err}");
+    }
+    assert!(dir.read("fix/.ekssim-files").contains("by-source/helm-shop/post-render.sh"));
+    #[cfg(unix)]
+    {
+        let script = dir.path().join("fix/by-source/helm-shop/post-render.sh").metadata().expect("a file");
+        assert_eq!(std::os::unix::fs::MetadataExt::mode(&script) & 0o777, 0o755);
+    }
+}
+
+#[test]
+fn copy_of_a_file_in_a_released_directory_is_not_deleted() {
+    let [(_, run), (_, audit), _] = COMMANDS;
+    for (line, original, copy) in [
+        (run, "run/plots/nodes.png", "run/plots/slide.png"),
+        (run, "run/plots/nodes.png", "run/plots/nodes-2.png"),
+        (audit, "fix/changes/deployment-web.yaml", "fix/changes/mine.yaml"),
+        (audit, "fix/changes/deployment-web.yaml", "fix/by-source/helm-shop/mine.yaml"),
+        (audit, "fix/changes/kustomization.yaml", "fix/by-source/helm/kustomization.yaml"),
+    ] {
+        let dir = unpack("");
+        let path = dir.path().join(copy);
+        fs::create_dir_all(path.parent().expect("a directory")).expect("writable");
+        fs::copy(dir.path().join(original), &path).expect("a copy");
+        let (code, _, err) = dir.run(line);
+        assert!(code == 2 && err.contains("which ekssim did not write") && path.exists(), "{copy}: {err}");
+    }
 }
 
 /// Returns a test directory with the inputs of [`COMMANDS`], and the stored files whose path starts with `prefix`.

@@ -1,23 +1,25 @@
-//! Writes the output directory of a run or study atomically.
+//! Writes the output directory of a run or study. Patches, snapshots and limits files use the same writer.
 
 mod directory;
+mod file;
 mod plots;
 
 use crate::diagnosis::Report;
 use crate::formats::chart::PngError;
 use crate::formats::terminal::Style;
 use crate::results::{RunResults, StudyResult};
-pub use directory::check_place;
-use directory::replace_directory;
+pub use directory::{ExclusiveList, FileList, OutputDirectory, start_of_file};
+pub use file::{NewFile, replace_file};
 use plots::Plot;
 use std::borrow::Cow;
 use std::fs;
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The style of `summary.txt`.
 const SUMMARY_STYLE: Style = Style { colour: false, width: 100 };
+const RESULT_FILES: ExclusiveList = ExclusiveList { is_generated: is_result_file };
 
 /// The reason why the output could not be written. No partial output remains, and any earlier output is unchanged.
 #[derive(Debug, thiserror::Error)]
@@ -66,21 +68,29 @@ impl WriteError {
         let path = path.to_owned();
         move |problem| WriteError::File { path, problem }
     }
+}
 
-    /// Replaces the prefix `staging` in the error's path with `out`. Users know the output directory, but not the
-    /// temporary staging directory.
-    fn with_output_path(self, staging: &Path, out: &Path) -> WriteError {
-        match self {
-            WriteError::File { path, problem } => {
-                let path = match path.strip_prefix(staging) {
-                    Ok(rest) if rest.as_os_str().is_empty() => out.to_owned(),
-                    Ok(rest) => out.join(rest),
-                    Err(_) => path,
-                };
-                WriteError::File { path, problem }
-            }
-            other => other,
-        }
+/// Checks that `out` can be replaced: it must be absent, empty, or the output of an earlier run.
+///
+/// # Errors
+/// `WriteError` if `out` contains anything else, or if a file exists where a directory is expected.
+pub fn check_place(out: &Path) -> Result<(), WriteError> {
+    OutputDirectory::check(out, &RESULT_FILES)
+}
+
+/// See [`ExclusiveList::is_generated`].
+fn is_result_file(directory: &Path, name: &str, is_listed: bool) -> bool {
+    let is_own_json = |name: &str| {
+        let start = start_of_file(&directory.join(name), 64).replace(' ', "");
+        start.starts_with("{\n\"schema\":") && start.contains("\"program\":\"ekssim")
+    };
+    match name {
+        "record.json" | "result.json" => is_own_json(name),
+        _ if is_listed => true,
+        // A study has no `record.json`, and the first release wrote no `result.json`.
+        _ if !is_own_json("record.json") && !is_own_json("result.json") => false,
+        "results.sarif" | "report.html" | "summary.txt" | "run.log" => true,
+        _ => plots::is_released_plot(directory, name),
     }
 }
 
@@ -107,16 +117,14 @@ impl Report {
     /// Writes `record.json`, `result.json`, `report.html`, `summary.txt`, the plots and `run.log` to the directory
     /// `out`, and returns their paths.
     ///
-    /// The output of an earlier run is replaced atomically. If `out` is a mount point or its parent is not writable,
-    /// the files are replaced one by one instead.
+    /// The output of an earlier run is replaced once all files are written, each file by renaming. The directory also
+    /// gets `.ekssim-files`, which lists the files that a later run may replace or delete.
     ///
     /// # Errors
     /// `WriteError` if the output cannot be written. Existing files are then unchanged.
     pub fn write(&self, out: &Path, options: WriteOptions<'_>) -> Result<Vec<PathBuf>, WriteError> {
-        replace_directory(out, |directory| {
-            let (report, record) = self.reduce_to_size_limit();
-            report.write_files(Cow::Owned(record), directory, options)
-        })
+        let (report, record) = self.reduce_to_size_limit();
+        report.write_files(Cow::Owned(record), out, options)
     }
 
     /// Like [`Report::write`], for a report that was parsed from the JSON text `record`. That text is copied to
@@ -131,16 +139,16 @@ impl Report {
         out: &Path,
         options: WriteOptions<'_>,
     ) -> Result<Vec<PathBuf>, WriteError> {
-        replace_directory(out, |directory| self.write_files(Cow::Borrowed(record), directory, options))
+        self.write_files(Cow::Borrowed(record), out, options)
     }
 
     fn write_files(
         &self,
         record: Cow<'_, str>,
-        directory: &Path,
+        out: &Path,
         options: WriteOptions<'_>,
     ) -> Result<Vec<PathBuf>, WriteError> {
-        let mut files = OutputWriter { directory, options, written_paths: Vec::new() };
+        let mut files = OutputWriter::open(out, options)?;
         files.write("record.json", record.as_bytes())?;
         // Drawing the page and the plots is the command's peak in memory.
         drop(record);
@@ -152,7 +160,7 @@ impl Report {
         if let Some(log) = options.log {
             files.write("run.log", log().as_bytes())?;
         }
-        Ok(files.written_paths)
+        files.commit()
     }
 }
 
@@ -177,38 +185,31 @@ impl StudyResult {
         out: &Path,
         options: WriteOptions<'_>,
     ) -> Result<Vec<PathBuf>, WriteError> {
-        write_study(self, result, out, options)
+        let mut files = OutputWriter::open(out, options)?;
+        files.write_with_plots(plots::study_plots(self), |files| {
+            files.write("result.json", result.as_bytes())?;
+            files.write("report.html", self.to_html().as_bytes())?;
+            if let Some(sarif) = self.to_sarif() {
+                files.write("results.sarif", sarif.as_bytes())?;
+            }
+            files.write("summary.txt", self.to_text(SUMMARY_STYLE).as_bytes())
+        })?;
+        files.commit()
     }
 }
 
-fn write_study(
-    study: &StudyResult,
-    result: &str,
-    out: &Path,
-    options: WriteOptions<'_>,
-) -> Result<Vec<PathBuf>, WriteError> {
-    replace_directory(out, |directory| {
-        let mut files = OutputWriter { directory, options, written_paths: Vec::new() };
-        files.write_with_plots(plots::study_plots(study), |files| {
-            files.write("result.json", result.as_bytes())?;
-            files.write("report.html", study.to_html().as_bytes())?;
-            if let Some(sarif) = study.to_sarif() {
-                files.write("results.sarif", sarif.as_bytes())?;
-            }
-            files.write("summary.txt", study.to_text(SUMMARY_STYLE).as_bytes())
-        })?;
-        Ok(files.written_paths)
-    })
-}
-
-/// Writes files to one output directory and records their paths.
+/// Writes the files of one run or study.
 struct OutputWriter<'a> {
-    directory: &'a Path,
+    out: &'a Path,
+    directory: OutputDirectory,
     options: WriteOptions<'a>,
-    written_paths: Vec<PathBuf>,
 }
 
-impl OutputWriter<'_> {
+impl<'a> OutputWriter<'a> {
+    fn open(out: &'a Path, options: WriteOptions<'a>) -> Result<Self, WriteError> {
+        Ok(OutputWriter { out, directory: OutputDirectory::open(out, &RESULT_FILES)?, options })
+    }
+
     /// Calls `write_others` while other threads draw the plots, and then writes `plots/NAME.svg` and `plots/NAME.png`
     /// for each plot.
     fn write_with_plots(
@@ -217,8 +218,6 @@ impl OutputWriter<'_> {
         write_others: impl FnOnce(&mut Self) -> Result<(), WriteError>,
     ) -> Result<(), WriteError> {
         plots::draw_concurrently(&plots, self.options.stop, || write_others(self))?;
-        let path = self.directory.join("plots");
-        fs::create_dir(&path).map_err(|problem| WriteError::File { path, problem })?;
         for mut plot in plots {
             let drawn = plot.take_rendered()?;
             self.write(&format!("plots/{}.svg", plot.name), drawn.svg.as_bytes())?;
@@ -229,18 +228,18 @@ impl OutputWriter<'_> {
 
     fn write(&mut self, name: &str, bytes: &[u8]) -> Result<(), WriteError> {
         self.options.check_cancelled()?;
-        let path = self.directory.join(name);
+        let path = self.out.join(name);
         if name.ends_with(".json") && bytes.len() as u64 > RunResults::FILE_MIB_MAX << 20 {
             let problem = format!("it would exceed {} MiB; run fewer variants at a time", RunResults::FILE_MIB_MAX);
             return Err(WriteError::File { path, problem: io::Error::new(io::ErrorKind::FileTooLarge, problem) });
         }
-        let written = fs::File::create_new(&path).and_then(|mut file| {
-            file.write_all(bytes)?;
-            // A full or failed disk may not report an error until the data is synced.
-            file.sync_data()
-        });
-        written.map_err(|problem| WriteError::File { path, problem })?;
-        self.written_paths.push(PathBuf::from(name));
-        Ok(())
+        self.directory.write(name, bytes)
+    }
+
+    fn commit(self) -> Result<Vec<PathBuf>, WriteError> {
+        let (written, plots) = (self.directory.commit(&RESULT_FILES)?, self.out.join("plots"));
+        // Scripts can rely on this directory even if there is no chart.
+        fs::create_dir_all(&plots).map_err(WriteError::io_error_mapper(&plots))?;
+        Ok(written)
     }
 }

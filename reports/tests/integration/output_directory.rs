@@ -92,8 +92,7 @@ fn write_creates_all_files_and_replaces_earlier_output() {
         assert!(written.contains(&out.join(name)), "{name}");
     }
     let first = read_files_recursively(&out);
-    assert_eq!(first.len(), written.len());
-    fs::write(out.join("run.log"), "took 1 s").expect("writable");
+    assert_eq!(first.len(), written.len() + 1, "the files and their list");
     write_all(&common::synthetic_results(1), &out).expect("an earlier output");
     assert!(!out.join("plots/case-3-nodes.png").exists(), "stale files are removed");
     write_all(&common::synthetic_results(8), &out).expect("an earlier output");
@@ -106,12 +105,21 @@ fn output_directory_with_a_user_file_is_not_replaced() {
     let parent = tempfile::tempdir().expect("a temporary directory");
     let out = parent.path().join("out");
     write_all(&common::synthetic_results(1), &out).expect("the output is written");
-    for name in ["notes.md", "plots/mine.txt"] {
+    for name in ["notes.md", "plots/mine.txt", "plots/slide.png", "plots/tornado.svg", "result.json"] {
         fs::write(out.join(name), "mine").expect("writable");
         let error = write_all(&common::synthetic_results(1), &out).expect_err("user files must not be overwritten");
         assert!(matches!(error, WriteError::NotOurs { .. }), "{error}");
         assert!(error.to_string().contains(name), "{error}");
         fs::remove_file(out.join(name)).expect("the file still exists");
+    }
+}
+
+#[test]
+fn files_that_only_have_the_names_of_results_are_not_replaced() {
+    for name in ["record.json", "report.html"] {
+        let out = tempfile::tempdir().expect("a temporary directory");
+        fs::write(out.path().join(name), "mine").expect("writable");
+        assert!(matches!(reports::check_place(out.path()), Err(WriteError::NotOurs { .. })), "{name}");
     }
 }
 

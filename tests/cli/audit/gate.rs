@@ -131,6 +131,41 @@ fn accept_all_passes_today_and_fails_on_a_new_weakness() {
     assert_eq!(deciding(&audit(&dir, &format!("{arguments} -f new.toml")).1), ["single-replica:default/api"]);
 }
 
+#[cfg(unix)]
+const ACCEPT_ALL: &str = "audit -f cluster.toml -f limits.toml --replications 3 --no-fixes --accept-all limits.toml";
+
+#[cfg(unix)]
+#[test]
+fn accept_all_keeps_a_limits_file_that_it_cannot_write_whole() {
+    let dir = TestDir::new();
+    let limits = format!("{}[service_limits]\nother = '15m'\n", format!("#{:999}\n", "").repeat(3000));
+    dir.write("cluster.toml", ONE_PUBLIC_REPLICA);
+    dir.write("limits.toml", &limits);
+    // A file may have 1 or 2 MiB, depending on the shell. That is enough for the results, but not for the limits.
+    let script = format!("trap '' XFSZ; ulimit -f 2048; exec \"$0\" {ACCEPT_ALL}");
+    let mut command = assert_cmd::Command::new("sh");
+    command.current_dir(dir.path()).args(["-c", &script, env!("CARGO_BIN_EXE_ekssim")]);
+    let (code, _, err) = crate::support::capture_output(command);
+    assert!(code == 1 && err.contains("cannot write limits.toml"), "{err}");
+    assert!(dir.read("limits.toml") == limits);
+    assert_eq!(dir.entries(), ["cluster.toml", "ekssim-out", "limits.toml"].map(std::path::PathBuf::from));
+}
+
+#[cfg(unix)]
+#[test]
+fn accept_all_follows_a_link_and_keeps_the_permissions() {
+    use std::os::unix::fs::{PermissionsExt, symlink};
+    let dir = TestDir::new();
+    dir.write("cluster.toml", ONE_PUBLIC_REPLICA);
+    dir.write("team.toml", "[service_limits]\nother = '15m'\n");
+    let team = dir.path().join("team.toml");
+    std::fs::set_permissions(&team, PermissionsExt::from_mode(0o640)).expect("our file");
+    symlink(&team, dir.path().join("limits.toml")).expect("a link");
+    assert_eq!(dir.run(ACCEPT_ALL).0, 0);
+    assert!(dir.read("team.toml").contains("single-replica:default/web"));
+    assert_eq!(team.metadata().expect("a file").permissions().mode() & 0o777, 0o640);
+}
+
 #[test]
 fn accept_all_refuses_a_file_that_cannot_take_the_names() {
     let dir = TestDir::new();

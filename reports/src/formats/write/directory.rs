@@ -1,381 +1,336 @@
-//! Replaces an output directory atomically: files are written to a staging directory, which is then renamed.
+//! Writes the files of a directory: results, patches or a snapshot.
+//!
+//! All files are written under temporary names first, and renamed at the end. So a failed or interrupted command leaves
+//! the earlier output intact. The directory has a list of its files, and only a listed file is replaced or deleted.
 
 use super::WriteError;
+use super::file::{NewFile, TemporaryFile};
 use sim_kernel::internal::CompactSort;
-use std::fs;
-use std::io::{self, ErrorKind, Read};
+use std::fs::{self, File};
+use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
-/// The names of the files and subdirectories that a run writes to its output directory.
-const OUTPUT_FILE_NAMES: [&str; 7] =
-    ["record.json", "result.json", "results.sarif", "report.html", "summary.txt", "plots", "run.log"];
-/// The name prefix of a staging directory inside the output directory.
-const INNER_STAGING_PREFIX: &str = ".ekssim-";
-/// The maximum number of attempts to rename the staging directory to the output directory. An attempt can fail if
-/// another ekssim process writes the same directory.
-const SWAP_ATTEMPTS_MAX: usize = 100;
+/// The end of a temporary file's name. `-f DIR` does not read such a file.
+const TEMPORARY_SUFFIX: &str = ".ekssim-partial";
+/// The start of the list's name, and of the temporary directories that earlier releases may have left behind.
+const RESERVED_PREFIX: &str = ".ekssim-";
 
-/// Checks that `out` can be replaced: it must be absent, empty, or the output of an earlier run.
-///
-/// # Errors
-/// `WriteError` if `out` contains anything else, or if a file exists where a directory is expected.
-pub fn check_place(out: &Path) -> Result<(), WriteError> {
-    let ancestors = out.ancestors().filter(|path| !path.as_os_str().is_empty());
-    if let Some(file) = ancestors.into_iter().find(|path| path.exists()).filter(|path| !path.is_dir()) {
-        return Err(WriteError::NoDirectory { path: file.to_owned() });
-    }
-    reject_foreign_files(&resolve_links(out))
+/// The file in which a directory lists what ekssim wrote there.
+pub trait FileList {
+    /// The name of that file.
+    const NAME: &'static str;
+
+    /// Returns the relative paths of the files in `directory` that may be replaced or deleted.
+    ///
+    /// # Errors
+    /// [`WriteError::NotOurs`] if another file is in the way.
+    fn own_files(&self, directory: &Path) -> Result<Vec<String>, WriteError>;
+
+    /// Returns the text that lists `files`. Until `is_complete`, they are a mix of the earlier files and the new ones.
+    fn to_text(&self, files: &[String], is_complete: bool) -> String;
 }
 
-/// Calls `fill` to write files to a staging directory, and then replaces `out` with that directory. `fill` returns the
-/// relative paths of the files. This function returns the same paths with `out` as their prefix.
-///
-/// Normally the staging directory is a sibling of `out`, and is renamed at the end. That is impossible if `out` is a
-/// mount point or its parent is not writable. The staging directory is then created inside `out`, and the files are
-/// moved one by one.
-pub(super) fn replace_directory(
-    out: &Path,
-    fill: impl Fn(&Path) -> Result<Vec<PathBuf>, WriteError>,
-) -> Result<Vec<PathBuf>, WriteError> {
-    let target = resolve_links(out);
-    check_place(out)?;
-    let written = match replace_by_renaming_sibling(&target, out, &fill) {
-        Err(WriteError::File { problem, .. }) if target.is_dir() && is_rename_impossible(&problem) => {
-            replace_file_by_file(&target, out, &fill)
-        }
-        other => other,
-    }?;
-    Ok(written.into_iter().map(|name| out.join(name)).collect())
+/// The list of a directory that may contain nothing but ekssim's files. It has one relative path on each line.
+pub struct ExclusiveList {
+    /// Returns whether a file, given by its directory and relative path, is still ekssim's. The last argument tells
+    /// whether the list has the file. If not, the directory has no list, because an earlier release wrote it.
+    pub is_generated: fn(&Path, &str, bool) -> bool,
 }
 
-/// Resolves symbolic links in `out`. If `out` is a link, the link is kept and the directory that it points to is
-/// replaced.
-fn resolve_links(out: &Path) -> PathBuf {
-    fs::canonicalize(out).unwrap_or_else(|_| out.to_owned())
-}
+impl FileList for ExclusiveList {
+    const NAME: &'static str = ".ekssim-files";
 
-/// Returns whether an error means that the directory cannot be renamed where it is, for example because it is a mount
-/// point or its parent is read-only.
-fn is_rename_impossible(problem: &io::Error) -> bool {
-    use ErrorKind::{CrossesDevices, PermissionDenied, ReadOnlyFilesystem, ResourceBusy};
-    matches!(problem.kind(), ResourceBusy | CrossesDevices | PermissionDenied | ReadOnlyFilesystem)
-}
-
-fn replace_by_renaming_sibling(
-    target: &Path,
-    out: &Path,
-    fill: impl Fn(&Path) -> Result<Vec<PathBuf>, WriteError>,
-) -> Result<Vec<PathBuf>, WriteError> {
-    let name = target
-        .file_name()
-        .ok_or_else(|| WriteError::io_error_mapper(out)(io::Error::other("the directory must have a name")))?;
-    let parent = target.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    // When this guard is dropped, it removes the newly created parent directories that are empty. Locals are dropped in
-    // reverse order, so declaring it before `staging` ensures that the staging directory is gone by then.
-    let _parents = ParentDirectoriesGuard::create(parent)?;
-    let prefix = |role: &str| format!(".{}.{role}-", name.to_string_lossy());
-    let sibling = |role: &str| parent.join(format!("{}{}", prefix(role), std::process::id()));
-    remove_stale_staging_directories(parent, &[prefix("writing"), prefix("old")]);
-    let staging = StagingDirectory::new(sibling("writing"), out)?;
-    let written = fill(&staging.path).map_err(|error| error.with_output_path(&staging.path, out))?;
-    swap_in_directory(&staging.path, target, &sibling("old")).map_err(|error| error.with_output_path(target, out))?;
-    Ok(written)
-}
-
-/// A guard that holds newly created parent directories. On drop, it removes those that are still empty.
-struct ParentDirectoriesGuard(Vec<PathBuf>);
-
-impl ParentDirectoriesGuard {
-    fn create(parent: &Path) -> Result<ParentDirectoriesGuard, WriteError> {
-        let missing = parent.ancestors().take_while(|path| !path.as_os_str().is_empty() && !path.exists());
-        let made = ParentDirectoriesGuard(missing.map(Path::to_owned).collect());
-        fs::create_dir_all(parent).map_err(WriteError::io_error_mapper(parent))?;
-        Ok(made)
-    }
-}
-
-impl Drop for ParentDirectoriesGuard {
-    fn drop(&mut self) {
-        // `remove_dir` fails on a non-empty directory, so parents that hold the output or any other file are kept.
-        let _ = self.0.iter().try_for_each(fs::remove_dir);
-    }
-}
-
-/// Renames `new` to `target`. The previous output is first renamed to `old`, and then removed.
-fn swap_in_directory(new: &Path, target: &Path, old: &Path) -> Result<(), WriteError> {
-    for _ in 0..SWAP_ATTEMPTS_MAX {
-        // Check the contents again, because another ekssim process may have written to `target` since the last check.
-        reject_foreign_files(target)?;
-        let had_old = match fs::rename(target, old) {
-            Ok(()) => true,
-            Err(problem) if problem.kind() == ErrorKind::NotFound => false,
-            Err(problem) => return Err(WriteError::io_error_mapper(target)(problem)),
-        };
-        let _old_lock = lock_directory(old);
-        let Err(problem) = fs::rename(new, target) else {
-            // The new output is in place, so a failure to remove the old one is harmless.
-            let _ = fs::remove_dir_all(old);
-            return Ok(());
-        };
-        let lost_race = matches!(problem.kind(), ErrorKind::DirectoryNotEmpty | ErrorKind::AlreadyExists);
-        if had_old && lost_race {
-            let _ = fs::remove_dir_all(old);
-        } else if had_old {
-            // Restore the earlier output. If this rename fails too, the earlier output is still intact in `old`.
-            let _ = fs::rename(old, target);
-        }
-        if !lost_race {
-            return Err(WriteError::io_error_mapper(target)(problem));
-        }
-    }
-    Err(WriteError::io_error_mapper(target)(io::Error::other("other runs keep writing to it")))
-}
-
-fn replace_file_by_file(
-    target: &Path,
-    out: &Path,
-    fill: impl Fn(&Path) -> Result<Vec<PathBuf>, WriteError>,
-) -> Result<Vec<PathBuf>, WriteError> {
-    remove_stale_staging_directories(target, &[INNER_STAGING_PREFIX.to_owned()]);
-    let staging = StagingDirectory::new(target.join(format!("{INNER_STAGING_PREFIX}{}", std::process::id())), out)?;
-    let written = fill(&staging.path).map_err(|error| error.with_output_path(&staging.path, out))?;
-    for name in OUTPUT_FILE_NAMES {
-        let (new, old) = (staging.path.join(name), target.join(name));
-        let removed = match () {
-            () if old.is_dir() => fs::remove_dir_all(&old),
-            // An existing file needs no removal, because the rename replaces it atomically.
-            () if old.exists() && !new.exists() => fs::remove_file(&old),
-            () => Ok(()),
-        };
-        let moved = removed.and_then(|()| if new.exists() { fs::rename(&new, &old) } else { Ok(()) });
-        moved.map_err(WriteError::io_error_mapper(&out.join(name)))?;
-    }
-    Ok(written)
-}
-
-/// Locks a directory to mark it as in use. The lock is held until the returned file is closed. Returns `None` if the
-/// directory cannot be opened or locked.
-fn lock_directory(directory: &Path) -> Option<fs::File> {
-    fs::File::open(directory).ok().filter(|directory| directory.lock().is_ok())
-}
-
-/// Removes the staging directories that killed ekssim processes left behind. Such a directory is not locked, and its
-/// name is one of `prefixes` followed by a process ID.
-fn remove_stale_staging_directories(directory: &Path, prefixes: &[String]) {
-    let is_number = |rest: &str| !rest.is_empty() && rest.bytes().all(|byte| byte.is_ascii_digit());
-    let is_staging_name =
-        |name: &str| prefixes.iter().any(|prefix| name.strip_prefix(prefix.as_str()).is_some_and(is_number));
-    for name in sorted_entry_names(directory).unwrap_or_default() {
-        let path = directory.join(&name);
-        if is_staging_name(&name.to_string_lossy())
-            && let Ok(leftover) = fs::File::open(&path)
-            && leftover.try_lock().is_ok()
-        {
-            let _ = fs::remove_dir_all(&path);
-        }
-    }
-}
-
-/// A staging directory, which is removed on drop unless it was renamed.
-struct StagingDirectory {
-    path: PathBuf,
-    _lock: Option<fs::File>,
-}
-
-impl StagingDirectory {
-    /// Creates and locks the directory. `out` is the path to report in errors.
-    fn new(path: PathBuf, out: &Path) -> Result<StagingDirectory, WriteError> {
-        loop {
-            // If the directory already exists, a killed process with the same process ID left it behind.
-            let _ = fs::remove_dir_all(&path);
-            fs::create_dir(&path).map_err(WriteError::io_error_mapper(out))?;
-            let _lock = lock_directory(&path);
-            // Before the lock was taken, another process may have mistaken the new directory for a leftover and removed
-            // it. In that case, create it again.
-            if path.is_dir() {
-                return Ok(StagingDirectory { path, _lock });
+    fn own_files(&self, directory: &Path) -> Result<Vec<String>, WriteError> {
+        let list = directory.join(Self::NAME).is_file().then(|| start_of_file(&directory.join(Self::NAME), u64::MAX));
+        // The paths come from the directory and not from the list, so an edited list cannot lead outside it.
+        let (mut files, mut folders) = (Vec::new(), vec![String::new()]);
+        while let Some(folder) = folders.pop() {
+            for name in entry_names(&directory.join(&folder))? {
+                if name.starts_with(RESERVED_PREFIX) || is_temporary(&name) {
+                    continue;
+                }
+                let name = format!("{folder}{name}");
+                let is_listed = list.as_ref().is_some_and(|list| list.lines().any(|line| line == name));
+                let is_own = || (is_listed || list.is_none()) && (self.is_generated)(directory, &name, is_listed);
+                match directory.join(&name).symlink_metadata() {
+                    Ok(entry) if entry.is_dir() => folders.push(name + "/"),
+                    Ok(entry) if entry.is_file() && is_own() => files.push(name),
+                    _ => return Err(WriteError::NotOurs { directory: directory.to_owned(), entry: name.into() }),
+                }
             }
         }
+        Ok(files)
+    }
+
+    fn to_text(&self, files: &[String], _: bool) -> String {
+        files.iter().map(|name| format!("{name}\n")).collect()
     }
 }
 
-impl Drop for StagingDirectory {
+/// A directory that is being written. Dropping it without [`OutputDirectory::commit`] leaves everything as it was.
+pub struct OutputDirectory {
+    path: PathBuf,
+    /// The finished files, with their relative paths.
+    files: Vec<(String, TemporaryFile)>,
+    /// The directories that did not exist before, the innermost first.
+    created: Vec<PathBuf>,
+    lock: Option<File>,
+}
+
+impl OutputDirectory {
+    /// Checks that [`OutputDirectory::open`] would accept `path`, without creating it.
+    ///
+    /// # Errors
+    /// If a file exists where a directory is expected, or if `list` rejects the contents.
+    pub fn check(path: &Path, list: &impl FileList) -> Result<(), WriteError> {
+        if let Some(file) = path.ancestors().find(|path| path.exists()).filter(|path| !path.is_dir()) {
+            return Err(WriteError::NoDirectory { path: file.to_owned() });
+        }
+        if !path.exists() {
+            return Ok(());
+        }
+        let _lock = lock_directory(path);
+        list.own_files(path).map(drop)
+    }
+
+    /// Creates the directory if needed, and waits until no other process writes to it.
+    ///
+    /// # Errors
+    /// Like [`OutputDirectory::check`], or if I/O fails.
+    pub fn open(path: &Path, list: &impl FileList) -> Result<OutputDirectory, WriteError> {
+        OutputDirectory::check(path, list)?;
+        let created = path.ancestors().take_while(|path| !path.exists()).map(Path::to_owned).collect();
+        let mut directory = OutputDirectory { path: path.to_owned(), files: Vec::new(), created, lock: None };
+        fs::create_dir_all(path).map_err(WriteError::io_error_mapper(path))?;
+        directory.lock = lock_directory(path);
+        // Whoever holds the lock is the only writer, so any temporary file is the leftover of a killed process.
+        for name in entry_names(path)?.iter().filter(|name| is_temporary(name) && directory.lock.is_some()) {
+            _ = fs::remove_file(path.join(name));
+        }
+        Ok(directory)
+    }
+
+    /// Starts the file with the relative path `name`. It is kept only if it is passed to [`OutputDirectory::add`].
+    ///
+    /// # Errors
+    /// If I/O fails.
+    pub fn create(&self, name: &str) -> Result<NewFile, WriteError> {
+        let path = self.path.join(name);
+        NewFile::create(&path, &self.path, TEMPORARY_SUFFIX).map_err(WriteError::io_error_mapper(&path))
+    }
+
+    /// Adds a file that [`OutputDirectory::create`] started with this `name`.
+    ///
+    /// # Errors
+    /// If `file` is the error of a write, or if I/O fails.
+    pub fn add(&mut self, name: &str, file: io::Result<NewFile>) -> Result<(), WriteError> {
+        let finished = file.and_then(NewFile::finish).map_err(WriteError::io_error_mapper(&self.path.join(name)))?;
+        self.files.push((name.to_owned(), finished));
+        Ok(())
+    }
+
+    /// Adds a whole file.
+    ///
+    /// # Errors
+    /// If I/O fails.
+    pub fn write(&mut self, name: &str, bytes: &[u8]) -> Result<(), WriteError> {
+        let mut file = self.create(name)?;
+        self.add(name, file.writer.write_all(bytes).map(|()| file))
+    }
+
+    /// Replaces the earlier files with the new ones, and returns the paths of those in the order of writing.
+    ///
+    /// # Errors
+    /// If `list` rejects the contents, which may have changed in the meantime, or if I/O fails.
+    pub fn commit(mut self, list: &impl FileList) -> Result<Vec<PathBuf>, WriteError> {
+        let written: Vec<String> = self.files.iter().map(|(name, _)| name.clone()).collect();
+        let mut obsolete = list.own_files(&self.path)?;
+        obsolete.retain(|name| !written.contains(name));
+        let final_list = self.write_list(list, written.clone(), true)?;
+        // A provisional list names the files of both outputs, in case the process is killed between two renames.
+        self.move_into_place(self.write_list(list, [&written[..], &obsolete].concat(), false)?)?;
+        for file in std::mem::take(&mut self.files) {
+            self.move_into_place(file)?;
+        }
+        for name in &obsolete {
+            let path = self.path.join(name);
+            fs::remove_file(&path).map_err(WriteError::io_error_mapper(&path))?;
+            _ = path.ancestors().skip(1).take_while(|folder| *folder != self.path).try_for_each(fs::remove_dir);
+        }
+        self.move_into_place(final_list)?;
+        Ok(written.iter().map(|name| self.path.join(name)).collect())
+    }
+
+    fn write_list<List: FileList>(
+        &self,
+        list: &List,
+        mut files: Vec<String>,
+        is_complete: bool,
+    ) -> Result<(String, TemporaryFile), WriteError> {
+        files.compact_sort();
+        let mut file = self.create(List::NAME)?;
+        let finished = file.writer.write_all(list.to_text(&files, is_complete).as_bytes()).and_then(|()| file.finish());
+        Ok((List::NAME.to_owned(), finished.map_err(WriteError::io_error_mapper(&self.path.join(List::NAME)))?))
+    }
+
+    fn move_into_place(&self, (name, file): (String, TemporaryFile)) -> Result<(), WriteError> {
+        let path = self.path.join(name);
+        let moved = fs::create_dir_all(path.parent().unwrap_or(&self.path)).and_then(|()| file.rename());
+        moved.map_err(WriteError::io_error_mapper(&path))
+    }
+}
+
+impl Drop for OutputDirectory {
     fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.path);
+        self.files.clear();
+        // `remove_dir` fails on a directory that holds the output or any other file.
+        _ = self.created.iter().try_for_each(fs::remove_dir);
     }
 }
 
-/// Returns an error if `target` contains anything that this program did not write.
-fn reject_foreign_files(target: &Path) -> Result<(), WriteError> {
-    let foreign_file_error = |entry: PathBuf| WriteError::NotOurs { directory: target.to_owned(), entry };
-    if !target.exists() {
-        return Ok(());
+/// Returns at most `length` bytes from the start of a regular file as text, or an empty string if it cannot be read.
+pub fn start_of_file(path: &Path, length: u64) -> String {
+    let mut start = Vec::new();
+    if path.is_file() {
+        _ = File::open(path).and_then(|file| file.take(length).read_to_end(&mut start));
     }
-    let mut names = sorted_entry_names(target)?;
-    names.retain(|name| !name.to_string_lossy().starts_with(INNER_STAGING_PREFIX));
-    if let Some(name) =
-        names.iter().find(|name| !OUTPUT_FILE_NAMES.iter().any(|entry| Path::new(entry) == name.as_path()))
-    {
-        return Err(foreign_file_error(name.clone()));
-    }
-    // A study that simulates several plans writes `result.json` but no `record.json`, so either file identifies ekssim
-    // output.
-    let has_ekssim_output = || {
-        ["record.json", "result.json"]
-            .iter()
-            .map(|name| target.join(name))
-            .find(|path| path.exists())
-            .is_some_and(|path| is_ekssim_file(&path))
-    };
-    // Check twice, because another ekssim process may replace the directory during the first check.
-    if !names.is_empty() && !has_ekssim_output() && target.exists() && !has_ekssim_output() {
-        return Err(foreign_file_error(names[0].clone()));
-    }
-    if !target.join("plots").is_dir() {
-        return Ok(());
-    }
-    let is_image = |name: &PathBuf| name.extension().is_some_and(|extension| extension == "svg" || extension == "png");
-    match sorted_entry_names(&target.join("plots"))?.into_iter().find(|name| !is_image(name)) {
-        Some(name) => Err(foreign_file_error(Path::new("plots").join(name))),
-        None => Ok(()),
-    }
+    String::from_utf8_lossy(&start).into_owned()
 }
 
-/// Returns the sorted names of the entries in a directory. The list is empty if the directory does not exist, because
-/// another ekssim process may have just renamed it.
-fn sorted_entry_names(directory: &Path) -> Result<Vec<PathBuf>, WriteError> {
-    let names = || -> io::Result<Vec<PathBuf>> {
-        let mut names =
-            fs::read_dir(directory)?.map(|entry| Ok(entry?.file_name().into())).collect::<io::Result<Vec<_>>>()?;
-        names.compact_sort();
-        Ok(names)
-    };
-    match names() {
-        Err(problem) if problem.kind() == ErrorKind::NotFound => Ok(Vec::new()),
-        other => other.map_err(WriteError::io_error_mapper(directory)),
-    }
+/// Waits for the lock of a directory, which is held until the file is closed. Returns `None` if the file system has
+/// no locks.
+fn lock_directory(path: &Path) -> Option<File> {
+    File::open(path).ok().filter(|directory| directory.lock().is_ok())
 }
 
-/// Returns whether a file starts like ekssim's `record.json` or `result.json`, in any schema version.
-fn is_ekssim_file(path: &Path) -> bool {
-    let mut head = [0u8; 64];
-    let read = fs::File::open(path).and_then(|mut file| file.read(&mut head));
-    read.is_ok_and(|length| {
-        let head = String::from_utf8_lossy(&head[..length]).replace(' ', "");
-        head.starts_with("{\n\"schema\":") && head.contains("\"program\":\"ekssim")
-    })
+fn is_temporary(name: &str) -> bool {
+    name.starts_with('.') && name.ends_with(TEMPORARY_SUFFIX)
+}
+
+/// Returns the sorted names of a directory's entries.
+fn entry_names(directory: &Path) -> Result<Vec<String>, WriteError> {
+    let name_of = |entry: io::Result<fs::DirEntry>| Ok(entry?.file_name().to_string_lossy().into_owned());
+    let names = fs::read_dir(directory).and_then(|entries| entries.map(name_of).collect::<io::Result<Vec<_>>>());
+    let mut names = names.map_err(WriteError::io_error_mapper(directory))?;
+    names.compact_sort();
+    Ok(names)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::io::ErrorKind;
 
-    const SAMPLE_RECORD: &[u8] = b"{\n\"schema\":1,\n\"program\":\"ekssim 0.1.0\"}";
+    const LIST: ExclusiveList = ExclusiveList { is_generated: |_, _, is_listed| is_listed };
 
-    fn entry_names(directory: &Path) -> Vec<PathBuf> {
-        sorted_entry_names(directory).expect("readable")
+    fn open_with(out: &Path, names: &[&str], text: &str) -> Result<OutputDirectory, WriteError> {
+        let mut directory = OutputDirectory::open(out, &LIST)?;
+        names.iter().try_for_each(|name| directory.write(name, text.as_bytes()))?;
+        Ok(directory)
     }
 
-    fn write_sample_output(staging: &Path) -> Result<Vec<PathBuf>, WriteError> {
-        fs::write(staging.join("record.json"), SAMPLE_RECORD).expect("writable");
-        fs::create_dir(staging.join("plots")).expect("writable");
-        fs::write(staging.join("plots/a.png"), "a").expect("writable");
-        Ok(vec!["record.json".into()])
+    fn write(out: &Path, names: &[&str], text: &str) -> Result<Vec<PathBuf>, WriteError> {
+        open_with(out, names, text)?.commit(&LIST)
+    }
+
+    fn read(path: PathBuf) -> String {
+        fs::read_to_string(path).unwrap()
     }
 
     #[test]
-    fn failed_write_leaves_only_the_earlier_output() {
-        let parent = tempfile::tempdir().expect("a temporary directory");
+    fn obsolete_files_and_their_folders_are_removed() {
+        let parent = tempfile::tempdir().unwrap();
+        let out = parent.path().join("new/out");
+        write(&out, &["b", "x/y/c"], "first").unwrap();
+        assert_eq!(write(&out, &["b", "a"], "second").unwrap(), [out.join("b"), out.join("a")]);
+        assert_eq!(entry_names(&out).unwrap(), [".ekssim-files", "a", "b"]);
+        assert_eq!(read(out.join(".ekssim-files")), "a\nb\n");
+        assert_eq!(read(out.join("b")), "second");
+    }
+
+    #[test]
+    fn abandoned_write_leaves_only_the_earlier_output() {
+        let parent = tempfile::tempdir().unwrap();
         let out = parent.path().join("out");
-        replace_directory(&out, write_sample_output).expect("the output is written");
-        let error = replace_directory(&out, |staging| {
-            let path = staging.join("report.html");
-            fs::write(&path, "half").expect("writable");
-            Err(WriteError::File { path, problem: ErrorKind::StorageFull.into() })
-        })
-        .expect_err("the disk is full");
-        assert_eq!(error.to_string(), format!("cannot write {}: no storage space", out.join("report.html").display()));
-        assert_eq!(entry_names(parent.path()), [PathBuf::from("out")]);
-        assert_eq!(entry_names(&out), [PathBuf::from("plots"), "record.json".into()]);
-        let ended = replace_directory(&parent.path().join("a/b/out"), |_| Err(WriteError::Stopped));
-        assert!(ended.is_err());
-        assert_eq!(entry_names(parent.path()), [PathBuf::from("out")], "no parent is left either");
+        write(&out, &["a"], "first").unwrap();
+        let mut directory = open_with(&out, &["a", "x/b"], "second").unwrap();
+        let error = directory.add("c", Err(ErrorKind::StorageFull.into())).unwrap_err();
+        assert_eq!(error.to_string(), format!("cannot write {}: no storage space", out.join("c").display()));
+        drop(directory);
+        assert_eq!(entry_names(&out).unwrap(), [".ekssim-files", "a"]);
+        assert_eq!(read(out.join("a")), "first");
+
+        drop(open_with(&parent.path().join("x/y/out"), &["a"], "second").unwrap());
+        assert_eq!(entry_names(parent.path()).unwrap(), ["out"]);
     }
 
     #[test]
-    fn files_not_written_by_ekssim_are_never_replaced() {
-        let parent = tempfile::tempdir().expect("a temporary directory");
-        for name in ["notes.md", "record.json", "report.html"] {
-            let out = parent.path().join(format!("with-{name}"));
-            fs::create_dir(&out).expect("writable");
-            fs::write(out.join(name), "mine").expect("writable");
-            let error = replace_directory(&out, |_| Ok(vec![])).expect_err("the directory contains a user file");
-            assert!(error.to_string().contains("which ekssim did not write"), "{error}");
-            assert!(out.join(name).exists());
-        }
-        let file = parent.path().join("file");
-        fs::write(&file, "mine").expect("writable");
-        for out in [file.clone(), file.join("out"), file.join("a/b")] {
-            let error = replace_directory(&out, |_| Ok(vec![])).expect_err("a file");
-            assert_eq!(error.to_string(), format!("{}: is not a directory; choose another path", file.display()));
-        }
+    fn file_that_appears_during_the_write_is_not_replaced() {
+        let out = tempfile::tempdir().unwrap();
+        let directory = open_with(out.path(), &["a"], "ours").unwrap();
+        fs::write(out.path().join("a"), "mine").unwrap();
+        assert!(matches!(directory.commit(&LIST), Err(WriteError::NotOurs { .. })));
+        assert_eq!(read(out.path().join("a")), "mine");
     }
 
     #[test]
-    fn empty_directory_and_missing_parent_are_accepted() {
-        let parent = tempfile::tempdir().expect("a temporary directory");
-        let out = parent.path().join("a/b/out");
-        replace_directory(&out, |_| Ok(vec![])).expect("parent directories are created");
-        replace_directory(&out, |_| Ok(vec![])).expect("an empty directory can be replaced");
+    fn write_that_fails_between_two_renames_can_be_repeated() {
+        let out = tempfile::tempdir().unwrap();
+        write(out.path(), &["old"], "first").unwrap();
+        fs::create_dir(out.path().join("blocked")).unwrap();
+        assert!(matches!(write(out.path(), &["new", "blocked"], "second"), Err(WriteError::File { .. })));
+        write(out.path(), &["last"], "third").unwrap();
+        assert_eq!(entry_names(out.path()).unwrap(), [".ekssim-files", "blocked", "last"]);
     }
 
     #[test]
-    fn output_in_a_mount_point_is_replaced_file_by_file() {
-        let parent = tempfile::tempdir().expect("a temporary directory");
-        let out = parent.path().join("out");
-        fs::create_dir_all(out.join(format!("{INNER_STAGING_PREFIX}0"))).expect("writable");
-        replace_file_by_file(&out, &out, write_sample_output).expect("the output is written");
-        fs::write(out.join("run.log"), "took 1 s").expect("writable");
-        fs::write(out.join("plots/b.png"), "b").expect("writable");
-        check_place(&out).expect("earlier output and leftovers are accepted");
-        replace_file_by_file(&out, &out, write_sample_output).expect("an earlier output");
-        assert_eq!(entry_names(&out.join("plots")), [PathBuf::from("a.png")]);
-        assert!(!out.join("run.log").exists(), "stale files are removed");
-        assert_eq!(entry_names(parent.path()), [PathBuf::from("out")]);
+    fn edited_list_does_not_lead_outside_the_directory() {
+        let parent = tempfile::tempdir().unwrap();
+        let (out, mine) = (parent.path().join("out"), parent.path().join("mine"));
+        write(&out, &["a"], "first").unwrap();
+        fs::write(&mine, "mine").unwrap();
+        fs::write(out.join(".ekssim-files"), format!("a\n../mine\n{}\n", mine.display())).unwrap();
+        write(&out, &["b"], "second").unwrap();
+        assert_eq!(read(mine), "mine");
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn link_to_the_directory_is_followed_and_links_inside_it_are_not() {
+        use std::os::unix::fs::symlink;
+        let parent = tempfile::tempdir().unwrap();
+        let [out, link, mine] = ["out", "link", "mine"].map(|name| parent.path().join(name));
+        write(&out, &["x/a"], "first").unwrap();
+        symlink(&out, &link).unwrap();
+        write(&link, &["x/a"], "second").unwrap();
+        assert_eq!(read(out.join("x/a")), "second");
+
+        fs::rename(out.join("x"), &mine).unwrap();
+        symlink(&mine, out.join("x")).unwrap();
+        assert!(matches!(write(&out, &["b"], "third"), Err(WriteError::NotOurs { .. })));
+        assert_eq!(read(mine.join("a")), "second");
     }
 
     #[test]
-    fn cleanup_removes_only_leftovers_of_killed_runs() {
-        let parent = tempfile::tempdir().expect("a temporary directory");
-        let left = [".out.writing-1", ".out.old-1", ".out.writing-2", ".out.writing-x", ".other.writing-1"];
-        for name in left {
-            fs::create_dir(parent.path().join(name)).expect("writable");
-            fs::write(parent.path().join(name).join("record.json"), "half").expect("writable");
-        }
-        let _alive = lock_directory(&parent.path().join(".out.writing-2")).expect("locks");
-        replace_directory(&parent.path().join("out"), write_sample_output).expect("the output is written");
-        let stay = [".other.writing-1", ".out.writing-2", ".out.writing-x", "out"].map(PathBuf::from);
-        assert_eq!(entry_names(parent.path()), stay);
+    fn leftovers_of_a_killed_process_are_removed() {
+        let out = tempfile::tempdir().unwrap();
+        let mut killed = open_with(out.path(), &["a"], "half").unwrap();
+        killed.lock = None;
+        std::mem::forget(killed);
+        write(out.path(), &["b"], "whole").unwrap();
+        assert_eq!(entry_names(out.path()).unwrap(), [".ekssim-files", "b"]);
     }
 
     #[test]
     fn concurrent_writers_leave_one_complete_output() {
-        let parent = tempfile::tempdir().expect("a temporary directory");
-        let out = parent.path().join("out");
+        let parent = tempfile::tempdir().unwrap();
+        let out = &parent.path().join("out");
         std::thread::scope(|scope| {
-            for run in 0..8 {
-                let (parent, out) = (parent.path(), &out);
-                scope.spawn(move || {
-                    for _ in 0..20 {
-                        let [new, old] = ["new", "old"].map(|role| parent.join(format!("{role}-{run}")));
-                        fs::create_dir(&new).expect("writable");
-                        write_sample_output(&new).expect("writable");
-                        swap_in_directory(&new, out, &old).expect("the swap succeeds after retries");
-                    }
-                });
+            for writer in 0..8 {
+                let name = format!("x/{writer}");
+                scope.spawn(move || (0..5).for_each(|_| drop(write(out, &["a", &name], &name).unwrap())));
             }
         });
-        assert_eq!(entry_names(parent.path()), [PathBuf::from("out")]);
-        assert_eq!(entry_names(&out), [PathBuf::from("plots"), "record.json".into()]);
+        assert_eq!(LIST.own_files(out).unwrap(), ["a".to_owned(), read(out.join("a"))]);
     }
 }

@@ -6,6 +6,7 @@ use crate::diagnosis::Report;
 use crate::formats::chart::{Drawable, Figure, PngError, png, render_png, render_svg_file, svg};
 use crate::formats::figures;
 use crate::results::{StudyResult, summary};
+use std::path::Path;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
@@ -86,6 +87,19 @@ pub(super) fn study_plots(study: &StudyResult) -> Vec<Plot<'_>> {
     pictures
         .chain(crate::formats::drill_timeline::chart(study).map(|chart| Plot::from_drawable("milestones", chart)))
         .collect()
+}
+
+/// Returns whether `file` is a chart of a release that wrote no list of its files. Such a chart has one of a few names,
+/// perhaps with the number of a case or a page, and exists in both formats.
+pub(super) fn is_released_plot(directory: &Path, file: &str) -> bool {
+    const NAMES: &str = "api-availability api-latency milestones nodes other outages picture pods recovery-stages \
+                         tornado traffic variants";
+    let Some((stem, "svg" | "png")) = file.strip_prefix("plots/").and_then(|it| it.split_once('.')) else {
+        return false;
+    };
+    let words: Vec<&str> = stem.trim_start_matches("case-").split('-').filter(|it| it.parse::<u8>().is_err()).collect();
+    NAMES.split(' ').any(|name| name == words.join("-"))
+        && ["svg", "png"].iter().all(|format| directory.join(file).with_extension(format).is_file())
 }
 
 /// Draws the plots on other threads, unless they are few, while this thread runs `work`. This thread then draws the
