@@ -38,9 +38,15 @@ esac
 command -v "$INPUT_PROGRAM" >/dev/null || fail 2 "The input 'program' names no program."
 command -v jq >/dev/null || fail 1 "jq is missing. Install it in an earlier step."
 
-# ekssim replaces only a directory that holds nothing but its own files.
+# The summary of an earlier run must not outlive a failure of this one. Like ekssim, delete only a listed file.
 summary=$INPUT_OUT/summary.md
-rm -f -- "$summary"
+list=$INPUT_OUT/.ekssim-files
+if [ -f "$list" ]; then
+    ! grep -qxF summary.md <"$list" || rm -f -- "$summary"
+elif [ -f "$summary" ] && [ -f "$INPUT_OUT/result.json" ]; then
+    # Earlier releases wrote no list.
+    ! grep -qE '^(<!-- ekssim-diff -->|Simulated by ekssim )' <"$summary" || rm -f -- "$summary"
+fi
 
 code=0
 markdown=$("$INPUT_PROGRAM" "${arguments[@]}" --format markdown --out "$INPUT_OUT" </dev/null) || code=$?
@@ -49,7 +55,10 @@ echo "exit-code=$code" >>"$GITHUB_OUTPUT"
 verdict=$(jq -r '.verdict // "unknown"' <"$INPUT_OUT/result.json") || fail 1 "It wrote no result.json."
 echo "verdict=$verdict" >>"$GITHUB_OUTPUT"
 
-printf '%s\n' "$markdown" >"$summary"
+[ ! -f "$list" ] || echo summary.md >>"$list"
+partial=$INPUT_OUT/.summary.md.ekssim-partial
+printf '%s\n' "$markdown" >"$partial"
+mv -- "$partial" "$summary"
 head -c "$SUMMARY_BYTES_MAX" <"$summary" >>"$GITHUB_STEP_SUMMARY"
 if [ "$(wc -c <"$summary")" -gt "$SUMMARY_BYTES_MAX" ]; then
     printf '\n\n%s\n' "**The rest is too long for a job summary. It is in summary.md, with the other results.**" >>"$GITHUB_STEP_SUMMARY"

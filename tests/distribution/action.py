@@ -166,6 +166,23 @@ class GivenProgram(ActionTest):
         self.assertFalse((self.workspace / "ekssim-report/summary.md").exists())
         self.assert_ends(self.run_action(UNCHANGED), 0, "met")
 
+    def test_summary_that_the_action_did_not_write_is_kept(self) -> None:
+        (self.workspace / "docs").mkdir()
+        self.assert_ends(self.run_action(UNCHANGED | {"out": "results"}), 0, "met")
+        (self.workspace / "results/.ekssim-files").write_text("result.json\n")
+        for out in ("docs", "results"):
+            with self.subTest(out):
+                (self.workspace / out / "summary.md").write_text("mine")
+                self.assert_ends(self.run_action(UNCHANGED | {"out": out}), USAGE_ERROR, "")
+                self.assertEqual((self.workspace / out / "summary.md").read_text(), "mine")
+
+    def test_results_of_an_earlier_release_are_replaced(self) -> None:
+        for inputs, verdict in [(UNCHANGED, "met"), ({"files": CLUSTER, "arguments": QUICK_AUDIT}, "open")]:
+            with self.subTest(verdict):
+                self.assert_ends(self.run_action(inputs), 0, verdict)
+                (self.workspace / "ekssim-report/.ekssim-files").unlink()
+                self.assert_ends(self.run_action(UNCHANGED), 0, "met")
+
     def test_invalid_input_is_named(self) -> None:
         for name, value in {"command": "run", "fail-on-open": "yes", "out": "", "program": "missing"}.items():
             with self.subTest(name):
