@@ -107,6 +107,7 @@ pub mod internal {
     pub use crate::scenario::accepted_file::with_accepted_weaknesses;
     pub use crate::scenario::api_load::sample_requests;
     pub use crate::scenario::import_notes::SKIPPED_FILE_PLACE;
+    pub use crate::scenario::node_pools::declared_name;
     pub use crate::scenario::own_cluster::clients::is_stand_in_client;
     pub use crate::source_values::{place_of_nat_gateways, place_of_workload, place_with_directory};
     pub use crate::telemetry::api::{scraped_server, trim_scrape};

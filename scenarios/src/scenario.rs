@@ -36,7 +36,7 @@ mod limit_objectives;
 pub(crate) mod measured;
 pub(crate) mod network;
 pub(crate) mod node_group_discovery;
-mod node_pools;
+pub(crate) mod node_pools;
 mod objectives;
 mod objects;
 mod observed_nodes;

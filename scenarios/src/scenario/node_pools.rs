@@ -72,16 +72,26 @@ fn apply_reserved_enis(file: &Fields, cluster: &mut Cluster) {
     }
 }
 
-/// Renames a node group that has the same name as an imported NodePool, because the model needs unique names. The nodes
-/// of a managed group keep the original name in their `eks.amazonaws.com/nodegroup` label.
+const RENAMED_GROUP_SUFFIX: &str = "-nodegroup";
+
+fn name_label(group: &NodeGroup) -> &'static str {
+    if group.managed { "eks.amazonaws.com/nodegroup" } else { "alpha.eksctl.io/nodegroup-name" }
+}
+
+/// Returns the name that a node group has in the user's files and in `--set`, even if the model has renamed it.
+pub fn declared_name(group: &NodeGroup) -> &str {
+    let is_original = |name: &&str| group.labels.get(name_label(group)).is_some_and(|label| label == name);
+    group.name.strip_suffix(RENAMED_GROUP_SUFFIX).filter(is_original).unwrap_or(&group.name)
+}
+
+/// Renames a node group that has the same name as an imported NodePool, because the model needs unique names. Its nodes
+/// keep the original name in a label.
 fn rename_conflicting_node_group(pool: &Fields, cluster: &mut Cluster, notes: &mut Vec<Note>) {
     let Some(name) = pool.text("name").filter(|_| pool.line.file > 0) else { return };
     let has_same_name = |group: &&mut NodeGroup| group.pool.is_none() && group.name == *name;
     let Some(group) = cluster.node_groups.iter_mut().find(has_same_name) else { return };
-    if group.managed {
-        group.labels.insert("eks.amazonaws.com/nodegroup".to_owned(), name.clone());
-    }
-    group.name = format!("{name}-nodegroup");
+    group.labels.insert(name_label(group).to_owned(), name.clone());
+    group.name = format!("{name}{RENAMED_GROUP_SUFFIX}");
     let text = format!("the node group {name} is renamed to {} because a NodePool has the same name", group.name);
     notes.push(Note { kind: NoteKind::Filled, place: String::new(), field: "node_pools".to_owned(), text });
 }

@@ -5,7 +5,7 @@ use super::survey::Cluster;
 use crate::studies::shared::Source;
 use crate::studies::shared::cluster_incidents::{SCENARIO, autoscaler_workloads};
 use reports::diagnosis::{Cause, Subject};
-use scenarios::internal::{place_of_nat_gateways, place_of_workload, place_with_directory};
+use scenarios::internal::{declared_name, place_of_nat_gateways, place_of_workload, place_with_directory};
 use scenarios::{Request, place_of_pool_key};
 
 /// Returns the path and line of a cause. For a setting that the cluster's file leaves at its default, only the file is
@@ -28,7 +28,10 @@ pub(super) fn locate(cause: &RootCause, cluster: &Cluster, source: &Source<'_>) 
     if let Some(place) = &cause.source {
         return Some(place_with_directory(extras, place, of_workload.as_deref()));
     }
-    let of_group = |name: &str| source.size_of_group(SCENARIO, name).into_iter().next();
+    let of_group = |name: &str| {
+        let group = model.cluster.node_groups.iter().find(|group| group.name == name)?;
+        source.size_of_group(SCENARIO, declared_name(group)).into_iter().next().filter(|_| group.pool.is_none())
+    };
     let of_nat = || place_of_nat_gateways(&request, extras).filter(|_| cause.id.kind == Cause::SingleNatGateway);
     of_workload
         .or_else(of_nat)

@@ -1,10 +1,11 @@
 //! Formats `--set` arguments.
 
+use scenarios::internal::declared_name;
 use sim_eks::plan::NodeGroup;
 
 /// Returns the `--set` argument for a key of a node group.
 pub(crate) fn node_group_setting(group: &NodeGroup, key: &str, value: &str) -> String {
-    format!("cluster.node_groups.{}.{key}={value}", quote_path_segment(&group.name))
+    format!("cluster.node_groups.{}.{key}={value}", quote_path_segment(declared_name(group)))
 }
 
 /// Quotes a name for a `--set` path if necessary.

@@ -5,6 +5,7 @@ use super::groups::{format_instance_types, is_autoscaled};
 use crate::studies::shared::Source;
 use crate::studies::shared::settings::node_group_setting;
 use scenarios::SourceValue;
+use scenarios::internal::declared_name;
 use sim_eks::Model;
 use sim_eks::plan::NodeGroup;
 use std::sync::Arc;
@@ -51,7 +52,10 @@ pub(super) struct NodeGroupDefinitions {
 impl NodeGroupDefinitions {
     pub fn new(model: Arc<Model>, source: &Source<'_>, scenario: &str) -> NodeGroupDefinitions {
         let locate = |group: &NodeGroup| {
-            (source.size_of_group(scenario, &group.name), source.terraform_resource_of_group(&group.name))
+            (
+                source.size_of_group(scenario, declared_name(group)),
+                source.terraform_resource_of_group(declared_name(group)),
+            )
         };
         let positions = model.cluster.node_groups.iter().map(locate).collect();
         NodeGroupDefinitions { model, source_locations: positions }

@@ -5,6 +5,7 @@ use super::scenario_queries::{affects_a_zone, surviving_fraction};
 use super::target::Workload;
 use super::{Caution, Edit, Effort, RemedyKind, Target, Trait};
 use reports::diagnosis::Subject;
+use scenarios::internal::declared_name;
 use sim_eks::Model;
 use sim_eks::objects::MoreReplicas;
 use sim_eks::plan::NodeGroup;
@@ -74,8 +75,12 @@ pub(super) const STANDBY_AUTOSCALER: RemedyKind = RemedyKind {
 
 /// Returns an edit that applies `keys`, each as `key=value`, to a node group or NodePool.
 pub(super) fn node_group_edit<K: AsRef<str>>(group: &NodeGroup, keys: impl IntoIterator<Item = K>) -> Edit {
-    Edit::for_list_entry(if group.pool.is_some() { "node_pools" } else { "cluster.node_groups" }, &group.name, keys)
-        .of(Subject::NodeGroup(group.name.clone()))
+    Edit::for_list_entry(
+        if group.pool.is_some() { "node_pools" } else { "cluster.node_groups" },
+        declared_name(group),
+        keys,
+    )
+    .of(Subject::NodeGroup(group.name.clone()))
 }
 
 /// Returns the Auto Scaling groups that a remedy for `target` should resize. Groups without nodes are skipped, unless
