@@ -40,38 +40,11 @@ enum Part {
 impl Label {
     /// Creates an entry with the usual topic and weight of this label.
     pub fn entry(self, text: impl Into<String>) -> Entry {
-        use Weight::{Background, Essential, Important, Useful};
-        let (topic, weight) = match self {
-            Label::Fix | Label::NextStep => {
-                return Entry::action(self, Action { text: text.into(), ..Action::default() });
-            }
-            Label::Broken => (Topic::Broken, Essential),
-            Label::Unchecked => (Topic::Removed, Essential),
-            Label::Caveat => (Topic::But, Essential),
-            Label::UnhealthyBaseline => (Topic::Warning, Essential),
-            Label::InputToVerify => (Topic::Check, Essential),
-            Label::ServicesDown => (Topic::Down, Essential),
-            Label::RemainingProblem => (Topic::Left, Essential),
-            Label::Change => (Topic::Change, Essential),
-            Label::Why => (Topic::Cause, Essential),
-            Label::After => (Topic::After, Essential),
-            Label::LimitingFactor => (Topic::Cause, Important),
-            Label::Warning => (Topic::Warning, Important),
-            Label::Dependency => (Topic::Down, Important),
-            Label::PeakLoad => (Topic::Load, Important),
-            Label::Requests => (Topic::Requests, Important),
-            Label::Api => (Topic::Api, Important),
-            Label::Tier => (Topic::Tier, Important),
-            Label::Question => (Topic::Question, Useful),
-            Label::Outcome => (Topic::Also, Useful),
-            Label::Headroom => (Topic::Margin, Useful),
-            Label::Accepted => (Topic::Accepted, Useful),
-            Label::Stages => (Topic::Cause, Background),
-            Label::OtherZones => (Topic::Tested, Background),
-            Label::CurrentState => (Topic::Also, Background),
-            _ => return Entry::new(Some(self), Part::LabeledRemark, Background, text.into()),
-        };
-        Entry::new(Some(self), Part::Remark(topic), weight, text.into())
+        match (self.topic_and_weight(), text.into()) {
+            (Some((Topic::Fix, _)), text) => Entry::action(self, Action { text, ..Action::default() }),
+            (Some((topic, weight)), text) => Entry::new(Some(self), Part::Remark(topic), weight, text),
+            (None, text) => Entry::new(Some(self), Part::LabeledRemark, Weight::Background, text),
+        }
     }
 }
 

@@ -2,127 +2,106 @@
 //! from the string that [`Sentence::label`] and `result.json` store.
 
 use crate::results::Sentence;
+use crate::results::short_answer::{Topic, Weight};
 
-/// The role of a sentence in a result. The main conclusion has no label.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Label {
-    /// The explanation of the verdict.
-    Why,
-    /// The breakdown of the lost time or failed requests by stage, such as detection or scheduling.
-    Stages,
-    /// A missed objective in addition to the main one.
-    AlsoMissed,
-    /// A caveat on the verdict, such as a worse result in another zone.
-    Caveat,
-    /// Pods that could not run even before the first fault.
-    UnhealthyBaseline,
-    /// A problem in the input or in the runs.
-    Warning,
-    /// An assumption that may decide the verdict.
-    InputToVerify,
-    /// The services that go down completely.
-    ServicesDown,
-    /// The outages of external dependencies.
-    Dependency,
-    /// The effects of a run's faults and changes.
-    Effects,
-    /// The outcome of a long-running operation, such as a node group update, in one run.
-    Outcome,
-    /// The result of a variant.
-    Variant,
-    /// The results if the fault hits one of the other zones.
-    OtherZones,
-    /// A suggested remedy.
-    Fix,
-    /// The edit that applies a recommendation to the input files.
-    Change,
-    /// The verdict that `ekssim advise` gives for the current cluster, before any recommended change is applied.
-    CurrentState,
-    /// A problem that remains after the changes that `ekssim advise` recommends.
-    RemainingProblem,
-    /// The suggested next step if `ekssim size` finds no cluster size that meets the objectives.
-    NextStep,
-    /// The reason why the next smaller cluster size is not enough. `ekssim size` uses this label instead of `why` if
-    /// the chosen size does not conclusively meet the objectives either.
-    LimitingFactor,
-    /// The peak load that `ekssim size` plans for.
-    PeakLoad,
-    /// The nodes that run at the cluster size that `ekssim size` chose.
-    Nodes,
-    /// The spare capacity at the cluster size that `ekssim size` chose.
-    Headroom,
-    /// The result of Fargate as an alternative to nodes.
-    Fargate,
-    /// The services that are down for longer than their limits.
-    OverLimit,
-    /// The callers that an outage probably affects, based on calls that were guessed from their configuration.
-    ProbablyAffected,
-    /// The services that stay within their limits.
-    WithinLimits,
-    /// Replicas that wait for a zonal volume while their service works.
-    Redundancy,
-    /// The availability and latency of the Kubernetes API.
-    Api,
-    /// The success rate and latency of application requests.
-    Requests,
-    /// An object that is still needed after a change, but is gone or no longer works.
-    Broken,
-    /// An object that a change deletes or replaces, with an unknown effect.
-    Unchecked,
-    /// A tested change that only the owner can tell is safe.
-    Question,
-    /// The control plane tier that a cluster needs.
-    Tier,
-    /// The result with all changes.
-    After,
-    /// A weakness that the team accepts.
-    Accepted,
+/// Defines [`Label`] from rows of the form `Variant(name, topic, weight)`.
+macro_rules! labels {
+    ($($(#[$doc:meta])* $variant:ident($name:literal $(, $topic:ident, $weight:ident)?))*) => {
+        /// The role of a sentence in a result. The main conclusion has no label.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Label {
+            $($(#[$doc])* $variant,)*
+        }
+
+        const LABELS: &[(Label, &str, &[(Topic, Weight)])] =
+            &[$((Label::$variant, $name, &[$((Topic::$topic, Weight::$weight))?])),*];
+    };
 }
 
-/// Every label with its name. The order must match the enum, because `Label::name` indexes this array. The names appear
-/// in `result.json`, so they must not change.
-const LABEL_NAMES: [(Label, &str); 35] = [
-    (Label::Why, "why"),
-    (Label::Stages, "stages"),
-    (Label::AlsoMissed, "also missed"),
-    (Label::Caveat, "but"),
-    (Label::UnhealthyBaseline, "unhealthy"),
-    (Label::Warning, "Warning"),
-    (Label::InputToVerify, "check"),
-    (Label::ServicesDown, "down"),
-    (Label::Dependency, "dependency"),
-    (Label::Effects, "effects"),
-    (Label::Outcome, "outcome"),
-    (Label::Variant, "variant"),
-    (Label::OtherZones, "zones"),
-    (Label::Fix, "fix"),
-    (Label::Change, "change"),
-    (Label::CurrentState, "as it is"),
-    (Label::RemainingProblem, "remains"),
-    (Label::NextStep, "next"),
-    (Label::LimitingFactor, "limit"),
-    (Label::PeakLoad, "load"),
-    (Label::Nodes, "nodes"),
-    (Label::Headroom, "headroom"),
-    (Label::Fargate, "Fargate"),
-    (Label::OverLimit, "over limit"),
-    (Label::ProbablyAffected, "probably affected"),
-    (Label::WithinLimits, "within limits"),
-    (Label::Redundancy, "less redundancy"),
-    (Label::Api, "Kubernetes API"),
-    (Label::Requests, "all requests"),
-    (Label::Broken, "broken"),
-    (Label::Unchecked, "not checked"),
-    (Label::Question, "question"),
-    (Label::Tier, "tier"),
-    (Label::After, "after"),
-    (Label::Accepted, "accepted"),
-];
+// The names appear in `result.json`, so they must not change.
+labels! {
+    /// The explanation of the verdict.
+    Why("why", Cause, Essential)
+    /// The breakdown of the lost time or failed requests by stage, such as detection or scheduling.
+    Stages("stages", Cause, Background)
+    /// A missed objective in addition to the main one.
+    AlsoMissed("also missed")
+    /// A caveat on the verdict, such as a worse result in another zone.
+    Caveat("but", But, Essential)
+    /// Pods that could not run even before the first fault.
+    UnhealthyBaseline("unhealthy", Warning, Essential)
+    /// A problem in the input or in the runs.
+    Warning("Warning", Warning, Important)
+    /// An assumption that may decide the verdict.
+    InputToVerify("check", Check, Essential)
+    /// The services that go down completely.
+    ServicesDown("down", Down, Essential)
+    /// The outages of external dependencies.
+    Dependency("dependency", Down, Important)
+    /// The effects of a run's faults and changes.
+    Effects("effects")
+    /// The outcome of a long-running operation, such as a node group update, in one run.
+    Outcome("outcome", Also, Useful)
+    /// The result of a variant.
+    Variant("variant")
+    /// The results if the fault hits one of the other zones.
+    OtherZones("zones", Tested, Background)
+    /// A suggested remedy.
+    Fix("fix", Fix, Essential)
+    /// The edit that applies a recommendation to the input files.
+    Change("change", Change, Essential)
+    /// The verdict that `ekssim advise` gives for the current cluster, before any recommended change is applied.
+    CurrentState("as it is", Also, Background)
+    /// A problem that remains after the changes that `ekssim advise` recommends.
+    RemainingProblem("remains", Left, Essential)
+    /// The suggested next step if `ekssim size` finds no cluster size that meets the objectives.
+    NextStep("next", Fix, Essential)
+    /// The reason why the next smaller cluster size is not enough. `ekssim size` uses this label instead of `why` if
+    /// the chosen size does not conclusively meet the objectives either.
+    LimitingFactor("limit", Cause, Important)
+    /// The peak load that `ekssim size` plans for.
+    PeakLoad("load", Load, Important)
+    /// The nodes that run at the cluster size that `ekssim size` chose.
+    Nodes("nodes")
+    /// The spare capacity at the cluster size that `ekssim size` chose.
+    Headroom("headroom", Margin, Useful)
+    /// The result of Fargate as an alternative to nodes.
+    Fargate("Fargate")
+    /// The services that are down for longer than their limits.
+    OverLimit("over limit")
+    /// The callers that an outage probably affects, based on calls that were guessed from their configuration.
+    ProbablyAffected("probably affected")
+    /// The services that stay within their limits.
+    WithinLimits("within limits")
+    /// Replicas that wait for a zonal volume while their service works.
+    Redundancy("less redundancy")
+    /// The availability and latency of the Kubernetes API.
+    Api("Kubernetes API", Api, Important)
+    /// The success rate and latency of application requests.
+    Requests("all requests", Requests, Important)
+    /// An object that is still needed after a change, but is gone or no longer works.
+    Broken("broken", Broken, Essential)
+    /// An object that a change deletes or replaces, with an unknown effect.
+    Unchecked("not checked", Removed, Essential)
+    /// A tested change that only the owner can tell is safe.
+    Question("question", Question, Useful)
+    /// The control plane tier that a cluster needs.
+    Tier("tier", Tier, Important)
+    /// The result with all changes.
+    After("after", After, Essential)
+    /// A weakness that the team accepts.
+    Accepted("accepted", Accepted, Useful)
+}
 
 impl Label {
     /// Returns the name that [`Sentence::label`] and `result.json` use.
     pub const fn name(self) -> &'static str {
-        LABEL_NAMES[self as usize].1
+        LABELS[self as usize].1
+    }
+
+    /// Returns the usual topic and weight on the first screen, unless no topic has this meaning.
+    pub(crate) fn topic_and_weight(self) -> Option<(Topic, Weight)> {
+        LABELS[self as usize].2.first().copied()
     }
 
     pub(crate) fn sentence(self, text: impl Into<String>) -> Sentence {
@@ -149,7 +128,7 @@ fn split_label_with(sentence: &Sentence, is_match: fn(&str, &str) -> bool) -> Op
     // `result.json` has no field for the label. In a sentence that was read from that file, it is a prefix of the text.
     let (name, text) =
         sentence.label.map(|name| (name, &sentence.text[..])).or_else(|| sentence.text.split_once(": "))?;
-    LABEL_NAMES.iter().find(|(_, known)| is_match(name, known)).map(|(label, _)| (*label, text))
+    LABELS.iter().find(|(_, known, _)| is_match(name, known)).map(|(label, ..)| (*label, text))
 }
 
 #[cfg(test)]
@@ -158,7 +137,7 @@ mod tests {
 
     #[test]
     fn every_label_survives_a_round_trip_through_json() {
-        for (label, name) in LABEL_NAMES {
+        for &(label, name, _) in LABELS {
             assert_eq!(label.name(), name);
             let sentence = label.sentence("web: down for 5m");
             let stored: Sentence = serde_json::from_value(serde_json::json!(sentence)).expect("a sentence");
