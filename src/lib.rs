@@ -18,6 +18,7 @@
 #![doc = include_str!("../docs/guides/library.md")]
 
 mod compat;
+mod prepared_cluster;
 mod replays;
 mod run_source;
 mod shard;

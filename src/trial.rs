@@ -21,12 +21,15 @@ pub(crate) use outcomes::{
 pub(crate) use sampler::RunContext;
 pub(crate) use zones::{SamplingPolicy, ZoneSamplers};
 
+use crate::prepared_cluster::PreparedCluster;
 use crate::run_source::RunSource;
 use crate::{RunOptions, StoppingRule};
+use reports::RunWarning;
 use reports::blast_radius::BlastRadius;
 use reports::diagnosis::Diagnosis;
-use sim_eks::record::DetailedRecord;
+use sim_eks::record::{DetailedRecord, SERVICES_OVER_LIMIT};
 use sim_eks::{Collection, Model, Plan};
+use sim_kernel::internal::SortedSet;
 use sim_study::internal::worst_verdict;
 use sim_study::{Decision, Findings, Objective, StudyError, VerdictStatus};
 use std::collections::BTreeMap;
@@ -71,7 +74,8 @@ pub(crate) fn is_external_client_metric(metric: &str) -> bool {
 /// The results of all runs of one plan. If the plan was run with its faults in each zone in turn, the results are for
 /// the zone whose failure has the worst effect.
 pub(crate) struct Trial {
-    /// The overall verdict on the objectives; `None` if the plan has no objectives.
+    /// The overall verdict on the objectives; `None` if the plan has no objectives. It takes assumed replica counts for
+    /// true, so that searches can tell what helps. [`Trial::warnings`] makes a result OPEN if its miss rests on them.
     pub verdict: Option<VerdictStatus>,
     /// The metric estimates over all runs, with the verdict on each objective. They normally come from the worst zone.
     /// If an objective has a worse verdict in another zone, the values for that objective come from the other zone.
@@ -129,7 +133,7 @@ impl Trial {
         let zone = worst.zone_name().map(str::to_owned);
         let outcome = worst_verdict(worst.findings.decisions.iter().map(|decision| decision.outcome));
         let ZoneResults { model, findings, records, diagnoses, .. } = worst;
-        Trial {
+        let mut trial = Trial {
             verdict: outcome,
             findings,
             records,
@@ -140,7 +144,37 @@ impl Trial {
             outcomes,
             blast_radius,
             source_zone_by_metric: adopted,
+        };
+        trial.blast_radius.assumed_replicas = trial.replicas_behind_misses().unwrap_or_default();
+        trial
+    }
+
+    /// Returns the workloads whose assumed replica counts explain the missed objectives, or `None` if one has another cause.
+    fn replicas_behind_misses(&self) -> Option<Vec<String>> {
+        let (mut cluster, mut names) = (None, SortedSet::new());
+        for decision in self.findings.decisions.iter().filter(|decision| decision.outcome == VerdictStatus::Missed) {
+            let cluster = cluster.get_or_insert_with(|| PreparedCluster::of(&self.model));
+            let metric = &decision.objective.measure;
+            let diagnoses = || self.all_diagnoses().filter(|it| it.metric == *metric && !it.parts.is_empty());
+            let behind: Option<Vec<String>> = match metric.as_str() {
+                SERVICES_OVER_LIMIT => {
+                    self.outcomes.over_limit().map(|it| cluster.replicas_behind_outage(it, diagnoses())).collect()
+                }
+                _ => diagnoses()
+                    .map(|it| cluster.replicas_behind(it, Some(&decision.objective)))
+                    .collect::<Option<Vec<_>>>()
+                    .map(|it| it.concat()),
+            };
+            names.extend(behind.filter(|names| !names.is_empty())?);
         }
+        Some(names.into_iter().collect())
+    }
+
+    /// Returns the warnings about the runs.
+    pub fn warnings(&self) -> Vec<RunWarning> {
+        let mut warnings = RunWarning::of(&self.model, &self.findings, &self.records);
+        warnings.extend(self.blast_radius.doubt());
+        warnings
     }
 
     /// Returns the model and the metric estimates of the zone that supplies the reported values of `metric`. This is
@@ -161,7 +195,7 @@ impl Trial {
     /// in `metrics`.
     pub fn table_row(&self, plan: &Plan, metrics: &[String]) -> reports::Row {
         let plan = if self.other_zones.is_empty() { plan } else { &self.model.plan };
-        reports::diagnosed_row(plan, &self.findings, &self.diagnoses, metrics)
+        self.blast_radius.with_doubt(reports::diagnosed_row(plan, &self.findings, &self.diagnoses, metrics))
     }
 }
 

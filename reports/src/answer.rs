@@ -10,7 +10,7 @@ mod from_report;
 pub(crate) mod headline;
 mod question;
 mod run;
-mod scope;
+pub(crate) mod scope;
 mod sensitivity;
 pub(crate) mod study;
 pub(crate) mod traffic;

@@ -1,7 +1,7 @@
 //! Items that this crate exposes only for the `ekssim` crate. This module is not part of the public API, and may change
 //! in any release.
 
-pub use crate::diagnosis::run_warnings::{is_met_on_average, is_same_warning};
+pub use crate::diagnosis::run_warnings::{assumed_replicas_warning, is_met_on_average, is_same_warning};
 pub use crate::diagnosis::verdict::limits::{decide, is_judged_by_placement, is_limit, judged_metric, reported_metric};
 pub use crate::formats::drill_timeline::{Agreement, ComparedMilestone, MedianAndRange};
 pub use crate::formats::html::replay_to_store;
@@ -21,6 +21,7 @@ pub mod causes {
 
 /// The answer that each command builds.
 pub mod answer {
+    pub use crate::answer::scope::DEPENDS_ON_REPLICAS;
     pub use crate::answer::study::format_cell;
     pub use crate::answer::{Answer, Entry};
     pub use crate::results::numbers::format_chance;

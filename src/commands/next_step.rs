@@ -46,7 +46,7 @@ pub(super) fn after_run(report: &Report, arguments: &Run, has_own_workloads: boo
     let command = match (verdict.outcome(), report.outcome()) {
         _ if inputs.input_files.reads_stdin() => return None,
         (_, Some(VerdictStatus::Missed)) => advise(scenario, inputs),
-        (Some(VerdictStatus::Met), Some(VerdictStatus::Open)) => {
+        (Some(VerdictStatus::Met | VerdictStatus::Missed), Some(VerdictStatus::Open)) => {
             return Some(format_command(&["check", scenario], inputs));
         }
         (_, Some(VerdictStatus::Open)) if is_cut_short => return None,

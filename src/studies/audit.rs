@@ -29,7 +29,6 @@ mod lost_data;
 mod margins;
 mod naming;
 mod node_batches;
-mod policies;
 mod progress;
 mod result;
 mod root_cause;

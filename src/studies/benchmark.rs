@@ -106,7 +106,7 @@ impl<'s> Benchmark<'s> {
                 monthly_cost: reports::price(&trial.findings),
             };
             // A suite asks every architecture the same questions, also one that has no target for a fault.
-            let mut warnings = RunWarning::of(&task.plan, &trial.findings, &trial.records);
+            let mut warnings = trial.warnings();
             let undelivered = warnings.iter().find(|warning| warning.is_undelivered_load());
             if let Some(warning) = undelivered.filter(|_| cells.verdict.outcome == Some(VerdictStatus::Met)) {
                 (cells.verdict.outcome, cells.verdict.why) = (Some(VerdictStatus::Open), Some(warning.text.clone()));
@@ -280,6 +280,6 @@ fn task_with_run_limit(plan: &Arc<Model>, study: &RunOptions<'_>) -> Task {
 /// includes the reason.
 fn deciding_objective_cell(plan: &Plan, trial: &Trial) -> Cell {
     let row = trial.table_row(plan, &[]);
-    let deciding = row.cells.iter().find(|cell| cell.outcome == trial.verdict).cloned().unwrap_or_default();
+    let deciding = row.cells.iter().find(|cell| cell.outcome == row.outcome).cloned().unwrap_or_default();
     Cell { why: row.why.filter(|_| trial.verdict == Some(VerdictStatus::Missed)), ..deciding }
 }

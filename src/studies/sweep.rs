@@ -67,7 +67,7 @@ impl PlanStudy for Sweep {
             Runner::new(options)?.run_tasks(&self.tasks(models, options), |task, trial| SweepPoint {
                 row: trial.table_row(&task.plan, &self.measures),
                 summary_metrics: reports::summary_cells(&task.plan, &trial.findings),
-                warnings: RunWarning::of(&task.plan, &trial.findings, &trial.records),
+                warnings: trial.warnings(),
             })?;
         let add_label = |(combination, point): (&Combination, SweepPoint)| SweepPoint {
             row: combination.label_row(point.row),

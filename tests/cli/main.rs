@@ -38,6 +38,7 @@ mod network_scenarios;
 mod node_exhaustion;
 mod output_formats;
 mod planted;
+mod prepared_cluster;
 mod prometheus;
 mod replay_data;
 mod repositories;

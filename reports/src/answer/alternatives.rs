@@ -23,12 +23,14 @@ impl Report {
         let RunResults { plan, findings, .. } = &self.document;
         let why = self.diagnosis_of_verdict().and_then(|diagnosis| diagnosis.summary());
         let first = Row { name: plan.base.clone(), why, ..verdict_row(&plan.objectives, findings) };
-        let others = order.iter().filter_map(|index| self.variants.get(*index)).map(|variant| Row {
-            name: variant.name.clone(),
-            why: variant.why.clone(),
-            ..row_with_differences(&plan.objectives, findings, &variant.findings, &variant.differences)
-        });
-        let rows: Vec<Row> = std::iter::once(first).chain(others).collect();
+        let other = |index: &usize| {
+            let variant = self.variants.get(*index)?;
+            let row = row_with_differences(&plan.objectives, findings, &variant.findings, &variant.differences);
+            let row = Row { name: variant.name.clone(), why: variant.why.clone(), ..row };
+            Some(self.variant_blast_radii.get(*index).into_iter().fold(row, |row, radius| radius.with_doubt(row)))
+        };
+        let rows: Vec<Row> =
+            std::iter::once(self.blast_radius.with_doubt(first)).chain(order.iter().filter_map(other)).collect();
         let runs = summary::count_with_noun(u64::from(findings.replications), "replication");
         let note = format!(
             "Each row has {runs}, with the same random numbers. Parentheses show the difference from the first row. \

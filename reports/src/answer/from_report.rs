@@ -82,13 +82,14 @@ fn objective_row(report: &Report, judgement: &Judgement) -> Row {
     let variant = results.variants.iter().find(|variant| Some(&variant.name) == objective.variant.as_ref());
     let findings = variant.map_or(&results.findings, |variant| &variant.findings);
     let prefix = variant.map_or_else(String::new, |variant| format!("{}: ", variant.name));
-    Row {
+    let row = Row {
         name: format!("{prefix}{} {}", objective.measure, objective.text),
         outcome: Some(judgement.outcome),
         cells: vec![Cell { text: judgement.figure(), ..Cell::judged(findings, judgement) }],
         why: report.why(objective),
         ..Row::default()
-    }
+    };
+    if variant.is_some() { row } else { report.blast_radius.with_doubt(row) }
 }
 
 fn metrics_table(results: &RunResults) -> Detail {

@@ -54,7 +54,10 @@ impl Report {
         caveats.into_iter().for_each(|entry| answer.show(entry));
         answer.figures = figures(report);
         answer.not_covered = not_covered(report, &focus);
-        Scope::of_report(report).qualify(&mut answer);
+        if Scope::of_report(report).qualify(&mut answer) {
+            let rows = answer.tables.iter_mut().flat_map(|table| &mut table.rows);
+            rows.filter(|row| row.verdict == Some(VerdictStatus::Missed)).for_each(|row| row.verdict = answer.verdict);
+        }
         answer.incidents = incident_table(report, answer.verdict);
         answer
     }
@@ -63,9 +66,7 @@ impl Report {
     #[doc(hidden)]
     pub fn add_as_baseline(&self, answer: &mut Answer, repeated: &[RunWarning]) {
         let (today, first) = (self.short_answer(), self.headline().swap_remove(0));
-        let verdict = crate::diagnosis::verdict::verdict(self)
-            .outcome()
-            .map_or_else(String::new, |it| format!(" {}", it.word().to_uppercase()));
+        let verdict = self.outcome().map_or_else(String::new, |it| format!(" {}", it.word().to_uppercase()));
         let brief = format!("Today{verdict}: {}", today.conclusion.first().map_or("", String::as_str));
         let state = Entry::conclusion(Some(Label::CurrentState), brief).in_full(first.text).stating(first.outcome);
         answer.add(if crate::diagnosis::verdict::verdict(self).outcome() == Some(VerdictStatus::Met) {

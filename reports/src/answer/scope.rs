@@ -12,12 +12,19 @@ use sim_eks::Plan;
 /// The key of the scope in `result.json`.
 const JSON_KEY: &str = "scope";
 
+/// The conclusion if only assumed replica counts miss a limit.
+pub const DEPENDS_ON_REPLICAS: &str = "The verdict depends on replica counts that are not in the input";
+
 impl Scope {
-    /// Turns a MET into OPEN if something is missing, and puts the reason before the conclusion. Returns whether it did.
+    /// Makes an overruled verdict OPEN, and puts the reason before the conclusion. Returns whether it did.
     pub fn qualify(&self, answer: &mut ShortAnswer) -> bool {
-        let Some(reason) = self.describe_first_gap().filter(|_| self.overrules(answer.verdict)) else { return false };
+        let (reason, rest) = match answer.verdict {
+            Some(VerdictStatus::Missed) => (Some(DEPENDS_ON_REPLICAS.to_owned()), "With one replica: "),
+            _ => (self.describe_first_gap(), "Apart from that: "),
+        };
+        let Some(reason) = reason.filter(|_| self.overrules(answer.verdict)) else { return false };
         answer.verdict = Some(VerdictStatus::Open);
-        answer.conclusion.iter_mut().take(1).for_each(|first| first.insert_str(0, "Apart from that: "));
+        answer.conclusion.iter_mut().take(1).for_each(|first| first.insert_str(0, rest));
         answer.conclusion.insert(0, reason);
         answer
             .next_steps
@@ -53,7 +60,7 @@ impl StudyResult {
         self.named.get(JSON_KEY).and_then(|stored| Scope::deserialize(stored).ok()).unwrap_or_default()
     }
 
-    /// Adds to the stored scope. A MET becomes OPEN if something is then missing.
+    /// Adds to the stored scope. The verdict becomes OPEN if the scope then overrules it.
     pub(crate) fn extend_scope(&mut self, extend: impl FnOnce(&mut Scope)) {
         let mut scope = self.scope();
         extend(&mut scope);

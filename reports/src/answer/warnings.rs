@@ -241,7 +241,7 @@ impl StudyResult {
     }
 
     /// Adds the warnings from the runs on which a study's result is based. A MET becomes OPEN if a fault had no effect,
-    /// or the stated load was not delivered.
+    /// or the stated load was not delivered. So does a MISSED that rests on assumed replica counts.
     #[must_use]
     pub fn with_run_warnings(mut self, warnings: &[RunWarning]) -> StudyResult {
         let was_met = self.verdict == Some(VerdictStatus::Met);

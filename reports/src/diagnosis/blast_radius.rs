@@ -12,8 +12,10 @@ pub use impacts::Impacts;
 pub use limits::{LimitResults, ServiceResult};
 pub(crate) use table::{CAUSE_HEADING, format_outage_duration};
 
+use super::run_warnings::{RunWarning, assumed_replicas_warning};
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::analysis::outage_cause;
+use crate::results::{Row, VerdictStatus};
 use impacts::{AffectedRuns, OutageTotals};
 use serde::{Deserialize, Serialize};
 use sim_eks::Model;
@@ -48,6 +50,10 @@ pub struct BlastRadius {
     /// scenario has no service limits.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub limits: Option<LimitResults>,
+    /// The workloads without `spec.replicas` whose assumed single replica explains every missed objective. The verdict
+    /// is then OPEN. Empty if nothing is missed, or if a miss has another cause.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub assumed_replicas: Vec<String>,
 }
 
 /// An affected service or dependency. If several zones were failed in turn, the times come from the zone whose failure
@@ -149,6 +155,7 @@ impl BlastRadius {
         }
         let most_down = zones.iter().map(|zone| zone.impacts.max_services_down).max().unwrap_or(0);
         BlastRadius {
+            assumed_replicas: Vec::new(),
             services: services.len() as u32,
             most_down,
             zones: zones.len() as u32,
@@ -245,4 +252,22 @@ fn affected_dependencies<'a>(model: &'a Model, zones: &'a [ZoneRuns<'_>]) -> imp
         let callers: BTreeSet<String> = callers.map(|server| model.workload_full_name(server.deployment)).collect();
         Some(DownService { cause, dependents: callers.into_iter().collect(), ..row })
     })
+}
+
+impl BlastRadius {
+    /// Returns the warning that the misses rest on [`BlastRadius::assumed_replicas`].
+    #[doc(hidden)]
+    pub fn doubt(&self) -> Option<RunWarning> {
+        (!self.assumed_replicas.is_empty()).then(|| assumed_replicas_warning(&self.assumed_replicas))
+    }
+
+    /// Turns the misses of a row into OPEN if they rest on [`BlastRadius::assumed_replicas`].
+    #[doc(hidden)]
+    pub fn with_doubt(&self, mut row: Row) -> Row {
+        let verdicts = row.cells.iter_mut().map(|cell| &mut cell.outcome).chain([&mut row.outcome]);
+        for verdict in verdicts.filter(|it| **it == Some(VerdictStatus::Missed) && !self.assumed_replicas.is_empty()) {
+            *verdict = Some(VerdictStatus::Open);
+        }
+        row
+    }
 }

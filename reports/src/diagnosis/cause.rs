@@ -65,6 +65,8 @@ pub enum Trait {
     FixedByAnyOwnEdit,
     /// Its first remedy is applied without a search, which could prefer a cheaper change that only masks it.
     HasEvidentRemedy,
+    /// It may do no harm if the workload has more replicas.
+    DependsOnReplicas,
     /// It remains however many zones have nodes.
     RemainsWithMoreZones,
     /// It is always in a service's configuration, but takes the service down only in some runs.

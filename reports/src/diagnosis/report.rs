@@ -254,7 +254,10 @@ impl Report {
             entries.push_str(&format!(",\n\"run_warnings\":{warnings}"));
         }
         let radii: Vec<_> = std::iter::once(&self.blast_radius).chain(&self.variant_blast_radii).collect();
-        if !radii.iter().all(|radius| radius.is_empty() && radius.limits.is_none()) {
+        if !radii
+            .iter()
+            .all(|radius| radius.is_empty() && radius.limits.is_none() && radius.assumed_replicas.is_empty())
+        {
             let radii = serde_json::to_string(&radii).expect("a blast radius is serializable");
             entries.push_str(&format!(",\n\"blast_radii\":{radii}"));
         }

@@ -8,6 +8,7 @@ use super::fit::Fit;
 use crate::diagnosis::variants::survivor_bias::success_rate_metric_of;
 use crate::diagnosis::{Judgement, Verdict};
 use crate::results::numbers::show;
+use crate::results::short_answer::format_names;
 use crate::results::{VerdictStatus, summary};
 pub(crate) use gaps::FAULT_WITHOUT_EFFECT_KIND;
 use serde::{Deserialize, Serialize};
@@ -21,6 +22,8 @@ use sim_study::{Findings, Unit};
 /// The fraction of runs that must miss an objective to trigger the warning that the objective is met only on average.
 /// The value is an assumption: one run in five is too many to dismiss as an outlier.
 const MISSED_RUNS_WARNING_THRESHOLD: f64 = 0.2;
+/// The `RunWarning::kind` for misses that rest on assumed replica counts.
+pub(crate) const ASSUMED_REPLICAS_KIND: &str = "assumed_replicas";
 /// The `RunWarning::kind` for an objective that is met only on average.
 const MET_ON_AVERAGE_KIND: &str = "met_on_average";
 
@@ -97,7 +100,8 @@ impl RunWarning {
     /// Returns whether the warning is a caveat on an objective's verdict, rather than a resource or measurement
     /// problem.
     pub fn is_about_verdict(&self) -> bool {
-        [MET_ON_AVERAGE_KIND, SURVIVOR_BIAS_KIND, PODS_ONLY_KIND, UNFINISHED_CHANGE_KIND].contains(&self.kind.as_str())
+        [MET_ON_AVERAGE_KIND, SURVIVOR_BIAS_KIND, PODS_ONLY_KIND, UNFINISHED_CHANGE_KIND, ASSUMED_REPLICAS_KIND]
+            .contains(&self.kind.as_str())
     }
 
     /// Sets `configuration` to `name`, which is the name of a variant or of a configuration that a study simulated.
@@ -225,10 +229,24 @@ impl Report {
     pub fn run_warnings(&self) -> Vec<RunWarning> {
         let mut warnings = Vec::from_iter(self.fit.as_ref().and_then(Fit::warning));
         warnings.extend(RunWarning::of(&self.plan, &self.findings, &self.detailed_records()));
+        warnings.extend(self.blast_radius.doubt());
+        let of_variants = self.variants.iter().zip(&self.variant_blast_radii);
+        warnings.extend(of_variants.filter_map(|(variant, it)| Some(it.doubt()?.in_configuration(&variant.name))));
         let has_variant = |name: &String| self.variants.iter().any(|variant| variant.name == *name);
-        let variant_warnings =
-            self.variant_warnings.iter().filter(|warning| warning.configuration.as_ref().is_some_and(has_variant));
+        let variant_warnings = self.variant_warnings.iter().filter(|warning| {
+            warning.kind != ASSUMED_REPLICAS_KIND && warning.configuration.as_ref().is_some_and(has_variant)
+        });
         warnings.extend(variant_warnings.cloned());
         warnings
     }
+}
+
+/// Returns the warning that a limit is missed only with the single replica that is assumed for `workloads`.
+pub fn assumed_replicas_warning(workloads: &[impl AsRef<str>]) -> RunWarning {
+    let text = format!(
+        "A single replica of {} would miss a limit, and the input has no spec.replicas. State the count with --set \
+         deployments.NAME.replicas=N, or add what scales it",
+        format_names(workloads)
+    );
+    RunWarning { kind: ASSUMED_REPLICAS_KIND.to_owned(), text, configuration: None }
 }

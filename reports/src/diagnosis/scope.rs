@@ -1,6 +1,7 @@
 //! The scope of a verdict: what was judged, on which cluster, and what is missing. Nothing is MET while part of the
-//! question is unanswered.
+//! question is unanswered, and nothing is MISSED on an assumption alone.
 
+use super::run_warnings::ASSUMED_REPLICAS_KIND;
 use super::verdict::verdict;
 use crate::diagnosis::run_warnings::FAULT_WITHOUT_EFFECT_KIND;
 use crate::diagnosis::{Report, RunWarning};
@@ -23,6 +24,9 @@ pub(crate) struct Scope {
     /// The cluster, its Region, version and size, as the first line of a page gives them.
     pub description: String,
     pub missing: Vec<Gap>,
+    /// Whether every miss rests on a replica count that is not in the input.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub assumes_replicas: bool,
 }
 
 /// A part of the question that was not answered.
@@ -49,6 +53,13 @@ impl Scope {
         let mut scope = Scope::default();
         scope.add_plans(&[&report.plan]);
         scope.add_runs(&RunWarning::of_gaps(&report.plan, &report.findings, report.records.iter()));
+        let misses_in_variant = || {
+            verdict(report)
+                .objectives
+                .iter()
+                .any(|it| it.objective.variant.is_some() && it.outcome == VerdictStatus::Missed)
+        };
+        scope.assumes_replicas = !report.blast_radius.assumed_replicas.is_empty() && !misses_in_variant();
         scope
     }
 
@@ -65,6 +76,8 @@ impl Scope {
     }
 
     pub fn add_runs(&mut self, warnings: &[RunWarning]) {
+        self.assumes_replicas |=
+            warnings.iter().any(|it| it.kind == ASSUMED_REPLICAS_KIND && it.configuration.is_none());
         for warning in warnings.iter().filter(|warning| warning.is_gap()) {
             let text = match &warning.configuration {
                 Some(name) => format!("with \"{name}\", {}", warning.text),
@@ -86,6 +99,7 @@ impl Scope {
     /// Returns whether `verdict`, which is about what was judged, does not answer the whole question.
     pub fn overrules(&self, verdict: Option<VerdictStatus>) -> bool {
         verdict == Some(VerdictStatus::Met) && !self.missing.is_empty()
+            || verdict == Some(VerdictStatus::Missed) && self.assumes_replicas
     }
 
     /// Returns the verdict on the whole question, given the verdict on what was judged.
@@ -132,6 +146,7 @@ pub(crate) fn is_nat_assumed(plan: &Plan) -> bool {
 impl Report {
     /// Returns the overall verdict, or `None` without objectives. It is that of [`crate::diagnosis::verdict::verdict()`], except that MET
     /// becomes OPEN if part of the input was not read, a fault had no effect, or the stated load was not delivered.
+    /// MISSED becomes OPEN if it rests on a replica count that is not in the input.
     pub fn outcome(&self) -> Option<VerdictStatus> {
         Scope::of_report(self).limit(verdict(self).outcome())
     }

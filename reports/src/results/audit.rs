@@ -77,6 +77,9 @@ pub struct Weakness {
     pub is_background: bool,
     /// Whether its harm was seen, but too rarely to show that a limit is missed.
     pub is_rare: bool,
+    /// The warning about an admission policy that may remove the weakness.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub doubt: Option<String>,
     /// The team's reason for accepting the weakness.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub accepted: Option<String>,

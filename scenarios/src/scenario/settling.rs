@@ -11,13 +11,20 @@ const KEY: &str = "settled";
 /// Shrinks the node groups of a valid model. A group keeps its size if its nodes were observed, or if its `desired` is
 /// among `set_paths`, the paths on the command line.
 pub(super) fn resolve(file: &Fields, is_own_cluster: bool, set_paths: &[String], model: &mut Model) {
-    if !file.flag(KEY).copied().unwrap_or(is_own_cluster && file.has("faults")) || model.creation.is_some() {
+    if !file.flag(KEY).copied().unwrap_or(is_own_cluster && (file.has("faults") || file.has("changes")))
+        || model.creation.is_some()
+    {
         return;
     }
     let may_shrink = |index: usize| {
-        let name = &model.cluster.node_groups[index].name;
+        let name = super::node_pools::declared_name(&model.cluster.node_groups[index]);
         let is_set = set_paths.iter().any(|path| path.replace('"', "").ends_with(&format!(".{name}.desired")));
-        !is_set && model.objects.nodes.iter().all(|node| node.group != *name)
+        !is_set
+            && model
+                .objects
+                .nodes
+                .iter()
+                .all(|node| node.group != name && node.group != model.cluster.node_groups[index].name)
     };
     let sizes = settled_sizes(model, &may_shrink);
     let plan = &mut model.plan;

@@ -206,6 +206,14 @@ fn evaluate_changes(
     with_fewer_objectives.objectives = to_judge.iter().map(|index| model.objectives[*index].clone()).collect();
     let mut after = Assessment::evaluate(&Arc::new(with_fewer_objectives), seed, runner)?;
     Arc::make_mut(&mut after.model).objectives.clone_from(&model.objectives);
+    if carried_over.iter().any(|index| judgements[*index].outcome == VerdictStatus::Missed) {
+        // Assumed replica counts must explain the misses that are carried over, and any others too.
+        let (earlier, names) = (&before.blast_radius.assumed_replicas, &mut after.blast_radius.assumed_replicas);
+        match earlier.is_empty() || names.is_empty() && after.verdict == Some(VerdictStatus::Missed) {
+            true => names.clear(),
+            false => names.clone_from(earlier),
+        }
+    }
     for judgement in carried_over.iter().map(|index| &judgements[*index]) {
         after.findings.decisions.push(judgement.decision.clone());
         after.diagnoses.extend(Diagnosis::find(&before.diagnoses, &judgement.objective.measure).cloned());
@@ -237,9 +245,9 @@ impl Advice {
         self.after.as_ref().unwrap_or(&self.before)
     }
 
-    /// Returns the verdict with the changes applied.
+    /// Returns the verdict with the changes applied. A miss that rests on an assumed replica count is OPEN.
     pub fn verdict(&self) -> Option<VerdictStatus> {
-        self.result().verdict
+        self.result().blast_radius.doubt().map(|_| VerdictStatus::Open).or(self.result().verdict)
     }
 
     /// Returns the advice as a study result, which every output format can render.

@@ -42,8 +42,9 @@ pub(super) fn build_result(advice: &Advice) -> StudyResult {
     let alternatives = alternatives.map(|it| json!({ "name": it.name, "set": it.sets, "usd_a_month": it.usd_a_month }));
     result.named.insert("alternatives".to_owned(), alternatives.collect());
     result.named.extend(advice.after.as_ref().map(|after| ("advised".to_owned(), result_as_json(advice, after))));
-    let Assessment { model, findings, records, .. } = advice.result();
-    let warnings = RunWarning::of(model, findings, records);
+    let Assessment { model, findings, records, blast_radius, .. } = advice.result();
+    let mut warnings = RunWarning::of(model, findings, records);
+    warnings.extend(blast_radius.doubt());
     let mut answer = answer(advice, &result);
     before.add_as_baseline(&mut answer, &warnings);
     let result = result.with_answer(answer).with_run_warnings(&warnings).with_warnings(&[&model.plan]);
@@ -52,8 +53,7 @@ pub(super) fn build_result(advice: &Advice) -> StudyResult {
 
 fn answer(advice: &Advice, result: &StudyResult) -> Answer {
     let effects = advice.after.as_ref().map_or_else(String::new, |after| describe_all_effects(advice, after));
-    let mut answer = Answer::naming_verdict(advice.verdict(), vec![conclusion(advice)], &effects);
-    answer.screen.verdict = result.verdict.or(advice.verdict());
+    let mut answer = Answer::naming_verdict(advice.result().verdict, vec![conclusion(advice)], &effects);
     answer.screen.add_table(objectives_table(advice, result));
     let (needed, others): (Vec<_>, Vec<_>) = advice.changes.iter().partition(|change| change.serves_objectives);
     for (index, change) in needed.into_iter().chain(others).enumerate() {
@@ -369,5 +369,5 @@ fn change_as_json(change: &Recommendation) -> Value {
 }
 
 fn result_as_json(advice: &Advice, after: &Assessment) -> Value {
-    json!({ "verdict": after.verdict, "seed": after.seed, "usd_a_month": advice.usd_a_month, "kept_up": advice.kept_up })
+    json!({ "verdict": advice.verdict(), "seed": after.seed, "usd_a_month": advice.usd_a_month, "kept_up": advice.kept_up })
 }

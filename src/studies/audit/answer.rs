@@ -7,8 +7,8 @@ use super::weaknesses::Weakness;
 use super::wording::{self, Obstacle};
 use crate::studies::shared::fixes::{Recommendation, format_cost};
 use reports::internal::answer::{
-    Action, Answer, Entry, Label, Problem, Topic, Weight, capitalized, capitalized_unless_a_name, format_chance,
-    format_grouped_names,
+    Action, Answer, DEPENDS_ON_REPLICAS, Entry, Label, Problem, Topic, Weight, capitalized, capitalized_unless_a_name,
+    format_chance, format_grouped_names,
 };
 use reports::internal::audit::{self as data, FixEffect, Harm};
 use reports::{Cell, VerdictStatus, show_value};
@@ -106,7 +106,7 @@ fn problem(cause: &Cause<'_>, survey: &Survey, fixes: &Fixes) -> Problem {
                 let is_workload =
                     first.id.service().is_some_and(|service| !survey.cluster.workloads_of(service).is_empty());
                 let noun = if is_workload { "workload" } else { "case" };
-                format!("{}: {}", capitalized(&described.cause.replace('-', " ")), counted(count, noun))
+                format!("{}: {}", capitalized(&first.id.kind.name().replace('-', " ")), counted(count, noun))
             }
         },
         source: described.source.clone().unwrap_or_default(),
@@ -282,7 +282,7 @@ pub(super) fn conclusion(
     match verdict {
         VerdictStatus::Missed => describe_misses(&services, weaknesses, survey),
         VerdictStatus::Met => vec![format!("No single incident takes any of {services} over its limit{apart}")],
-        _ if rests_on_replicas => vec!["The verdict depends on replica counts that are not in the input".to_owned()],
+        _ if rests_on_replicas => vec![DEPENDS_ON_REPLICAS.to_owned()],
         _ => vec![format!("No weakness is likely among {services}, but some are not ruled out")],
     }
 }

@@ -39,7 +39,7 @@ pub(super) struct Finding {
     pub accepted: Option<String>,
     /// Whether this is harm to a background service with the default limit, in the subnet cut.
     pub is_background: bool,
-    /// Whether the cause is a single replica that is only assumed, because the manifest has no `spec.replicas`.
+    /// Whether the harm may be gone with more replicas, and the manifest has no `spec.replicas`.
     pub rests_on_assumed_replicas: bool,
     /// Whether the finding makes the verdict MISSED once it is confirmed.
     pub counts: bool,
@@ -286,9 +286,15 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding
     let is_background = case.first.event == Event::SubnetCut
         && service
             .is_some_and(|it| !cluster.audiences[it].is_user_facing && cluster.graph.services()[it].has_default_limit);
-    let needs_replica = impact.cause.id.kind == Cause::SingleReplica || case.first.event == Event::WebhookNodeFailure;
-    let rests_on_assumed_replicas = needs_replica && cluster.may_have_more_replicas(&impact.root);
-    if rests_on_assumed_replicas {
+    // Without images, a service is down only because it has no other pod.
+    let kind = if impact.lacks_image && impact.cause.id.kind == Cause::SingleNatGateway {
+        Cause::ImageRegistry
+    } else {
+        impact.cause.id.kind
+    };
+    let rests_on_assumed_replicas = impact.harm != Harm::StrandedPods
+        && cluster.prepared.rests_on_replicas(&impact.root, kind, case.first.kind == Kind::AtRest);
+    if rests_on_assumed_replicas && kind == Cause::SingleReplica {
         impact.cause.text = format!("{} has no spec.replicas, so a single replica is assumed", impact.root);
     }
     let accepted = survey.reason_to_accept(&impact);

@@ -13,6 +13,7 @@ use crate::studies::shared::REGRESSION_PREFIX;
 use crate::studies::shared::margins::{not_judged, thinnest_passing};
 use reports::diagnosis::{Cause, Subject};
 use reports::internal::answer::{Answer, Entry, Label, NextStep, Topic, Weight};
+use reports::internal::assumed_replicas_warning;
 use reports::internal::audit::{
     self as data, AuditData, AuditFinding, AuditedIncident, AuditedService, FixEffect, Harm, OutageWithinLimit,
 };
@@ -244,11 +245,13 @@ fn has_same_subject(one: &Weakness, other: &Weakness) -> bool {
 }
 
 fn caveats(survey: &Survey, weaknesses: &[Weakness]) -> Vec<Entry> {
-    let doubt = |weakness: &Weakness| {
-        Some(format!("{} may not be real: {}", weakness.id.name(), policy_doubt(weakness, survey)?))
-    };
-    let mut entries =
-        Vec::from_iter(weaknesses.iter().filter(|it| it.decides).find_map(doubt).map(|it| Label::Caveat.entry(it)));
+    let mut doubted: SortedMap<&str, Vec<String>> = SortedMap::new();
+    for weakness in weaknesses.iter().filter(|weakness| weakness.decides) {
+        let policy = survey.cluster.prepared.policy_that_may_remove(weakness.id.kind);
+        policy.into_iter().for_each(|policy| doubted.entry(policy).or_default().push(weakness.id.name()));
+    }
+    let doubt = |(policy, names)| Label::Caveat.entry(format!("{} may not be real: {policy}", list::<String>(names)));
+    let mut entries: Vec<Entry> = doubted.into_iter().map(doubt).collect();
     let is_excused =
         |it: &&Weakness| !it.decides && it.accepted.is_none() && it.main().impact.cause.id.kind.is(Role::Margin);
     let excused: Vec<&Weakness> = weaknesses.iter().filter(is_excused).collect();
@@ -262,13 +265,9 @@ fn caveats(survey: &Survey, weaknesses: &[Weakness]) -> Vec<Entry> {
     }));
     let is_unlisted = |finding: &&Finding| !weaknesses.iter().any(|it| it.decides && it.id == finding.impact.cause.id);
     let assumed: SortedSet<&str> = assumed_findings(survey).map(|finding| &finding.impact.root[..]).collect();
-    entries.extend((!assumed.is_empty()).then(|| {
-        Label::Caveat.entry(format!(
-            "A single replica of {} would miss a limit, and the input has no spec.replicas. State the count with --set \
-             deployments.NAME.replicas=N, or add what scales it",
-            list(assumed.iter())
-        ))
-    }));
+    entries.extend(
+        (!assumed.is_empty()).then(|| Label::Caveat.entry(assumed_replicas_warning(&Vec::from_iter(assumed)).text)),
+    );
     let rare: Vec<&Finding> = rare_findings(survey).filter(is_unlisted).collect();
     if let Some(first) = rare.first() {
         let services: SortedSet<&str> = rare.iter().map(|finding| finding.impact.service.as_str()).collect();
@@ -295,10 +294,6 @@ fn caveats(survey: &Survey, weaknesses: &[Weakness]) -> Vec<Entry> {
     entries
 }
 
-fn policy_doubt<'s>(weakness: &Weakness, survey: &'s Survey) -> Option<&'s str> {
-    super::policies::doubt_about(&weakness.main().impact.cause, &survey.cluster.model)
-}
-
 fn describe_weakness(audit: &Audit<'_>, weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> data::Weakness {
     let Finding { impact, run, is_background, is_confirmed, .. } = weakness.main();
     let with_changes = fixes.effect_on(weakness, survey);
@@ -315,6 +310,7 @@ fn describe_weakness(audit: &Audit<'_>, weakness: &Weakness, survey: &Survey, fi
         is_background: *is_background,
         is_rare: !is_confirmed,
         decides: weakness.decides,
+        doubt: survey.cluster.prepared.policy_that_may_remove(weakness.id.kind).map(str::to_owned),
         accepted: weakness.accepted.clone(),
         replay: None,
     }

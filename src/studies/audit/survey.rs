@@ -7,6 +7,7 @@ use super::progress::{AuditPhase, Progress};
 use super::root_cause::WeaknessId;
 use super::schedule::{Case, FIRST_PLACEMENTS, PlannedRun, SCREENED_PLACEMENTS, Schedule};
 use super::{dropped_requests, follow_up, lost_data, margins, naming, node_batches};
+use crate::prepared_cluster::PreparedCluster;
 use crate::run_source::with_metric_collection;
 use crate::studies::shared::cluster_incidents::{
     Event, InstancesInUse, Kind, Placement, SCENARIO, Scope, ZONE_OUTAGE, draw_placements, groups_with_nodes,
@@ -18,10 +19,9 @@ use crate::trial::{Task, default_test_count};
 use reports::diagnosis::Subject;
 use reports::internal::audit::Harm;
 use scenarios::InputErrors;
-use scenarios::internal::ReplicaSafety;
 use sim_eks::plan::ZoneId;
 use sim_eks::record::DetailedRecord;
-use sim_eks::spec::{GraphService, ServiceGraph, Spec};
+use sim_eks::spec::{GraphService, ServiceGraph};
 use sim_eks::{Model, ModelRun};
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::{RunCache, StudyError, recorded};
@@ -33,6 +33,7 @@ pub(super) struct Cluster {
     /// The `--set` arguments that turn the user's cluster into this version.
     pub changes: Vec<String>,
     pub model: Arc<Model>,
+    pub prepared: PreparedCluster,
     pub graph: ServiceGraph,
     /// The audience of each service of `graph`.
     pub audiences: Vec<Audience>,
@@ -106,14 +107,24 @@ struct Batch {
 
 impl Cluster {
     pub fn load(source: &Source<'_>, changes: Vec<String>) -> Result<Cluster, InputErrors> {
-        let model = source.model_variation(SCENARIO, &changes)?;
+        let model = Arc::new(source.model_variation(SCENARIO, &changes)?);
         let zone_outage = source.model_variation(SCENARIO, &[&changes[..], &[ZONE_OUTAGE.to_owned()]].concat())?;
         let zones = zone_outage.in_every_zone().iter().filter_map(|(_, model)| model.struck_zone()).collect();
         let graph = ServiceGraph::of(&model);
         let (mut cases, margins) = (Case::all(&incidents_of(&model, &graph)), Margin::all(&model));
         cases.extend(margins::incidents(&margins).map(|first| Case { first, second: None }));
         let (audiences, fitting_groups) = (Audience::of_all(&model, &graph), sim_eks::fitting_groups(&model));
-        Ok(Cluster { changes, model: Arc::new(model), graph, audiences, fitting_groups, cases, margins, zones })
+        Ok(Cluster {
+            changes,
+            prepared: PreparedCluster::of(&model),
+            model,
+            graph,
+            audiences,
+            fitting_groups,
+            cases,
+            margins,
+            zones,
+        })
     }
 
     pub fn audience_of(&self, service: &str) -> Audience {
@@ -135,14 +146,6 @@ impl Cluster {
 
     pub fn replicas_of(&self, service: &str) -> u32 {
         self.workloads_of(service).into_iter().map(|index| self.model.deployments[index].replicas).sum()
-    }
-
-    /// Returns whether something outside the input may scale a service, because its manifest has no `spec.replicas`.
-    pub fn may_have_more_replicas(&self, service: &str) -> bool {
-        self.workloads_of(service).into_iter().any(|index| {
-            Spec::of(&self.model).workload(index).has_assumed_replicas()
-                && !matches!(ReplicaSafety::of(&self.model, &self.graph, index), ReplicaSafety::Unsafe(_))
-        })
     }
 
     /// Returns the number of nodes in the node groups.

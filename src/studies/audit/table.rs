@@ -3,7 +3,7 @@
 use super::fixes::Fixes;
 use super::survey::Survey;
 use super::weaknesses::Weakness;
-use super::{policies, wording};
+use super::wording;
 use reports::internal::audit as data;
 use reports::{Cell, Column, Row, VerdictStatus};
 use sim_kernel::internal::SortedSet;
@@ -46,8 +46,7 @@ pub(super) fn row(entry: &[Described<'_>], survey: &Survey) -> Row {
     };
     let source = described.source.as_deref().unwrap_or_default();
     let accepted = described.accepted.as_ref().map_or_else(String::new, |reason| format!(" Accepted: {reason}."));
-    let doubt = policies::doubt_about(&weakness.main().impact.cause, &survey.cluster.model);
-    let doubt = doubt.map_or_else(String::new, |text| format!(" But {text}."));
+    let doubt = described.doubt.as_ref().map_or_else(String::new, |text| format!(" But {text}."));
     let others: Vec<&str> = entry[1..].iter().map(|(_, described)| &described.name[..]).collect();
     let others = if others.is_empty() { String::new() } else { format!(" Likewise: {}.", others.join(", ")) };
     let data::Weakness { effect, fix, command, .. } = described;

@@ -13,12 +13,14 @@ use super::table_lines::{ComparedMetric, TableLine, mean_cell};
 use super::trade_offs::GainsAndLosses;
 use super::transitions::{excuse_disruption_within_limits, show_exceeded_limit};
 use super::{Diff, cost};
+use crate::prepared_cluster::PreparedCluster;
 use crate::studies::shared::Runner;
 use crate::{RunOptions, StoppingRule};
 use reports::{Cell, RunWarning};
 use scenarios::Transition;
 use sim_eks::{Model, Run};
 use sim_kernel::internal::CompactSort;
+use sim_kernel::internal::SortedSet;
 use sim_study::{AnalysisSchedule, StudyError};
 use std::sync::Arc;
 
@@ -126,22 +128,28 @@ impl Diff<'_> {
         let is_routine = self.transition_of(incident).is_some_and(|transition| transition.is_routine);
         // The checks for an early stop never report a regression, so they use none of the allowed false positive rate.
         let mut counts = screenings.iter().filter(|count| **count < analyses[0]).chain(&analyses).copied().peekable();
-        let (replications, sides, mut compared, accepted_names) = loop {
+        let cluster = PreparedCluster::of(models[1]);
+        let (replications, sides, mut compared, accepted_names, doubt) = loop {
             let count = counts.next().expect("the last analysis ends the loop");
             let mut sides = runner.parallel_map(&models, |model| RunsByZone::run(model, count, runner))?.into_iter();
             let sides = [(); 2].map(|()| sides.next().expect("both models were run"));
             let mut compared = self.compare_metrics(incident.kind, &sides, analyses.len());
             let accept = |it: &mut ComparedMetric| self.name_and_accept(incident, it.metric.subject(), &mut it.line);
             let accepted_names: Vec<String> = compared.iter_mut().filter_map(accept).collect();
+            let doubt = doubt_regressions_of_assumed_replicas(&mut compared, &sides[1], &cluster);
             if is_routine {
                 excuse_disruption_within_limits(&mut compared);
             }
             let is_decided = match count < analyses[0] {
                 true => compared.iter().all(|each| agrees(each, self.limits.threshold)),
-                false => compared.iter().map(|each| each.line.finding).min() != Some(MetricFinding::Inconclusive),
+                // More runs cannot tell the replica count.
+                false => {
+                    doubt.is_some()
+                        || compared.iter().map(|each| each.line.finding).min() != Some(MetricFinding::Inconclusive)
+                }
             };
             if is_decided || counts.peek().is_none() {
-                break (count, sides, compared, accepted_names);
+                break (count, sides, compared, accepted_names, doubt);
             }
         };
         let gains_and_losses = GainsAndLosses::of(incident.kind, &sides, &compared);
@@ -161,7 +169,7 @@ impl Diff<'_> {
             total_runs: sides[0].run_count() + sides[1].run_count() + attribution_runs,
             monthly_cost_usd: sides.each_ref().map(|side| reports::month(&side.0[0].findings)),
             is_cost_difference_noise: cost::differs_by_chance(&sides),
-            warnings: run_warnings_after_change(incident.kind, &sides),
+            warnings: run_warnings_after_change(incident.kind, &sides).into_iter().chain(doubt).collect(),
             preexisting_unavailability: has_no_earlier_fault
                 .then(|| find_preexisting_unavailability(&sides[0]))
                 .flatten(),
@@ -313,4 +321,22 @@ fn run_warnings_after_change(kind: IncidentKind, sides: &[RunsByZone; 2]) -> Vec
         }
     }
     kept
+}
+
+/// Makes each regression inconclusive that may be gone at the real replica count, and returns the warning about those.
+fn doubt_regressions_of_assumed_replicas(
+    compared: &mut [ComparedMetric],
+    after: &RunsByZone,
+    cluster: &PreparedCluster,
+) -> Option<RunWarning> {
+    let mut names = SortedSet::new();
+    for each in
+        compared.iter_mut().filter(|each| each.line.finding == MetricFinding::Worse && cluster.assumes_replicas())
+    {
+        if let Some(behind) = after.losses(&each.metric, usize::MAX).worst_zone.replicas_behind(&each.metric, cluster) {
+            each.line.finding = MetricFinding::Inconclusive;
+            names.extend(behind);
+        }
+    }
+    (!names.is_empty()).then(|| reports::internal::assumed_replicas_warning(&Vec::from_iter(names)))
 }

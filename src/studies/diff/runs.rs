@@ -4,9 +4,11 @@ use super::impairment::{Impairment, drain_blocking_workloads};
 use super::metric::{Aggregation, Metric, ValueSource};
 use super::statistics::PairedLosses;
 use crate::RunOptions;
+use crate::prepared_cluster::PreparedCluster;
 use crate::run_source::models_per_fault_zone;
 use crate::studies::shared::Runner;
 use crate::trial::{Outcomes, ServiceOutcome, Task, Trial};
+use reports::diagnosis::Cause;
 use reports::diagnosis::{Diagnosis, RankedCause};
 use scenarios::Suite;
 use sim_eks::plan::ZoneId;
@@ -76,6 +78,29 @@ impl ZoneRuns {
                 self.describe_growing_cause(metric, earlier).or_else(|| explain(service))
             }
             _ => self.describe_growing_cause(metric, earlier),
+        }
+    }
+
+    /// Returns the workloads whose assumed replica counts explain the value of a metric, if they do.
+    pub fn replicas_behind(&self, metric: &Metric, cluster: &PreparedCluster) -> Option<Vec<String>> {
+        let (impairment, name) = match &metric.value_source {
+            ValueSource::PerWorkload(impairment, name) => (*impairment, name),
+            _ => return cluster.replicas_behind(&self.diagnosis(metric)?, None),
+        };
+        match impairment {
+            Impairment::Unschedulable => None,
+            Impairment::BlocksDrains => {
+                cluster.rests_on_replicas(name, Cause::DisruptionBudget, false).then(|| vec![name.clone()])
+            }
+            Impairment::DegradedTime | Impairment::DroppedRequests => {
+                cluster.replicas_behind(&self.diagnosis(metric)?, None)
+            }
+            Impairment::Downtime | Impairment::TimeWithoutPods | Impairment::OverLimit => {
+                let root =
+                    self.outcomes.result_of(name).and_then(|service| service.root.clone()).unwrap_or(name.clone());
+                let value_source = ValueSource::PerWorkload(Impairment::TimeWithoutPods, root);
+                cluster.replicas_behind(&self.diagnosis(&Metric { value_source, ..metric.clone() })?, None)
+            }
         }
     }
 

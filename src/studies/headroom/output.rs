@@ -9,7 +9,8 @@ use super::{Headroom, fix};
 use crate::studies::shared::margins::{Margin, unjudged_resources};
 use crate::studies::shared::remedies::remedy_for_margin;
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
-use reports::internal::answer::{Answer, Entry, Label, NextStep, Topic, Weight};
+use reports::internal::answer::{Answer, DEPENDS_ON_REPLICAS, Entry, Label, NextStep, Topic, Weight};
+use reports::internal::assumed_replicas_warning;
 use reports::{Cell, Column, Detail, Row, StudyResult, set_flags, show_value, significant};
 use serde_json::{Value, json};
 use sim_eks::internal::RequestStream;
@@ -61,10 +62,16 @@ pub(super) fn build_result(
     let size = study.data_plane_at(1.0).0;
     let etcd = control_plane::etcd_outlook(&study.model, study.tier(), size);
     let nearest = limits.iter().find(|limit| limit.is_known() && limit.breaks_at.is_some());
+    let doubtful =
+        margins.iter().filter(|it| it.is_doubtful).map(|it| study.model.workload_full_name(it.margin.workload));
+    let doubtful: Vec<String> = doubtful.collect();
     let (verdict, headline) = match (conclusion(study, limits, nearest, etcd), services::first_failure(study, margins))
     {
         ((_, growth), Some(failure)) => {
             (VerdictStatus::Missed, format!("A service has no margin left: {failure}. {growth}"))
+        }
+        ((VerdictStatus::Met, growth), None) if !doubtful.is_empty() => {
+            (VerdictStatus::Open, format!("{DEPENDS_ON_REPLICAS}. {growth}"))
         }
         (conclusion, None) => conclusion,
     };
@@ -76,6 +83,7 @@ pub(super) fn build_result(
     let cheapest = tiers.iter().find(|tier| tier.reach() > study.required_growth).filter(|_| is_load_known);
 
     let mut answer = Answer::naming_verdict(Some(verdict), vec![headline], "");
+    answer.extend((!doubtful.is_empty()).then(|| Label::Caveat.entry(assumed_replicas_warning(&doubtful).text)));
     let caveats = [latency_caveat(&streams, today), margin_caveat(study, limits), fixed_size_caveat(study, limits)];
     answer.extend(caveats.into_iter().flatten().map(|text| Label::Caveat.entry(text)));
     answer.extend(describe_tiers(study, tiers).map(|text| Label::Tier.entry(text)));

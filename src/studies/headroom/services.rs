@@ -2,6 +2,7 @@
 
 use super::Headroom;
 use super::limit::{Kind, Usage};
+use crate::prepared_cluster::PreparedCluster;
 use crate::studies::shared::Runner;
 use crate::studies::shared::cluster_incidents::SCENARIO;
 use crate::studies::shared::margins::{Crash, Evidence, Margin, Resource, load_margins, service_of, weakness_name};
@@ -26,6 +27,8 @@ pub(super) struct ServiceMargin {
     pub margin: Margin,
     /// Whether it fails the study. The team may have accepted it.
     pub is_missed: bool,
+    /// Whether it would, but only with the single replica that is assumed.
+    pub is_doubtful: bool,
     is_shown: bool,
     /// The downtime in the rehearsal in seconds, and whether that outlasted the run; `None` without a rehearsal.
     downtime: Option<(f64, bool)>,
@@ -37,7 +40,17 @@ pub(super) fn fixed_size_loads(model: &Model, growing: &GrowingWorkloads) -> Vec
     let stays = |index: usize| {
         doubled[index] == model.deployments[index].replicas && scenarios::is_application(&model.deployments[index])
     };
-    load_margins(model).into_iter().filter(|margin| stays(margin.workload)).collect()
+    let cluster = PreparedCluster::of(&Arc::new(model.clone()));
+    let mut margins: Vec<Margin> = load_margins(model).into_iter().filter(|margin| stays(margin.workload)).collect();
+    margins
+        .iter_mut()
+        .filter(|it| rests_on_replicas(it, model, &cluster))
+        .for_each(|it| it.evidence = Evidence::Estimated);
+    margins
+}
+
+fn rests_on_replicas(margin: &Margin, model: &Model, cluster: &PreparedCluster) -> bool {
+    cluster.rests_on_replicas(&model.workload_full_name(margin.workload), margin.cause(), false)
 }
 
 pub(super) fn usage(margin: &Margin, model: &Model, growth: f64) -> Usage {
@@ -49,9 +62,17 @@ pub(super) fn usage(margin: &Margin, model: &Model, growth: f64) -> Usage {
 pub(super) fn margins(study: &Headroom<'_>, runner: &Runner<'_>) -> Result<Vec<ServiceMargin>, StudyError> {
     let (model, graph) = (&study.model, ServiceGraph::of(&study.model));
     let mut all = Margin::all(model);
-    all.extend(load_margins(model).into_iter().filter(|it| !study.fixed_size_loads.contains(it)));
+    all.extend(
+        load_margins(model)
+            .into_iter()
+            .filter(|it| study.fixed_size_loads.iter().all(|fixed| fixed.workload != it.workload)),
+    );
+    let cluster = PreparedCluster::of(&Arc::new(model.clone()));
+    let is_doubtful = |margin: &Margin| margin.decides() && rests_on_replicas(margin, model, &cluster);
     let is_missed = |margin: &Margin| {
-        margin.decides() && !study.accepts(&weakness_name(model, &graph, margin.workload, margin.cause()))
+        margin.decides()
+            && !is_doubtful(margin)
+            && !study.accepts(&weakness_name(model, &graph, margin.workload, margin.cause()))
     };
     let mut all: Vec<(bool, Margin)> = all.into_iter().map(|margin| (is_missed(&margin), margin)).collect();
     all.compact_sort_by(|a, b| b.0.cmp(&a.0).then(a.1.spare().total_cmp(&b.1.spare())));
@@ -59,7 +80,7 @@ pub(super) fn margins(study: &Headroom<'_>, runner: &Runner<'_>) -> Result<Vec<S
     for (index, (is_missed, margin)) in all.into_iter().enumerate() {
         let is_shown = index < SHOWN_MARGINS && margin.spare() < SHOWN_SPARE_MAX;
         let downtime = if is_shown { rehearse(study, &margin, &graph, runner)? } else { None };
-        margins.push(ServiceMargin { margin, is_missed, is_shown, downtime });
+        margins.push(ServiceMargin { is_doubtful: is_doubtful(&margin), margin, is_missed, is_shown, downtime });
     }
     Ok(margins)
 }

@@ -189,6 +189,11 @@ fn table_rows(searcher: &SearchState<'_>, comparisons: &ComparisonResults<'_>) -
         let largest = searcher.families.get(&entry.candidate.family_id).and_then(|family| family.largest.as_ref());
         let as_largest = largest.filter(|(largest, _)| *largest == at);
         let row = entry.row.clone().or_else(|| Some(candidate_row(search, entry.candidate, &as_largest?.1, None)))?;
+        let row = searcher
+            .chosen
+            .iter()
+            .filter(|_| is_chosen)
+            .fold(row, |row, (_, trial)| trial.blast_radius.with_doubt(row));
         Some(Row { is_chosen, is_minor: !is_chosen && !is_last_before_result_changes(entries, at), ..row })
     };
     let mut rows: Vec<Row> = entries.iter().enumerate().filter_map(of_entry).collect();

@@ -27,7 +27,7 @@ use crate::stopping_rule::is_expensive_to_simulate;
 use crate::studies::shared::Runner;
 use crate::trial::{MultipleTestCorrection, Task, Trial, is_external_client_metric};
 use crate::{PlannedRuns, RunOptions, StoppingRule};
-use reports::{Row, RunWarning, StudyResult};
+use reports::{Row, StudyResult};
 use sim_eks::Model;
 use sim_eks::record::UnschedulablePods;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
@@ -166,7 +166,7 @@ impl SizeSearch {
         let comparisons = searcher.run_comparisons()?;
         let empty = StudyResult { title: self.title.clone(), ..study.empty_result("size") };
         let trials = searcher.chosen.iter().map(|(_, trial)| trial);
-        let warnings: Vec<_> = trials.flat_map(|it| RunWarning::of(&it.model, &it.findings, &it.records)).collect();
+        let warnings: Vec<_> = trials.flat_map(Trial::warnings).collect();
         let study_result = output::build_result(&searcher, &comparisons, empty).with_run_warnings(&warnings);
         let entry = searcher
             .chosen

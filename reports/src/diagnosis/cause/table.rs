@@ -50,7 +50,7 @@ causes! {
         fix: "Run 2 replicas in different zones, if the software can run twice. If it cannot, raise its limit or \
             accept the weakness.",
         remedies: &[SecondReplica, ThreeVoters, Standby],
-        traits: &[NeedsReplicas, HarmsOnlySomeRuns],
+        traits: &[NeedsReplicas, HarmsOnlySomeRuns, DependsOnReplicas],
         fields: &["replicas"],
         obstacle: "A StatefulSet, a database or a pod with a volume must replicate its data before it can run a second \
             replica",
@@ -62,7 +62,7 @@ causes! {
             Karpenter, use `ScheduleAnyway`. A spread moves no running pod and no volume.",
         remedies: &[PreferredZoneSpread, ZoneSpread, RemoveZoneConstraint, ThreeVoters, NodesInAllZones],
         label: "all replicas in one zone",
-        traits: &[HarmsOnlySomeRuns],
+        traits: &[HarmsOnlySomeRuns, DependsOnReplicas],
         fields: SPREAD_FIELDS,
     }
     NoDisruptionBudget("no-disruption-budget", Rollouts, Root) {
@@ -70,7 +70,7 @@ causes! {
         fix: "Add a PodDisruptionBudget with `maxUnavailable: 1`. Drains then take longer.",
         remedies: &[AddDisruptionBudget],
         label: "no PodDisruptionBudget",
-        traits: &[FixedByDraining, HarmsOnlySomeRuns],
+        traits: &[FixedByDraining, HarmsOnlySomeRuns, DependsOnReplicas],
         fields: &["PodDisruptionBudget"],
         former: &[(Outage, Cause::TargetRegistration)],
     }
@@ -79,7 +79,7 @@ causes! {
         fix: "Spread them over zones or nodes. Replicas that share an EBS volume need a volume each first.",
         remedies: &[PreferredZoneSpread, ZoneSpread, NodeSpread, ThreeVoters],
         label: "all replicas on the affected nodes",
-        traits: &[HarmsOnlySomeRuns],
+        traits: &[HarmsOnlySomeRuns, DependsOnReplicas],
         fields: SPREAD_FIELDS,
     }
     DisruptionBudget("disruption-budget", Rollouts, Root) {
@@ -88,6 +88,8 @@ causes! {
             `unhealthyPodEvictionPolicy: AlwaysAllow`.",
         remedies: &[LooserDisruptionBudget, AlwaysEvictUnhealthyPods, Standby],
         label: "PodDisruptionBudget",
+        fields: &["PodDisruptionBudget", "replicas"],
+        traits: &[DependsOnReplicas],
     }
     RolloutStrategy("rollout-strategy", Rollouts, Root) {
         meaning: "The update strategy stops too many pods at once, or keeps the rollout from finishing.",
@@ -95,6 +97,7 @@ causes! {
             together. A ReadWriteOnce volume needs `Recreate`.",
         remedies: &[ZeroMaxUnavailable, FasterRollout, Recreate, ParallelPodManagement],
         fields: &["strategy"],
+        traits: &[DependsOnReplicas],
     }
     NodeMonitorGracePeriod("node-monitor-grace-period", Replacement, Root) {
         meaning: "Kubernetes waits for missed heartbeats before it marks a node NotReady. Until then, its pods stay \
@@ -102,6 +105,7 @@ causes! {
         fix: "EKS does not let you change this time. Keep replicas on other nodes, and let clients retry.",
         remedies: &[],
         obstacle: "EKS manages this setting, and you cannot change it",
+        traits: &[DependsOnReplicas],
     }
     NodeEvictionRate("node-eviction-rate", Replacement, Root) {
         meaning: "Kubernetes taints unreachable nodes at a limited rate, and more slowly when much of a zone is \
@@ -109,6 +113,7 @@ causes! {
         fix: "EKS does not let you change this rate. Keep enough replicas in the other zones.",
         remedies: &[],
         obstacle: "EKS manages this setting, and you cannot change it",
+        traits: &[DependsOnReplicas],
     }
     Toleration("toleration", Replacement, Root) {
         meaning: "Pods stay on an unreachable node for `tolerationSeconds`, by default 5 minutes, before they are \
@@ -116,6 +121,7 @@ causes! {
         fix: "Tolerate `node.kubernetes.io/unreachable` and `not-ready` for 30 s, if the pod may briefly run twice.",
         remedies: &[ShorterToleration],
         fields: &["tolerations"],
+        traits: &[DependsOnReplicas],
     }
     StatefulSetPodNotDeleted("stateful-set-pod-not-deleted", Replacement, Root) {
         meaning: "A StatefulSet replaces a pod only once it is deleted, and the kubelet of a failed node cannot \
@@ -125,6 +131,7 @@ causes! {
         label: "StatefulSet pod on a failed node",
         obstacle: "Kubernetes replaces such a pod only after its node is deleted or tainted \
             node.kubernetes.io/out-of-service",
+        traits: &[DependsOnReplicas],
     }
     TerminationGracePeriod("termination-grace-period", Rollouts, Root) {
         meaning: "The grace period ends before the pod has finished its requests, or is so long that it delays the \
@@ -140,7 +147,7 @@ causes! {
         fix: "Replicate the data to another zone in the application, or use regional storage.",
         remedies: &[ThreeVoters, Standby, ThirdZone],
         label: "EBS volume in the failed zone",
-        traits: &[WaitsForLostNode],
+        traits: &[WaitsForLostNode, DependsOnReplicas],
         obstacle: "An EBS volume cannot move to another zone. Replicate the data in the application, or move it to EFS \
             or a Multi-AZ database",
     }
@@ -150,6 +157,7 @@ causes! {
         fix: "Keep a replica with its own volume. For a rollout on a ReadWriteOnce claim, use `Recreate`.",
         remedies: &[Recreate],
         obstacle: "A ReadWriteOnce volume attaches to one node at a time",
+        traits: &[DependsOnReplicas],
     }
     TopologySpread("topology-spread", Scheduling, Root) {
         meaning: "A `DoNotSchedule` spread constraint leaves the pod Pending, often because it still counts the failed \
@@ -178,24 +186,26 @@ causes! {
         fix: "Raise the quota, so that it also covers surge and replacement pods.",
         remedies: &[HigherResourceQuota],
         label: "ResourceQuota",
+        fields: &["requests", "limits"],
     }
     NoSpareCapacity("no-spare-capacity", Scheduling, Root) {
         meaning: "The remaining nodes are full, and no autoscaler adds any.",
         fix: "Add nodes or a node autoscaler. `ekssim size` finds the cheapest size that is enough.",
         remedies: &[ClusterAutoscalerTags, MoreNodes, LargerNodes, ClusterAutoscaler, NodesInAllZones, ThirdZone],
-        traits: &[WaitsForLostNode],
+        traits: &[WaitsForLostNode, DependsOnReplicas],
         fields: &["requests", "priorityClassName"],
     }
     NodeGroupMaximum("node-group-maximum", Scheduling, Root) {
         meaning: "The node group is at its maximum size, or the NodePool at its limits.",
         fix: "Raise the maximum, also in the Cluster Autoscaler's flags.",
         remedies: &[HigherMaxSize, NoClusterWideLimits],
-        traits: &[WaitsForLostNode],
+        traits: &[WaitsForLostNode, DependsOnReplicas],
     }
     AutoscalerUnavailable("autoscaler-unavailable", Scheduling, Root) {
         meaning: "The node autoscaler is down or cannot act, so Pending pods get no nodes.",
         fix: "Run a standby replica in another zone, set its `dnsPolicy: Default`, or keep spare nodes.",
         remedies: &[MoreNodes, CapacityBuffer, StandbyAutoscaler, NodeDns, NodesInAllZones],
+        traits: &[DependsOnReplicas],
     }
     InstanceCapacity("instance-capacity", Scheduling, Root) {
         meaning: "EC2 has no capacity for the allowed instance types, or Fargate has none.",
@@ -203,6 +213,7 @@ causes! {
         remedies: &[MoreNodes, CapacityBuffer, NodesInAllZones, SecondInstanceType, OnDemandInsteadOfSpot],
         label: "no instance capacity",
         obstacle: "Only a Capacity Reservation or nodes that are already running guarantee capacity",
+        traits: &[DependsOnReplicas],
     }
     AwsQuota("aws-quota", Scheduling, Root) {
         meaning: "An AWS quota or API rate limit delays or refuses launches.",
@@ -215,6 +226,7 @@ causes! {
         meaning: "Pods wait for a new node or Fargate micro-VM.",
         fix: "Keep spare nodes or a capacity buffer.",
         remedies: &[MoreNodes, CapacityBuffer],
+        traits: &[DependsOnReplicas],
     }
     IpAddresses("ip-addresses", Scheduling, Root) {
         meaning: "A subnet or node has no free IP addresses for pods, nodes or load balancers.",
@@ -227,63 +239,76 @@ causes! {
         meaning: "The replacement pod waits for its image.",
         fix: "Use a smaller image, ECR, or `imagePullPolicy: IfNotPresent`.",
         remedies: &[PullIfNotPresent, SmallerImage],
+        traits: &[DependsOnReplicas],
     }
     ImageRegistry("image-registry", Replacement, Root) {
         meaning: "A registry is unreachable or throttles pulls, so new pods cannot start.",
         fix: "Copy the image to ECR, and use `imagePullPolicy: IfNotPresent`.",
         remedies: &[PullIfNotPresent, ImagesFromEcr],
+        traits: &[DependsOnReplicas],
     }
     StartupTime("startup-time", Replacement, ReplacementStage) {
         meaning: "Containers take long to start and pass their probes.",
         fix: "Shorten the startup or the readiness probe's initial delay, or keep more replicas.",
         remedies: &[EarlierReadinessProbe, ParallelPodManagement],
         obstacle: "Only a change to the application can shorten this",
+        traits: &[DependsOnReplicas],
     }
     LivenessProbe("liveness-probe", Replacement, Symptom) {
         meaning: "A liveness or startup probe kills a container that is starting or busy.",
         fix: "Add a startup probe that covers the slowest start, or raise the probe's timeout and failure threshold.",
         remedies: &[StartupProbe, LongerStartupProbe, TolerantLivenessProbe, PatientProbe],
+        fields: &["livenessProbe"],
     }
     MemoryLimit("memory-limit", Resources, Root) {
         meaning: "A container reaches its memory limit, and is OOM-killed.",
         fix: "Raise the limit above the container's peak usage.",
         remedies: &[HigherMemoryLimit],
         label: "OOM-killed at its limit",
+        fields: &["limits"],
     }
     MemoryRequest("memory-request", Resources, Root) {
         meaning: "Pods use more memory than they request, so their node runs out and the kubelet evicts pods.",
         fix: "Set requests that match usage.",
         remedies: &[MemoryRequestAndLimit, HigherMemoryRequest],
         label: "uses more memory than it requests",
+        fields: &["requests"],
     }
     SpotInterruption("spot-interruption", Scheduling, Root) {
         meaning: "EC2 reclaims the Spot Instances that the pods run on.",
         fix: "Handle interruption notices, allow more instance types, or keep some replicas On-Demand.",
         remedies: &[InterruptionQueue, OnDemandInsteadOfSpot],
         label: "Spot interruption",
+        traits: &[DependsOnReplicas],
     }
     Consolidation("consolidation", Rollouts, Root) {
         meaning: "The node autoscaler removes or replaces nodes, and evicts their pods.",
         fix: "Add a PodDisruptionBudget, mark the pods `do-not-disrupt` or `safe-to-evict: false`, or consolidate only \
             empty nodes.",
         remedies: &[AddDisruptionBudget, DoNotDisrupt, NotSafeToEvict, ConsolidateEmptyOnly],
+        traits: &[DependsOnReplicas],
     }
     ZoneRebalancing("zone-rebalancing", Rollouts, Root) {
         meaning: "An Auto Scaling group terminates healthy instances to even out its zones.",
         fix: "Suspend AZRebalance, or use one group for each zone.",
         remedies: &[SuspendAzRebalance],
+        traits: &[DependsOnReplicas],
     }
     CpuLimit("cpu-limit", Resources, Root) {
         meaning: "A container is throttled at its CPU limit.",
         fix: "Raise the limit, or remove it.",
         remedies: &[HigherCpuLimit, NoCpuLimit],
         label: "CPU limit",
+        fields: &["limits"],
+        traits: &[DependsOnReplicas],
     }
     NodeCpu("node-cpu", Resources, Root) {
         meaning: "Pods use more CPU than they request, and saturate their node.",
         fix: "Set requests that match usage, limit the noisy neighbor, or add nodes.",
         remedies: &[HigherCpuRequest, NoisyNeighborLimit, MoreNodes, LargerNodes],
         label: "node CPU saturated",
+        fields: &["requests"],
+        traits: &[DependsOnReplicas],
     }
     CpuCredits("cpu-credits", Resources, Root) {
         meaning: "A burstable instance has spent its CPU credits, and drops to its baseline.",
@@ -295,7 +320,7 @@ causes! {
         meaning: "The serving replicas cannot handle the load.",
         fix: "Run enough replicas to carry the peak without one zone.",
         remedies: &[MoreReplicas],
-        traits: &[NeedsReplicas],
+        traits: &[NeedsReplicas, DependsOnReplicas],
         fields: &["replicas"],
     }
     HpaMaximum("hpa-maximum", Load, Root) {
@@ -321,6 +346,7 @@ causes! {
         meaning: "Retries multiply the load, so the service stays overloaded after the peak.",
         fix: "Give clients a retry budget, and drop requests whose client has timed out.",
         remedies: &[RetryBudget, DropAbandonedRequests],
+        traits: &[DependsOnReplicas],
     }
     ServiceTime("service-time", Load, Root) {
         meaning: "The time that a pod needs for a request exceeds the timeout or the latency target.",
@@ -341,7 +367,7 @@ causes! {
         meaning: "A rollout stops old pods before the load balancer uses the new ones.",
         fix: "Enable the AWS Load Balancer Controller's pod readiness gate for the namespace. It needs IP targets.",
         remedies: &[ReadinessGate],
-        traits: &[FixedByDraining],
+        traits: &[FixedByDraining, DependsOnReplicas],
         former: &[(Outage, Cause::TargetRegistration)],
     }
     ReadinessProbe("readiness-probe", Replacement, Symptom) {
@@ -350,22 +376,26 @@ causes! {
         fix: "Add a readiness probe, or make it tolerate load.",
         remedies: &[ReadinessProbe, TolerantReadinessProbe, PatientProbe, EarlierReadinessProbe],
         fields: &["readinessProbe"],
+        traits: &[DependsOnReplicas],
     }
     HealthCheck("health-check", Network, Symptom) {
         meaning: "The load balancer sends requests to a dead target until its health checks fail.",
         fix: "Check every 5 s, with a timeout of 2 s and an unhealthy threshold of 2.",
         remedies: &[FasterHealthChecks, ClientRetries],
+        traits: &[DependsOnReplicas],
     }
     StaleEndpoints("stale-endpoints", Network, Root) {
         meaning: "kube-proxy or another proxy sends requests to dead pods until their endpoints are removed.",
         fix: "Give the call a short timeout and retries.",
         remedies: &[ClientRetries, ZonalAutoshift],
+        traits: &[DependsOnReplicas],
     }
     ZoneInDns("zone-in-dns", Network, Root) {
         meaning: "The load balancer's name still resolves to its address in the failed zone.",
         fix: "Enable zonal autoshift, and let clients retry and resolve the name again.",
         remedies: &[CrossZoneLoadBalancing, ClientRetries, ZonalAutoshift],
         label: "failed zone still in DNS",
+        traits: &[DependsOnReplicas],
     }
     DeadConnections("dead-connections", Network, Root) {
         meaning: "Clients keep using connections to a peer that has failed.",
@@ -498,12 +528,13 @@ causes! {
         fix: "Run 2 replicas, exempt the webhook's own pods, and let the control plane reach its port. `failurePolicy: \
             Ignore` also helps, but skips the check.",
         remedies: &[SecondReplica, WebhookInboundRule, WebhookExemptsItself, WebhookFailsOpen],
-        traits: &[NeedsReplicas],
+        traits: &[NeedsReplicas, DependsOnReplicas],
     }
     Preemption("preemption", Scheduling, Root) {
         meaning: "The scheduler deletes the pods to fit others with a higher priority.",
         fix: "Give the workload a higher PriorityClass, or add capacity.",
         remedies: &[MoreNodes],
+        fields: &["priorityClassName"],
     }
     DiskPressure("disk-pressure", Resources, Root) {
         meaning: "A node's disk fills up, and the kubelet evicts pods.",
@@ -545,6 +576,7 @@ causes! {
         fix: "Keep another replica serving meanwhile, with a second replica, a PodDisruptionBudget and a readiness \
             gate.",
         remedies: &[],
+        traits: &[DependsOnReplicas],
     }
     BarePod("bare-pod", Replicas, Root) {
         meaning: "The pod has no controller, so nothing replaces it after a failure or an eviction.",
@@ -582,6 +614,7 @@ causes! {
         fix: "Set a request and a limit above the peak usage, on nodes that are large enough.",
         remedies: &[MemoryRequestAndLimit, HigherMemoryRequest],
         label: "no effective memory limit",
+        fields: &["limits"],
     }
     RootVolume("root-volume", Resources, Root) {
         meaning: "Images and ephemeral storage fill a node's root volume, so pulls fail and the kubelet evicts pods.",
@@ -593,6 +626,7 @@ causes! {
         meaning: "A pod writes more than its `ephemeral-storage` limit or its `emptyDir` allows, and is evicted.",
         fix: "Raise the limit, or write less.",
         remedies: &[],
+        fields: &["limits"],
     }
     ZoneWithoutNode("zone-without-node", Replacement, Root) {
         meaning: "The zone of a pod's EBS volume is healthy, but has no node and gets none, so the pod stays \
@@ -611,6 +645,7 @@ causes! {
         label: "DaemonSet priority too low",
         traits: &[HasEvidentRemedy],
         former: &[(Outage, Cause::Unavailable)],
+        fields: &["priorityClassName"],
     }
     MemoryMargin("memory-margin", Margins, Margin) {
         meaning: "A container's measured memory usage can grow by less than 5 % before it reaches its limit, or fills \
@@ -619,11 +654,13 @@ causes! {
             request to the usage.",
         remedies: &[WiderMemoryMargin, HigherRequestOnFullNode],
         by_hand: "give {} a memory request and limit above its peak usage, and nodes that are large enough for them",
+        fields: &["limits"],
     }
     StartupMargin("startup-margin", Margins, Margin) {
         meaning: "A container's start can take less than 10 % longer before its startup or liveness probe kills it.",
         fix: "Add a startup probe, or raise its `failureThreshold`.",
         remedies: &[WiderStartupMargin],
+        fields: &["livenessProbe"],
     }
     OomKill("oom-kill", Margins, Margin) {
         meaning: "A container was OOM-killed in the 7 days before the snapshot, and its limit has not been raised \
@@ -660,12 +697,14 @@ causes! {
             only with `--fail-on-pairs`.",
         fix: "Let the pods run in a second group, and spread them over both.",
         remedies: &[],
+        fields: &["nodeSelector", "nodeAffinity", "tolerations"],
     }
     Quorum("quorum", Stores, Root) {
         meaning: "The service can lose the majority of its voters.",
         fix: "Run three voters in three zones. Two zones cannot keep a majority through the loss of either.",
         remedies: &[],
         traits: &[FixedByAnyOwnEdit],
+        fields: &["replicas", "topologySpreadConstraints", "podAntiAffinity"],
     }
     WriteCopies("write-copies", Stores, Root) {
         meaning: "A shard can lose the copies that a write needs.",
@@ -675,6 +714,7 @@ causes! {
         traits: &[FixedByAnyOwnEdit],
         former: &[(Outage, Cause::Quorum)],
         by_hand: "{} needs more copies than a write waits for, and must keep them in different zones",
+        fields: &["replicas", "topologySpreadConstraints", "podAntiAffinity"],
     }
     FixedPrimary("fixed-primary", Stores, Root) {
         meaning: "One pod is always the primary, and no replica takes over from it.",

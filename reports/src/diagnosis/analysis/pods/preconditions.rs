@@ -8,6 +8,7 @@ use sim_eks::objects::{UpdateStrategy, ZONE_LABEL};
 use sim_eks::plan::ZoneId;
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{EventKind, PodWait, Shortage, TimelineEvent, WaitPhase, WorkloadWaits};
+use sim_eks::spec::Spec;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeSet;
 
@@ -326,8 +327,10 @@ impl MissingReplicas<'_> {
 }
 
 fn single_replica_cause(run: &IndexedRun<'_>, loss: &MissingReplicas<'_>, circumstance: &str) -> Part {
+    let is_assumed = Spec::of(run.model).workload(loss.workload_waits.workload).has_assumed_replicas();
+    let has = if is_assumed { "has no spec.replicas, so it is assumed to have" } else { "has" };
     let text =
-        format!("{} has a single replica{circumstance}", run.workload_display_name(loss.workload_waits.workload));
+        format!("{} {has} a single replica{circumstance}", run.workload_display_name(loss.workload_waits.workload));
     run.workload_part(loss.workload_waits.workload, Stage::Precondition, Cause::SingleReplica, text)
 }
 
