@@ -153,7 +153,7 @@ fn build_from_tree(
     let resolve_and_lint = |file: &Fields, role: &PlanRole<'_>, errors: &mut Errors| {
         let mut model = resolve(file, role, source, &overrides, hooks, errors)?;
         if errors.is_empty() {
-            settling::resolve(file, overrides.replaces_cluster, &set_paths, &mut model);
+            settling::resolve(file, overrides.replaces_cluster, source.is_built_in(), &set_paths, &mut model);
             (hooks.lint)(&mut model, &SourcePositions::new(file, errors, overrides.eksctl_path.is_some()));
         }
         Some(model)

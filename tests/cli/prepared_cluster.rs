@@ -47,13 +47,14 @@ fn result_of(command: &str, input: &str) -> (i32, Value) {
 }
 
 fn json_of(dir: &TestDir, command: &str) -> (i32, Value) {
-    let (code, out, err) = dir.run(&format!("{command} --format json"));
-    (code, serde_json::from_str(&out).unwrap_or_else(|_| panic!("{command}: {err}")))
+    let (code, _, err) = dir.run(&format!("{command} --out out"));
+    assert!([0, 99].contains(&code), "{command}: {err}");
+    (code, serde_json::from_str(&dir.read("out/result.json")).expect("a result"))
 }
 
 /// Returns the verdict that the first screen gives, and whether the answer asks for the replica count of `web`.
 fn verdict_and_question(result: &Value) -> (&str, bool) {
-    let asks = result["answer"].to_string().contains("A single replica of shop/web would miss a limit");
+    let asks = result["answer"].to_string().contains("a single replica of shop/web would miss a limit");
     (result["short_answer"]["verdict"].as_str().unwrap_or_default(), asks)
 }
 
@@ -76,7 +77,7 @@ fn absent_replica_count_is_open_where_one_stated_replica_is_missed() {
 
 #[test]
 fn rows_of_a_sweep_are_open_for_an_absent_replica_count() {
-    let command = format!("sweep zone-outage --vary cluster.version=1.33,1.34 {STRICT_LIMIT} --replications 6");
+    let command = format!("sweep zone-outage cluster.version=1.33,1.34 {STRICT_LIMIT} --replications 6");
     for (replicas, verdict) in [("", "open"), ("replicas: 1,", "missed")] {
         let (_, result) = result_of(&command, &(three_nodes() + &service("web", replicas, "", "250m")));
         assert_eq!([&result["rows"][0]["verdict"], &result["rows"][1]["verdict"]], [verdict; 2]);

@@ -69,11 +69,15 @@ impl Report {
         let verdict = self.outcome().map_or_else(String::new, |it| format!(" {}", it.word().to_uppercase()));
         let brief = format!("Today{verdict}: {}", today.conclusion.first().map_or("", String::as_str));
         let state = Entry::conclusion(Some(Label::CurrentState), brief).in_full(first.text).stating(first.outcome);
-        answer.add(if crate::diagnosis::verdict::verdict(self).outcome() == Some(VerdictStatus::Met) {
-            state.only_in_account()
-        } else {
-            state
-        });
+        answer.add(
+            if crate::diagnosis::verdict::verdict(self).outcome() == Some(VerdictStatus::Met)
+                || self.blast_radius.doubt().is_some()
+            {
+                state.only_in_account()
+            } else {
+                state
+            },
+        );
         for entry in self.explanations().into_iter().filter(|it| repeated.iter().all(|warning| warning.text != it.text))
         {
             match entry.label {

@@ -244,7 +244,7 @@ impl Report {
 /// Returns the warning that a limit is missed only with the single replica that is assumed for `workloads`.
 pub fn assumed_replicas_warning(workloads: &[impl AsRef<str>]) -> RunWarning {
     let text = format!(
-        "A single replica of {} would miss a limit, and the input has no spec.replicas. State the count with --set \
+        "a single replica of {} would miss a limit, and the input has no spec.replicas. State the count with --set \
          deployments.NAME.replicas=N, or add what scales it",
         format_names(workloads)
     );

@@ -83,7 +83,12 @@ pub(super) fn single_replica_warnings(model: &Model) -> Vec<Note> {
     let warn = |indices: &[usize], rest: &str| {
         let names: Vec<String> = indices.iter().map(|index| model.workload_full_name(*index)).collect();
         let verb = if names.len() == 1 { "has" } else { "each have" };
-        let text = format!("{} {verb} a single replica{rest}", short_list(&names, 4, ListStyle::Commas));
+        let assumed = match indices.iter().filter(|it| Spec::of(model).workload(**it).has_assumed_replicas()).count() {
+            0 => "",
+            count if count == indices.len() => " (assumed, without spec.replicas)",
+            _ => " (assumed for those without spec.replicas)",
+        };
+        let text = format!("{} {verb} a single replica{assumed}{rest}", short_list(&names, 4, ListStyle::Commas));
         (!names.is_empty()).then(|| warning(String::new(), "deployments", text))
     };
     let graph = if stateless.is_empty() { ServiceGraph::default() } else { ServiceGraph::of(model) };

@@ -204,7 +204,7 @@ const SCENARIO_KEYS: &[Key] = &[
     key(
         "settled",
         Flag,
-        Derived("true for faults and changes on your own cluster"),
+        Derived("true for faults and built-in changes on your own cluster"),
         "Start each node group at the size to which the Cluster Autoscaler would have reduced it.",
     ),
     key(

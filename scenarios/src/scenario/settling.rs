@@ -10,10 +10,10 @@ const KEY: &str = "settled";
 
 /// Shrinks the node groups of a valid model. A group keeps its size if its nodes were observed, or if its `desired` is
 /// among `set_paths`, the paths on the command line.
-pub(super) fn resolve(file: &Fields, is_own_cluster: bool, set_paths: &[String], model: &mut Model) {
-    if !file.flag(KEY).copied().unwrap_or(is_own_cluster && (file.has("faults") || file.has("changes")))
-        || model.creation.is_some()
-    {
+pub(super) fn resolve(file: &Fields, is_own_cluster: bool, is_built_in: bool, set_paths: &[String], model: &mut Model) {
+    // The changes of a user's scenario may be there to watch a scale-down.
+    let has_incident = file.has("faults") || is_built_in && file.has("changes");
+    if !file.flag(KEY).copied().unwrap_or(is_own_cluster && has_incident) || model.creation.is_some() {
         return;
     }
     let may_shrink = |index: usize| {

@@ -29,7 +29,7 @@ fn row(event: Option<Event>, cases: &[usize], survey: &Survey) -> TableRow {
     let is_impossible = cases.iter().any(|case| survey.impossible.contains_key(case));
     let runs = || survey.runs.iter().filter(|(run, _)| cases.contains(&run.case));
     let is_undecided = runs().any(|(_, it)| it.undecided_service.is_some() || it.losing_service.is_some())
-        || findings.iter().any(|finding| finding.rests_on_assumed_replicas && finding.accepted.is_none());
+        || survey.assumed_findings().any(|finding| cases.contains(&finding.run.case));
     let (verdict, remark) = match () {
         () if findings.iter().any(|finding| finding.decides()) => (Some(VerdictStatus::Missed), ""),
         () if is_impossible => (Some(VerdictStatus::Open), " (not all simulated)"),

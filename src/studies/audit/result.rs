@@ -63,7 +63,7 @@ pub(super) fn build(
     };
     data.weaknesses.iter_mut().zip(replays).for_each(|(described, replay)| described.replay = replay);
     let verdict = verdict(survey, weaknesses);
-    let conclusion = answer::conclusion(verdict, assumed_findings(survey).next().is_some(), weaknesses, survey);
+    let conclusion = answer::conclusion(verdict, survey.assumed_findings().next().is_some(), weaknesses, survey);
     let [deciding, others] = [true, false].map(|decides| {
         table::entries(weaknesses.iter().zip(&data.weaknesses).filter(|(it, _)| it.decides == decides), fixes)
     });
@@ -117,7 +117,7 @@ pub(super) fn build(
 /// Returns the audit's verdict. It can be inconclusive because a finding is too rare to confirm or rests on an assumed
 /// replica count, a run left a limit undecided, or an incident could not be simulated.
 fn verdict(survey: &Survey, weaknesses: &[Weakness]) -> VerdictStatus {
-    let is_inconclusive = rare_findings(survey).chain(assumed_findings(survey)).next().is_some()
+    let is_inconclusive = rare_findings(survey).chain(survey.assumed_findings()).next().is_some()
         || undecided_limit(survey).is_some()
         || !survey.impossible.is_empty();
     match () {
@@ -130,14 +130,6 @@ fn verdict(survey: &Survey, weaknesses: &[Weakness]) -> VerdictStatus {
 /// Returns the findings that would decide the verdict if they were more frequent.
 fn rare_findings(survey: &Survey) -> impl Iterator<Item = &Finding> {
     survey.findings.iter().filter(|finding| finding.counts && !finding.is_confirmed)
-}
-
-/// Returns the findings that would count if their manifests stated a single replica.
-fn assumed_findings(survey: &Survey) -> impl Iterator<Item = &Finding> {
-    survey.findings.iter().filter(|it| {
-        let is_excluded = it.is_background || it.context.is_secondary && !survey.rules.fails_on_pairs;
-        it.rests_on_assumed_replicas && it.accepted.is_none() && !is_excluded
-    })
 }
 
 /// Describes a run that leaves the limit of a service undecided. Only cases that count toward the verdict are searched.
@@ -264,7 +256,7 @@ fn caveats(survey: &Survey, weaknesses: &[Weakness]) -> Vec<Entry> {
         Label::Caveat.entry(format!("{}{more}", first.main().impact.explanation))
     }));
     let is_unlisted = |finding: &&Finding| !weaknesses.iter().any(|it| it.decides && it.id == finding.impact.cause.id);
-    let assumed: SortedSet<&str> = assumed_findings(survey).map(|finding| &finding.impact.root[..]).collect();
+    let assumed: SortedSet<&str> = survey.assumed_findings().map(|finding| &finding.impact.root[..]).collect();
     entries.extend(
         (!assumed.is_empty()).then(|| Label::Caveat.entry(assumed_replicas_warning(&Vec::from_iter(assumed)).text)),
     );

@@ -310,6 +310,14 @@ impl Survey {
         self.runs.iter().filter(|(run, _)| run.case == case).map(|(run, _)| run.zone).collect()
     }
 
+    /// Returns the findings that would count if their manifests stated a single replica.
+    pub fn assumed_findings(&self) -> impl Iterator<Item = &Finding> {
+        self.findings.iter().filter(|it| {
+            let is_excluded = it.is_background || it.context.is_secondary && !self.rules.fails_on_pairs;
+            it.rests_on_assumed_replicas && it.accepted.is_none() && !is_excluded
+        })
+    }
+
     pub fn case_of(&self, finding: &Finding) -> &Case {
         &self.cluster.cases[finding.run.case]
     }

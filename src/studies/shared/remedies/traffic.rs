@@ -225,8 +225,11 @@ fn service_edit(model: &Model, server: usize, key: &str) -> Edit {
 fn client_edits(target: &Target<'_>, applies: impl Fn(&ClientPolicy) -> bool, keys: &[&str]) -> Vec<Edit> {
     let sources = target.model.traffic.sources.iter().filter(|source| applies(&source.client));
     let calls = target.unproxied_calls().into_iter().filter(|call| applies(&call.client));
-    let sources = sources
-        .map(|source| Edit::for_list_entry("traffic", &source.name, keys).of(Subject::Client(source.name.clone())));
+    let sources = sources.map(|source| {
+        Edit::for_list_entry("traffic", &source.name, keys)
+            .of(Subject::Client(source.name.clone()))
+            .serving(target.model, workloads_behind_server(target.model, source.server))
+    });
     sources.chain(calls.map(|call| Edit::for_list_entry("calls", &call.name, keys))).collect()
 }
 
