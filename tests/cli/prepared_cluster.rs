@@ -175,7 +175,7 @@ fn every_study_starts_from_the_nodes_that_the_autoscaler_keeps() {
 fn node_group_keeps_its_fix_whatever_shares_its_name() {
     let pool = "---\napiVersion: karpenter.sh/v1\nkind: NodePool\nmetadata: {name: core}\n\
         spec: {template: {spec: {taints: [{key: batch, effect: NoSchedule}], requirements: []}}}\n";
-    // Each node has room for one pod of `web`, so a rollout cannot start a fourth.
+    // One pod of `web` fits on each node, so the surge pod of a rollout is unschedulable.
     let services = service("web", "replicas: 3,", &spread("web"), "1200m")
         + &service("api", "replicas: 3,", &spread("api"), "100m");
     for (group, more) in [("general", ""), ("api", ""), ("core", pool)] {

@@ -113,7 +113,7 @@ def webhook(name: str, backend: str) -> Object:
 
 
 def fill_nodes(cluster: Cluster) -> None:
-    """Each node has room for one pod of `web`, so a rollout cannot start a fourth."""
+    """One pod of `web` fits on each node, so the surge pod of a rollout is unschedulable."""
     web = cluster.workloads["web"]
     k8s.pod_of(web)["nodeSelector"] = cluster.group["labels"]
     k8s.container_of(web)["resources"]["requests"]["cpu"] = "2"

@@ -103,7 +103,7 @@ impl OutputDirectory {
         let mut directory = OutputDirectory { path: path.to_owned(), files: Vec::new(), created, lock: None };
         fs::create_dir_all(path).map_err(WriteError::io_error_mapper(path))?;
         directory.lock = lock_directory(path);
-        // Whoever holds the lock is the only writer, so any temporary file is the leftover of a killed process.
+        // This process holds the lock and is the only writer, so any temporary file is from a killed process.
         for name in entry_names(path)?.iter().filter(|name| is_temporary(name) && directory.lock.is_some()) {
             _ = fs::remove_file(path.join(name));
         }
