@@ -5,6 +5,7 @@ mod blast_radius;
 pub(crate) mod client_locations;
 pub(crate) mod comparison;
 pub(crate) mod cost;
+mod defects;
 mod entry;
 mod from_report;
 pub(crate) mod headline;

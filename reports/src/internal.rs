@@ -2,6 +2,7 @@
 //! in any release.
 
 pub use crate::diagnosis::run_warnings::{assumed_replicas_warning, is_met_on_average, is_same_warning};
+pub use crate::diagnosis::scope::{assumed_maximum, may_explain, only_name_if_gap};
 pub use crate::diagnosis::verdict::limits::{decide, is_judged_by_placement, is_limit, judged_metric, reported_metric};
 pub use crate::formats::drill_timeline::{Agreement, ComparedMilestone, MedianAndRange};
 pub use crate::formats::html::replay_to_store;

@@ -3,6 +3,7 @@
 
 use crate::manifests::Manifest;
 use crate::scenario::tree::Line;
+use sim_eks::objects::Defect;
 use sim_kernel::internal::SortedMap;
 use std::path::{Path, PathBuf};
 
@@ -13,6 +14,8 @@ pub(crate) struct Diagnostics {
     pub applied_defaults: Vec<Diagnostic>,
     /// Likely misconfigurations, such as a HorizontalPodAutoscaler whose target is missing.
     pub warnings: Vec<Diagnostic>,
+    /// Harm that a dump shows, and contradictions.
+    pub defects: Vec<FoundDefect>,
     /// The count and first occurrence of each feature that is not modeled, such as `NetworkPolicy`.
     pub unmodelled_features: SortedMap<String, (u64, Line)>,
     /// The manifest fields and object kinds that every importer ignored, by path.
@@ -45,6 +48,15 @@ pub(crate) struct Diagnostic {
     pub text: String,
 }
 
+/// A defect whose source is still a line number.
+#[derive(Clone, Debug)]
+pub(crate) struct FoundDefect {
+    pub line: Line,
+    pub defect: Defect,
+    /// The first minor version of Kubernetes in which it is a defect.
+    pub since_version: u32,
+}
+
 /// A file or subdirectory that may be input, but was not read.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct SkippedFile {
@@ -62,6 +74,11 @@ impl SkippedFile {
 }
 
 impl Diagnostics {
+    /// Adds a defect that holds in every version of Kubernetes.
+    pub fn add_defect(&mut self, line: Line, defect: Defect) {
+        self.defects.push(FoundDefect { line, defect, since_version: 0 });
+    }
+
     /// Counts an occurrence of a feature that is not modeled.
     pub fn add_unmodelled(&mut self, name: impl Into<String>, line: Line) {
         self.unmodelled_features.entry(name.into()).or_insert((0, line)).0 += 1;
@@ -84,6 +101,7 @@ impl Diagnostics {
     pub fn merge(&mut self, others: Diagnostics) {
         self.applied_defaults.extend(others.applied_defaults);
         self.warnings.extend(others.warnings);
+        self.defects.extend(others.defects);
         self.errors.extend(others.errors);
         self.skipped_files.extend(others.skipped_files);
         self.first_empty_file = self.first_empty_file.or(others.first_empty_file);

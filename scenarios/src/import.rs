@@ -15,6 +15,7 @@ mod experiment;
 mod fields;
 mod files;
 mod missing_workloads;
+mod model_gaps;
 mod mutating_policies;
 mod optional_settings;
 mod references;
@@ -37,7 +38,7 @@ use crate::resource_ids::ResourceIds;
 use crate::scenario::table_builder::Table;
 use crate::scenario::terraform_addresses::TerraformAddresses;
 use crate::scenario::tree::{self, Item, Line};
-use crate::scenario::{import_notes, user_input};
+use crate::scenario::{defects, import_notes, user_input};
 use crate::telemetry::Telemetry;
 use crate::yaml::{Node, Redaction};
 pub use comparison::{
@@ -54,7 +55,7 @@ use sim_kernel::internal::CompactSort;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 pub use workloads::{AddressFinder, trim_istio_config};
-pub(crate) use workloads::{evicted_for, is_data_mount};
+pub(crate) use workloads::{evicted_for, is_data_mount, known_detail};
 
 /// The placeholder for a redacted value. It is used where the importer only needs to know that a value is set.
 pub(crate) const REDACTED: &str = "redacted";
@@ -263,7 +264,7 @@ impl Importer {
             return Err(invalid_value_errors(self.diagnostics.errors, &files, &addresses));
         }
         let cluster = single_eksctl_file(self.eksctl_files, &files, variables)?;
-        let (mut references, broken_entries) = self.references.resolve(&pod_sets, &databases);
+        let (mut references, broken_entries) = self.references.resolve(&pod_sets, &databases, &mut self.diagnostics);
         references.all.extend(subnet_references);
         references::warn_of_broken_references(&references, &mut self.diagnostics);
         let mut tables = Item::from(table);
@@ -273,6 +274,15 @@ impl Importer {
         }
         tables = user_input::merge_files(&tables, &links.into());
         sort_objects_by_name(&mut tables);
+        // An eksctl file or a comparison may change the nodes, after which pods may really not fit.
+        let is_only_a_dump = cluster.is_none() && !self.is_compared;
+        if let Some(nodes) =
+            tables.get("observed_nodes").filter(|_| is_only_a_dump && self.object_counts.contains_key("Pod"))
+        {
+            for gap in model_gaps::find(&Imported::of_tables(files.clone(), None, tables.clone())) {
+                self.diagnostics.add_defect(nodes.line, gap);
+            }
+        }
         let merge = |scenario_files: &[UnparsedFile], diagnostics: &mut Diagnostics| {
             merge_scenario_files(&tables, cluster.as_ref(), scenario_files, &files, variables, diagnostics)
         };
@@ -316,9 +326,14 @@ impl Importer {
         let no_workload = hint
             .filter(WorkloadHint::user_expects_workloads)
             .map(|hint| error_at(&files, hint.line, "", hint.error_message()));
+        let defects = std::mem::take(&mut self.diagnostics.defects).into_iter().map(|mut found| {
+            found.defect.source = format_place(found.line, &files, &addresses);
+            defects::to_table(&found.defect, found.since_version)
+        });
         let (notes, note_tables) = notes_from_diagnostics(self.diagnostics, &files, &addresses);
         let mut notes_table = Table::new(Line { file: 1, number: 1 });
         notes_table.set_table_list("notes", Line { file: 1, number: 1 }, note_tables);
+        notes_table.set_table_list("defects", Line { file: 1, number: 1 }, defects);
         let tables = user_input::merge_files(&tables, &notes_table.into());
         Ok(Imported {
             memo: Default::default(),
@@ -405,6 +420,12 @@ fn single_eksctl_file(
     Ok(found.into_iter().next().map(|file| EksctlSource { path: path(&file), text: filled(file.text) }))
 }
 
+/// Formats a position with the name of its file, such as `web.yaml:12`.
+fn format_place(line: Line, files: &[PathBuf], addresses: &TerraformAddresses) -> String {
+    let file = &files[line.file.max(1) as usize - 1];
+    addresses.format_position(&file.file_name().unwrap_or(file.as_os_str()).to_string_lossy(), line)
+}
+
 /// Converts diagnostics into notes for reports, and into the equivalent `[[notes]]` tables.
 fn notes_from_diagnostics(
     mut diagnostics: Diagnostics,
@@ -417,11 +438,7 @@ fn notes_from_diagnostics(
             diagnostics.add_ignored_field(name, ignored);
         }
     }
-    let place = |line: Line| {
-        let file = &files[line.file.max(1) as usize - 1];
-        let name = file.file_name().unwrap_or(file.as_os_str()).to_string_lossy();
-        addresses.format_position(&name, line)
-    };
+    let place = |line: Line| format_place(line, files, addresses);
     let to_notes = |kind: NoteKind, remarks: Vec<Diagnostic>| {
         remarks.into_iter().map(move |remark| Note {
             kind,

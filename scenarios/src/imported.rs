@@ -63,6 +63,12 @@ impl Imported {
         &self.notes
     }
 
+    /// Returns whether the files show harm or contradict each other.
+    #[doc(hidden)]
+    pub fn has_defects(&self) -> bool {
+        self.tables.get("defects").is_some()
+    }
+
     /// Returns the paths of the imported files, as the user gave them on the command line.
     pub fn files(&self) -> &[PathBuf] {
         &self.files

@@ -36,6 +36,8 @@ pub(crate) struct Reference {
     pub key: String,
     /// `None` if the reference works.
     pub problem: Option<Problem>,
+    /// Whether the problem is reported as a defect.
+    pub is_contradiction: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -100,7 +102,15 @@ pub(crate) enum Problem {
 
 impl Reference {
     pub fn new(source: &str, line: Line, kind: ReferenceKind, target: String, problem: Option<Problem>) -> Reference {
-        Reference { source: source.to_owned(), line, kind, key: target.clone(), target, problem }
+        Reference {
+            source: source.to_owned(),
+            line,
+            kind,
+            key: target.clone(),
+            target,
+            problem,
+            is_contradiction: false,
+        }
     }
 }
 

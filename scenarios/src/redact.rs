@@ -10,7 +10,7 @@ mod container;
 mod ingress;
 
 pub(crate) use crate::import::REDACTED;
-use crate::import::{AddressFinder, trim_object};
+use crate::import::{AddressFinder, evicted_for, known_detail, trim_object};
 pub(crate) use annotations::is_kept_attribute;
 pub(crate) use container::redact_probe_or_hook;
 pub use ingress::redact_config_map;
@@ -31,9 +31,18 @@ const VPC_CNI_VARIABLES: [&str; 6] = [
     "WARM_PREFIX_TARGET",
 ];
 
-/// Prefixes of the AWS tags that are kept. A cluster or a Karpenter node class uses these tags to find its subnets.
-const KEPT_TAG_PREFIXES: [&str; 5] =
-    ["kubernetes.io/cluster/", "kubernetes.io/role/", "karpenter.sh/discovery", "alpha.eksctl.io/cluster-name", "Name"];
+/// Prefixes of the AWS tags that are kept. A cluster or a Karpenter node class uses these tags to find its subnets,
+/// and the Cluster Autoscaler to find its groups.
+const KEPT_TAG_PREFIXES: [&str; 8] = [
+    "k8s.io/cluster-autoscaler/",
+    "eks:nodegroup-name",
+    "alpha.eksctl.io/nodegroup-name",
+    "kubernetes.io/cluster/",
+    "kubernetes.io/role/",
+    "karpenter.sh/discovery",
+    "alpha.eksctl.io/cluster-name",
+    "Name",
+];
 
 /// Removes secrets and unused fields from the objects of one cluster.
 #[derive(Debug, Default)]
@@ -49,6 +58,8 @@ struct EnclosingObject<'r> {
     name: String,
     namespace: String,
     address_finder: &'r AddressFinder,
+    /// Returns the fixed phrase that stands for a message in the object's status.
+    meaning_of_message: fn(&str) -> Option<&'static str>,
 }
 
 impl Redactor {
@@ -60,7 +71,8 @@ impl Redactor {
         if object["kind"] == "Ingress" {
             self.ingress_state.anonymize_hosts_and_paths(object);
         }
-        redact(object, &EnclosingObject { name, namespace, address_finder: &self.address_finder });
+        let meaning_of_message = if object["status"]["reason"] == "Evicted" { evicted_for } else { known_detail };
+        redact(object, &EnclosingObject { name, namespace, address_finder: &self.address_finder, meaning_of_message });
         trim_object(object);
         // Skip ReplicaSets, because the ReplicaSet of an old revision may refer to a ConfigMap that is no longer in
         // use.
@@ -106,8 +118,8 @@ fn redact_field(key: &str, value: &mut Value, enclosing: &EnclosingObject<'_>) -
         "Tags" => retain_items(value, |tag| {
             tag["Key"].as_str().is_some_and(|key| KEPT_TAG_PREFIXES.iter().any(|it| key.starts_with(it)))
         }),
-        "message" => match value.as_str().and_then(crate::import::evicted_for) {
-            Some(resource) => *value = resource.into(),
+        "message" => match value.as_str().and_then(enclosing.meaning_of_message) {
+            Some(meaning) => *value = meaning.into(),
             None => return false,
         },
         "configurationValues" => *value = vpc_cni_settings(value).into(),

@@ -21,6 +21,7 @@ pub(crate) mod autoscaler;
 mod capacity_buffers;
 mod cluster;
 mod cron;
+pub(crate) mod defects;
 mod dependencies;
 mod deployment_index;
 pub(crate) mod explicit_input;
@@ -376,6 +377,10 @@ impl ScenarioSource {
     }
 }
 
+/// The free fraction of a disk below which EKS Auto Mode evicts pods, through `imagefs.available`. Source:
+/// aws/containers-roadmap, issue 2876.
+const AUTO_MODE_DISK_FREE: f64 = 0.15;
+
 /// Builds a model from the validated fields of a scenario or variant. If the result is `None`, at least one error has
 /// been added to `errors`.
 fn resolve(
@@ -491,6 +496,14 @@ fn resolve(
     model.objects.exact = file.flag("exact").is_some_and(|exact| *exact);
     if overrides.eksctl_path.is_none() {
         model.objects.kubelet_versions = cluster::kubelet_versions(file, &model.cluster, errors);
+        if autoscaler_kind == Some("cluster-autoscaler") || file.has("second_autoscaler") {
+            model.objects.node_autoscaling.groups_with_assumed_maximum = cluster::groups_with_assumed_maximum(file);
+        }
+    }
+    if has_only_auto_mode && model.settings.iter().all(|setting| setting.path != "eviction.disk_free") {
+        model.parameters.eviction.disk_free = AUTO_MODE_DISK_FREE;
+        let (path, value) = ("eviction.disk_free".to_owned(), AUTO_MODE_DISK_FREE.to_string());
+        model.settings.push(sim_eks::plan::Setting { path, value, origin: "EKS Auto Mode".to_owned() });
     }
     objects::resolve(file, &mut model, errors);
     node_group_discovery::resolve(file, tags, &mut model, errors);
@@ -506,6 +519,7 @@ fn resolve(
     let first_step = model.objects.first_step(&model);
     warm_up::adjust_for_early_events(file, &mut model, first_step, errors);
     limit_objectives::resolve(file, source, &overrides.scenario_keys, &mut model);
+    defects::resolve(file, &mut model);
     Some(model)
 }
 

@@ -10,6 +10,7 @@ mod aws;
 mod cli_call;
 mod directory;
 mod kubernetes;
+mod optional;
 mod pod_metrics;
 mod prometheus;
 mod regional;
@@ -42,18 +43,20 @@ pub fn snapshot(arguments: &Snapshot) -> Result<Completion, Failure> {
         resource_counts: Vec::new(),
         missing: Vec::new(),
         missing_crds: Vec::new(),
+        not_measured: Vec::new(),
     };
     let target = TargetCluster::find(arguments, collector.timeout);
     kubernetes::collect(arguments, &mut collector)?;
     aws::collect(&target, &mut collector)?;
-    let Collector { folder, resource_counts: collected, missing, missing_crds: not_installed, .. } = collector;
+    let Collector { folder, resource_counts: collected, missing, missing_crds: not_installed, not_measured, .. } =
+        collector;
     if !not_installed.is_empty() {
         print_note(&format!("not installed in the cluster: {}", not_installed.join(", ")));
     }
     if collected.is_empty() {
         return Err(Failure::System(format!("nothing could be collected, so {} was not changed", out.display())));
     }
-    folder.commit(&missing, &not_installed)?;
+    folder.commit(&missing, &not_installed, &not_measured)?;
     let out = out.to_string_lossy();
     let mut text = format!("Wrote {out}: {}.\n", collected.join(", "));
     if !missing.is_empty() {
@@ -81,6 +84,8 @@ struct Collector {
     missing: Vec<MissingResource>,
     /// Custom resource types that the cluster does not have.
     missing_crds: Vec<&'static str>,
+    /// What is optional and could not be collected.
+    not_measured: Vec<String>,
 }
 
 /// A resource that could not be collected.
@@ -112,6 +117,12 @@ impl Collector {
         print_note(&format!("skipped {what}: {reason}{hint}"));
         self.missing.push(MissingResource { what: what.to_owned(), reason });
         Ok(())
+    }
+
+    /// Records an optional call that failed.
+    fn record_not_measured(&mut self, what: String, reason: &str, call: &CliCall) {
+        print_note(&format!("skipped {what}: {reason}. For details, run: {call}"));
+        self.not_measured.push(what);
     }
 
     /// Records a resource that was skipped without making a call.

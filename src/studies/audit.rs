@@ -11,11 +11,12 @@
 //!
 //! `schedule`, `node_batches` and `follow_up` choose the runs, `survey` simulates them, `harm` reads one run, `naming`
 //! names its causes, and `findings` reduces the runs to findings. `dropped_requests` and `lost_data` add those that do
-//! not decide, and `margins` those that are measured. `weaknesses` groups them and ranks them by `audience`, `fixes` searches for changes to what is `editable`, and `fix_effect`
+//! not decide, `margins` those that are measured, and `defects` those that the input shows. `weaknesses` groups them and ranks them by `audience`, `fixes` searches for changes to what is `editable`, and `fix_effect`
 //! judges those. `location`, `wording`, `table` and `result` write the output. `progress` reports the phases.
 
 mod answer;
 mod audience;
+mod defects;
 mod dropped_requests;
 mod editable;
 mod findings;
@@ -176,7 +177,8 @@ impl<'a> Audit<'a> {
             is_exhaustive: self.is_exhaustive,
             rules: self.rules,
         };
-        let survey = Survey::run(&self.cluster, &simulator)?;
+        let mut survey = Survey::run(&self.cluster, &simulator)?;
+        defects::add_findings(&mut survey, None);
         let weaknesses = weaknesses::group(&survey.findings, &survey.dropped);
         let no_fixes = fixes::Fixes { remaining: weaknesses.clone(), is_skipped: true, ..fixes::Fixes::default() };
         if let Some(on_findings) = observer.on_findings.filter(|_| self.searches_fixes) {

@@ -214,13 +214,15 @@ impl StudyDefinition for Benchmark<'_> {
         };
         // The first scenario runs every architecture unmodified, so the input warnings are taken from its plans.
         let first = self.cases.iter().take(self.architecture_names.len()).filter_map(|case| case.model.as_ref().ok());
+        let defects = first.clone().next().map_or(&[][..], |model| &model.objects.defects);
         let mut plans: Vec<_> = first.map(|model| model.plan.clone()).collect();
         // The pods of suite 3 are its load, and stand for none of the user's.
         if self.suite.number == Suite::third().number {
             plans.iter_mut().for_each(|plan| plan.notes.retain(|note| NoteTopic::of(note) != NoteTopic::ExampleInput));
         }
         let answer = answer::build(&result);
-        Ok(result.with_answer(answer).with_run_warnings(&warnings).with_warnings(&Vec::from_iter(&plans)))
+        let result = result.with_answer(answer).with_defects_of_original(defects);
+        Ok(result.with_run_warnings(&warnings).with_warnings(&Vec::from_iter(&plans)))
     }
 }
 

@@ -24,7 +24,7 @@
 //! | `transitions` | when applying the change fails, and how to apply it safely |
 //! | `acceptance`, `trade_offs` | the regressions that pass |
 //! | `attribution`, `delta_debugging` | the search for the responsible changes |
-//! | `removals` | the broken references and unchecked deletions |
+//! | `removals`, `defects` | the broken references, unchecked deletions and new defects |
 //! | `output`, `headline`, `table_lines`, `caveats` | the result |
 
 mod acceptance;
@@ -32,6 +32,7 @@ mod attribution;
 mod caveats;
 mod classification;
 mod cost;
+mod defects;
 mod delta_debugging;
 mod derived_incidents;
 mod headline;
@@ -62,6 +63,7 @@ use derived_incidents::ClusterAtRest;
 use incident_comparison::IncidentResult;
 use incidents::{Incident, IncidentLoader};
 use scenarios::{Comparison, InputErrors, Suite};
+use sim_eks::objects::Defect;
 use sim_study::StudyError;
 
 /// The scenarios in which a [`Diff`] runs the cluster before and after the change.
@@ -94,6 +96,8 @@ pub struct Diff<'s> {
     at_rest: Option<ClusterAtRest>,
     /// Whether `incidents` has a suite and the derived incidents, and not only the scenarios that the user names.
     has_suite: bool,
+    /// What is wrong after the change before any incident.
+    defects: Vec<Defect>,
 }
 
 impl<'s> Diff<'s> {
@@ -108,10 +112,10 @@ impl<'s> Diff<'s> {
         scenarios: &DiffScenarios,
         limits: Limits,
     ) -> Result<Self, InputErrors> {
-        let has_suite = scenarios.suite.is_some();
+        let (has_suite, defects) = (scenarios.suite.is_some(), defects::of_change(comparison, source));
         // The new model would lack the broken routes and calls, and so look healthier and cheaper than the cluster.
         if !comparison.broken_references().is_empty() {
-            return Ok(Diff { comparison, source, limits, incidents: Vec::new(), at_rest: None, has_suite });
+            return Ok(Diff { comparison, source, limits, incidents: Vec::new(), at_rest: None, has_suite, defects });
         }
         let loader = IncidentLoader::new(comparison, source);
         Ok(Diff {
@@ -121,6 +125,7 @@ impl<'s> Diff<'s> {
             incidents: loader.load_all(scenarios)?,
             at_rest: loader.at_rest,
             has_suite,
+            defects,
         })
     }
 

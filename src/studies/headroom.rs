@@ -27,6 +27,7 @@ use super::{StudyDefinition, StudyResult};
 use crate::{PlannedRuns, RunOptions};
 use data_plane::DataPlane;
 use limit::{Limit, Usage};
+use reports::internal::only_name_if_gap;
 use scenarios::InputErrors;
 use scenarios::internal::GrowingWorkloads;
 use sim_eks::Model;
@@ -35,7 +36,7 @@ use sim_eks::internal::NoteTopic;
 use sim_eks::internal::TrafficGuess;
 use sim_eks::plan::Note;
 use sim_eks::quantity::Tier;
-use sim_study::StudyError;
+use sim_study::{StudyError, VerdictStatus};
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
@@ -150,7 +151,15 @@ impl StudyDefinition for Headroom<'_> {
         let mut plan = self.model.plan.clone();
         // Example pods and nodes are not judged.
         plan.notes.retain(|note| !is_about_failures(note) && NoteTopic::of(note) != NoteTopic::ExampleInput);
-        Ok(result.with_warnings(&[&plan]))
+        let mut defects = self.model.objects.defects.clone();
+        let lacks_nodes =
+            limits.first().is_some_and(|it| it.today.kind.holds_back_pods() && it.breaks_within(self.required_growth));
+        if result.verdict == Some(VerdictStatus::Missed)
+            && (!lacks_nodes || services::first_failure(self, &margins).is_some())
+        {
+            defects.iter_mut().for_each(only_name_if_gap);
+        }
+        Ok(result.with_defects(&defects).with_warnings(&[&plan]))
     }
 }
 

@@ -19,6 +19,7 @@ mod check;
 mod command_line;
 mod create;
 mod data_safety;
+mod defects;
 mod determinism;
 mod diagnosis;
 mod diff;

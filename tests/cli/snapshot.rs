@@ -442,3 +442,79 @@ fn snapshot_keeps_the_config_map_of_the_priority_expander() {
     assert!(fakes.import_scenario("out").contains(".*spot.*"));
     assert!(fakes.snapshot_files().values().all(|text| !text.to_lowercase().contains(SECRET_MARKER)));
 }
+
+/// Returns fakes whose `node-b` is in an Auto Scaling group, and whose account has a quota and an insight in error.
+fn fakes_with_optional_resources() -> FakeTools {
+    let mut objects = read_fixture("objects.json");
+    let items = objects["items"].as_array_mut().expect("a list");
+    let node = items.iter_mut().find(|object| object["metadata"]["name"] == "node-b").expect("a node");
+    node["metadata"]["labels"].as_object_mut().expect("labels").remove("eks.amazonaws.com/nodegroup");
+    node["spec"]["providerID"] = json!("aws:///eu-west-1b/i-0b");
+    let fakes = FakeTools::with_objects(&objects);
+    let group = json!({
+        "AutoScalingGroupName": "workers", "MinSize": 1, "DesiredCapacity": 1, "MaxSize": 17,
+        "Instances": [{"InstanceId": "i-0b"}], "Tags": [{"Key": "token", "Value": "PLANTED"}],
+    });
+    let insight = json!({
+        "name": "Deprecated APIs", "category": "UPGRADE_READINESS", "kubernetesVersion": "1.35",
+        "insightStatus": {"status": "ERROR", "reason": "PLANTED"},
+    });
+    let quota = json!({
+        "ServiceCode": "ec2", "QuotaCode": "L-1216C47A", "Value": 96.0,
+        "QuotaName": "Running On-Demand Standard (A, C, D, H, I, M, R, T, Z) instances",
+        "QuotaArn": "arn:aws:servicequotas:eu-west-1:111122223333:ec2/L-1216C47A",
+    });
+    fakes.0.write("replies/describe-auto-scaling-groups", &json!({"AutoScalingGroups": [group]}).to_string());
+    fakes.0.write("replies/list-insights", &json!({"insights": [insight]}).to_string());
+    fakes.0.write("replies/list-service-quotas", &json!({"Quotas": [quota]}).to_string());
+    fakes
+}
+
+#[test]
+fn snapshot_keeps_auto_scaling_groups_quotas_and_insights_without_secrets() {
+    let fakes = fakes_with_optional_resources();
+    let (code, _, err) = fakes.run("snapshot -o out --measure-seconds 0");
+    assert_eq!((code, err.as_str()), (0, ""));
+    assert!(fakes.snapshot_files().values().all(|text| !text.to_lowercase().contains(SECRET_MARKER)));
+    let (_, scenario, notes) = fakes.run("import -f out");
+    let imported = scenario + &notes;
+    for text in ["name = \"workers\"", "max = 17", "= \"96\"", "an error in \"Deprecated APIs\" for an upgrade to 1.35"]
+    {
+        assert!(imported.contains(text), "{text} is missing in\n{imported}");
+    }
+}
+
+#[test]
+fn refused_optional_calls_are_not_measured_and_leave_the_snapshot_complete() {
+    let fakes = fakes_with_optional_resources();
+    for call in ["describe-auto-scaling-groups", "list-insights", "list-service-quotas"] {
+        fakes.0.write(&format!("replies/{call}.error"), "An error occurred (AccessDenied)");
+    }
+    fakes.0.write("replies/--raw.error", "Error from server (Forbidden): cannot get path");
+    let (code, out, err) = fakes.run("snapshot -o out");
+    assert!(code == 0 && !out.contains("Missing"), "{out}{err}");
+    let index: Value = serde_json::from_str(&fakes.0.read("out/snapshot.json")).expect("JSON");
+    let refused = ["the load of CoreDNS", "the load of the API servers", "Auto Scaling groups", "insights", "quotas"];
+    assert_eq!((&index["notMeasured"], &index["missing"]), (&json!(refused), &json!([])));
+    let (_, scenario, notes) = fakes.run("import -f out");
+    assert!((scenario + &notes).contains("not measured"), "{notes}");
+}
+
+#[test]
+fn snapshot_keeps_the_counters_of_coredns_and_no_other_metric() {
+    let fakes = FakeTools::new();
+    let responses = |code: &str, count: u32| {
+        format!("coredns_dns_responses_total{{rcode=\"{code}\",server=\"dns://:53\",zone=\".\"}} {count}\n")
+    };
+    let start = "process_start_time_seconds 1700000000\ncoredns_forward_requests_total{to=\"planted\"} 1\n";
+    fakes.0.write("replies/--raw", &(responses("NOERROR", 800) + &responses("SERVFAIL", 200) + start));
+    assert_eq!(fakes.run("snapshot -o out --measure-seconds 1").0, 0);
+    let scrapes = fakes.0.read("out/k8s-coredns-metrics.prom");
+    assert!(!scrapes.contains(SECRET_MARKER));
+    fakes.0.write(
+        "out/k8s-coredns-metrics.prom",
+        &(scrapes + &responses("NOERROR", 1600) + &responses("SERVFAIL", 400) + start),
+    );
+    let (_, scenario, notes) = fakes.run("import -f out");
+    assert!((scenario + &notes).contains("20 % of its queries with SERVFAIL"), "{notes}");
+}

@@ -54,7 +54,8 @@ impl Report {
         let verdict = verdict(self);
         let first = conclusion::sentences(self, &focus::Focus::infer(self, &verdict)).swap_remove(0);
         let mut answer = ShortAnswer::new(verdict.outcome(), [first]);
-        let is_qualified = Scope::of_report(self).qualify(&mut answer);
+        let scope = Scope::of_report(self);
+        let is_qualified = scope.qualify(&mut answer);
         let count = summary::format_objective_count(verdict.deciding().len(), verdict.objectives.len());
         let (outcome, text) = (answer.verdict, answer.conclusion.join(". "));
         let line = match outcome.map(|outcome| outcome.word().to_uppercase()) {
@@ -62,9 +63,8 @@ impl Report {
             Some(word) => format!("{word}: {count}; {text}"),
             None => text,
         };
-        std::iter::once(Sentence::answer(outcome, line))
-            .chain(self.explanations().iter().filter_map(Entry::sentence))
-            .collect()
+        let entries = [super::defects::entries(&scope.defects, &answer), self.explanations()].concat();
+        std::iter::once(Sentence::answer(outcome, line)).chain(entries.iter().filter_map(Entry::sentence)).collect()
     }
 
     /// Returns the entries that follow the first sentence of [`Report::headline`].

@@ -54,10 +54,12 @@ impl Report {
         caveats.into_iter().for_each(|entry| answer.show(entry));
         answer.figures = figures(report);
         answer.not_covered = not_covered(report, &focus);
-        if Scope::of_report(report).qualify(&mut answer) {
+        let scope = Scope::of_report(report);
+        if scope.qualify(&mut answer) && answer.verdict == Some(VerdictStatus::Open) {
             let rows = answer.tables.iter_mut().flat_map(|table| &mut table.rows);
             rows.filter(|row| row.verdict == Some(VerdictStatus::Missed)).for_each(|row| row.verdict = answer.verdict);
         }
+        super::defects::entries(&scope.defects, &answer).into_iter().for_each(|entry| answer.show(entry));
         answer.incidents = incident_table(report, answer.verdict);
         answer
     }

@@ -1,6 +1,6 @@
 //! Says in an answer what its scope lacks.
 
-use super::Answer;
+use super::{Answer, defects};
 use crate::diagnosis::scope::{Gap, Scope};
 use crate::results::sentence_format::capitalized;
 use crate::results::short_answer::{NextStep, ShortAnswer, format_names};
@@ -8,6 +8,7 @@ use crate::results::summary::count_with_noun;
 use crate::results::{Sentence, StudyResult, VerdictStatus};
 use serde::Deserialize;
 use sim_eks::Plan;
+use sim_eks::objects::Severity;
 
 /// The key of the scope in `result.json`.
 const JSON_KEY: &str = "scope";
@@ -16,14 +17,21 @@ const JSON_KEY: &str = "scope";
 pub const DEPENDS_ON_REPLICAS: &str = "The verdict depends on replica counts that are not in the input";
 
 impl Scope {
-    /// Makes an overruled verdict OPEN, and puts the reason before the conclusion. Returns whether it did.
+    /// Replaces a verdict that the scope overrules, and puts the reason before the conclusion. Returns whether it did.
     pub fn qualify(&self, answer: &mut ShortAnswer) -> bool {
-        let (reason, rest) = match answer.verdict {
-            Some(VerdictStatus::Missed) => (Some(DEPENDS_ON_REPLICAS.to_owned()), "With one replica: "),
-            _ => (self.describe_first_gap(), "Apart from that: "),
+        let verdict = self.limit(answer.verdict);
+        let (reason, rest) = match (self.defect(Severity::Missed), answer.verdict) {
+            (Some(defect), _) => (Some(defects::statement(defect)), "If that were fixed: "),
+            (_, Some(VerdictStatus::Missed)) if !self.assumes_replicas => {
+                (self.doubt().map(defects::statement), "In the model: ")
+            }
+            (_, Some(VerdictStatus::Missed)) => (Some(DEPENDS_ON_REPLICAS.to_owned()), "With one replica: "),
+            _ => {
+                (self.describe_first_gap().or(self.defect(Severity::Open).map(defects::statement)), "Apart from that: ")
+            }
         };
-        let Some(reason) = reason.filter(|_| self.overrules(answer.verdict)) else { return false };
-        answer.verdict = Some(VerdictStatus::Open);
+        let Some(reason) = reason.filter(|_| verdict != answer.verdict) else { return false };
+        answer.verdict = verdict;
         answer.conclusion.iter_mut().take(1).for_each(|first| first.insert_str(0, rest));
         answer.conclusion.insert(0, reason);
         answer
@@ -60,7 +68,7 @@ impl StudyResult {
         self.named.get(JSON_KEY).and_then(|stored| Scope::deserialize(stored).ok()).unwrap_or_default()
     }
 
-    /// Adds to the stored scope. The verdict becomes OPEN if the scope then overrules it.
+    /// Adds to the stored scope. The verdict changes if the scope then overrules it.
     pub(crate) fn extend_scope(&mut self, extend: impl FnOnce(&mut Scope)) {
         let mut scope = self.scope();
         extend(&mut scope);
@@ -68,7 +76,8 @@ impl StudyResult {
             if scope.qualify(screen)
                 && let Some(first) = account.first_mut()
             {
-                *first = Sentence::answer(screen.verdict, format!("OPEN: {}", screen.conclusion.join(". ")));
+                let word = screen.verdict.map_or("", VerdictStatus::word).to_uppercase();
+                *first = Sentence::answer(screen.verdict, format!("{word}: {}", screen.conclusion.join(". ")));
             }
             screen.next_steps.retain(|step| !(scope.uses_examples && *step == NextStep::Audit));
         });

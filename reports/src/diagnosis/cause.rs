@@ -8,6 +8,7 @@ pub use remedy_id::RemedyId;
 pub use table::{CAUSES, Cause};
 
 use crate::results::audit::Harm;
+use sim_eks::objects::DefectKind;
 
 /// A row of the table of causes. A text is empty if it does not apply.
 #[derive(Debug)]
@@ -50,6 +51,8 @@ pub enum Role {
     ReplacementStage,
     /// It was measured in the real cluster, so no run diagnoses it.
     Margin,
+    /// The input shows it before any incident.
+    Defect,
     /// It names no setting.
     Unexplained,
 }
@@ -67,6 +70,8 @@ pub enum Trait {
     HasEvidentRemedy,
     /// It may do no harm if the workload has more replicas.
     DependsOnReplicas,
+    /// It may do no harm if the autoscaler may add nodes.
+    DependsOnMaximum,
     /// It remains however many zones have nodes.
     RemainsWithMoreZones,
     /// It is always in a service's configuration, but takes the service down only in some runs.
@@ -85,6 +90,7 @@ pub enum Area {
     Scheduling,
     Resources,
     Margins,
+    Defects,
     Load,
     Network,
     Stores,
@@ -94,13 +100,14 @@ pub enum Area {
 
 impl Area {
     /// Each area with its heading.
-    pub const HEADINGS: [(Area, &str); 11] = [
+    pub const HEADINGS: [(Area, &str); 12] = [
         (Area::Replicas, "Replicas and their nodes"),
         (Area::Rollouts, "Rollouts and drains"),
         (Area::Replacement, "Replacing a pod"),
         (Area::Scheduling, "Scheduling and capacity"),
         (Area::Resources, "CPU, memory and disks"),
         (Area::Margins, "Margins, and failures in a snapshot"),
+        (Area::Defects, "Defects before any incident"),
         (Area::Load, "Load"),
         (Area::Network, "Load balancers and the network"),
         (Area::Stores, "Databases and other stores"),
@@ -160,6 +167,20 @@ impl Cause {
     #[doc(hidden)]
     pub fn is(self, role: Role) -> bool {
         self.info().role == role
+    }
+}
+
+impl From<DefectKind> for Cause {
+    fn from(kind: DefectKind) -> Cause {
+        CAUSES.iter().copied().find(|cause| cause.info().name == kind.name()).unwrap_or(Cause::Other)
+    }
+}
+
+impl Cause {
+    /// Returns whether the input shows the cause, so that no run diagnoses it.
+    #[doc(hidden)]
+    pub fn is_observed(self) -> bool {
+        self.is(Role::Margin) || self.is(Role::Defect)
     }
 }
 

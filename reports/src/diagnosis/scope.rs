@@ -1,15 +1,19 @@
 //! The scope of a verdict: what was judged, on which cluster, and what is missing. Nothing is MET while part of the
-//! question is unanswered, and nothing is MISSED on an assumption alone.
+//! question is unanswered, and nothing is MISSED on an assumption alone. What the input shows outranks the runs.
 
 use super::run_warnings::ASSUMED_REPLICAS_KIND;
 use super::verdict::verdict;
+use crate::diagnosis::cause::{Area, Trait};
 use crate::diagnosis::run_warnings::FAULT_WITHOUT_EFFECT_KIND;
-use crate::diagnosis::{Report, RunWarning};
+use crate::diagnosis::{Cause, Diagnosis, Part, Report, RunWarning};
 use crate::results::VerdictStatus;
+use crate::results::short_answer::format_names;
 use crate::results::summary::count_with_noun;
 use serde::{Deserialize, Serialize};
 use sim_eks::Plan;
 use sim_eks::internal::NoteTopic;
+use sim_eks::objects::{Defect, DefectKind, Severity};
+use sim_eks::record::LimitStatus;
 use sim_eks::spec::Spec;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -27,6 +31,9 @@ pub(crate) struct Scope {
     /// Whether every miss rests on a replica count that is not in the input.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub assumes_replicas: bool,
+    /// What is wrong before any incident, the most severe first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub defects: Vec<Defect>,
 }
 
 /// A part of the question that was not answered.
@@ -52,6 +59,11 @@ impl Scope {
     pub fn of_report(report: &Report) -> Scope {
         let mut scope = Scope::default();
         scope.add_plans(&[&report.plan]);
+        scope.defects.clone_from(&report.objects().defects);
+        if has_outage_beyond_gaps(report) {
+            scope.defects.iter_mut().for_each(only_name_if_gap);
+        }
+        scope.defects.extend(assumed_maximum(report.spec()).filter(|_| misses_only_for_lack_of_nodes(report)));
         scope.add_runs(&RunWarning::of_gaps(&report.plan, &report.findings, report.records.iter()));
         let misses_in_variant = || {
             verdict(report)
@@ -96,16 +108,74 @@ impl Scope {
         }
     }
 
-    /// Returns whether `verdict`, which is about what was judged, does not answer the whole question.
-    pub fn overrules(&self, verdict: Option<VerdictStatus>) -> bool {
-        verdict == Some(VerdictStatus::Met) && !self.missing.is_empty()
-            || verdict == Some(VerdictStatus::Missed) && self.assumes_replicas
+    /// Returns the first defect that has `severity` and is not accepted.
+    pub fn defect(&self, severity: Severity) -> Option<&Defect> {
+        self.defects.iter().find(|defect| defect.is(severity))
+    }
+
+    /// Returns the gap of the model that may explain a miss.
+    pub fn doubt(&self) -> Option<&Defect> {
+        self.defects.iter().find(|defect| defect.kind == DefectKind::ModelGap && defect.is(Severity::Open))
     }
 
     /// Returns the verdict on the whole question, given the verdict on what was judged.
     pub fn limit(&self, verdict: Option<VerdictStatus>) -> Option<VerdictStatus> {
-        if self.overrules(verdict) { Some(VerdictStatus::Open) } else { verdict }
+        let is_incomplete = !self.missing.is_empty() || self.defect(Severity::Open).is_some();
+        Some(match verdict? {
+            _ if self.defect(Severity::Missed).is_some() => VerdictStatus::Missed,
+            VerdictStatus::Met if is_incomplete => VerdictStatus::Open,
+            VerdictStatus::Missed if self.assumes_replicas || self.doubt().is_some() => VerdictStatus::Open,
+            verdict => verdict,
+        })
     }
+}
+
+/// Returns the gap of a model in which the autoscaler adds no nodes, only because the groups' maximum is unknown.
+pub fn assumed_maximum(spec: Spec<'_>) -> Option<Defect> {
+    let groups = spec.groups_with_assumed_maximum();
+    let text = format!(
+        "the maximum size of {} is not in the input, and more nodes may prevent a miss. State it with --set \
+         cluster.node_groups.NAME.max=N, or take a snapshot",
+        format_names(groups)
+    );
+    Some(Defect::new(DefectKind::ModelGap, groups.first()?, Severity::Open, text))
+}
+
+/// Keeps a gap of the model from overruling a miss that it does not explain.
+pub fn only_name_if_gap(defect: &mut Defect) {
+    if defect.kind == DefectKind::ModelGap {
+        defect.severity = Severity::Named;
+    }
+}
+
+/// Returns whether a gap of the model may explain harm to `service` that has `cause`.
+pub fn may_explain(gap: &Defect, service: &str, cause: Cause) -> bool {
+    gap.reason == cause.name() || gap.object == service && !cause.is_observed()
+}
+
+fn has_outage_beyond_gaps(report: &Report) -> bool {
+    let gaps = || report.objects().defects.iter().filter(|defect| defect.kind == DefectKind::ModelGap);
+    let parts = || report.diagnoses.iter().flat_map(|it| &it.parts).filter(|part| !part.is_ordinary);
+    let is_explained = |service: &String| {
+        let mut causes =
+            parts().filter(|part| part.workload.as_ref().is_none_or(|it| it == service)).map(|it| it.cause);
+        gaps().any(|gap| gap.object == *service)
+            || causes.any(|cause| gaps().any(|gap| may_explain(gap, service, cause)))
+    };
+    let mut over = report.blast_radius.limits.iter().flat_map(|limits| limits.with_status(LimitStatus::Over));
+    verdict(report).missed && over.any(|service| !is_explained(service.root.as_ref().unwrap_or(&service.name)))
+}
+
+fn misses_only_for_lack_of_nodes(report: &Report) -> bool {
+    let lacks_nodes = |metric: &str| {
+        let Some(diagnosis) = Diagnosis::find(&report.diagnoses, metric) else { return false };
+        let lacks_replicas = |part: &Part| !part.is_ordinary && part.cause.info().area == Area::Replicas;
+        diagnosis.parts.iter().any(|part| !part.is_ordinary && part.cause.has(Trait::DependsOnMaximum))
+            && !diagnosis.parts.iter().any(lacks_replicas)
+    };
+    let verdict = verdict(report);
+    let mut missed = verdict.objectives.iter().filter(|it| it.outcome == VerdictStatus::Missed);
+    verdict.missed && missed.all(|it| lacks_nodes(&it.objective.measure))
 }
 
 /// Describes the first of `plans`. What differs between them is left out.
@@ -146,7 +216,8 @@ pub(crate) fn is_nat_assumed(plan: &Plan) -> bool {
 impl Report {
     /// Returns the overall verdict, or `None` without objectives. It is that of [`crate::diagnosis::verdict::verdict()`], except that MET
     /// becomes OPEN if part of the input was not read, a fault had no effect, or the stated load was not delivered.
-    /// MISSED becomes OPEN if it rests on a replica count that is not in the input.
+    /// MISSED becomes OPEN if it rests on a replica count that is not in the input. A defect that the input shows can
+    /// make any verdict MISSED.
     pub fn outcome(&self) -> Option<VerdictStatus> {
         Scope::of_report(self).limit(verdict(self).outcome())
     }

@@ -157,6 +157,8 @@ pub enum Harm {
     StrandedPods,
     /// Containers are killed or crash, and no outage is known to follow.
     Restarts,
+    /// The input shows a defect before any incident, and no outage was simulated for it.
+    Defect,
 }
 
 /// An outage within the service's limit.

@@ -9,6 +9,7 @@
 //!
 //! [`scenario_tables`] combines the results into the TOML tables of a scenario.
 
+mod auto_scaling_groups;
 mod coredns;
 mod dependencies;
 mod ec2_quotas;
@@ -19,6 +20,7 @@ mod node_groups;
 mod node_pools;
 mod nodes;
 mod observed_nodes;
+mod platform;
 mod scenario_tables;
 mod snapshot_index;
 mod vpc_cni;
@@ -47,6 +49,8 @@ pub(crate) struct Cluster {
     fargate: Fargate,
     dependencies: Dependencies,
     ec2_quotas: Ec2Quotas,
+    auto_scaling_groups: auto_scaling_groups::AutoScalingGroups,
+    platform: platform::Platform,
 }
 
 impl Cluster {
@@ -55,11 +59,13 @@ impl Cluster {
     pub fn import_object(&mut self, file: u32, object: &Node, diagnostics: &mut Diagnostics) -> bool {
         let object = Object { file, node: object };
         self.network.record_subnet_usage(object);
+        self.platform.record(object);
         match object.text(&["kind"]) {
             None => {
                 self.dependencies.import_response(object, diagnostics)
                     || self.network.import_response(object, diagnostics)
                     || self.ec2_quotas.import_response(object, diagnostics)
+                    || self.auto_scaling_groups.import_response(object)
                     || self.eks.import_response(object, &mut self.fargate, diagnostics)
             }
             Some("Snapshot") => snapshot_index::import_index(object, diagnostics),
@@ -87,6 +93,7 @@ impl Cluster {
     /// the VPC in the EC2 output.
     pub fn record_eksctl_file(&mut self, text: &str) {
         self.network.record_eksctl_file(text);
+        self.platform.record_eksctl_file(text);
     }
 
     /// Writes the scenario's `cluster`, `network`, `autoscaler` and `node_pools` tables. Returns the databases and

@@ -129,11 +129,11 @@ impl Comparison {
                 // that.
                 if sides.cluster_deletion_or_replacement().is_none() {
                     (comparison.broken_references, comparison.unsimulated) =
-                        broken_references::compare(&before.references, &after.references);
+                        broken_references::compare(&before.references, after);
                 }
                 for subject in settings_files_valid_only_for(before, after) {
                     let problem = "is invalid after the change. For details, pass it with -f".to_owned();
-                    comparison.broken_references.push(BrokenReference { subject, problem });
+                    comparison.broken_references.push(BrokenReference { subject, problem, place: String::new() });
                 }
                 for name in settings_files_valid_only_for(after, before) {
                     let reason = "is invalid before the change, so its settings apply to one side only";

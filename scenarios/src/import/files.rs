@@ -4,6 +4,7 @@
 //! The format is detected from the content, not the file name. A small file is read whole. A large one, such as a
 //! cluster dump, is streamed object by object, without its bulky fields ([`dropped_fields`]).
 
+mod cluster_info_dump;
 mod directory;
 pub(super) mod documents;
 mod dropped_fields;
@@ -27,6 +28,7 @@ use crate::telemetry::api;
 use crate::telemetry::metrics::{self, Reading};
 use crate::telemetry::traces::{Format, Traces};
 use crate::yaml::Node;
+use cluster_info_dump::{WithoutLogs, is_cluster_info_dump};
 pub(super) use dropped_fields::drop_bulky_and_secret_fields;
 use format_detection::FileFormat;
 use object_sink::ObjectSink;
@@ -144,6 +146,18 @@ fn read_input(
     let mut head = Vec::new();
     let read = limited.by_ref().take(UNSTREAMED_FILE_BYTES_MAX + 1).read_to_end(&mut head);
     read.map_err(|error| input_error(source::describe_io_error(&error)))?;
+    let is_dump = is_cluster_info_dump(&String::from_utf8_lossy(&head));
+    if is_dump && head.len() as u64 > UNSTREAMED_FILE_BYTES_MAX {
+        let mut rest = WithoutLogs::new(io::BufReader::new(head.as_slice().chain(limited)));
+        let mut start = Vec::new();
+        let read = rest.by_ref().take(1 << 16).read_to_end(&mut start);
+        read.map_err(|error| input_error(source::describe_io_error(&error)))?;
+        return stream_large_file(input, &start, rest, objects);
+    } else if is_dump {
+        let whole = std::mem::take(&mut head);
+        let read = WithoutLogs::new(whole.as_slice()).read_to_end(&mut head);
+        read.map_err(|error| input_error(source::describe_io_error(&error)))?;
+    }
     let start = String::from_utf8_lossy(&head[..head.len().min(1 << 16)]);
     if api::is_audit_log(&start) {
         // A log is counted in constant memory, so the limit on the size of the input does not apply.
@@ -163,7 +177,9 @@ fn read_input(
         Format::Unsupported(problem) => return Err(input_error(problem.to_owned())),
         _ => format_detection::reject_binary_formats(&head).map_err(&input_error)?,
     }
-    if let Some(problem) = metrics::unsupported_format_error(&start) {
+    let is_scrape =
+        api::is_api_server_scrape(&start).then_some("expected the samples of apiserver_request_total, found none");
+    if let Some(problem) = metrics::unsupported_format_error(&start).or(is_scrape) {
         let scrapes = api::read_scrapes(&input.path, io::BufReader::new(head.as_slice().chain(limited)))?;
         if scrapes.is_empty() {
             return Err(input_error(problem.to_owned()));

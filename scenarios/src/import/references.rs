@@ -4,25 +4,34 @@
 //! references, so that `ekssim check` and `ekssim run` can warn about them and `ekssim diff` can compare them.
 //!
 //! [`declarations`] reads what each object needs and provides, [`components`] knows the controllers and add-ons,
-//! [`services`] follows a Service to its pods, and [`reporting`] turns broken references into warnings.
+//! [`services`] follows a Service to its pods, [`contradictions`] turns the references that cannot work into defects,
+//! with the help of [`listings`], [`validation`] and [`pod_security`], and [`reporting`] warns of the other broken ones.
 
 mod components;
+mod contradictions;
 mod declarations;
+mod listings;
+mod pod_security;
 mod reporting;
 mod services;
+mod validation;
 
 use super::cluster::DependencyCandidates;
 use super::terraform::text_in;
 use super::workloads::{PodSet, WorkloadAddress};
+use crate::diagnostics::Diagnostics;
 use crate::object_references::{Problem, Reference, ReferenceKind, References};
 use crate::scenario::table_builder::Table;
 use crate::scenario::tree::Line;
 use crate::yaml::{Node, parse_fragment};
 use components::Component;
-pub(super) use declarations::is_cluster_scoped;
+use contradictions::Client;
 use declarations::{Declaration, Need, ObjectName};
+pub(super) use declarations::{is_cluster_scoped, nodes_at, text_at};
+use listings::Listings;
 pub(super) use reporting::warn_of_broken_references;
 use services::Services;
+use sim_eks::objects::{Defect, Severity};
 use sim_kernel::Digest;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use std::path::Path;
@@ -38,6 +47,9 @@ pub(super) struct ReferenceIndex {
     has_unknown_routes: bool,
     /// The ARNs of the target groups that a TargetGroupBinding fills.
     bound_target_groups: SortedSet<String>,
+    listings: Listings,
+    /// Whether a webhook or policy may add to the pods' settings.
+    has_mutating_admission: bool,
 }
 
 impl ReferenceIndex {
@@ -45,7 +57,16 @@ impl ReferenceIndex {
     /// marked as read.
     pub fn record_object(&mut self, file: u32, object: &Node) {
         self.software.extend(components::software_in_aws_response(object));
-        self.declarations.extend(Declaration::read(file, object));
+        self.listings.record(object);
+        let kind = text_in(object, &["kind"]).unwrap_or_default();
+        self.has_mutating_admission |=
+            kind.starts_with("Mutating") || ["Assign", "ClusterPolicy", "Policy"].contains(&kind);
+        if let Some((name, mut declaration)) = Declaration::read(file, object) {
+            // Several charts may declare one Namespace, whose labels are then merged.
+            let earlier = self.declarations.get(&name).and_then(|it| it.enforced_level.clone());
+            declaration.enforced_level = declaration.enforced_level.or(earlier);
+            self.declarations.insert(name, declaration);
+        }
         self.bound_target_groups.extend(text_in(object, &["spec", "targetGroupARN"]).map(str::to_owned));
     }
 
@@ -66,7 +87,12 @@ impl ReferenceIndex {
     }
 
     /// Resolves all references. Also returns an `unknown_entries` table for each workload whose routes are all broken.
-    pub fn resolve(&self, pod_sets: &[PodSet], databases: &DependencyCandidates) -> (References, Vec<Table>) {
+    pub fn resolve(
+        &self,
+        pod_sets: &[PodSet],
+        databases: &DependencyCandidates,
+        diagnostics: &mut Diagnostics,
+    ) -> (References, Vec<Table>) {
         let provided = self.declarations.values().flat_map(|declaration| &declaration.provides);
         let installed = self.declarations.values().flat_map(|declaration| &declaration.software);
         let mut resolver = Resolver {
@@ -76,6 +102,8 @@ impl ReferenceIndex {
             databases: databases.names_by_host(),
             references: References::default(),
             broken_routes: Vec::new(),
+            index: self,
+            defects: Vec::new(),
         };
         resolver.references.workload_reachability = pod_sets.iter().map(|pods| (pods.display_name(), false)).collect();
         for (source, component) in Component::ALWAYS_NEEDED {
@@ -83,6 +111,7 @@ impl ReferenceIndex {
         }
         for (name, declaration) in &self.declarations {
             resolver.add_declaration(name, declaration);
+            contradictions::report_rejections(name, self, diagnostics);
         }
         for caller in pod_sets.iter().filter(|pods| pods.has_replicas) {
             caller.addresses.iter().for_each(|address| resolver.add_call(caller, address));
@@ -95,6 +124,17 @@ impl ReferenceIndex {
                 .references
                 .all
                 .push(Reference { problem: reference.problem.filter(|_| !is_bound), ..reference.clone() });
+        }
+        let used: SortedSet<&String> = resolver
+            .defects
+            .iter()
+            .filter(|(_, it)| it.severity == Severity::Missed)
+            .map(|(_, it)| &it.object)
+            .collect();
+        for (line, defect) in
+            resolver.defects.iter().filter(|(_, it)| it.severity == Severity::Missed || !used.contains(&&it.object))
+        {
+            diagnostics.add_defect(*line, defect.clone());
         }
         let entries = reporting::broken_entry_tables(&resolver.broken_routes, &resolver.services, &resolver.references);
         (resolver.references, entries)
@@ -109,11 +149,47 @@ struct Resolver<'a> {
     references: References,
     /// The broken references of entry points, each with the Service that it names.
     broken_routes: Vec<(&'a ObjectName, Reference)>,
+    index: &'a ReferenceIndex,
+    defects: Vec<(Line, Defect)>,
 }
 
 impl<'a> Resolver<'a> {
     fn add(&mut self, source: &str, line: Line, kind: ReferenceKind, target: String, problem: Option<Problem>) {
         self.references.all.push(Reference::new(source, line, kind, target, problem));
+    }
+
+    /// Adds a reference to a Service or one of its ports.
+    fn add_to_service(&mut self, mut reference: Reference, target: (&ObjectName, Option<&str>), client: Client) {
+        if let Some(problem) = reference.problem
+            && let Some(severity) = contradictions::of_backend(problem, target, client, self.index)
+        {
+            reference.is_contradiction = true;
+            let service = self.index.declarations.get(target.0).filter(|_| problem != Problem::NoSuchPort);
+            let defect = contradictions::to_defect(&reference, problem, target.0, severity);
+            self.defects.push((service.map_or(reference.line, |it| it.line), defect));
+        }
+        self.references.all.push(reference);
+    }
+
+    /// Adds a reference of the workload or other object `name`.
+    fn add_need(
+        &mut self,
+        name: &ObjectName,
+        line: Line,
+        kind: ReferenceKind,
+        target: String,
+        problem: Option<Problem>,
+    ) {
+        let mut reference = Reference::new(&name.to_string(), line, kind, target, problem);
+        if let Some(problem) =
+            problem.filter(|_| contradictions::stops_pods(&reference, name, self.index, &self.services))
+        {
+            reference.is_contradiction = true;
+            // A Job is no service, so it is only named, as it is when a dump shows that it fails.
+            let severity = if name.kind.ends_with("Job") { Severity::Named } else { Severity::Missed };
+            self.defects.push((line, contradictions::to_defect(&reference, problem, name, severity)));
+        }
+        self.references.all.push(reference);
     }
 
     fn add_component(&mut self, source: &str, line: Line, component: Component) {
@@ -123,19 +199,23 @@ impl<'a> Resolver<'a> {
 
     fn add_declaration(&mut self, name: &'a ObjectName, declaration: &'a Declaration) {
         let (source, line) = (name.to_string(), declaration.line);
+        let entry_point = Client::EntryPoint { knows_target_ports: declaration.knows_target_ports };
         for need in &declaration.needs {
             match need {
                 Need::Object(kind, target) => {
                     let problem = (!self.objects.contains(&target)).then_some(Problem::NotInInput);
-                    self.add(&source, line, ReferenceKind::Object(kind), target.to_string(), problem);
+                    self.add_need(name, line, ReferenceKind::Object(kind), target.to_string(), problem);
                 }
                 Need::ConfigMapKey { config_map, key } if self.objects.contains(&config_map) => {
-                    let problem = (!self.objects.contains(&key)).then_some(Problem::Missing);
-                    self.add(&source, line, ReferenceKind::Object("ConfigMap key"), key.to_string(), problem);
+                    // A controller may fill an empty ConfigMap.
+                    let is_filled = self.index.declarations.get(config_map).is_some_and(|it| !it.provides.is_empty());
+                    let absence = if is_filled { Problem::Missing } else { Problem::NotInInput };
+                    let problem = (!self.objects.contains(&key)).then_some(absence);
+                    self.add_need(name, line, ReferenceKind::Object("ConfigMap key"), key.to_string(), problem);
                 }
                 Need::ConfigMapKey { .. } => {}
                 Need::Internal { field, problem } => {
-                    self.add(&source, line, ReferenceKind::Internal, format!("{field} of {source}"), *problem);
+                    self.add_need(name, line, ReferenceKind::Internal, format!("{field} of {source}"), *problem);
                 }
                 Need::Component(component) => self.add_component(&source, line, *component),
                 Need::Workload(target) => {
@@ -144,10 +224,16 @@ impl<'a> Resolver<'a> {
                     self.add(&source, line, ReferenceKind::Selection, target, (!exists).then_some(Problem::Missing));
                 }
                 Need::Backend { service, port, is_entry_point } => {
-                    self.add_backend(&source, line, service, port.as_deref(), *is_entry_point);
+                    self.add_backend(
+                        &source,
+                        line,
+                        service,
+                        port.as_deref(),
+                        if *is_entry_point { entry_point } else { Client::Internal },
+                    );
                 }
                 Need::LoadBalancer => {
-                    self.add_backend(&format!("the load balancer of {source}"), line, name, None, true)
+                    self.add_backend(&format!("the load balancer of {source}"), line, name, None, entry_point)
                 }
             }
         }
@@ -165,10 +251,12 @@ impl<'a> Resolver<'a> {
             return self.add(&source, line, ReferenceKind::Selection, source.clone(), Some(Problem::NoPods));
         }
         selected.iter().for_each(|pods| self.add(&source, line, ReferenceKind::Selection, pods.display_name(), None));
-        self.add(&source, line, ReferenceKind::BackendPort, source.clone(), self.services.port_problem(name, None));
+        let problem = self.services.port_problem(name, None);
+        let reference = Reference::new(&source, line, ReferenceKind::BackendPort, source.clone(), problem);
+        self.add_to_service(reference, (name, None), Client::Unknown);
     }
 
-    fn add_backend(&mut self, source: &str, line: Line, service: &'a ObjectName, port: Option<&str>, is_entry: bool) {
+    fn add_backend(&mut self, source: &str, line: Line, service: &'a ObjectName, port: Option<&str>, client: Client) {
         let mut reference =
             Reference::new(source, line, ReferenceKind::Backend, service.to_string(), self.services.problem(service));
         if reference.problem.is_none() {
@@ -178,11 +266,11 @@ impl<'a> Resolver<'a> {
         }
         let is_broken = reference.problem.is_some_and(|problem| problem != Problem::UndeclaredPort);
         let reached = if is_broken { Vec::new() } else { self.mark_as_reached(service) };
-        if is_entry {
+        if client != Client::Internal {
             self.references.workloads_by_entry_point.entry(source.to_owned()).or_default().extend(reached);
             self.broken_routes.extend(is_broken.then(|| (service, reference.clone())));
         }
-        self.references.all.push(reference);
+        self.add_to_service(reference, (service, port), client);
     }
 
     /// Marks the workloads behind a Service as reachable, and returns their display names.
@@ -222,7 +310,9 @@ impl<'a> Resolver<'a> {
         if !address.is_headless {
             let port = address.port.map(|port| port.to_string());
             let problem = self.services.port_problem(&service, port.as_deref());
-            self.add(&source, address.line, ReferenceKind::CallPort, port_name(&service, port.as_deref()), problem);
+            let target = port_name(&service, port.as_deref());
+            let reference = Reference::new(&source, address.line, ReferenceKind::CallPort, target, problem);
+            self.add_to_service(reference, (&service, port.as_deref()), Client::Internal);
         }
     }
 

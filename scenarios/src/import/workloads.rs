@@ -23,6 +23,7 @@ mod node_pressure;
 mod observed_pods;
 mod operators;
 mod pod;
+mod pod_health;
 mod pod_sets;
 mod pod_templates;
 mod priority_classes;
@@ -41,6 +42,7 @@ mod timestamps;
 mod traffic;
 mod traffic_settings;
 mod update_strategy;
+mod workload_health;
 
 #[cfg(test)]
 mod tests;
@@ -60,6 +62,8 @@ use field_cursor::FieldCursor;
 use jobs::JobImporter;
 pub(crate) use node_pressure::evicted_for;
 use pod::Pod;
+use pod_health::UnreadyPod;
+pub(crate) use pod_health::known_detail;
 pub(super) use pod_sets::{PodSet, WorkloadAddress, is_template_label};
 use pod_templates::PodTemplateContext;
 use priority_classes::PriorityClasses;
@@ -70,12 +74,14 @@ use registry::{
 };
 pub use traffic::trim_istio_config;
 use update_strategy::WorkloadRefRollouts;
+use workload_health::WorkloadHealth;
 
 /// The workload objects imported so far.
 #[derive(Debug, Default)]
 pub(crate) struct WorkloadImporter {
     registry: WorkloadRegistry,
     bare_pods: BarePods,
+    health: WorkloadHealth,
     autoscalers: PodAutoscalers,
     disruption_budgets: DisruptionBudgets,
     quotas: Quotas,
@@ -142,7 +148,10 @@ impl WorkloadImporter {
         let name = name.trim_end_matches('-').to_owned();
         match kind {
             "Pod" => self.import_pod(object, namespace, name),
-            "Job" => self.job_run_times.import_job(&mut self.registry, object, namespace, name),
+            "Job" => {
+                self.health.record_job(&namespace, &name, object);
+                self.job_run_times.import_job(&mut self.registry, object, namespace, name);
+            }
             "CronJob" => jobs::import_cron_job(&mut self.registry, object, namespace, name),
             "HorizontalPodAutoscaler" | "ScaledObject" => self.autoscalers.import_object(kind, namespace, name, object),
             "PodDisruptionBudget" => self.disruption_budgets.import_object(namespace, name, object),
@@ -171,7 +180,8 @@ impl WorkloadImporter {
     /// Records the time and the memory that a Node or PodMetrics object states.
     pub fn record_readings(&mut self, file: u32, object: &Node) {
         let time = container_history::latest_time(FieldCursor::new(file, object));
-        self.templates.latest_time = self.templates.latest_time.max(time);
+        let clock = &mut self.templates.clock;
+        (clock.latest, clock.is_current) = (clock.latest.max(time), clock.is_current || time.is_some());
         self.templates.node_pressure.record_memory(FieldCursor::new(file, object));
     }
 
@@ -206,6 +216,7 @@ impl WorkloadImporter {
             namespace,
             name,
         };
+        self.health.record_controller(&key, object);
         if is_built_in_daemon_set(&key) {
             return;
         }
@@ -232,8 +243,19 @@ impl WorkloadImporter {
             let workload = observed_pods::workload_of(object, &namespace);
             workload.into_iter().for_each(|key| self.templates.node_pressure.record_eviction(key, object));
         }
-        if is_finished || object.at("metadata.deletionTimestamp").is_some() {
+        if is_finished {
             return;
+        }
+        let is_terminating = object.at("metadata.deletionTimestamp").is_some();
+        match observed_pods::workload_of(object, &namespace) {
+            Some(key) if is_terminating => {
+                return self.health.record_pod(key, object.line(), Some(UnreadyPod::read_terminating(object)));
+            }
+            Some(key) if is_built_in_daemon_set(&key) => {
+                self.health.record_pod(key, object.line(), UnreadyPod::read(object))
+            }
+            None if is_terminating => return,
+            _ => {}
         }
         match controller_reference(object) {
             Some(_) => self.templates.observed_pods.import_pod(object, &namespace),
@@ -259,7 +281,7 @@ impl WorkloadImporter {
         let claims = self.templates.finish(&mut self.registry, diagnostics);
         container_history::write_add_ons(
             &self.templates.observed_pods.restarted_add_ons,
-            self.templates.latest_time,
+            self.templates.clock.latest,
             scenario,
         );
         software::write_keys(&mut self.registry, &self.address_resolver, diagnostics);
@@ -268,6 +290,7 @@ impl WorkloadImporter {
             self.traffic.apply_irsa_credentials(key, workload);
             traffic_settings::resolve_backend_addresses(key, &mut workload.pod, &self.address_resolver);
         }
+        self.health.report(&self.registry, self.templates.clock, diagnostics);
         self.autoscalers.apply(&mut self.registry, diagnostics);
         let budgets = self.disruption_budgets.finish(&mut self.registry, diagnostics);
         let pod_sets = pod_sets::summarize(&self.registry);

@@ -131,7 +131,7 @@ fn initial_address_shortage_warning(model: &Model) -> Option<Note> {
     let on_nodes = model.deployments.iter().filter(|deployment| cluster.fargate_profiles_of(deployment).is_empty());
     let pods: u64 = on_nodes.map(|deployment| u64::from(deployment.replicas)).sum();
     let nodes = u64::from(cluster.nodes());
-    (cluster.network.family == Family::IPv4 && !subnets.is_empty() && nodes + pods > usable).then(|| {
+    (model.pods_use_vpc_ipv4() && !subnets.is_empty() && nodes + pods > usable).then(|| {
         let text = format!("{nodes} nodes and {pods} pods need more than the {usable} IP addresses of their subnets");
         warning(String::new(), "cluster", text)
     })

@@ -2,7 +2,7 @@
 
 use super::ingress::{self, Controller};
 use super::{EnclosingObject, REDACTED, VPC_CNI_VARIABLES, is_boolean_or_numeric, objects_in, retain_items};
-use crate::heap::{HEAP_VARIABLE, MaxHeap};
+use crate::heap::{self, HEAP_VARIABLE, MaxHeap};
 use crate::import::is_data_mount;
 use serde_json::{Map, Value, json};
 
@@ -103,7 +103,11 @@ pub fn redact(container: &mut Map<String, Value>, enclosing: &EnclosingObject<'_
         true
     });
     if let Some(heap) = heap {
-        let size = heap.mib.map_or_else(|| REDACTED.to_owned(), |mib| format!("{mib}m"));
+        let size = match heap {
+            MaxHeap::Mib(mib) => format!("{mib}m"),
+            MaxHeap::PercentOfLimit(percent) => format!("{percent}%"),
+            MaxHeap::Unknown => REDACTED.to_owned(),
+        };
         append_variables(container, vec![(HEAP_VARIABLE.to_owned(), size)]);
     }
 }
@@ -111,7 +115,8 @@ pub fn redact(container: &mut Map<String, Value>, enclosing: &EnclosingObject<'_
 fn max_heap(container: &Map<String, Value>) -> Option<MaxHeap> {
     let items = |key: &str| container.get(key).and_then(Value::as_array).into_iter().flatten();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    let variables = items("env").map(|variable| format!("{}={}", text(&variable["name"]), text(&variable["value"])));
+    let is_limit = |variable: &Value| variable["valueFrom"]["resourceFieldRef"].is_object();
+    let variables = items("env").map(|it| heap::variable(&text(&it["name"]), &text(&it["value"]), is_limit(it)));
     MaxHeap::find(variables.chain(items("command").chain(items("args")).map(text)))
 }
 

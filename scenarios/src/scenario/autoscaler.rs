@@ -316,7 +316,7 @@ fn read_cluster_autoscaler(
         errors.add(fields.line_of(key), fields.key_path(key), "applies only to Karpenter");
     }
     if !cluster.node_groups.iter().any(|group| group.max > group.min) {
-        let text = "the Cluster Autoscaler has nothing to scale because no node group's max is greater than its min"
+        let text = "the Cluster Autoscaler has nothing to scale because no node group's max is known to be greater than its min"
             .to_owned();
         notes.push(Note { kind: NoteKind::Warning, place: String::new(), field: "autoscaler".to_owned(), text });
     }

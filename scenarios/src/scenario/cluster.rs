@@ -424,3 +424,10 @@ pub(crate) fn parse_taint_effect(name: &str) -> Option<TaintEffect> {
 pub(crate) fn string_map_of(fields: &Fields, key: &str) -> BTreeMap<String, String> {
     fields.leaves(key).into_iter().flatten().map(|leaf| (leaf.path.clone(), leaf.text.clone())).collect()
 }
+
+/// Returns the node groups that have `max_assumed` and no `max`.
+pub(super) fn groups_with_assumed_maximum(file: &Fields) -> Vec<String> {
+    let groups = file.table("cluster").and_then(|table| table.tables("node_groups")).into_iter().flatten();
+    let assumed = groups.filter(|group| group.flag("max_assumed") == Some(&true) && !group.has("max"));
+    assumed.filter_map(|group| group.text("name").cloned()).collect()
+}

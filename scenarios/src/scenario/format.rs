@@ -18,6 +18,7 @@ mod api_load;
 mod calls;
 mod controllers;
 mod cpu;
+mod defects;
 mod dependencies;
 mod instances;
 mod measured;
@@ -323,6 +324,12 @@ const SCENARIO_KEYS: &[Key] = &[
         Derived("none"),
         "Notes to include in every report. `ekssim import` records its assumptions and omissions here.",
     ),
+    key(
+        "defects",
+        Tables(&defects::DEFECT),
+        Derived("none"),
+        "What is wrong before any incident. `ekssim import` records it here.",
+    ),
     key("base", Text, Default("base"), "The name of the unmodified scenario when it is compared with its variants."),
     key(
         "variants",
@@ -480,6 +487,12 @@ const NODE_GROUP_KEYS: &[Key] = &[
     key("min", Count(0, COUNT_MAX), Derived("same as desired"), "The minimum number of nodes."),
     key("desired", Count(0, COUNT_MAX), Required, "The number of nodes at the start of the run."),
     key("max", Count(0, COUNT_MAX), Derived("same as desired"), "The maximum number of nodes."),
+    key(
+        "max_assumed",
+        Flag,
+        Default("false"),
+        "Whether the maximum is unknown. Unless max is set, a miss that a higher one could prevent then gives OPEN.",
+    ),
     key("zones", Texts, Derived("all zones of the cluster"), "The Availability Zones in which it launches nodes."),
     key("labels", TextMap, Derived("none"), "The node labels."),
     key("taints", Texts, Derived("none"), "The node taints, in kubectl syntax: \"key=value:NoSchedule\"."),

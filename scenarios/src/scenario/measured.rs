@@ -57,10 +57,18 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
 
 fn read_ec2_quotas(file: &Fields, model: &mut Model, errors: &mut Errors) {
     const KEY: &str = "ec2_quotas";
+    let (region, mut other_region) = (model.cluster.region.clone(), None);
     for leaf in file.leaves(KEY).into_iter().flatten() {
-        let problem = match (QUOTA_CLASSES.contains(&leaf.path.trim_start_matches("spot-")), leaf.text.parse()) {
+        let (of_region, class) = leaf.path.split_once('/').unwrap_or((&region, &leaf.path));
+        let problem = match (QUOTA_CLASSES.contains(&class.trim_start_matches("spot-")), leaf.text.parse()) {
+            (true, Ok(_)) if of_region != region => {
+                other_region = Some(of_region);
+                continue;
+            }
             (true, Ok(vcpus)) => {
-                model.objects.measured.ec2_quotas.insert(leaf.path.clone(), vcpus);
+                // A quota without a Region is the user's own setting.
+                let known = model.objects.measured.ec2_quotas.entry(class.to_owned()).or_insert(vcpus);
+                *known = if class == leaf.path { vcpus } else { *known };
                 continue;
             }
             (true, Err(_)) => format!("expected a number of vCPUs, found {}", quoted(&leaf.text)),
@@ -71,6 +79,11 @@ fn read_ec2_quotas(file: &Fields, model: &mut Model, errors: &mut Errors) {
             ),
         };
         errors.add(leaf.line, file.key_path(KEY), problem);
+    }
+    if let Some(other) = other_region.filter(|_| model.objects.measured.ec2_quotas.is_empty()) {
+        let text = format!("ignored, because they are of {other}. Fetch them with --region {region}");
+        let place = errors.format_position(file.line_of(KEY));
+        model.notes.push(Note { kind: NoteKind::Warning, place, field: "quotas".to_owned(), text });
     }
     if !model.objects.measured.ec2_quotas.is_empty() {
         let text = "runs launch instances beyond the EC2 quotas; ekssim headroom checks them".to_owned();

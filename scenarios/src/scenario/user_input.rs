@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 /// The top-level keys that the user's files may provide, in addition to [`KUBERNETES_OBJECT_KEYS`]. Only the scenario
 /// can set other keys.
-pub(crate) const USER_PROVIDED_KEYS: [&str; 30] = [
+pub(crate) const USER_PROVIDED_KEYS: [&str; 31] = [
     "cluster",
     "network",
     "workload",
@@ -30,6 +30,7 @@ pub(crate) const USER_PROVIDED_KEYS: [&str; 30] = [
     "service_limits",
     "parameters",
     "notes",
+    "defects",
     "proxies",
     "routes",
     "mesh_policies",
@@ -97,7 +98,7 @@ pub(crate) fn merge_into(scenario: &Item, user: &Item) -> Item {
             ("daemon_sets", Some(user)) if scenario.get("own_cluster").is_some() => {
                 Some(append_missing(&user.item, &entry.item))
             }
-            ("notes", Some(user)) => {
+            ("notes" | "defects", Some(user)) => {
                 Some(Item { line: entry.item.line, node: Node::List([entry.item.items(), user.item.items()].concat()) })
             }
             ("objectives", Some(user)) => Some(entry.item.overridden_by(&user.item)),
@@ -206,6 +207,9 @@ pub(crate) fn merge_files(first: &Item, second: &Item) -> Item {
     for entry in second_entries {
         match entries.iter_mut().find(|existing| existing.key == entry.key) {
             None => entries.push(entry.clone()),
+            Some(existing) if entry.key == "defects" => {
+                existing.item.node = Node::List([existing.item.items(), entry.item.items()].concat())
+            }
             Some(existing) if matches!(existing.item.node, Node::List(_)) => {
                 existing.item = merge_by_name(&existing.item, &entry.item)
             }

@@ -11,9 +11,9 @@ const MAX_COMPRESSION_RATIO: u64 = 500;
 const RATIO_CHECK_THRESHOLD_BYTES: u64 = 32 << 20;
 
 /// Wraps a reader to yield UTF-8. Invalid UTF-16 is converted to invalid UTF-8, which lets the parser report the error
-/// with a line number.
+/// with a line number. The input may be gzipped, even twice, as Firehose delivers CloudWatch's logs.
 pub(crate) fn utf8_reader<'a>(reader: impl Read + 'a) -> io::Result<Box<dyn Read + 'a>> {
-    let (start, mut reader) = split_first_bytes(decompressing_reader(reader)?, 3)?;
+    let (start, mut reader) = split_first_bytes(decompressing_reader(decompressing_reader(reader)?)?, 3)?;
     let unit = match start[..] {
         [0xef, 0xbb, 0xbf] => return Ok(reader),
         [0xff, 0xfe, ..] => u16::from_le_bytes,

@@ -1,21 +1,29 @@
 //! The measured load on the Kubernetes API, from audit logs, Prometheus and scrapes of `/metrics`.
 //!
-//! The rates come from the first of these sources that is given. An audit policy can leave requests out, so the next
-//! source adds the verbs and resources that a log lacks. Only an audit log names the clients, and only scrapes give the
-//! sizes of objects and of the API servers.
+//! One rule combines the sources: for each verb and resource, the highest rate counts. So no file lowers a peak. Only
+//! an audit log names the clients, and only scrapes give the sizes of objects and of the API servers.
 
 mod audit_log;
 mod audit_log_formats;
+mod harm;
 mod scrape;
+mod scrape_harm;
 mod scrape_pairs;
 
 use super::metrics::{ApiLoad, Window};
 pub(crate) use audit_log::AuditLog;
 pub(crate) use audit_log_formats::{is_audit_log, read_audit_log};
+pub(crate) use harm::{Harm, Window as HarmWindow};
 pub(crate) use scrape::{Scrape, is_api_server_scrape, read_scrapes};
 pub use scrape::{scraped_server, trim_scrape};
 use sim_eks::api_op::Level;
-use sim_kernel::internal::{SortedMap, SortedSet};
+use sim_kernel::internal::SortedMap;
+
+const AUDIT_LOG: &str = "the audit log";
+const SCRAPES: &str = "scrapes of /metrics";
+const PROMETHEUS: &str = "Prometheus";
+/// The fraction of the counted requests below which an audit log is called partial. The value is an assumption.
+const PARTIAL_LOG_FRACTION: f64 = 0.5;
 
 /// The resources that the API server answers without etcd.
 const REVIEWS: [&str; 6] = [
@@ -27,7 +35,7 @@ const REVIEWS: [&str; 6] = [
     "selfsubjectreviews",
 ];
 
-/// A verb of the Kubernetes API. Watches and streams are left out, because they stay open.
+/// A verb of the Kubernetes API. Watches and streams are left out, because they stay open. A streamed list is a list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Verb {
     Get,
@@ -102,6 +110,11 @@ pub(crate) struct ApiMeasurements {
     /// The main source of `requests`, and the seconds that it covers.
     pub source: Option<(&'static str, f64)>,
     pub requests: Vec<MeasuredRequests>,
+    pub pod_creations_per_s: f64,
+    /// The worst harm of each kind to each group of requests.
+    pub harms: Vec<Harm>,
+    /// Whether the only source is an unfiltered audit log without Events.
+    pub lacks_events: bool,
     pub resources: SortedMap<String, ResourceSize>,
     pub server: ServerSize,
     pub etcd_bytes: Option<f64>,
@@ -192,33 +205,84 @@ impl ApiMeasurements {
     /// Combines the sources.
     pub fn of(log: Option<&AuditLog>, prometheus: (&[ApiLoad], Option<Window>), scrapes: &[Scrape]) -> ApiMeasurements {
         let mut all = scrape_pairs::measure(scrapes);
+        all.pod_creations_per_s = pod_creations(&all.requests);
         if let (loads @ [_, ..], Some(window)) = prometheus {
-            // Prometheus has the same counters without their subresource, so no kind of the scrapes is missing from it.
-            all.source = Some(("Prometheus", (window.end - window.start) as f64));
-            all.requests = requests_in_prometheus(loads);
+            let (requests, seconds) = (requests_in_prometheus(loads), (window.end - window.start) as f64);
+            // Prometheus's rows lack the subresource, so they count a pod's binding as a second creation.
+            all.pod_creations_per_s = all.pod_creations_per_s.max(pod_creations(&requests) / 2.0);
+            all.harms.extend(harm::slow_on_average(&requests, seconds, PROMETHEUS));
+            all.add_source((PROMETHEUS, seconds), requests);
         }
-        if let Some(log) = log {
-            all.warnings.extend(log.warnings());
-            let Some((seconds, requests)) = log.requests() else { return all };
-            for resource in log.paged_resources() {
-                all.resources.entry(resource.to_owned()).or_default().has_pages = true;
-            }
-            all.prefer(("the audit log", seconds), requests);
-            // Only scrapes see the file itself, so a log replaces their figure only if it is much longer.
-            if all.etcd_growth.is_none_or(|(_, window)| 2.0 * window < seconds) {
-                all.etcd_growth = Some((log.net_created_bytes(&all.resources) / seconds, seconds));
-            }
-        }
+        log.into_iter().for_each(|log| all.add_log(log));
+        all.harms = Harm::keep_worst(std::mem::take(&mut all.harms));
         all
     }
 
-    /// Makes `requests` the main source. Earlier sources keep only the verbs and resources that it lacks.
-    fn prefer(&mut self, source: (&'static str, f64), mut requests: Vec<MeasuredRequests>) {
-        let key = |it: &MeasuredRequests| (it.kind.verb, it.kind.resource.clone());
-        let covered: SortedSet<_> = requests.iter().map(key).collect();
-        requests.extend(self.requests.drain(..).filter(|it| !covered.contains(&key(it))));
-        (self.source, self.requests) = (Some(source), requests);
+    fn add_log(&mut self, log: &AuditLog) {
+        self.warnings.extend(log.warnings());
+        self.harms.extend(log.harms());
+        let Some((seconds, requests)) = log.requests() else { return };
+        for resource in log.paged_resources() {
+            self.resources.entry(resource.to_owned()).or_default().has_pages = true;
+        }
+        let [logged, counted] = [&requests, &self.requests].map(|all| all.iter().map(|it| it.peak).sum::<f64>());
+        if logged < PARTIAL_LOG_FRACTION * counted {
+            self.warnings.push(format!(
+                "the audit log has {logged:.0} requests a second, but the API servers count {counted:.0}, so the higher rate is \
+                 judged and the log may name the wrong clients"
+            ));
+        }
+        let has = |resource: &str| requests.iter().any(|it| it.kind.resource == resource);
+        self.lacks_events = self.source.is_none() && has("leases") && !has("events");
+        self.pod_creations_per_s = self.pod_creations_per_s.max(pod_creations(&requests));
+        self.add_source((AUDIT_LOG, seconds), requests);
+        // Only scrapes see the file itself, so a log replaces their figure only if it is much longer.
+        if self.etcd_growth.is_none_or(|(_, window)| 2.0 * window < seconds) {
+            self.etcd_growth = Some((log.net_created_bytes(&self.resources) / seconds, seconds));
+        }
     }
+
+    /// Adds a source. Of the requests that earlier sources measured too, it keeps what it has no less of. The rest of a
+    /// higher rate stays with the earlier source, which knows less about the senders.
+    fn add_source(&mut self, source: (&'static str, f64), mut requests: Vec<MeasuredRequests>) {
+        let totals = |all: &[MeasuredRequests]| {
+            let mut totals: SortedMap<(Verb, String), [f64; 2]> = SortedMap::new();
+            for it in all {
+                let [mean, peak] = totals.entry(it.kind.counted_as(source.0)).or_default();
+                (*mean, *peak) = (*mean + it.mean, *peak + it.peak);
+            }
+            totals
+        };
+        let (earlier, added) = (totals(&self.requests), totals(&requests));
+        let peak = |totals: &SortedMap<_, [f64; 2]>| totals.values().map(|[_, peak]| peak).sum::<f64>();
+        if self.source.is_none() || peak(&added) >= PARTIAL_LOG_FRACTION * peak(&earlier) {
+            self.source = Some(source);
+        }
+        for mut old in std::mem::take(&mut self.requests) {
+            let key = old.kind.counted_as(source.0);
+            let (earlier, added) = (earlier[&key], added.get(&key).copied().unwrap_or_default());
+            let rest = |at: usize| if earlier[at] > added[at] { 1.0 - added[at] / earlier[at] } else { 0.0 };
+            old.peak *= rest(1);
+            old.mean = old.peak.min(old.mean * rest(0));
+            requests.extend((old.peak > 0.0).then_some(old));
+        }
+        self.requests = requests;
+    }
+}
+
+impl RequestKind {
+    /// Returns the verb and resource under which `source` counts these requests. Prometheus lacks subresources.
+    fn counted_as(&self, source: &str) -> (Verb, String) {
+        match (self.verb, self.resource.as_str()) {
+            (Verb::Create, "tokens") if source == PROMETHEUS => (Verb::Create, "serviceaccounts".to_owned()),
+            (Verb::Update, "pods") if source == PROMETHEUS => (Verb::Create, "pods".to_owned()),
+            _ => (self.verb, self.resource.clone()),
+        }
+    }
+}
+
+fn pod_creations(requests: &[MeasuredRequests]) -> f64 {
+    requests.iter().filter(|it| it.creates_pods()).map(|it| it.peak).sum()
 }
 
 fn requests_in_prometheus(loads: &[ApiLoad]) -> Vec<MeasuredRequests> {

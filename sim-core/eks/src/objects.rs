@@ -9,6 +9,7 @@ mod calls;
 mod cluster_dump;
 mod container;
 mod cpu;
+mod defect;
 mod dependency;
 mod disruption_budget;
 pub(crate) mod fast_path_limits;
@@ -41,6 +42,7 @@ pub use calls::*;
 pub use cluster_dump::*;
 pub use container::*;
 pub use cpu::*;
+pub use defect::*;
 pub use dependency::*;
 pub use disruption_budget::*;
 pub use fault::*;
@@ -165,6 +167,9 @@ pub struct Objects {
     /// Measurements from the real cluster.
     #[serde(skip_serializing_if = "is_default")]
     pub measured: Measurements,
+    /// What is wrong before any incident, the most severe first.
+    #[serde(skip_serializing_if = "is_default")]
+    pub defects: Vec<Defect>,
     /// The open-loop requests to the Kubernetes API.
     #[serde(skip_serializing_if = "is_default")]
     pub api_load: ApiLoad,
@@ -185,11 +190,12 @@ impl Objects {
         is_default(self)
     }
 
-    /// Returns a copy without the fields that do not affect a run: source locations, measurements, `every_zone` and
-    /// `assumed_clients`.
+    /// Returns a copy without the fields that do not affect a run: source locations, measurements, defects,
+    /// `every_zone` and `assumed_clients`.
     pub(crate) fn without_metadata(&self) -> Objects {
         let mut objects = Objects { every_zone: Vec::new(), measured: Measurements::default(), ..self.clone() };
         objects.assumed_clients.clear();
+        objects.defects.clear();
         let sources = (objects.workloads.values_mut().map(|each| &mut each.source))
             .chain(objects.disruption_budgets.iter_mut().map(|each| &mut each.source))
             .chain(objects.pod_autoscalers.iter_mut().map(|each| &mut each.source))

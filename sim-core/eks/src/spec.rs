@@ -108,6 +108,12 @@ impl<'m> Spec<'m> {
         self.plan.has_auto_mode() && self.plan.cluster.has_only_node_pools()
     }
 
+    /// Returns the node groups that keep their size only because the input does not say how far they may grow.
+    #[doc(hidden)]
+    pub fn groups_with_assumed_maximum(self) -> &'m [String] {
+        &self.objects.node_autoscaling.groups_with_assumed_maximum
+    }
+
     /// Returns how the scheduler ranks nodes by their requested resources.
     pub(crate) fn scoring_strategy(self) -> ScoringStrategy {
         self.objects.scoring_strategy

@@ -3,7 +3,7 @@
 
 use super::cli_call::{CallError, CliCall};
 use super::target_cluster::{TargetCluster, eks_host};
-use super::{Collector, regional};
+use super::{Collector, optional, regional};
 use crate::arguments::parse_aws_name;
 use crate::exit::Failure;
 use scenarios::internal::Redactor;
@@ -71,7 +71,10 @@ fn file_name(label: &str) -> String {
 
 pub fn file_names() -> impl Iterator<Item = String> {
     let all = EKS_RESOURCES.iter().map(|resource| resource.display_name).chain(VPC_RESOURCES.map(|(label, ..)| label));
-    all.chain(regional::REGIONAL_RESOURCES.map(|(label, ..)| label)).chain([CLUSTER]).map(file_name)
+    all.chain(regional::REGIONAL_RESOURCES.map(|(label, ..)| label))
+        .chain(optional::OPTIONAL_RESOURCES.map(|(label, _)| label))
+        .chain([CLUSTER])
+        .map(file_name)
 }
 
 /// Builds the AWS CLI calls for one cluster.
@@ -91,6 +94,7 @@ pub fn dry_run_calls(target: &TargetCluster) -> Vec<CliCall> {
     calls
         .extend(VPC_RESOURCES.map(|(_, subcommand, option, _)| aws.describe_in_vpc_call(subcommand, option, "VPC_ID")));
     calls.extend(regional::list_calls(&aws));
+    calls.extend(optional::calls(&aws, aws.cluster).into_iter().flatten());
     calls
 }
 
@@ -140,7 +144,8 @@ pub fn collect(target: &TargetCluster, collector: &mut Collector) -> Result<(), 
         Some(vpc) => aws.collect_vpc(&vpc, collector)?,
         None => collector.record_skipped("the network", "the cluster's VPC is unknown"),
     }
-    regional::collect(&aws, collector)
+    regional::collect(&aws, collector)?;
+    optional::collect(&aws, cluster, collector)
 }
 
 impl AwsCli<'_> {

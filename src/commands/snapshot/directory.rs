@@ -32,6 +32,7 @@ struct Index<'a> {
     possible_file_names: &'a BTreeSet<String>,
     missing: &'a [MissingResource],
     not_installed: &'a [&'a str],
+    not_measured: &'a [String],
 }
 
 impl FileList for Index<'_> {
@@ -61,6 +62,7 @@ impl FileList for Index<'_> {
             "files": files,
             "missing": if is_complete { self.missing } else { &interrupted },
             "notInstalled": self.not_installed,
+            "notMeasured": self.not_measured,
         });
         format!("{index:#}\n")
     }
@@ -73,7 +75,7 @@ impl SnapshotDirectory {
     /// If the directory cannot be created, or if it already contains a file of `names` that is not part of an earlier
     /// snapshot.
     pub fn open(path: &Path, names: BTreeSet<String>) -> Result<SnapshotDirectory, Failure> {
-        let index = Index { possible_file_names: &names, missing: &[], not_installed: &[] };
+        let index = Index { possible_file_names: &names, missing: &[], not_installed: &[], not_measured: &[] };
         let directory = OutputDirectory::open(path, &index).map_err(to_failure)?;
         Ok(SnapshotDirectory { directory, possible_file_names: names })
     }
@@ -102,8 +104,13 @@ impl SnapshotDirectory {
     }
 
     /// Replaces the earlier snapshot with the new files.
-    pub fn commit(self, missing: &[MissingResource], not_installed: &[&str]) -> Result<(), Failure> {
-        let index = Index { possible_file_names: &self.possible_file_names, missing, not_installed };
+    pub fn commit(
+        self,
+        missing: &[MissingResource],
+        not_installed: &[&str],
+        not_measured: &[String],
+    ) -> Result<(), Failure> {
+        let index = Index { possible_file_names: &self.possible_file_names, missing, not_installed, not_measured };
         self.directory.commit(&index).map(drop).map_err(to_failure)
     }
 }

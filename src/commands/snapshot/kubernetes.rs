@@ -97,7 +97,8 @@ fn file_name(resource: &str) -> String {
 pub fn file_names() -> impl Iterator<Item = String> {
     resource_types()
         .map(file_name)
-        .chain([CONTROLLER_CONFIG_MAPS_FILE, pod_metrics::FILE_NAME, api_metrics::FILE_NAME].map(str::to_owned))
+        .chain([CONTROLLER_CONFIG_MAPS_FILE, pod_metrics::FILE_NAME].map(str::to_owned))
+        .chain(api_metrics::file_names().map(str::to_owned))
 }
 
 /// Builds a kubectl call with the user's context.
@@ -127,7 +128,7 @@ pub fn dry_run_calls(arguments: &Snapshot) -> impl Iterator<Item = CliCall> {
         .into_iter()
         .chain(lists)
         .chain([proxy_config_map, pod_metrics::list_call(arguments)])
-        .chain(api_metrics::call(arguments))
+        .chain(api_metrics::calls(arguments))
 }
 
 pub fn collect(arguments: &Snapshot, collector: &mut Collector) -> Result<(), Failure> {

@@ -47,7 +47,8 @@ pub(super) fn build_result(advice: &Advice) -> StudyResult {
     warnings.extend(blast_radius.doubt());
     let mut answer = answer(advice, &result);
     before.add_as_baseline(&mut answer, &warnings);
-    let result = result.with_answer(answer).with_run_warnings(&warnings).with_warnings(&[&model.plan]);
+    let result = result.with_answer(answer).with_defects_of_original(&model.objects.defects);
+    let result = result.with_run_warnings(&warnings).with_warnings(&[&model.plan]);
     result.with_scope(Some(&advice.before.model.plan))
 }
 

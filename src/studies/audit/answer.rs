@@ -11,13 +11,18 @@ use reports::internal::answer::{
     format_chance, format_grouped_names,
 };
 use reports::internal::audit::{self as data, FixEffect, Harm};
+use reports::internal::causes::Role;
 use reports::{Cell, VerdictStatus, show_value};
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::quantity::counted;
 use sim_kernel::internal::{CompactSort, SortedSet};
 use sim_study::Unit;
 
 /// The chance from which harm is stated without it.
 const CERTAIN_CHANCE: f64 = 0.95;
+
+/// The most defects of one kind that an entry states.
+const LISTED_DEFECTS_MAX: usize = 3;
 
 /// The deciding weaknesses of one kind, each with its description in the result.
 type Cause<'w> = Vec<(&'w Weakness, &'w data::Weakness)>;
@@ -61,10 +66,11 @@ pub(super) fn add_causes_and_fixes(
     answer.screen.figures = figures(weaknesses, survey, fixes);
 }
 
-/// Groups the deciding weaknesses by their kind. Those that harm a public service come first.
+/// Groups the deciding weaknesses by their kind. Defects come first, and then those that harm a public service.
 fn causes<'w>(weaknesses: &'w [Weakness], described: &'w [data::Weakness], survey: &Survey) -> Vec<Cause<'w>> {
     let mut deciding: Cause<'w> = weaknesses.iter().zip(described).filter(|(it, _)| it.decides).collect();
-    deciding.compact_sort_by_key(|(weakness, _)| !is_public(&weakness.main().impact.service, survey));
+    deciding
+        .compact_sort_by_key(|(it, _)| (!it.id.kind.is(Role::Defect), !is_public(&it.main().impact.service, survey)));
     let mut causes: Vec<Cause<'w>> = Vec::new();
     for member in deciding {
         match causes.iter_mut().find(|cause| cause[0].0.id.kind == member.0.id.kind) {
@@ -92,8 +98,14 @@ fn problem(cause: &Cause<'_>, survey: &Survey, fixes: &Fixes) -> Problem {
     if services.len() > cause.len() {
         harm += &format!(". It harms {} in all", counted(services.len(), "service"));
     }
+    // Each defect has a reason of its own.
+    let is_defect = first.id.kind.is(Role::Defect);
+    if is_defect && cause.len() > 1 {
+        let titles = cause.iter().map(|(_, it)| it.title.as_str());
+        harm = short_list(titles, LISTED_DEFECTS_MAX, ListStyle::And);
+    }
     // Otherwise the fix and what it leaves name the other objects.
-    if fixes.is_skipped && cause.len() > 1 {
+    if fixes.is_skipped && cause.len() > 1 && !is_defect {
         harm += &format!(
             ". Likewise: {}",
             format_grouped_names(&Vec::from_iter(cause[1..].iter().map(|(it, _)| object(it))))
@@ -119,6 +131,16 @@ pub(super) fn describe_harm(weakness: &Weakness, survey: &Survey) -> String {
     let main = weakness.main();
     let service = &main.impact.service;
     let subject = if is_public(service, survey) { format!("{service} (public)") } else { service.clone() };
+    if main.run.case == 0 && weakness.id.kind.is(Role::Defect) {
+        return format!(
+            "{subject} {} before any incident",
+            if main.impact.harm == Harm::Outage || weakness.id.kind == reports::diagnosis::Cause::NotReady {
+                "is down"
+            } else {
+                "is broken"
+            }
+        );
+    }
     let incident = |finding: &Finding| match finding.chance {
         chance if chance < CERTAIN_CHANCE => {
             format!("{} (chance {})", survey.case_of(finding).title(), format_chance(chance))
@@ -192,11 +214,15 @@ fn action(
 /// Describes what the changes leave of a cause. Weaknesses that stay for the same reason share a sentence.
 fn remainders(cause: &Cause<'_>, survey: &Survey, fixes: &Fixes) -> Vec<Entry> {
     let mut groups: Vec<(&str, Vec<&str>, String)> = Vec::new();
-    for (weakness, described) in cause.iter().filter(|_| !fixes.is_skipped) {
+    for (weakness, described) in cause.iter().filter(|(it, _)| !fixes.is_skipped || it.id.kind.is(Role::Defect)) {
         let (reason, own_text) = match described.with_changes {
             FixEffect::Removed => continue,
             FixEffect::Masked => ("harmless with the other changes, but still there", None),
             FixEffect::Improved => ("the harm is smaller, but not gone", None),
+            FixEffect::Unchanged if weakness.id.kind.is(Role::Defect) => {
+                let step = weakness.id.kind.info().by_hand;
+                (step, Some(capitalized(step)))
+            }
             FixEffect::Unchanged => {
                 let Obstacle { summary, text } = wording::obstacle(weakness, survey, fixes);
                 (summary, Some(text))
@@ -213,7 +239,8 @@ fn remainders(cause: &Cause<'_>, survey: &Survey, fixes: &Fixes) -> Vec<Entry> {
         [only] => format!("{only}: {own_text}"),
         _ => format!("{}: {reason}", format_grouped_names(&names)),
     };
-    groups.into_iter().map(|group| Label::RemainingProblem.entry(describe(group))).collect()
+    let topic = if cause[0].0.id.kind.is(Role::Defect) { Topic::Fix } else { Topic::Left };
+    groups.into_iter().map(|group| Label::RemainingProblem.entry(describe(group)).under(topic)).collect()
 }
 
 /// Returns the services that the deciding weaknesses take down for too long, and how many of them are public.
@@ -290,10 +317,16 @@ pub(super) fn conclusion(
 fn describe_misses(services: &str, weaknesses: &[Weakness], survey: &Survey) -> Vec<String> {
     let deciding = || weaknesses.iter().filter(|weakness| weakness.decides);
     let findings = || deciding().flat_map(|weakness| weakness.primary_findings());
+    let is_defect = |it: &&Weakness| it.id.kind.is(Role::Defect) && it.main().run.case == 0;
+    let defects = deciding().filter(is_defect).count();
+    let broken = (defects > 0).then(|| format!("The cluster has {} before any incident", counted(defects, "defect")));
+    if deciding().all(|it| is_defect(&it)) {
+        return Vec::from_iter(broken);
+    }
     let (down, public) = services_down(weaknesses, survey);
     let public = if public == 0 { "none".to_owned() } else { public.to_string() };
     let outages = format!("{} of {services} ({public} public) can be down for too long", down.len());
-    let mut sentences = Vec::from_iter((!down.is_empty()).then_some(outages));
+    let mut sentences = Vec::from_iter(broken.into_iter().chain((!down.is_empty()).then_some(outages)));
     let others = [
         (Harm::BlockedOperation, "block a routine operation"),
         (Harm::StrandedPods, "leave pods Pending indefinitely"),

@@ -6,7 +6,7 @@ use super::findings::Finding;
 use super::weaknesses::Weakness;
 use crate::studies::shared::remedies::EditedObject;
 use reports::diagnosis::{Cause, Subject};
-use reports::internal::causes::{Role, Trait};
+use reports::internal::causes::Trait;
 use sim_eks::Model;
 
 #[derive(Default)]
@@ -33,7 +33,7 @@ impl EditableWorkloads {
     /// `backends` are the workloads behind the object of the finding's cause.
     fn add(&mut self, finding: &Finding, backends: Vec<Subject>) {
         let (kind, context) = (finding.impact.cause.id.kind, &finding.context);
-        if finding.decides() && !kind.is(Role::Margin) {
+        if finding.decides() && !kind.is_observed() {
             let objects = [&backends[..], &context.root_objects, &context.cause_objects].concat();
             self.too_small.extend(objects.iter().filter(|_| kind.has(Trait::NeedsReplicas)).cloned());
             self.weak.extend(objects);

@@ -11,7 +11,7 @@ use crate::studies::shared::fixes::Recommendation;
 use crate::studies::shared::remedies::EditedObject;
 use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::FixEffect;
-use reports::internal::causes::{Role, Trait};
+use reports::internal::causes::Trait;
 
 /// Harm counts as smaller if at most this fraction of it is left. The value is an assumption.
 pub(super) const SMALLER_HARM_FRACTION: f64 = 0.8;
@@ -50,7 +50,7 @@ impl Fixes {
                     && before.case_of(old).is_same_as(case)
             };
             (new.is_confirmed || new.is_likely())
-                && (weakness.primary_findings().any(is_same_harm) || id.kind.is(Role::Margin) && *id == weakness.id)
+                && (weakness.primary_findings().any(is_same_harm) || id.kind.is_observed() && *id == weakness.id)
                 && (*id == weakness.id || id.kind != Cause::FailoverTrigger && !is_another(id))
         };
         let dropped = after.dropped.iter().filter(|_| weakness.stays_within_limits);
@@ -87,7 +87,7 @@ impl Fixes {
         let found = || weakness.findings.iter().filter_map(|finding| self.searched.get(&finding.run.sets)).flatten();
         let is_relevant = |change: &&Recommendation| {
             let edits_own = change.edited.iter().any(|it| it.concerns_any(&own));
-            if kind.is(Role::Margin) || change.cause.is(Role::Margin) {
+            if kind.is_observed() || change.cause.is_observed() {
                 return edits_own && change.is_remedy_for(kind);
             }
             edits_own
@@ -103,7 +103,7 @@ impl Fixes {
     /// Returns the question whose change edits the object of a weakness.
     pub fn question_for(&self, weakness: &Weakness) -> Option<&reports::Question> {
         let own = own_objects(weakness);
-        let mut questions = self.questions.iter().filter(|_| !weakness.id.kind.is(Role::Margin));
+        let mut questions = self.questions.iter().filter(|_| !weakness.id.kind.is_observed());
         questions.find(|(_, edited)| edited.iter().any(|it| it.concerns_any(&own))).map(|(question, _)| question)
     }
 }

@@ -16,7 +16,7 @@ use crate::studies::shared::remedies::EditedObject;
 use reports::Question;
 use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::FixEffect;
-use reports::internal::causes::{Role, Trait};
+use reports::internal::causes::Trait;
 use scenarios::internal::{ReplicaSafety, keeps_data};
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 use sim_study::{StudyError, VerdictStatus};
@@ -93,6 +93,7 @@ pub(super) fn search(before: &Survey, weaknesses: &[Weakness], simulator: &Simul
         (simulator.progress.on_phase)(AuditPhase::ConfirmingFixes { changes: changes.recommendations().len() });
         let mut after = Survey::run(&cluster, &Simulator { reports_runs: false, ..*simulator })?;
         margins::test_fixes(before, &mut after, simulator)?;
+        super::defects::add_findings(&mut after, Some(before));
         let Ok(in_zone_outage) = cluster.with_incident(&simulator.source, &[ZONE_OUTAGE.to_owned()]) else { break };
         let (remaining, searched) = (weaknesses::group(&after.findings, &after.dropped), fixes.searched.clone());
         let ([count_before, harm_before], [count_after, harm_after]) = (deciding_harm(survey), deciding_harm(&after));
@@ -128,7 +129,7 @@ fn is_fixable(finding: &Finding, survey: &Survey) -> bool {
     let is_lone_store = finding.impact.cause.id.kind == Cause::SingleReplica
         && survey.case_of(finding).first.scope == Scope::Zone
         && survey.cluster.workloads_of(&finding.impact.root).into_iter().all(is_stuck);
-    finding.decides() && !is_lone_store && !finding.impact.cause.id.kind.is(Role::Margin)
+    finding.decides() && !is_lone_store && !finding.impact.cause.id.kind.is_observed()
 }
 
 fn placements_to_search(run: &PlannedRun, simulator: &Simulator<'_>) -> u32 {

@@ -56,7 +56,7 @@ pub(super) fn add_findings(survey: &mut Survey, simulator: &Simulator<'_>) -> Re
         add(survey, impacts, &run, margin.decides());
     }
     for Crash { workload, cause, text } in Crash::all(&cluster.model) {
-        let at_rest = PlannedRun { case: 0, sets: Vec::new(), zone: None, replication: 0, at_risk: Vec::new() };
+        let at_rest = PlannedRun::at_rest();
         add(survey, impacts(&root_cause(cluster, workload, cause, text), Harm::Restarts, None), &at_rest, true);
     }
     Ok(())

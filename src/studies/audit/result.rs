@@ -84,7 +84,7 @@ pub(super) fn build(
     let mut answer = Answer::naming_verdict(Some(verdict), conclusion, "");
     answer::add_causes_and_fixes(&mut answer, (weaknesses, &data.weaknesses), survey, fixes);
     add_remarks(&mut answer, weaknesses, survey, fixes);
-    answer.screen.next_steps = next_steps(verdict, &data.weaknesses, fixes);
+    answer.screen.next_steps = next_steps(verdict, weaknesses, &data.weaknesses, fixes);
     result.notes.push(format!("Not covered: {}.", data.not_covered.join("; ")));
     let pairs = survey.cluster.cases.iter().filter(|case| case.second.is_some()).count();
     let (incidents, runs) =
@@ -110,7 +110,7 @@ pub(super) fn build(
     let mut plan = survey.cluster.model.plan.clone();
     plan.notes.retain(|note| !matches!(NoteTopic::of(note), NoteTopic::SingleReplicas | NoteTopic::EphemeralData));
     let lacks_workloads = audit.source.extras.imported.is_some_and(|imported| !imported.has_workloads());
-    let result = result.with_answer(answer);
+    let result = result.with_answer(answer).with_defects(&survey.defects);
     if lacks_workloads { result.with_missing_workloads() } else { result }.with_warnings(&[&plan])
 }
 
@@ -150,12 +150,19 @@ fn undecided_limit(survey: &Survey) -> Option<String> {
     })
 }
 
-fn next_steps(verdict: VerdictStatus, weaknesses: &[data::Weakness], fixes: &Fixes) -> Vec<NextStep> {
+fn next_steps(
+    verdict: VerdictStatus,
+    weaknesses: &[Weakness],
+    described: &[data::Weakness],
+    fixes: &Fixes,
+) -> Vec<NextStep> {
     let has_changes = !fixes.changes.is_empty();
-    let may_have_changes = has_changes || fixes.is_skipped && verdict == VerdictStatus::Missed;
+    let may_have_changes =
+        has_changes || fixes.is_skipped && weaknesses.iter().any(|it| it.decides && !it.id.kind.is(Role::Defect));
     // Without a fix to patch, the next step is to see the worst finding.
-    let last = match weaknesses.iter().find(|weakness| weakness.decides) {
-        Some(worst) => NextStep::Command(worst.command.clone()),
+    let last = match weaknesses.iter().zip(described).find(|(weakness, _)| weakness.decides) {
+        Some((worst, _)) if worst.id.kind.is(Role::Defect) => NextStep::Check,
+        Some((_, worst)) => NextStep::Command(worst.command.clone()),
         None if verdict == VerdictStatus::Met => NextStep::Headroom,
         None => NextStep::Check,
     };

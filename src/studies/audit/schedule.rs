@@ -123,6 +123,11 @@ impl Case {
 }
 
 impl PlannedRun {
+    /// Returns the first run without an incident.
+    pub fn at_rest() -> PlannedRun {
+        PlannedRun { case: 0, sets: Vec::new(), zone: None, replication: 0, at_risk: Vec::new() }
+    }
+
     /// Returns what tells this run from all others.
     pub fn identity(&self) -> (usize, &[String], Option<ZoneId>, u32) {
         (self.case, &self.sets, self.zone, self.replication)

@@ -19,6 +19,7 @@ use crate::trial::{Task, default_test_count};
 use reports::diagnosis::Subject;
 use reports::internal::audit::Harm;
 use scenarios::InputErrors;
+use sim_eks::objects::Defect;
 use sim_eks::plan::ZoneId;
 use sim_eks::record::DetailedRecord;
 use sim_eks::spec::{GraphService, ServiceGraph};
@@ -79,6 +80,8 @@ pub(super) struct Survey {
     pub findings: Vec<Finding>,
     /// The findings of [`dropped_requests`] and [`lost_data`], which do not decide.
     pub dropped: Vec<Finding>,
+    /// The cluster's defects that no finding of another kind explains.
+    pub defects: Vec<Defect>,
     /// The cases that cannot run on this cluster, by index, each with the reason.
     pub impossible: SortedMap<usize, String>,
     /// For each simulated case, the number of tests among which its `ekssim run` command divides the significance
@@ -228,6 +231,7 @@ impl Survey {
             rules: simulator.rules,
             screened_placements: 0,
             dropped: Vec::new(),
+            defects: Vec::new(),
             impossible: SortedMap::new(),
             test_counts: SortedMap::new(),
             exposure: SortedMap::new(),

@@ -56,6 +56,7 @@ pub(super) fn harm(Finding { impact, .. }: &Finding) -> String {
         Harm::LostRequests => "loses requests".to_owned(),
         Harm::LostData => "loses its data".to_owned(),
         Harm::Restarts => "restarts".to_owned(),
+        Harm::Defect => "broken".to_owned(),
     }
 }
 
@@ -105,6 +106,7 @@ pub(super) fn impact(services: &str, main: &Finding, worst: &Impact) -> String {
         Harm::LostRequests => format!("requests to {services} fail"),
         Harm::LostData => format!("{services} starts again without its data"),
         Harm::Restarts => format!("the containers of {services} restart"),
+        Harm::Defect => format!("{services} does not work as declared"),
     }
 }
 
@@ -155,6 +157,7 @@ fn why_not_searched(weakness: &Weakness, fixes: &Fixes) -> Option<String> {
         () if main.impact.cause.id.kind == Cause::EphemeralData => {
             return Some("give its data directory a PersistentVolumeClaim, or use a managed service".to_owned());
         }
+        () if weakness.id.kind.is(Role::Defect) => return Some(weakness.id.kind.info().by_hand.to_owned()),
         () if !weakness.decides && main.impact.cause.id.kind.is(Role::Margin) => ", because the margin does not decide",
         () if main.is_background => ", because no public service is known to need it. Set its limit to make it count",
         () if main.rests_on_assumed_replicas => {

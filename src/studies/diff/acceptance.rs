@@ -51,7 +51,10 @@ impl Diff<'_> {
         let list = |names: Vec<&String>| {
             (!names.is_empty()).then(|| short_list(names, LISTED_NAMES_MAX, ListStyle::AndAllowingOneExtra))
         };
-        let unused = list(self.comparison.other_accepted_names().iter().filter(|name| !used.contains(name)).collect());
+        let accepted_defects = self.defects.iter().filter(|it| it.accepted.is_some());
+        notes.extend(accepted_defects.map(|it| format!("Accepted: {}.", it.name())));
+        let is_unused = |name: &&String| !used.contains(name) && self.defects.iter().all(|it| it.name() != **name);
+        let unused = list(self.comparison.other_accepted_names().iter().filter(is_unused).collect());
         notes.extend(unused.map(|names| format!("--accept names nothing in this result with {names}.")));
         if self.fails_for_removals() {
             notes.push("If that is intended, pass the name of the object to --accept.".to_owned());

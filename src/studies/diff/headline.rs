@@ -75,10 +75,7 @@ impl Diff<'_> {
                 )
             }
             _ if broken_count > 0 => {
-                format!(
-                    "This change breaks {} that worked before, so nothing was simulated",
-                    counted(broken_count, "reference")
-                )
+                format!("This change breaks {}, so nothing was simulated", counted(broken_count, "reference"))
             }
             _ if rows.iter().all(|row| row.total_runs == 0 && row.lines.is_empty()) => {
                 match (deletion_clause, self.unsimulated_changes().len()) {

@@ -40,7 +40,8 @@ impl Diff<'_> {
             row.warnings.iter().map(|warning| warning.clone().in_configuration(&incident.title))
         });
         let answer = self.build_answer(&result, rows);
-        let result = result.with_answer(answer).with_run_warnings(&warnings.collect::<Vec<RunWarning>>());
+        let result = result.with_answer(answer).with_defects(&self.defects);
+        let result = result.with_run_warnings(&warnings.collect::<Vec<RunWarning>>());
         // The model's warnings are about assumptions that apply both before and after the change. Such assumptions
         // affect only simulated results, so omit the warnings if nothing was simulated.
         match self.model_with_preexisting_warnings() {

@@ -22,7 +22,10 @@ impl Diff<'_> {
 
     /// Returns the entries that follow the headline.
     pub(super) fn removal_entries(&self) -> Vec<Entry> {
-        let broken = truncate_and_note_remainder(self.broken_references(), "broken reference", "broken references");
+        let located = self.comparison.broken_references().iter().zip(self.broken_references());
+        let located =
+            located.map(|(it, text)| if it.place.is_empty() { text } else { format!("{text} [{}]", it.place) });
+        let broken = truncate_and_note_remainder(located.collect(), "broken reference", "broken references");
         let is_broken = |subject: &String| self.comparison.broken_references().iter().any(|it| it.subject == *subject);
         let deletions =
             self.deletions().filter(|it| !is_broken(&it.subject)).map(|it| format!("{} {}", it.subject, it.reason));

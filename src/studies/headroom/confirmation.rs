@@ -154,7 +154,9 @@ fn blame(study: &Headroom<'_>, limits: &mut Vec<Limit>, growth: f64, harm: &Harm
     let fullest = fullest.max_by(|a, b| fullness(a.1).partial_cmp(&fullness(b.1)).unwrap_or(std::cmp::Ordering::Equal));
     if let Some(limit) = fullest.and_then(|(index, _)| limits.iter_mut().find(|limit| limit.index == Some(index))) {
         limit.breaks_at = Some(limit.breaks_at.filter(|_| limit.is_confirmed).unwrap_or(growth));
-        (limit.is_confirmed, limit.today.basis) = (true, Basis::Known);
+        // A run with an assumed maximum cannot confirm that maximum.
+        let is_assumed = matches!(limit.today.kind, Kind::NodeGroup(_)) && !limit.is_known();
+        (limit.is_confirmed, limit.today.basis) = (true, if is_assumed { Basis::Assumed } else { Basis::Known });
         return;
     }
     let waiting: Vec<&String> = harm.waiting.iter().filter(|name| !today.waiting.contains(name)).collect();

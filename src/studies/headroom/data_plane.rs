@@ -7,7 +7,7 @@ use sim_eks::internal::{
     AddressPool, ClusterSize, PoolSettings, QuotaUse, dns_settings, fargate_size, is_subnet_size_assumed, offered,
     quota_use,
 };
-use sim_eks::plan::{Family, Offering};
+use sim_eks::plan::Offering;
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
 
@@ -92,6 +92,7 @@ impl DataPlane {
         if let Some(max) = self.packer.max_nodes[index] {
             let name = format!("node group {}, {}", group.name, counted(max as usize, "node"));
             let usage = Usage::new(Kind::NodeGroup(index), name, load.nodes().into(), max.into(), PODS_STAY_PENDING);
+            let usage = usage.known_if(!Spec::of(model).groups_with_assumed_maximum().contains(&group.name));
             return vec![Usage { used: self.packer.requested_share(index, load, max), ..usage }];
         }
         let (offering, settings) =
@@ -149,7 +150,7 @@ fn subnet_usage(model: &Model, groups: &[GroupLoad], fargate: &[(usize, u64)]) -
     let (cluster, cni) = (&model.cluster, &model.parameters.vpc_cni);
     let mut addresses: Vec<Option<f64>> = vec![None; cluster.network.subnets.len()];
     let daemons = cluster.daemon_sets.iter().filter(|set| !set.host_network).count() as u32;
-    let pods_use_subnets = cluster.network.family == Family::IPv4 && !cni.custom_networking;
+    let pods_use_subnets = model.pods_use_vpc_ipv4() && !cni.custom_networking;
     for (group, load) in cluster.node_groups.iter().zip(groups) {
         // The scheduler spreads the pods over the nodes, and each node keeps spare addresses.
         let settings = PoolSettings::of(&group.offerings[load.offering], cni);

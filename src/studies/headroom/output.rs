@@ -343,6 +343,10 @@ fn describe_unmeasured(
     let unjudged = unjudged.map(|resources| format!("{resources} margins"));
     let lacks = |kind: Kind| limits.iter().any(|limit| limit.today.kind == kind && !limit.is_known());
     let topics = [
+        (
+            limits.iter().any(|it| matches!(it.today.kind, Kind::NodeGroup(_)) && !it.is_known()),
+            "the maximum of node groups",
+        ),
         (lacks(Kind::ApiCpu), "API load"),
         (lacks(Kind::PodCreation), "pod churn"),
         (etcd == EtcdOutlook::Unmeasured, "etcd's growth"),

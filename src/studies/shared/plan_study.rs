@@ -42,7 +42,12 @@ impl StudyDefinition for StudyWithModels<'_> {
     }
 
     fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
-        Ok(self.study.answer_on(&self.models, options)?.with_warnings(&self.study.plans()))
+        let defects = self.models.first().map_or(&[][..], |model| &model.objects.defects);
+        Ok(self
+            .study
+            .answer_on(&self.models, options)?
+            .with_defects_of_original(defects)
+            .with_warnings(&self.study.plans()))
     }
 }
 

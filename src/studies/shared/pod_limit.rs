@@ -5,7 +5,7 @@
 
 use sim_eks::Model;
 use sim_eks::internal::PoolSettings;
-use sim_eks::plan::{Family, NodeGroup, Offering};
+use sim_eks::plan::{NodeGroup, Offering};
 
 /// The change that lowers the `maxPods` of a node group or NodePool to the number of pods that can get an IP address.
 pub(crate) struct LowerPodLimit {
@@ -46,7 +46,7 @@ pub(crate) fn lacks_addresses(model: &Model, group: &NodeGroup) -> bool {
 
 /// Returns the number of pods that can run on a node. The pod of a DaemonSet on the host network needs no IP address.
 pub(crate) fn usable_pod_slots(model: &Model, offering: &Offering) -> u32 {
-    if model.cluster.network.family == Family::IPv6 {
+    if !model.pods_use_vpc_ipv4() {
         return offering.max_pods;
     }
     let on_host_network = model.cluster.daemon_sets.iter().filter(|set| set.host_network).count() as u32;

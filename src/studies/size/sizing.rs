@@ -207,6 +207,8 @@ impl StudyDefinition for Sizing<'_> {
                 result = result.with_sensitivity(&sensitivity);
             }
         }
+        let defects = self.search.current_model.as_ref().map_or(&[][..], |model| &model.objects.defects);
+        let result = result.with_defects_of_original(defects);
         let result = result.with_warnings(&candidate.iter().map(|candidate| &candidate.model.plan).collect::<Vec<_>>());
         Ok(result.with_scope(self.search.current_model.as_ref().map(|model| &model.plan)))
     }

@@ -22,9 +22,9 @@ fn broken_selector_fails_the_diff_unless_accepted_and_check_warns_of_it() {
     let dir = shop_with_edit("selector:\n    app: cart", "selector:\n    app: crat");
     let problem = "selects no pods in the input, but Deployment shop/storefront needs it";
     let (code, comment, _) = dir.run("diff old.yaml new.yaml -f cluster.yaml --format markdown");
-    let start = "**✗ This change breaks 1 reference that worked before, so nothing was simulated.**";
+    let start = "**✗ This change breaks 1 reference, so nothing was simulated.**";
     assert!(
-        code == 99 && comment.contains(&format!("{start}\n\n- Broken: Service shop/cart {problem}\n")),
+        code == 99 && comment.contains(&format!("{start}\n\n- Broken: Service shop/cart {problem} \\[new.yaml:")),
         "{comment}"
     );
     assert!(!comment.contains("saves"), "{comment}");
@@ -39,39 +39,44 @@ fn broken_selector_fails_the_diff_unless_accepted_and_check_warns_of_it() {
 }
 
 #[test]
-fn run_restricts_its_verdict_and_names_a_broken_route_or_call() {
+fn run_misses_for_a_contradiction_and_names_an_absent_target() {
     let cart_service = CART.split("---\n").find(|document| document.contains("kind: Service")).expect("it has one");
     for (from, to, headline, warning) in [
-        ("selector:\n    app: cart", "selector:\n    app: crat", "Apart from 1 broken", "shop/cart selects no pods"),
+        (
+            "selector:\n    app: cart",
+            "selector:\n    app: crat",
+            "MET Apart from 1 broken",
+            "shop/cart selects no pods",
+        ),
         (
             "selector:\n    app: storefront",
             "selector:\n    app: a",
-            "Apart from 1 broken",
+            "MET Apart from 1 broken",
             "but Ingress shop/storefront",
         ),
         (
             cart_service,
             "",
-            "Apart from 1 broken",
+            "MET Apart from 1 broken",
             "Service shop/cart is not in the input, but Deployment shop/storefront",
         ),
         (
             "matchLabels:\n      app: cart",
             "matchLabels:\n      app: a",
-            "Apart from 1 broken",
+            "MISSED The selector of Deployment shop/cart",
             "match its pod template",
         ),
         (
             "http://cart",
             "http://planted",
-            "Every service",
+            "MET Every service",
             "shop/storefront has the address of a Service that is not in",
         ),
     ] {
         let run = "run steady-state -f new.yaml -f cluster.yaml --set duration=1m --replications 2 --brief";
         let (_, out, err) = shop_with_edit(from, to).run(run);
         let screen = out.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(screen.starts_with(&format!("MET {headline}")) && screen.contains(warning), "{out}{err}");
+        assert!(screen.starts_with(headline) && screen.contains(warning), "{out}{err}");
         assert!(!screen.contains("planted"), "{out}");
     }
 }

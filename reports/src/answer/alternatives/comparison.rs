@@ -40,7 +40,10 @@ impl Report {
         // If the runs have no objectives in common, only the second table shows how they differ.
         let tables = if answer.screen.verdict.is_none() { 2 } else { 1 };
         let result = result.with_answer_and_tables(answer, tables);
-        result.with_run_warnings(&self.run_warnings_by_row()).with_warnings(&self.base_and_variant_plans())
+        result
+            .with_defects_of_original(&self.objects().defects)
+            .with_run_warnings(&self.run_warnings_by_row())
+            .with_warnings(&self.base_and_variant_plans())
     }
 
     /// Returns the warnings about the runs. Each warning is labeled with the name of its table row: the base plan or a

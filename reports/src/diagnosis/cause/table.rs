@@ -192,14 +192,14 @@ causes! {
         meaning: "The remaining nodes are full, and no autoscaler adds any.",
         fix: "Add nodes or a node autoscaler. `ekssim size` finds the cheapest size that is enough.",
         remedies: &[ClusterAutoscalerTags, MoreNodes, LargerNodes, ClusterAutoscaler, NodesInAllZones, ThirdZone],
-        traits: &[WaitsForLostNode, DependsOnReplicas],
+        traits: &[WaitsForLostNode, DependsOnReplicas, DependsOnMaximum],
         fields: &["requests", "priorityClassName"],
     }
     NodeGroupMaximum("node-group-maximum", Scheduling, Root) {
         meaning: "The node group is at its maximum size, or the NodePool at its limits.",
         fix: "Raise the maximum, also in the Cluster Autoscaler's flags.",
         remedies: &[HigherMaxSize, NoClusterWideLimits],
-        traits: &[WaitsForLostNode, DependsOnReplicas],
+        traits: &[WaitsForLostNode, DependsOnReplicas, DependsOnMaximum],
     }
     AutoscalerUnavailable("autoscaler-unavailable", Scheduling, Root) {
         meaning: "The node autoscaler is down or cannot act, so Pending pods get no nodes.",
@@ -746,6 +746,71 @@ causes! {
         fix: "Run the finding's command, and open the replay in its report.",
         remedies: &[],
         traits: &[FixedByAnyOwnEdit],
+    }
+    NotReady("not-ready", Defects, Defect) {
+        meaning: "Pods in the dump are not Ready, and are not merely starting. It decides if a service has no Ready pod.",
+        fix: "Read the pods' events with `kubectl describe pod`.",
+        remedies: &[],
+        by_hand: "read the events of its pods with kubectl describe pod",
+    }
+    PendingPods("pending-pods", Defects, Defect) {
+        meaning: "Pods in the dump have had no node for over 10 minutes. It decides if a service has no Ready pod.",
+        fix: "Read the scheduler's message with `kubectl describe pod`. Add nodes that fit, or relax the constraint.",
+        remedies: &[],
+        by_hand: "add nodes that fit its pods, or relax the constraint that kubectl describe pod names",
+    }
+    FailedCreate("failed-create", Defects, Defect) {
+        meaning: "A controller in the dump cannot create pods. It decides if a service has no Ready pod.",
+        fix: "Read the message of the condition `ReplicaFailure` with `kubectl get deployment -o yaml`.",
+        remedies: &[],
+        by_hand: "remove the obstacle that its condition ReplicaFailure names",
+    }
+    FailedJob("failed-job", Defects, Defect) {
+        meaning: "A Job, or the newest Job of a CronJob, has failed in the dump. It does not decide.",
+        fix: "Read its output with `kubectl logs job/NAME`, or delete the Job if it is obsolete.",
+        remedies: &[],
+        by_hand: "read its output with kubectl logs",
+    }
+    BrokenReference("broken-reference", Defects, Defect) {
+        meaning: "Two objects disagree on a port, a key or a label, or a snapshot shows that a needed object does not \
+            exist. It decides if pods cannot start or a route cannot serve.",
+        fix: "Correct the name on either side, or delete what is no longer used.",
+        remedies: &[],
+        by_hand: "correct the reference or its target",
+    }
+    InvalidObject("invalid-object", Defects, Defect) {
+        meaning: "The API server would reject an object for its name or API version, or its pods for a LimitRange or \
+            the Pod Security Standards.",
+        fix: "Correct the manifest. If a chart chooses its API versions, give `helm template` the cluster's \
+            `--kube-version` and `--api-versions`.",
+        remedies: &[],
+        by_hand: "correct the manifest",
+    }
+    ApiRejections("api-rejections", Defects, Defect) {
+        meaning: "API Priority and Fairness rejected measured requests with 429. It decides from 1 % of a priority \
+            level's requests.",
+        fix: "Slow the client down, give it a priority level with more seats, or use a larger control plane tier.",
+        remedies: &[],
+        by_hand: "limit the client's rate, or give its priority level more seats",
+    }
+    ApiErrors("api-errors", Defects, Defect) {
+        meaning: "Measured API requests failed with a server error or a timeout. It decides from 1 % of the reads or \
+            the writes.",
+        fix: "Check the admission webhooks and etcd's size, and read the API server's log.",
+        remedies: &[],
+        by_hand: "check the admission webhooks and etcd's size",
+    }
+    SlowApi("slow-api", Defects, Defect) {
+        meaning: "Over 1 % of the measured reads or writes of single objects took more than 1 s.",
+        fix: "Reduce the busiest client's load, or use a larger control plane tier.",
+        remedies: &[],
+        by_hand: "reduce the busiest client's load, or use a larger control plane tier",
+    }
+    ModelGap("model-gap", Defects, Defect) {
+        meaning: "Pods that run in the dump cannot run in the model, or a miss rests on the unknown maximum of a node \
+            group. That gives OPEN.",
+        fix: "Add the input or the setting that the message names.",
+        remedies: &[],
     }
     Fault("fault", Rest, Unexplained) {
         meaning: "The injected fault itself explains the result. No setting made it worse.",

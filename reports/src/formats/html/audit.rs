@@ -120,6 +120,7 @@ fn finding_entry(index: usize, finding: &AuditFinding, titles: &BTreeMap<&str, &
             Harm::StrandedPods => "has a pod that stays Pending".to_owned(),
             Harm::LostData => "loses its data".to_owned(),
             Harm::Restarts => "keeps restarting".to_owned(),
+            Harm::Defect => "is broken already".to_owned(),
         },
         chance: format_chance(finding.chance),
         explanation: harmless(&finding.explanation),

@@ -1,6 +1,7 @@
 //! Reads an account's vCPU quotas from `aws service-quotas list-service-quotas` or `get-service-quota`.
 
 use super::Object;
+use crate::catalogue;
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::scenario::measured::QUOTA_CLASSES;
 use crate::scenario::table_builder::Table;
@@ -14,10 +15,22 @@ pub(super) struct Ec2Quotas(SortedMap<String, (u64, Line)>);
 impl Ec2Quotas {
     /// Returns false for any other response.
     pub fn import_response(&mut self, response: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
-        let mut is_used = false;
+        let (mut is_used, mut has_defaults) = (false, false);
         for quota in response.get(&["Quota"]).into_iter().chain(response.items(&["Quotas"])) {
+            // A snapshot keeps what is read, including the quotas of other services.
+            _ = (quota.get(&["QuotaCode"]), quota.get(&["Value"]));
             let Some(key) = quota.text(&["QuotaName"]).and_then(|name| key_of(name.trim())) else { continue };
             let Some(milli_vcpus) = quota.quantity_milli(&["Value"]) else { continue };
+            // An ARN looks like `arn:aws:servicequotas:eu-west-1:111122223333:ec2/L-1216C47A`.
+            let key =
+                match quota.text(&["QuotaArn"]).map(|arn| Vec::from_iter(arn.split(':').skip(3).take(2))).as_deref() {
+                    Some([_, ""]) => {
+                        has_defaults = true;
+                        continue;
+                    }
+                    Some([region, _]) if catalogue::region(region).is_some() => format!("{region}/{key}"),
+                    _ => key,
+                };
             // P instances have several Spot quotas. The lowest is the safe one.
             let lowest = self.0.entry(key).or_insert((u64::MAX, quota.line()));
             lowest.0 = lowest.0.min(u64::try_from(milli_vcpus / 1_000).unwrap_or(u64::MAX));
@@ -25,7 +38,12 @@ impl Ec2Quotas {
         }
         let Some(quotas) = response.get(&["Quota"]).or(response.get(&["Quotas"])) else { return false };
         if !is_used {
-            let text = "ignored, because none is a quota of EC2 vCPUs with a value".to_owned();
+            let text = match has_defaults {
+                true => {
+                    "ignored, because they are AWS's defaults. Use list-service-quotas for the account's own".to_owned()
+                }
+                false => "ignored, because none is a quota of EC2 vCPUs with a value".to_owned(),
+            };
             diagnostics.warnings.push(Diagnostic { line: quotas.line(), subject: "quotas".to_owned(), text });
         }
         true

@@ -51,7 +51,7 @@ pub(super) struct DescribedCluster {
 
 /// A node group as `aws eks describe-nodegroup` describes it. If the input is from Terraform, the settings of the
 /// group's Auto Scaling group and launch template are included too.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct DescribedNodeGroup {
     pub line: Line,
     /// The minimum, desired and maximum size.
@@ -112,6 +112,8 @@ impl EksResponses {
                 Some("coredns") => self.coredns = coredns::settings_table(addon, diagnostics),
                 _ => self.vpc_cni.import_addon(addon, diagnostics),
             }
+        } else if response.get(&["insights"]).is_some() {
+            response.items(&["insights"]).for_each(|insight| warn_of_failed_insight(insight, diagnostics));
         } else {
             return warn_if_list_response(response, diagnostics);
         }
@@ -142,6 +144,18 @@ impl EksResponses {
             return;
         }
         self.cluster = Some(described);
+    }
+}
+
+/// Reads an entry of `aws eks list-insights`.
+fn warn_of_failed_insight(insight: Object<'_>, diagnostics: &mut Diagnostics) {
+    let [name, version, category] =
+        ["name", "kubernetesVersion", "category"].map(|key| insight.text(&[key]).unwrap_or("unknown"));
+    if insight.text(&["insightStatus", "status"]) == Some("ERROR") {
+        let effect =
+            if category == "MISCONFIGURATION" { String::new() } else { format!(" for an upgrade to {version}") };
+        let text = format!("EKS reports an error in \"{name}\"{effect}, which is not simulated");
+        diagnostics.warnings.push(Diagnostic { line: insight.line(), subject: "cluster insight".to_owned(), text });
     }
 }
 
@@ -301,6 +315,25 @@ fn read_node_group(group: Object<'_>, diagnostics: &mut Diagnostics) -> Describe
 }
 
 impl DescribedNodeGroup {
+    /// Reads an entry of `aws autoscaling describe-auto-scaling-groups`. Its nodes show the rest of its settings.
+    pub fn of_auto_scaling_group(group: Object<'_>, mut tags: Vec<(String, String)>) -> DescribedNodeGroup {
+        let size = |key| group.unsigned_integer(&[key]).unwrap_or(0);
+        let subnets = group.text(&["VPCZoneIdentifier"]).unwrap_or_default().split(',').map(str::trim);
+        let mut suspended = group.items(&["SuspendedProcesses"]).map(|it| it.text(&["ProcessName"]));
+        tags.retain(|(key, _)| key.starts_with("k8s.io/") || key.starts_with("kubernetes.io/"));
+        DescribedNodeGroup {
+            line: group.line(),
+            min_desired_max: ["MinSize", "DesiredCapacity", "MaxSize"].map(size),
+            subnets: subnets.filter(|id| !id.is_empty()).map(str::to_owned).collect(),
+            zones: group.text_list(&["AvailabilityZones"]),
+            has_launch_template: true,
+            may_associate_public_ip: true,
+            has_az_rebalance: !suspended.any(|process| process == Some("AZRebalance")),
+            tags: Some(tags),
+            ..DescribedNodeGroup::default()
+        }
+    }
+
     pub fn is_windows(&self) -> bool {
         self.ami_type.as_ref().is_some_and(|ami| ami.starts_with("WINDOWS_"))
     }

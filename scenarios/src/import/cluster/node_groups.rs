@@ -174,7 +174,7 @@ fn table_from_nodes(
             write_scaling_config(described.line, [min, desired.max(count), max], &mut table);
         }
         None => {
-            table.set_integer("desired", line, count);
+            table.set_integer("desired", line, count).set_flag("max_assumed", line, true);
             if is_managed {
                 let text = "the minimum and maximum size are assumed to equal the current node count; add the output of aws \
                      eks describe-nodegroup";

@@ -61,6 +61,7 @@ pub(super) struct Node {
     pub state_flags: Vec<&'static str>,
     pub allocatable: Allocatable,
     pub has_public_address: bool,
+    pub instance_id: Option<String>,
 }
 
 /// A node's `status.allocatable` or `status.capacity`. An absent resource is 0.
@@ -111,6 +112,7 @@ impl Nodes {
             state_flags: state_flags(object),
             allocatable: read_resources(object, "allocatable"),
             has_public_address: object.items(&["status", "addresses"]).any(is_public),
+            instance_id: object.text(&["spec", "providerID"]).and_then(|id| id.rsplit('/').next()).map(str::to_owned),
             name,
         };
         let offering = node.instance_type.offering(node.instance_type.max_pods, node.spot);

@@ -18,7 +18,18 @@ pub(super) fn write_cluster_tables(
     scenario: &mut Table,
     diagnostics: &mut Diagnostics,
 ) -> (super::DependencyCandidates, Vec<Reference>) {
-    let Cluster { mut eks, mut network, mut nodes, mut pools, fargate, dependencies, ec2_quotas } = cluster;
+    let Cluster {
+        mut eks,
+        mut network,
+        mut nodes,
+        mut pools,
+        fargate,
+        dependencies,
+        ec2_quotas,
+        auto_scaling_groups,
+        platform,
+    } = cluster;
+    auto_scaling_groups.add_to(&mut eks, &mut nodes, diagnostics);
     ec2_quotas.write(scenario);
     let vpc = network.select_vpc(&mut eks, diagnostics);
     node_groups::assign_nodes_to_self_managed_groups(&eks, &mut nodes);
@@ -47,7 +58,8 @@ pub(super) fn write_cluster_tables(
         network.to_scenario_table(&eks, zones.as_ref().map(|zones| &zones.names), diagnostics),
     );
     let parameters = described.into_iter().flat_map(|cluster| cluster.model_parameters.clone());
-    scenario.set_text_map("parameters", line, parameters.chain(eks.vpc_cni.non_default_settings()));
+    let parameters = parameters.chain(eks.vpc_cni.non_default_settings()).chain(platform.settings(diagnostics));
+    scenario.set_text_map("parameters", line, parameters);
     if let Some(cluster) = described {
         scenario.set_subtable("scoring_strategy", cluster.scoring_strategy.clone());
     }

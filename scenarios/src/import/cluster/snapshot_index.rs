@@ -23,6 +23,10 @@ pub(super) fn import_index(object: Object<'_>, diagnostics: &mut Diagnostics) ->
             by_reason.iter().map(|(reason, what)| format!("{} ({reason})", what.join(", "))).collect();
         diagnostics.warnings.push(remark(format!("could not collect {}", parts.join("; "))));
     }
+    let not_measured = object.text_list(&["notMeasured"]);
+    if !not_measured.is_empty() {
+        diagnostics.applied_defaults.push(remark(format!("not measured: {}", not_measured.join(", "))));
+    }
     let absent = object.text_list(&["notInstalled"]);
     if !absent.is_empty() {
         diagnostics

@@ -71,6 +71,7 @@ zones = ["eu-west-1a", "eu-west-1b", "eu-west-1c"]
 name = "general"
 instance_type = "m5.large"
 desired = 4
+max_assumed = true
 labels = { "eks.amazonaws.com/nodegroup" = "general", team = "shop" }
 allocatable = { "m5.large" = "cpu=1930m,memory=7050Mi,pods=29" }
 private = true

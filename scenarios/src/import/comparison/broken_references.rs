@@ -1,10 +1,11 @@
-//! Finds the references between objects that work before a change and no longer resolve afterwards.
+//! Finds the references between objects that a change breaks, or adds although they cannot work.
 
 use super::UnsimulatedChange;
 use super::unsimulated_changes::unsimulated_change;
 use crate::imported::Imported;
 use crate::object_references::{Problem, Reference, ReferenceKind, References, with_sources};
 use crate::problem::nearest;
+use crate::scenario::tree::Line;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use std::path::PathBuf;
 
@@ -17,6 +18,8 @@ pub struct BrokenReference {
     /// A description of the problem that forms a sentence when appended to `subject`, such as
     /// `selects no pods in the input, but Ingress shop/cart needs it`.
     pub problem: String,
+    /// The file and line of an object that needs it, such as `web.yaml:12`. It is empty if there is none.
+    pub place: String,
 }
 
 /// The classification of a reference that does not resolve after the change.
@@ -43,7 +46,8 @@ struct Sides<'r> {
 }
 
 /// Returns the references that the change breaks, and those whose new target cannot be checked.
-pub(super) fn compare(before: &References, after: &References) -> (Vec<BrokenReference>, Vec<UnsimulatedChange>) {
+pub(super) fn compare(before: &References, new_side: &Imported) -> (Vec<BrokenReference>, Vec<UnsimulatedChange>) {
+    let after = &new_side.references;
     let working = before.all.iter().filter(|it| it.problem.is_none());
     let sides = Sides {
         before,
@@ -53,12 +57,15 @@ pub(super) fn compare(before: &References, after: &References) -> (Vec<BrokenRef
         working_targets: working.map(|it| ((it.kind, it.key.as_str()), it.target.as_str())).collect(),
         old_problems: before.all.iter().filter_map(|it| Some((it.target.as_str(), it.problem?))).collect(),
     };
-    let mut sources_by_problem: SortedMap<(&str, &str), SortedSet<&str>> = SortedMap::new();
+    let mut sources_by_problem: SortedMap<(&str, &str), (Line, SortedSet<&str>)> = SortedMap::new();
     let mut unverified = Vec::new();
     for reference in &after.all {
         let (Reference { source, target, .. }, Some(problem)) = (reference, reference.problem) else { continue };
         let finding = match sides.outcome(reference, problem) {
             Outcome::Removed(name) => (name, "no longer exists"),
+            Outcome::Broken if reference.is_contradiction && problem.is_absence() => {
+                (target.as_str(), "does not exist")
+            }
             Outcome::Broken => (target.as_str(), problem.predicate()),
             Outcome::Unverified => {
                 let reason = match problem {
@@ -75,11 +82,13 @@ pub(super) fn compare(before: &References, after: &References) -> (Vec<BrokenRef
         };
         // The display name of an unknown host already ends in the calling workload, so do not list that workload again.
         let is_named = finding.0.ends_with(source.as_str());
-        sources_by_problem.entry(finding).or_default().extend((!is_named).then_some(source.as_str()));
+        let (_, sources) = sources_by_problem.entry(finding).or_insert((reference.line, SortedSet::new()));
+        sources.extend((!is_named).then_some(source.as_str()));
     }
-    let broken = sources_by_problem.into_iter().map(|((subject, predicate), sources)| BrokenReference {
+    let broken = sources_by_problem.into_iter().map(|((subject, predicate), (line, sources))| BrokenReference {
         subject: subject.to_owned(),
         problem: with_sources(predicate, &sources),
+        place: crate::import::format_place(line, &new_side.files, &new_side.addresses),
     });
     (broken.chain(lost_entry_points(before, after)).collect(), unverified)
 }
@@ -105,7 +114,8 @@ impl<'r> Sides<'r> {
                 old.iter().any(|it| it.problem.is_none() && (still_exists(it) || has_unknown_callers(it)));
             return if loses_workload { Outcome::Broken } else { Outcome::Harmless };
         }
-        if old.iter().any(|it| it.key == reference.key && it.problem.is_some()) {
+        let was_as_broken = |it: &&Reference| it.problem.is_some() && it.is_contradiction >= reference.is_contradiction;
+        if old.iter().filter(|it| it.key == reference.key).any(was_as_broken) {
             return Outcome::Harmless;
         }
         if let Some(&name) = self.working_targets.get(&(reference.kind, reference.key.as_str())) {
@@ -114,6 +124,9 @@ impl<'r> Sides<'r> {
                 _ if problem.is_absence() => Outcome::Removed(name),
                 _ => Outcome::Broken,
             };
+        }
+        if reference.is_contradiction {
+            return Outcome::Broken;
         }
         // The reference is new, so it probably replaces a reference that the source has dropped. Compare counts to find
         // the dropped references, because an Ingress can name the same Service for several paths.
@@ -152,7 +165,7 @@ fn lost_entry_points(before: &References, after: &References) -> Vec<BrokenRefer
         let unreached = workloads.iter().find(|workload| after.workload_reachability.get(*workload) == Some(&false));
         if let Some(workload) = unreached.filter(|_| !after.workloads_by_entry_point.contains_key(entry_point)) {
             let problem = format!("is removed, and no other route or call leads to {workload}");
-            lost.push(BrokenReference { subject: entry_point.clone(), problem });
+            lost.push(BrokenReference { subject: entry_point.clone(), problem, place: String::new() });
         }
     }
     lost

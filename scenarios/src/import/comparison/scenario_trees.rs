@@ -23,6 +23,9 @@ pub(super) struct ScenarioTrees {
     after_eksctl_file: Option<EksctlSource>,
 }
 
+/// The lists that say something about a cluster, and are no settings of it.
+const REMARK_KEYS: [&str; 2] = ["notes", "defects"];
+
 impl ScenarioTrees {
     pub fn new(before: &Imported, after: &Imported) -> ScenarioTrees {
         let mut base = before.clone();
@@ -37,7 +40,7 @@ impl ScenarioTrees {
             ..line
         });
         for (tree, side) in trees.iter_mut().zip([before, after]) {
-            edits::set_at_path(tree, &[key_segment("notes")], &[]);
+            REMARK_KEYS.into_iter().for_each(|key| edits::set_at_path(tree, &[key_segment(key)], &[]));
             if let Some(cluster) = &side.eksctl_file {
                 // A scenario may refer to an eksctl file that is not among the input files.
                 base.files.push(cluster.path.clone());
@@ -103,11 +106,13 @@ impl ScenarioTrees {
             }
         });
         edits::set_at_path(&mut tree, &[key_segment(EKSCTL_KEY)], &[]);
-        edits::set_at_path(
-            &mut tree,
-            &[key_segment("notes")],
-            &Vec::from_iter(self.base_import.tables.get("notes").cloned()),
-        );
+        for key in REMARK_KEYS {
+            edits::set_at_path(
+                &mut tree,
+                &[key_segment(key)],
+                &Vec::from_iter(self.base_import.tables.get(key).cloned()),
+            );
+        }
         Imported { tables: tree, eksctl_file: cluster, ..self.base_import.clone() }
     }
 

@@ -2,6 +2,7 @@
 //! Unrelated files, such as a README, and ekssim's own output are skipped silently. YAML and JSON
 //! files of other tools are counted.
 
+use super::cluster_info_dump::is_cluster_info_dump;
 use super::format_detection::has_input_keys;
 use super::repository::KUSTOMIZATION_FILES;
 use crate::diagnostics::SkippedFile;
@@ -118,7 +119,9 @@ fn action_for_file(path: &Path) -> FileAction {
         };
     }
     let head = first_bytes_of(path, 1 << 16);
-    if !is_hidden(path) && (api::is_audit_log(&head) || api::is_api_server_scrape(&head)) {
+    let is_dump = is_cluster_info_dump(&head) && head.contains("\n==== START logs for ");
+    let is_document = path.extension().is_some_and(|extension| extension == "md");
+    if !is_hidden(path) && (api::is_audit_log(&head) || api::is_api_server_scrape(&head) && !is_document || is_dump) {
         return FileAction::Read;
     }
     if has_known_extension(path) {
@@ -138,7 +141,7 @@ fn action_for_file(path: &Path) -> FileAction {
     if path.extension().is_some_and(|extension| extension == "txt") && metrics::is_top_pods_output(&start) {
         return action_for_kubectl_top(path, &start);
     }
-    match !is_hidden(path) && looks_like_input(path, &start) {
+    match !is_hidden(path) && (looks_like_input(path, &start) || looks_like_measurement(path, &head)) {
         true => FileAction::Warn("not read, but looks like input. To read it, pass it with -f".to_owned()),
         false => FileAction::Ignore,
     }
@@ -211,6 +214,19 @@ fn looks_like_input(path: &Path, start: &str) -> bool {
         || start.contains("CPU(cores)") && !name.ends_with(".md")
 }
 
+/// Whether a skipped file has the name or the content of a measurement, or of the error that took its place.
+fn looks_like_measurement(path: &Path, start: &str) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
+    let extensions: Vec<&str> = name.split('.').skip(1).collect();
+    let is_data =
+        extensions.iter().all(|it| ["txt", "log", "out", "csv", "gz", "zst", "zip", "xz", "bz2"].contains(it));
+    let has_marker = ["apiserver_request_total", "auditID", "Error from server"].iter().any(|it| start.contains(it));
+    extensions.contains(&"prom")
+        || is_data
+            && (has_marker
+                || ["audit", "metrics", "scrape"].iter().any(|it| name.contains(it)) && !extensions.is_empty())
+}
+
 /// Whether a directory has a file with the extension of an input file, or is too large to search.
 fn may_contain_input(directory: &Path) -> bool {
     let (mut pending, mut searched) = (entries_of(directory).unwrap_or_default(), 0);
@@ -220,7 +236,8 @@ fn may_contain_input(directory: &Path) -> bool {
             return true;
         }
         if !path.is_dir() {
-            if is_toml(&path) || has_known_extension(&path) && !is_own_result(&path) && !is_unrelated(&path) {
+            let is_input = has_known_extension(&path) && !is_own_result(&path) && !is_unrelated(&path);
+            if is_toml(&path) || is_input || looks_like_measurement(&path, "") {
                 return true;
             }
         } else if !is_skipped_directory(&path) {

@@ -21,7 +21,7 @@ impl ObjectPart {
     /// Returns the part of the object that the value under `key` belongs to, or `None` if that value is dropped.
     pub fn part_under_key(self, key: &str) -> Option<ObjectPart> {
         match (self, key) {
-            (TopLevel, "binaryData" | "stringData") => None,
+            (TopLevel, "stringData") => None,
             (TopLevel, "metadata") => Some(Metadata),
             (TopLevel, "spec") => Some(Spec),
             (Metadata, "managedFields") => None,
@@ -58,6 +58,13 @@ pub(super) fn drop_bulky_fields(node: &mut Node, part: ObjectPart) {
 /// themselves. kubectl prints `data` before `kind`, so a parser does not yet know that the object is a Secret.
 pub(crate) fn drop_bulky_and_secret_fields(object: &mut Node) {
     drop_bulky_fields(object, TopLevel);
+    // Only the keys of a ConfigMap's binary files are needed.
+    if let Value::Map(entries) = &mut object.value
+        && let Some(Value::Map(files)) =
+            entries.iter_mut().find(|it| it.key == "binaryData").map(|it| &mut it.node.value)
+    {
+        files.iter_mut().for_each(|file| file.node.value = Value::Scalar { text: String::new(), plain: false });
+    }
     let is_secret = object.get("kind").and_then(|kind| kind.node.text()) == Some("Secret");
     if let (true, Value::Map(entries)) = (is_secret, &mut object.value) {
         entries.retain(|entry| entry.key != "data");

@@ -148,7 +148,7 @@ fn is_json(text: &str) -> bool {
 }
 
 /// The top-level keys of supported AWS CLI responses.
-const AWS_RESPONSE_KEYS: [&str; 25] = [
+const AWS_RESPONSE_KEYS: [&str; 27] = [
     "cluster",
     "nodegroup",
     "fargateProfile",
@@ -174,6 +174,8 @@ const AWS_RESPONSE_KEYS: [&str; 25] = [
     "addons",
     "Quota",
     "Quotas",
+    "AutoScalingGroups",
+    "insights",
 ];
 
 /// Recognizes the items that the AWS CLI's `--query` option has extracted from a response. Each entry holds a field

@@ -3,6 +3,8 @@
 //! No field is marked as read, so that the other importers still report the fields that they do not simulate.
 
 use super::components::Component;
+use super::pod_security::{ENFORCE_LABEL, Violations};
+use super::validation::{Rejection, is_placeholder, rejections};
 use crate::import::fields::json_to_node;
 use crate::import::workloads::is_template_label;
 use crate::known_software::strip_image_tag;
@@ -33,6 +35,8 @@ const CONTAINER_REFERENCES: [(&str, &str, &str); 4] = [
     ("Secret", "envFrom.secretRef", "name"),
     ("Secret", "env.valueFrom.secretKeyRef", "name"),
 ];
+/// With this annotation, ingress-nginx answers for an Ingress itself.
+const REDIRECT_ANNOTATION: &str = "nginx.ingress.kubernetes.io/permanent-redirect";
 /// The objects that Kubernetes or EKS creates, by kind and name.
 const BUILT_IN_OBJECTS: [(&str, &str); 7] = [
     ("Namespace", "default"),
@@ -64,8 +68,19 @@ pub(super) struct Declaration {
     /// The labels that a Service, a PodDisruptionBudget or an Istio Gateway selects.
     pub selector: Vec<(String, String)>,
     pub service_ports: Vec<ServicePort>,
-    /// The names and numbers of a workload's container ports. `None` for other objects.
+    /// The names and numbers of a workload's container ports. `None` if they are unknown.
     pub container_ports: Option<Vec<String>>,
+    /// Whether pods will be created from the object's template.
+    pub creates_pods: bool,
+    /// Whether a readiness or startup probe names an undeclared port. The kubelet discards the result of such a probe,
+    /// which is harmless only for a liveness probe. Source: kubernetes/kubernetes, `pkg/kubelet/prober/worker.go`.
+    pub lacks_port_for_readiness: bool,
+    /// Whether the object is an Ingress whose controller may accept a Service's `targetPort` as its port.
+    pub knows_target_ports: bool,
+    pub rejections: Vec<Rejection>,
+    pub violations: Violations,
+    /// The level of the Pod Security Standards that a Namespace enforces.
+    pub enforced_level: Option<String>,
 }
 
 #[derive(Debug)]
@@ -111,6 +126,11 @@ impl ObjectName {
         ObjectName { kind: kind.to_owned(), namespace: namespace.to_owned(), name: name.to_owned() }
     }
 
+    /// Returns `namespace/name`, or only the name for a cluster-scoped kind.
+    pub fn short_name(&self) -> String {
+        if self.namespace.is_empty() { self.name.clone() } else { format!("{}/{}", self.namespace, self.name) }
+    }
+
     fn of_config_map_key(key: &str, namespace: &str, name: &str) -> ObjectName {
         ObjectName::new(&format!("key {key} of ConfigMap"), namespace, name)
     }
@@ -118,13 +138,12 @@ impl ObjectName {
 
 impl fmt::Display for ObjectName {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let separator = if self.namespace.is_empty() { "" } else { "/" };
-        write!(formatter, "{} {}{separator}{}", self.kind, self.namespace, self.name)
+        write!(formatter, "{} {}", self.kind, self.short_name())
     }
 }
 
 /// Returns the values at a dotted path. A list on the path stands for each of its items.
-pub(super) fn nodes_at<'n>(node: &'n Node, path: &str) -> Vec<&'n Node> {
+pub(in crate::import) fn nodes_at<'n>(node: &'n Node, path: &str) -> Vec<&'n Node> {
     let items = |node: &'n Node| match &node.value {
         Value::List(items) => items.as_slice(),
         _ => std::slice::from_ref(node),
@@ -134,7 +153,7 @@ pub(super) fn nodes_at<'n>(node: &'n Node, path: &str) -> Vec<&'n Node> {
 }
 
 /// Returns the first scalar at a dotted path, unless it is empty.
-pub(super) fn text_at<'n>(node: &'n Node, path: &str) -> Option<&'n str> {
+pub(in crate::import) fn text_at<'n>(node: &'n Node, path: &str) -> Option<&'n str> {
     nodes_at(node, path).first().copied()?.text().filter(|text| !text.is_empty())
 }
 
@@ -168,8 +187,9 @@ impl Declaration {
             return None;
         }
         let declaration = Declaration { line: Line { file, ..Line::from(object.line) }, ..Declaration::default() };
-        let mut reader = Reader { object, namespace: namespace_of(object), name, declaration };
+        let mut reader = Reader { object, namespace: namespace_of(object), name, declaration, pod_spec: None };
         reader.read(kind);
+        reader.declaration.rejections = rejections(kind, object, reader.pod_spec);
         Some((ObjectName::new(kind, reader.namespace, name), reader.declaration))
     }
 }
@@ -179,6 +199,7 @@ struct Reader<'n> {
     namespace: &'n str,
     name: &'n str,
     declaration: Declaration,
+    pod_spec: Option<&'n Node>,
 }
 
 impl Reader<'_> {
@@ -199,6 +220,10 @@ impl Reader<'_> {
             "Job" => self.read_pod_spec("spec.template.spec"),
             "CronJob" => self.read_pod_spec("spec.jobTemplate.spec.template.spec"),
             "Pod" => self.read_pod_spec("spec"),
+            "Namespace" => {
+                let level = string_map(object, "metadata.labels").into_iter().find(|(key, _)| *key == ENFORCE_LABEL);
+                self.declaration.enforced_level = level.map(|(_, level)| level.to_owned());
+            }
             "Service" => self.read_service(),
             "PodDisruptionBudget" => self.read_selector("spec.selector.matchLabels"),
             "HorizontalPodAutoscaler" | "ScaledObject" => self.read_autoscaler(),
@@ -257,7 +282,7 @@ impl Reader<'_> {
             },
             "NodePool" => self.read_node_pool(),
             "ConfigMap" => {
-                let keys = string_map(object, "data").into_iter();
+                let keys = string_map(object, "data").into_iter().chain(string_map(object, "binaryData"));
                 self.declaration.provides =
                     keys.map(|(key, _)| ObjectName::of_config_map_key(key, self.namespace, self.name)).collect();
             }
@@ -312,25 +337,44 @@ impl Reader<'_> {
 
     fn read_pod_spec(&mut self, path: &str) {
         let Some(&spec) = nodes_at(self.object, path).first() else { return };
+        let has = |path, value| text_at(self.object, path) == Some(value);
+        let has_run = ["status.phase", "status.startTime"].into_iter().any(|path| text_at(self.object, path).is_some());
+        let has_no_nodes =
+            has("status.desiredNumberScheduled", "0") && text_at(self.object, "status.observedGeneration").is_some();
+        let is_idle = has("spec.replicas", "0") || has("spec.suspend", "true") || has_no_nodes;
+        let is_test = self.annotation("helm.sh/hook").is_some_and(|hooks| hooks.starts_with("test"));
+        self.declaration.creates_pods = !is_idle && !is_test && !has_run;
+        (self.pod_spec, self.declaration.violations) = (Some(spec), Violations::of(spec));
         self.need_object("Namespace", "", self.namespace);
+        for volume in required_references(spec, "volumes.configMap") {
+            nodes_at(volume, "items").into_iter().for_each(|item| self.need_config_map_key(volume, item));
+        }
         self.need_all(spec, &POD_SPEC_REFERENCES);
         let (mut ports, mut lacks_probe_port) = (Vec::new(), false);
         for container in [nodes_at(spec, "containers"), nodes_at(spec, "initContainers")].concat() {
             self.need_all(container, &CONTAINER_REFERENCES);
             for reference in required_references(container, "env.valueFrom.configMapKeyRef") {
-                let Some((key, name)) = text_at(reference, "key").zip(text_at(reference, "name")) else { continue };
-                let key = ObjectName::of_config_map_key(key, self.namespace, name);
-                let config_map = ObjectName::new("ConfigMap", self.namespace, name);
-                self.declaration.needs.push(Need::ConfigMapKey { config_map, key });
+                self.need_config_map_key(reference, reference);
             }
             let declared = [nodes_at(container, "ports.name"), nodes_at(container, "ports.containerPort")].concat();
             let declared: Vec<&str> = declared.into_iter().filter_map(Node::text).collect();
-            lacks_probe_port |= named_probe_ports(container).any(|port| !declared.contains(&port));
+            let lacks_port = |probe| named_probe_port(container, probe).is_some_and(|port| !declared.contains(&port));
+            self.declaration.lacks_port_for_readiness |= lacks_port("readinessProbe") || lacks_port("startupProbe");
+            lacks_probe_port |= self.declaration.lacks_port_for_readiness || lacks_port("livenessProbe");
             ports.extend(declared.into_iter().map(str::to_owned));
         }
-        self.declaration.container_ports = Some(ports);
+        // Istio replaces a container whose image is `auto`, and gives it ports.
+        let is_injected = nodes_at(spec, "containers.image").iter().any(|image| image.text() == Some("auto"));
+        self.declaration.container_ports = (!is_injected).then_some(ports);
         let problem = lacks_probe_port.then_some(Problem::NoProbePort);
         self.declaration.needs.push(Need::Internal { field: "a probe", problem });
+    }
+
+    fn need_config_map_key(&mut self, config_map: &Node, item: &Node) {
+        let Some((name, key)) = text_at(config_map, "name").zip(text_at(item, "key")) else { return };
+        let key = ObjectName::of_config_map_key(key, self.namespace, name);
+        let config_map = ObjectName::new("ConfigMap", self.namespace, name);
+        self.declaration.needs.push(Need::ConfigMapKey { config_map, key });
     }
 
     fn read_own_selector(&mut self) {
@@ -397,12 +441,14 @@ impl Reader<'_> {
             let ports = ["service.port.name", "service.port.number", "servicePort"];
             match ports.into_iter().find_map(|path| text_at(backend, path)) {
                 Some("use-annotation") => self.read_alb_action(name),
+                _ if self.annotation(REDIRECT_ANNOTATION).is_some() => {}
                 port => self.need_service(self.namespace, name, port, true),
             }
         }
         self.need_all(object, &[("IngressClass", "spec", "ingressClassName")]);
         let class = text_at(object, "spec.ingressClassName").or(self.annotation("kubernetes.io/ingress.class"));
         let controller = class.and_then(Component::of_ingress_class);
+        self.declaration.knows_target_ports = controller != Some(Component::LoadBalancerController);
         self.declaration.needs.extend(controller.map(Need::Component));
     }
 
@@ -475,10 +521,10 @@ fn service_of<'n>(host: &'n str, own_namespace: &'n str) -> Option<(&'n str, &'n
     }
 }
 
-fn named_probe_ports(container: &Node) -> impl Iterator<Item = &str> {
-    let probes = ["readinessProbe", "livenessProbe", "startupProbe"].into_iter().filter_map(|key| container.peek(key));
-    let ports = probes.filter_map(|probe| text_at(probe, "httpGet.port").or(text_at(probe, "tcpSocket.port")));
-    ports.filter(|port| port.parse::<u16>().is_err())
+fn named_probe_port<'n>(container: &'n Node, probe: &str) -> Option<&'n str> {
+    let probe = container.peek(probe)?;
+    let port = text_at(probe, "httpGet.port").or(text_at(probe, "tcpSocket.port"))?;
+    (port.parse::<u16>().is_err() && !is_placeholder(port)).then_some(port)
 }
 
 fn has_weight(backend: &Node) -> bool {

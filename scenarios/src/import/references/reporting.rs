@@ -11,11 +11,12 @@ use sim_eks::internal::NoteTopic;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
-/// Adds one warning for each target of a broken reference. Missing ConfigMaps, classes and controllers cause no
+/// Adds one warning for each target of a broken reference that is no contradiction. Missing ConfigMaps, classes and controllers cause no
 /// warning, because most inputs omit some of these objects. Autoscalers and NodePools have their own warnings.
 pub(in crate::import) fn warn_of_broken_references(references: &References, diagnostics: &mut Diagnostics) {
     let mut by_target: SortedMap<(&str, Problem), (Line, SortedSet<&str>)> = SortedMap::new();
-    for Reference { source, line, kind, target, problem, .. } in &references.all {
+    for Reference { source, line, kind, target, problem, .. } in references.all.iter().filter(|it| !it.is_contradiction)
+    {
         let Some(problem) = *problem else { continue };
         if matches!(
             (kind, problem),

@@ -47,6 +47,12 @@ impl<'a> Services<'a> {
         selected.cloned().unwrap_or_default()
     }
 
+    /// Returns whether the dump has a Ready pod of the present template of `workload`.
+    pub fn has_ready_pod(&self, workload: &ObjectName) -> bool {
+        let is_same = |pods: &&PodSet| (&pods.namespace, &pods.name) == (&workload.namespace, &workload.name);
+        self.pod_sets.iter().filter(is_same).any(|pods| pods.has_ready_pod)
+    }
+
     /// Returns the problem to report if a Service or its pods are not found in `namespace`.
     pub fn problem_if_missing_from(&self, namespace: &str) -> Problem {
         let is_described = self.described_namespaces.iter().any(|described| *described == namespace);
@@ -84,11 +90,10 @@ impl<'a> Services<'a> {
             let declaration = self.declarations.get(&ObjectName::new(pods.kind, &pods.namespace, &pods.name))?;
             let ports = declaration.container_ports.as_ref()?;
             match (is_number, ports.is_empty()) {
-                _ if ports.iter().any(|port| port == target) => None,
+                _ if ports.iter().chain(&pods.port_names).any(|port| port == target) => None,
                 (true, true) => None,
-                (false, false) => Some(Problem::NoNamedPort),
-                // A snapshot may omit the ports, and an injected sidecar may add some.
-                _ => Some(Problem::UndeclaredPort),
+                (true, false) => Some(Problem::UndeclaredPort),
+                (false, _) => Some(Problem::NoNamedPort),
             }
         };
         selected.iter().map(problem).min().flatten()

@@ -43,11 +43,12 @@ pub(super) fn translate(
     translator.security_groups
 }
 
-/// Returns the default disk size in GiB for a node group that a plan creates with neither `disk_size` nor a launch
-/// template. Source: the EKS API reference, CreateNodegroup.
+/// Returns the disk size in GiB of a node group that sets none, either itself or in its launch template. Source: the EKS
+/// API reference, CreateNodegroup; awslabs/amazon-eks-ami, `templates/al2023/variables-default.json`.
 fn default_disk_gib(group: &InventoryEntry, template: &GroupLaunchTemplate<'_>) -> Option<u64> {
     let is_windows = group.text("ami_type").is_some_and(|ami| ami.starts_with("WINDOWS_"));
-    (group.is_unknown("disk_size") && template.is_not_configured()).then_some(if is_windows { 50 } else { 20 })
+    (group.is_unknown("disk_size") && template.is_not_configured() || template.keeps_volumes_of_ami())
+        .then_some(if is_windows { 50 } else { 20 })
 }
 
 impl NodeGroupTranslator<'_, '_, '_> {
@@ -152,7 +153,7 @@ impl NodeGroupTranslator<'_, '_, '_> {
             "labels": user_data.labels,
             "taints": taints_json(&user_data).collect::<Vec<_>>(),
             "amiType": user_data.ami_type_prefix,
-            "diskSize": template.disk_gib(),
+            "diskSize": template.disk_gib().or(default_disk_gib(group, &template)),
             "suspendedProcesses": group.texts("suspended_processes"),
             "launchTemplate": { "id": "set" },
         });

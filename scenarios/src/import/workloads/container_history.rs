@@ -5,10 +5,11 @@ use super::field_cursor::FieldCursor;
 use super::lifecycle::{DEFAULT_GRACE_PERIOD_S, format_seconds};
 use super::node_pressure::NodePressure;
 use super::pod::Pod;
+use super::pod_health::condition;
 use super::registry::WorkloadKey;
 use super::resources::to_scenario_units;
 use super::timestamps::epoch_seconds;
-use crate::heap::MaxHeap;
+use crate::heap::{self, MaxHeap};
 use crate::import::REDACTED;
 use crate::quantity::show_memory;
 use crate::scenario::table_builder::Table;
@@ -18,7 +19,7 @@ use sim_kernel::internal::{CompactSort, SortedMap};
 pub(super) const RECENT_FAILURE_S: i64 = 7 * 86_400;
 /// A container that has run for this long is no longer in a crash loop. The kubelet resets its backoff then.
 /// Source: kubernetes/kubernetes, pkg/kubelet/kubelet.go, twice `MaxCrashLoopBackOff`.
-const STABLE_RUN_S: i64 = 600;
+pub(super) const STABLE_RUN_S: i64 = 600;
 /// A container with this many restarts is assumed to be crash-looping unless it runs stably.
 pub(super) const CRASH_LOOP_RESTARTS_MIN: u64 = 3;
 /// A container with this many restarts is also assumed to be crash-looping if its runs last up to an hour.
@@ -33,8 +34,8 @@ pub(super) const COUNT_MAX: u64 = 100_000;
 /// The status of one container in one pod. Times are seconds since 1970.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ContainerStatus {
-    name: String,
-    image: String,
+    pub name: String,
+    pub image: String,
     restarts: u64,
     is_ready: bool,
     is_backing_off: bool,
@@ -58,8 +59,10 @@ pub(super) fn time_at(object: FieldCursor<'_>, path: &str) -> Option<i64> {
     epoch_seconds(object.at(path)?.node.text()?)
 }
 
-fn memory_limit_mib(container: &Container) -> Option<u64> {
-    let limit = container.resources.limits.get("memory").filter(|limit| **limit > 0)?;
+/// Returns the memory limit of a container or, if it has none, that of its pod.
+fn memory_limit_mib(container: &Container, pod: &Pod) -> Option<u64> {
+    let limits = [&container.resources, &pod.containers.pod_level_resources].map(|it| it.limits.get("memory"));
+    let limit = limits.into_iter().flatten().find(|limit| **limit > 0)?;
     Some(to_scenario_units("memory", *limit).div_ceil(1 << 20))
 }
 
@@ -78,8 +81,10 @@ pub(super) fn max_heaps(spec: FieldCursor<'_>) -> SortedMap<String, MaxHeap> {
     let heap = |container: FieldCursor<'_>| {
         let peek = |key: &str| container.node.peek(key).into_iter().flat_map(|list| list.items()).map(|(_, it)| it);
         let field = |node: &crate::yaml::Node, key| node.peek(key).and_then(|it| it.text()).map(str::to_owned);
-        let variables = peek("env")
-            .filter_map(|it| Some(format!("{}={}", field(it, "name")?, field(it, "value").unwrap_or_default())));
+        let variables = peek("env").filter_map(|it| {
+            let is_limit = it.peek("valueFrom").is_some_and(|source| source.peek("resourceFieldRef").is_some());
+            Some(heap::variable(&field(it, "name")?, &field(it, "value").unwrap_or_default(), is_limit))
+        });
         let words = peek("command").chain(peek("args")).filter_map(|word| word.text().map(str::to_owned));
         Some((text(container.get("name")), MaxHeap::find(variables.chain(words))?))
     };
@@ -108,7 +113,7 @@ impl ContainerStatus {
             is_backing_off: status.text("state.waiting.reason") == Some("CrashLoopBackOff"),
             started_at: time_at(status, "state.running.startedAt"),
             last_run: failed.or(status.at("lastState.terminated")).map(LastRun::read),
-            memory_limit_mib: memory_limit_mib(container),
+            memory_limit_mib: memory_limit_mib(container, pod),
             ..ContainerStatus::default()
         };
         if has_completed && read.is_ready {
@@ -135,10 +140,10 @@ impl ContainerStatus {
         pod: &Pod,
         object: FieldCursor<'_>,
     ) -> Option<u64> {
-        let condition = |kind| object.items("status.conditions").find(|it| it.text("type") == Some(kind));
         // Readiness gates delay only the second condition.
-        let ready =
-            condition("ContainersReady").or(condition("Ready")).filter(|it| it.text("status") == Some("True"))?;
+        let ready = condition(object, "ContainersReady")
+            .or(condition(object, "Ready"))
+            .filter(|it| it.text("status") == Some("True"))?;
         let (started_at, ready_at) = (self.started_at?, time_at(ready, "lastTransitionTime")?);
         let readiness = container.readiness_probe.as_ref();
         // A liveness probe may answer long before a readiness probe that asks something else.
@@ -248,6 +253,20 @@ pub(super) fn write(key: &WorkloadKey, pod: &mut Pod, pressure: &NodePressure, n
     });
     let (tables, line): (Vec<Table>, _) = (tables.collect(), pod.scenario_table.line());
     pod.scenario_table.set_table_list("container_history", line, tables);
+    warn_of_heaps_over_their_limit(pod);
+}
+
+fn warn_of_heaps_over_their_limit(pod: &mut Pod) {
+    for container in &pod.containers.all {
+        let heap = pod.max_heaps.get(&container.name);
+        if let Some((&MaxHeap::Mib(heap), limit)) = heap.zip(memory_limit_mib(container, pod))
+            && heap > limit
+        {
+            let (name, [heap, limit]) = (&container.name, [heap, limit].map(show_memory));
+            let text = format!("the heap of {name} may grow to {heap}, but the container is OOM-killed at {limit}");
+            pod.diagnostics.warn(container.source_line.0, text);
+        }
+    }
 }
 
 /// Writes `add_on_history` for the DaemonSets that every simulated cluster has, and that the scenario does not list.
@@ -270,7 +289,7 @@ fn container_table(container: &Container, pod: &Pod, now: Option<i64>) -> Table 
     let select = |has: &dyn Fn(&ContainerStatus) -> bool| Vec::from_iter(statuses.iter().filter(|it| has(it)));
     let oom_killed = select(&|it| it.is_oom_killed(now));
     let probe_killed = select(&|it| it.is_killed_by_probe && is_main);
-    let limit_mib = memory_limit_mib(container);
+    let limit_mib = memory_limit_mib(container, pod);
     // The template has a higher limit, but its rollout has stalled.
     let is_stuck = |status: &ContainerStatus| {
         status.is_failing()

@@ -48,7 +48,7 @@ pub(super) struct Container {
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Port {
-    name: String,
+    pub name: String,
     number: u64,
     /// The host port, such as `TCP/80`.
     host_port: Option<String>,

@@ -2,9 +2,10 @@
 //! pod template.
 
 use super::buffered_diagnostics::BufferedDiagnostics;
-use super::container_history::{CRASH_LOOP_RESTARTS_MIN, ContainerStatus};
+use super::container_history::ContainerStatus;
 use super::field_cursor::FieldCursor;
 use super::pod::Pod;
+use super::pod_health::{Clock, Progress, UnreadyPod};
 use super::registry::{
     CreationSortKey, Workload, WorkloadKey, WorkloadKind, WorkloadRegistry, WorkloadSource, controller_reference,
     strip_template_hash,
@@ -14,10 +15,6 @@ use crate::scenario::table_builder::Table;
 use crate::scenario::tree::Item;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
-/// The values of `state.waiting.reason` that mean that a container will not become ready by itself.
-const CONTAINER_FAILURE_REASONS: [&str; 5] =
-    ["CrashLoopBackOff", "ImagePullBackOff", "ErrImagePull", "CreateContainerConfigError", "InvalidImageName"];
-
 /// A pod in a cluster dump.
 #[derive(Clone, Debug)]
 pub(super) struct ObservedPod {
@@ -25,7 +22,8 @@ pub(super) struct ObservedPod {
     /// The pod's position in its StatefulSet. It starts at 0, even if the StatefulSet sets `ordinals.start`.
     pub ordinal: Option<u64>,
     pub node: Option<String>,
-    is_crash_looping: bool,
+    /// `None` if the pod is Ready.
+    pub unready: Option<UnreadyPod>,
     /// Whether the phase is Pending.
     is_pending: bool,
     /// The names of the PersistentVolumeClaims that the pod mounts.
@@ -34,22 +32,14 @@ pub(super) struct ObservedPod {
 }
 
 impl ObservedPod {
-    /// Reads the name, node, crash-loop state and PersistentVolumeClaims of a Pod object. `pod` is the parsed spec of
+    /// Reads the name, node, readiness and PersistentVolumeClaims of a Pod object. `pod` is the parsed spec of
     /// `object`.
     pub fn read(object: FieldCursor<'_>, pod: &Pod) -> ObservedPod {
-        let is_waiting = |status: &FieldCursor<'_>| {
-            status.text("state.waiting.reason").is_some_and(|reason| CONTAINER_FAILURE_REASONS.contains(&reason))
-        };
-        let is_restarting = |status: &FieldCursor<'_>| {
-            status.flag("ready") == Some(false) && status.count("restartCount") >= Some(CRASH_LOOP_RESTARTS_MIN)
-        };
-        let mut statuses = object.items("status.containerStatuses");
         ObservedPod {
             name: object.text("metadata.name").unwrap_or_default().to_owned(),
             ordinal: None,
             node: object.text("spec.nodeName").filter(|name| !name.is_empty()).map(str::to_owned),
-            is_crash_looping: statuses.any(|status| is_waiting(&status) || is_restarting(&status))
-                || object.items("status.initContainerStatuses").any(|status| is_waiting(&status)),
+            unready: UnreadyPod::read(object),
             is_pending: object.text("status.phase") == Some("Pending"),
             volume_claims: pod.volumes.claims.iter().map(|(name, _)| name.clone()).collect(),
             containers: ContainerStatus::read_all(object, pod),
@@ -216,7 +206,7 @@ fn merge_running_pod_into_template(declared: &mut Pod, observed: Pod, pods: Vec<
 
 /// Writes the `observed_pods` table of a Deployment or StatefulSet, which records the nodes that its pods run on.
 /// Returns the number of pods whose node is not in the input.
-pub(super) fn write_pod_placement(pod: &mut Pod, is_known: impl Fn(&str) -> bool) -> usize {
+pub(super) fn write_pod_placement(pod: &mut Pod, clock: Clock, is_known: impl Fn(&str) -> bool) -> usize {
     if pod.is_changed_by_later_manifest {
         // A later manifest has changed the pod template. The rollout replaces all pods, so their current nodes do not
         // matter.
@@ -231,10 +221,9 @@ pub(super) fn write_pod_placement(pod: &mut Pod, is_known: impl Fn(&str) -> bool
     let (placed, unknown): (Vec<&ObservedPod>, Vec<&ObservedPod>) =
         on_ec2.partition(|observed| observed.node.as_deref().is_none_or(&is_known));
     let mut table = Table::new(line);
-    for (list, map, is_crash_looping) in
-        [("nodes", "ordinals", false), ("crash_looping", "crash_looping_ordinals", true)]
-    {
-        let pods = placed.iter().filter(|observed| observed.is_crash_looping == is_crash_looping);
+    let is_stuck = |pod: &ObservedPod| pod.unready.as_ref().is_some_and(|it| it.progress(clock) == Progress::Stuck);
+    for (list, map, stuck) in [("nodes", "ordinals", false), ("crash_looping", "crash_looping_ordinals", true)] {
+        let pods = placed.iter().filter(|observed| is_stuck(observed) == stuck);
         let pods: Vec<(Option<u64>, &String)> =
             pods.filter_map(|observed| Some((observed.ordinal, observed.node.as_ref()?))).collect();
         let numbered: SortedMap<u64, &String> =
@@ -246,7 +235,7 @@ pub(super) fn write_pod_placement(pod: &mut Pod, is_known: impl Fn(&str) -> bool
             order_round_robin(pods.iter().filter(|(ordinal, _)| ordinal.is_none()).map(|(_, node)| *node)),
         );
     }
-    let starting = placed.iter().filter(|observed| observed.is_pending && !observed.is_crash_looping);
+    let starting = placed.iter().filter(|observed| observed.is_pending && !is_stuck(observed));
     table.set_text_list("starting", line, starting.filter_map(|observed| observed.node.clone()));
     let pending = placed.iter().filter(|observed| observed.node.is_none()).count() as u64;
     if pending > 0 {

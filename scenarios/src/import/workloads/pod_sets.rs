@@ -16,6 +16,10 @@ pub(in crate::import) struct PodSet {
     pub name_in_deployments: Option<String>,
     pub labels: Labels,
     pub has_replicas: bool,
+    /// Whether the dump has a Ready pod of the present template.
+    pub has_ready_pod: bool,
+    /// The names of the containers' ports, including those of injected sidecars that the dump shows.
+    pub port_names: Vec<String>,
     pub addresses: Vec<WorkloadAddress>,
 }
 
@@ -38,6 +42,9 @@ pub(super) fn summarize(registry: &WorkloadRegistry) -> SortedMap<WorkloadKey, P
             name_in_deployments: None,
             labels: workload.pod.labels.clone(),
             has_replicas: workload.replicas != Some(0),
+            has_ready_pod: !workload.pod.is_changed_by_later_manifest
+                && workload.pod.observed_pods.iter().any(|pod| pod.unready.is_none()),
+            port_names: workload.pod.containers.all.iter().flat_map(|it| &it.ports).map(|it| it.name.clone()).collect(),
             addresses: workload.pod.traffic_settings.backend_addresses.clone(),
         };
         pod_sets.insert(key.clone(), pods);

@@ -14,6 +14,7 @@ use super::node_pressure::NodePressure;
 use super::observed_pods::{self, ObservedPods};
 use super::operators::OperatorResources;
 use super::pod::{JOB_LABELS, Pod};
+use super::pod_health::Clock;
 use super::registry::{WorkloadKey, WorkloadKind, WorkloadRegistry};
 use super::resources::{ResourceList, fill_defaults, read_resource_list};
 use super::selectors::Labels;
@@ -22,7 +23,7 @@ use super::storage::{StorageObjects, VolumeBinder};
 use super::{matches_kind_and_group, release_hooks, sidecar_injection};
 use crate::diagnostics::Diagnostics;
 use crate::scenario::table_builder::Table;
-use sim_eks::objects::ZONE_LABEL;
+use sim_eks::objects::{Defect, DefectKind, Severity, ZONE_LABEL};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The kinds that affect pod templates, with their API groups.
@@ -50,8 +51,7 @@ struct RuntimeClass {
 pub(super) struct PodTemplateContext {
     pub observed_pods: ObservedPods,
     pub namespaces: Namespaces,
-    /// The latest time that the input states, in seconds since 1970.
-    pub latest_time: Option<i64>,
+    pub clock: Clock,
     pub node_pressure: NodePressure,
     storage: StorageObjects,
     limit_ranges: LimitRanges,
@@ -99,6 +99,8 @@ impl PodTemplateContext {
                 self.node_zones.insert(name.to_owned(), zone.map(str::to_owned));
             }
             _ => {
+                // A snapshot keeps only what is read, and a route may name any port.
+                object.items("spec.ports").for_each(|port| _ = (port.get("name"), port.get("port")));
                 let ports = object.items("spec.ports").filter_map(TargetPort::read).collect();
                 self.services
                     .entry(namespace.to_owned())
@@ -122,7 +124,7 @@ impl PodTemplateContext {
         add_job_name_labels(registry);
         let pods = registry.workloads.values().flat_map(|workload| &workload.pod.observed_pods);
         let times = pods.flat_map(|pod| &pod.containers).filter_map(ContainerStatus::latest_time);
-        self.latest_time = self.latest_time.max(times.max());
+        self.clock.latest = self.clock.latest.max(times.max());
         self.node_pressure.find_fullest_nodes(registry);
         let names: Vec<String> =
             registry.workloads.keys().map(|key| registry.name_in_scenario(key).to_owned()).collect();
@@ -134,7 +136,13 @@ impl PodTemplateContext {
         let claims = binder.into_tables();
         for (key, workload) in &mut registry.workloads {
             if !workload.pod.has_passed_admission {
-                self.apply_admission_plugins(key, &mut workload.pod);
+                let rejection =
+                    self.apply_admission_plugins(key, &mut workload.pod).filter(|_| workload.replicas != Some(0));
+                if let Some(text) = rejection.map(|text| format!("{}: {text}", workload.pod.diagnostics.display_name)) {
+                    let object = format!("{}/{}", key.namespace, key.name);
+                    let defect = Defect::new(DefectKind::InvalidObject, object, Severity::Missed, text);
+                    diagnostics.add_defect(workload.pod.scenario_table.line(), defect);
+                }
             }
             self.write_pod_template(key, &mut workload.pod);
         }
@@ -143,7 +151,8 @@ impl PodTemplateContext {
     }
 
     /// Applies the RuntimeClass, sidecar injection and LimitRanges to a pod, as admission in the API server would.
-    fn apply_admission_plugins(&mut self, key: &WorkloadKey, pod: &mut Pod) {
+    /// Returns why it would reject the pod.
+    fn apply_admission_plugins(&mut self, key: &WorkloadKey, pod: &mut Pod) -> Option<String> {
         let line = pod.scenario_table.line();
         if let Some((name, line)) = &pod.runtime_class {
             match self.runtime_classes.get(name) {
@@ -166,13 +175,7 @@ impl PodTemplateContext {
         }
         // The API server runs its built-in admission plugins again after a webhook has changed the pod, so injected
         // sidecars also get the LimitRange defaults.
-        if let Some(rejection) = self.limit_ranges.apply_defaults_and_validate(&key.namespace, &mut pod.containers) {
-            self.notes.warn(
-                line,
-                &pod.diagnostics.display_name,
-                &format!("{rejection}; the pods are simulated anyway"),
-            );
-        }
+        self.limit_ranges.apply_defaults_and_validate(&key.namespace, &mut pod.containers)
     }
 
     fn write_pod_template(&mut self, key: &WorkloadKey, pod: &mut Pod) {
@@ -199,10 +202,12 @@ impl PodTemplateContext {
                 .warn(line, format!("its nodeName {node} is not a node in the input, so its pods stay Pending"));
         }
         if key.kind != WorkloadKind::Job {
-            container_history::write(key, pod, &self.node_pressure, self.latest_time);
+            container_history::write(key, pod, &self.node_pressure, self.clock.latest);
         }
         let has_replicas = matches!(key.kind, WorkloadKind::Deployment | WorkloadKind::StatefulSet);
-        if has_replicas && observed_pods::write_pod_placement(pod, |node| self.node_zones.contains_key(node)) > 0 {
+        if has_replicas
+            && observed_pods::write_pod_placement(pod, self.clock, |node| self.node_zones.contains_key(node)) > 0
+        {
             let text = "its pods run on nodes that are not in the input, so they are scheduled again; add the output of \
                  kubectl get nodes -o yaml";
             self.notes.warn(line, &pod.diagnostics.display_name, text);

@@ -1,7 +1,7 @@
 //! The keys for the load on the Kubernetes API, and for growth.
 
 use super::IfAbsent::{Default, Derived, Required};
-use super::ValueType::{Count, Cpu, Duration, Flag, Memory, OneOf, Table, Text};
+use super::ValueType::{Count, Cpu, Duration, Flag, Memory, OneOf, Table, Tables, Text};
 use super::{IfAbsent, Key, TableSchema, key};
 
 /// The keys that this module adds to the top level of a scenario.
@@ -43,6 +43,20 @@ static MEASURED_API: TableSchema = TableSchema {
             "The length of time over which the growth was measured. It is extrapolated over at most 100 times as long.",
         ),
         key("pod_creations", Text, NOT_MEASURED, "The rate at which pods are created, such as \"2/s\"."),
+        key("harm", Tables(&API_HARM), NOT_MEASURED, "The requests that were rejected, failed or slow."),
+    ],
+};
+
+static API_HARM: TableSchema = TableSchema {
+    description: "Measured harm to one group of API requests, in the window in which it was worst.",
+    keys: &[
+        key("kind", OneOf(&["api-rejections", "api-errors", "slow-api"]), Required, "What happened to them."),
+        key("of", Text, Required, "The group: a priority level, reads, writes or requests."),
+        key("harmed", Count(1, BYTES_MAX), Required, "The number of harmed requests."),
+        key("total", Count(1, BYTES_MAX), Required, "The number of all requests of the group."),
+        key("window", Duration, Derived("since the API server started"), "The length of the window."),
+        key("client", Text, Derived("not known"), "Who sent most of the harmed requests."),
+        key("source", Text, Default("measurements"), "Where the counts come from."),
     ],
 };
 

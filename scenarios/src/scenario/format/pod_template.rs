@@ -395,13 +395,18 @@ static OBSERVED_PODS_TABLE: TableSchema = TableSchema {
     description: "The workload's pods that exist at the start of the run, on nodes from observed_nodes. The remaining replicas are scheduled as usual.",
     keys: &[
         key("nodes", Texts, Derived("none"), "The node of each running pod."),
-        key("crash_looping", Texts, Derived("none"), "The node of each pod in CrashLoopBackOff."),
+        key(
+            "crash_looping",
+            Texts,
+            Derived("none"),
+            "The node of each pod that does not become Ready, for any reason.",
+        ),
         key("ordinals", TextMap, Derived("none"), "The nodes of a StatefulSet's running pods: { 0 = \"node-a\" }."),
         key(
             "crash_looping_ordinals",
             TextMap,
             Derived("none"),
-            "The nodes of a StatefulSet's pods in CrashLoopBackOff, by ordinal.",
+            "The nodes of a StatefulSet's pods that do not become Ready, by ordinal.",
         ),
         key(
             "starting",

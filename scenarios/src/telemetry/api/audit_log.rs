@@ -1,11 +1,13 @@
-//! Counts the requests in audit logs, in bounded memory. Of each event it keeps only the verb, the resource, the time
-//! and the sender. A sender is named only if it is a service account or a component.
+//! Counts the requests in audit logs, in bounded memory. Of each event it keeps only the verb, the resource, the time,
+//! the harm and the sender. A sender is named only if it is a service account or a component.
 
-use super::{MeasuredRequests, RequestKind, ResourceSize, Scope, Verb, is_dns_label};
+use super::harm::{Harm, SLOW_S, Window};
+use super::{AUDIT_LOG, MeasuredRequests, RequestKind, ResourceSize, Scope, Verb, is_dns_label};
 use serde::Deserialize;
 use sim_eks::api_op::Level;
+use sim_eks::objects::DefectKind;
 use sim_kernel::internal::{SortedMap, SortedSet};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The most kinds of request that are told apart. Further ones lose their resource and their sender.
 const KINDS_MAX: usize = 4_000;
@@ -57,6 +59,7 @@ pub(super) struct ObjectReference {
 #[serde(default)]
 pub(super) struct Status {
     code: u16,
+    message: String,
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -75,6 +78,12 @@ pub(crate) struct AuditLog {
     totals: BTreeMap<RequestKind, Totals>,
     /// The number of requests by interval and [`Totals::index`].
     counts: BTreeMap<(i64, u32), u32>,
+    /// The number of those that were rejected, failed or slow.
+    harmed: BTreeMap<(i64, u32, DefectKind), u32>,
+    /// The mean rates in the busiest of the merged files, which the others must not dilute.
+    rates_of_busiest_file: BTreeMap<RequestKind, f64>,
+    /// The hashes of the streamed lists that have started and not ended.
+    open_streams: BTreeSet<u64>,
     /// How often the length of an interval has doubled.
     doublings: u32,
     /// The times of the first and the last request of each interval, in seconds since 1970.
@@ -87,6 +96,11 @@ pub(crate) struct AuditLog {
     pub(super) damaged: u64,
     /// Whether any event has a valid time.
     pub(super) has_valid_events: bool,
+}
+
+/// Returns the weight of a request in the search for the peak.
+fn weight_of(kind: &RequestKind) -> f64 {
+    if kind.scope >= Scope::Namespace { LIST_WEIGHT } else { 1.0 }
 }
 
 /// Parses a timestamp such as `2026-03-01T12:00:00.123456Z` into seconds since 1970.
@@ -110,6 +124,18 @@ impl Event {
         bytes.fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
     }
 
+    /// Returns whether the request is a watch that begins with all objects, as the informers of client-go 1.35 send it.
+    fn is_streamed_list(&self) -> bool {
+        self.verb == "watch" && self.parameter("sendInitialEvents") == Some("true")
+    }
+
+    /// Returns the harm that the response shows. A watch cache that is still being filled also answers 429.
+    fn harm(&self, kind: &RequestKind, latency_s: f64) -> Option<DefectKind> {
+        let is_starting = self.status.message.starts_with("storage is (re)initializing");
+        let of_code = kind.harm_of(self.status.code, &self.object.subresource).filter(|_| !is_starting);
+        of_code.or((kind.must_be_quick() && latency_s > SLOW_S).then_some(DefectKind::SlowApi))
+    }
+
     fn kind(&self) -> Option<RequestKind> {
         let ObjectReference { api_group, resource, subresource, namespace, name } = &self.object;
         let fields = self.parameter("fieldSelector").unwrap_or_default();
@@ -119,8 +145,10 @@ impl Event {
             () if !namespace.is_empty() => Scope::Namespace,
             () => Scope::Cluster,
         };
-        let mut kind = RequestKind::new(&self.verb, (api_group, resource, subresource), scope)?;
-        let is_from_cache = !kind.verb.is_write() && self.parameter("resourceVersion") == Some("0");
+        let verb = if self.is_streamed_list() { "list" } else { &self.verb };
+        let mut kind = RequestKind::new(verb, (api_group, resource, subresource), scope)?;
+        let is_from_cache =
+            self.is_streamed_list() || !kind.verb.is_write() && self.parameter("resourceVersion") == Some("0");
         kind.is_cached |= is_from_cache || self.parameter("dryRun").is_some();
         // The watch cache ignores the page size of such a list.
         let limit = self.parameter("limit").filter(|_| kind.scope >= Scope::Namespace && !is_from_cache);
@@ -162,16 +190,39 @@ impl AuditLog {
         self.events += 1;
         let Some(received_at) = parse_timestamp(&event.received_at) else { return self.damaged += 1 };
         self.has_valid_events = true;
-        // A request can be logged at several stages.
-        let is_last_stage = !["RequestReceived", "ResponseStarted"].contains(&event.stage.as_str());
-        let Some(kind) = event.kind().filter(|_| is_last_stage) else { return };
-        let latency_s = parse_timestamp(&event.finished_at).map_or(0.0, |end| (end - received_at).max(0.0));
+        let Some(kind) = event.kind().filter(|_| self.is_counted_stage(event)) else { return };
+        let duration_s = parse_timestamp(&event.finished_at).map_or(0.0, |end| (end - received_at).max(0.0));
+        // The end of a stream says nothing about its list.
+        let latency_s = if event.is_streamed_list() { 0.0 } else { duration_s };
+        let harm = event.harm(&kind, latency_s);
         let succeeded = u64::from(event.status.code < 400);
         let continued = u64::from(event.parameter("continue").is_some_and(|token| !token.is_empty()));
         let index = self.add_totals(kind, &Totals { index: 0, requests: 1, succeeded, continued, latency_s });
         self.add_count(received_at as i64, index, 1);
-        self.extend_span([received_at; 2]);
+        harm.into_iter().for_each(|harm| self.add_harmed(received_at as i64, index, harm, 1));
+        // A stream that ends in the log may have begun long before it.
+        if !event.is_streamed_list() || duration_s < INTERVAL_MIN_S as f64 {
+            self.extend_span([received_at; 2]);
+        }
         self.add_occurrences(event.hash(), 1);
+    }
+
+    /// A request can be logged at several stages. It counts at its end, and a streamed list at its start if the log has it.
+    fn is_counted_stage(&mut self, event: &Event) -> bool {
+        match event.stage.as_str() {
+            "RequestReceived" => false,
+            "ResponseStarted" => {
+                event.is_streamed_list()
+                    && self.open_streams.len() < COUNTS_MAX
+                    && self.open_streams.insert(event.hash())
+            }
+            _ => !event.is_streamed_list() || !self.open_streams.remove(&event.hash()),
+        }
+    }
+
+    fn add_harmed(&mut self, second: i64, index: u32, harm: DefectKind, count: u32) {
+        let sum = self.harmed.entry((second / self.interval_s(), index, harm)).or_default();
+        *sum = sum.saturating_add(count);
     }
 
     fn add_occurrences(&mut self, hash: u64, count: u64) {
@@ -208,6 +259,9 @@ impl AuditLog {
             let sum = self.counts.entry((interval / 2, index)).or_default();
             *sum = sum.saturating_add(count);
         }
+        for ((interval, index, harm), count) in std::mem::take(&mut self.harmed) {
+            self.add_harmed(interval / 2 * self.interval_s(), index, harm, count);
+        }
         std::mem::take(&mut self.spans).into_values().for_each(|span| self.extend_span(span));
     }
 
@@ -218,6 +272,12 @@ impl AuditLog {
 
     /// Adds the requests of another file.
     pub fn merge(&mut self, other: AuditLog) {
+        let work =
+            |rates: &BTreeMap<RequestKind, f64>| rates.iter().map(|(kind, rate)| weight_of(kind) * rate).sum::<f64>();
+        let rates = other.mean_rates();
+        if work(&rates) > work(&self.rates_of_busiest_file) {
+            self.rates_of_busiest_file = rates;
+        }
         while self.doublings < other.doublings {
             self.double_intervals();
         }
@@ -226,6 +286,9 @@ impl AuditLog {
             other.totals.into_iter().map(|(kind, totals)| (totals.index, self.add_totals(kind, &totals))).collect();
         for ((interval, index), count) in other.counts {
             self.add_count(interval * interval_s, indices[&index], count);
+        }
+        for ((interval, index, harm), count) in other.harmed {
+            self.add_harmed(interval * interval_s, indices[&index], harm, count);
         }
         other.spans.into_values().for_each(|span| self.extend_span(span));
         other.occurrences.into_iter().for_each(|(hash, count)| self.add_occurrences(hash, count));
@@ -271,6 +334,35 @@ impl AuditLog {
         (seconds >= 1.0).then_some(seconds)
     }
 
+    fn mean_rates(&self) -> BTreeMap<RequestKind, f64> {
+        let Some(seconds) = self.covered_seconds() else { return BTreeMap::new() };
+        self.totals.iter().map(|(kind, totals)| (kind.clone(), totals.requests as f64 / seconds)).collect()
+    }
+
+    /// Returns the harm in each interval: to each priority level that rejects, and to the reads and the writes.
+    pub(super) fn harms(&self) -> Vec<Harm> {
+        let kinds: SortedMap<u32, &RequestKind> = self.totals.iter().map(|(kind, it)| (it.index, kind)).collect();
+        let subject = |index: u32, harm| match harm {
+            DefectKind::ApiRejections => kinds[&index].level.name(),
+            _ => kinds[&index].reads_or_writes(),
+        };
+        let mut by_sender: SortedMap<(i64, DefectKind, &str), SortedMap<&str, f64>> = SortedMap::new();
+        for (&(interval, index, harm), &count) in &self.harmed {
+            let senders = by_sender.entry((interval, harm, subject(index, harm))).or_default();
+            *senders.entry(&kinds[&index].sender).or_default() += f64::from(count);
+        }
+        let harm = |((interval, harm, name), senders): ((i64, DefectKind, &str), SortedMap<&str, f64>)| {
+            let counts = self.counts.range((interval, 0)..=(interval, u32::MAX));
+            let total =
+                counts.filter(|((_, index), _)| subject(*index, harm) == name).map(|(_, it)| f64::from(*it)).sum();
+            let seconds = self.spans.get(&interval).map_or(1.0, |[first, last]| (last - first).max(1.0));
+            let main = senders.iter().max_by(|a, b| a.1.total_cmp(b.1)).map_or("", |(sender, _)| sender);
+            let counts = [senders.values().sum(), total];
+            Harm { client: main.to_owned(), ..Harm::new(harm, name, counts, Window::Seconds(seconds), AUDIT_LOG) }
+        };
+        by_sender.into_iter().map(harm).collect()
+    }
+
     /// Returns the resources of which a list took several pages.
     pub(super) fn paged_resources(&self) -> impl Iterator<Item = &str> {
         self.totals.iter().filter(|(_, it)| it.continued > 0 && it.succeeded > 0).map(|(kind, _)| &*kind.resource)
@@ -280,9 +372,7 @@ impl AuditLog {
     pub(super) fn requests(&self) -> Option<(f64, Vec<MeasuredRequests>)> {
         let seconds = self.covered_seconds()?;
         let (interval_s, mut weights) = (self.interval_s(), vec![1.0; self.totals.len()]);
-        for (_, totals) in self.totals.iter().filter(|(kind, _)| kind.scope >= Scope::Namespace) {
-            weights[totals.index as usize] = LIST_WEIGHT;
-        }
+        self.totals.iter().for_each(|(kind, totals)| weights[totals.index as usize] = weight_of(kind));
         let mut work: BTreeMap<i64, f64> = BTreeMap::new();
         for (&(interval, index), &count) in &self.counts {
             *work.entry(interval).or_default() += weights[index as usize] * f64::from(count);
@@ -299,7 +389,7 @@ impl AuditLog {
             MeasuredRequests {
                 kind: RequestKind { resource, ..kind.clone() },
                 mean,
-                peak: mean.max(at_peak),
+                peak: mean.max(at_peak).max(self.rates_of_busiest_file.get(kind).copied().unwrap_or(0.0)),
                 latency_s: Some(totals.latency_s / totals.requests as f64),
             }
         };

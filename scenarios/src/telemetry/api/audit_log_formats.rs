@@ -30,7 +30,10 @@ pub(crate) fn is_audit_log(start: &str) -> bool {
     let Some(id) = start.find("auditID").filter(|_| has_request) else { return false };
     // A manifest or a document can quote an event.
     let first = start.trim_start().lines().next().unwrap_or_default();
-    let is_data = first.contains("auditID") || first.starts_with(['{', '[']) || is_csv_header(first);
+    // `aws logs tail --format json` puts a line with the time before each indented event.
+    let is_tailed = first.starts_with(|it: char| it.is_ascii_digit())
+        && start.lines().take(2).any(|it| it.trim_end().ends_with('{'));
+    let is_data = is_tailed || first.contains("auditID") || first.starts_with(['{', '[']) || is_csv_header(first);
     is_data && !start[..id].contains("\"data\"") || is_mostly_events(start)
 }
 
@@ -71,11 +74,17 @@ pub(crate) fn read_audit_log(path: &Path, start: &str, reader: impl Read) -> Res
 }
 
 fn read_lines(mut reader: impl BufRead, log: &mut AuditLog) -> io::Result<()> {
-    let mut line = Vec::new();
+    let (mut line, mut is_indented) = (Vec::new(), false);
     while reader.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut line)? > 0 {
-        read_text(&line, log);
-        line.clear();
+        // An indented event ends at the first closing brace that is not indented.
+        let last_line = line.trim_ascii_end().rsplit(|byte| *byte == b'\n').next().unwrap_or_default();
+        is_indented = is_indented && last_line.starts_with(b" ") || last_line == b"{" || last_line.ends_with(b" {");
+        if !is_indented || line.len() as u64 >= LINE_BYTES_MAX {
+            read_text(&line, log);
+            line.clear();
+        }
     }
+    read_text(&line, log);
     Ok(())
 }
 

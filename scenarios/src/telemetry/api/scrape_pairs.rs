@@ -1,11 +1,11 @@
 //! Computes rates and sizes from scrapes of the API servers.
 //!
 //! A load balancer sends each scrape to any server, and only counters of the same process can be subtracted. So the
-//! scrapes are grouped by the start time of their process. Servers without two scrapes are assumed to be as busy as the
-//! others.
+//! scrapes are grouped by the start time of their process. A mean is taken from the first scrape of a process to its
+//! last. At a peak, every server is as busy as the busiest was between any two scrapes.
 
-use super::scrape::{CLOCK, Labels, REQUESTS, START_TIME, Scrape};
-use super::{ApiMeasurements, MeasuredRequests, RequestKind, ResourceSize, Scope, ServerSize};
+use super::scrape::{CLOCK, Labels, REQUESTS, START_TIME, STREAMED_LISTS, Scrape};
+use super::{ApiMeasurements, MeasuredRequests, RequestKind, ResourceSize, SCRAPES, Scope, ServerSize, scrape_harm};
 use sim_eks::api_op::Level;
 use sim_kernel::internal::{CompactSort, SortedMap};
 
@@ -13,18 +13,25 @@ use sim_kernel::internal::{CompactSort, SortedMap};
 const EKS_SERVERS_MIN: usize = 2;
 /// The shortest time between two scrapes that gives rates, in seconds.
 const WINDOW_MIN_S: f64 = 0.5;
+/// The shortest time over which a peak is measured if the scrapes allow it, in seconds. The value is an assumption.
+const PEAK_WINDOW_MIN_S: f64 = 10.0;
 /// The metrics for the size of etcd's database, from the newest Kubernetes version to the oldest.
 const ETCD_SIZE_METRICS: [&str; 3] =
     ["apiserver_storage_size_bytes", "apiserver_storage_db_total_size_in_bytes", "etcd_db_total_size_in_bytes"];
 
-/// The first and the last scrape of one process.
-struct Pair<'s> {
-    first: &'s Scrape,
-    last: &'s Scrape,
-    seconds: f64,
+/// Two scrapes of one process.
+#[derive(Clone, Copy)]
+pub(super) struct Pair<'s> {
+    pub first: &'s Scrape,
+    pub last: &'s Scrape,
+    pub seconds: f64,
 }
 
-impl Pair<'_> {
+impl<'s> Pair<'s> {
+    fn of(first: &'s Scrape, last: &'s Scrape) -> Pair<'s> {
+        Pair { first, last, seconds: clock(last) - clock(first) }
+    }
+
     /// Returns whether a counter fell. The scrapes are then of different processes, whose start times were left out.
     fn has_fallen(&self) -> bool {
         self.first.series(REQUESTS).any(|(labels, count)| self.last.value(REQUESTS, labels).unwrap_or(0.0) < count)
@@ -53,7 +60,7 @@ fn clock(scrape: &Scrape) -> f64 {
 }
 
 /// Sums the rates of a counter by a key that `key_of` derives from the labels.
-fn sum_rates<K: Ord>(
+pub(super) fn sum_rates<K: Ord>(
     pairs: &[Pair<'_>],
     metric: &'static str,
     key_of: impl Fn(&Labels) -> Option<K>,
@@ -65,28 +72,55 @@ fn sum_rates<K: Ord>(
     sums
 }
 
-pub(super) fn measure(scrapes: &[Scrape]) -> ApiMeasurements {
-    let mut measured = ApiMeasurements::default();
-    let mut by_process: SortedMap<u64, Vec<&Scrape>> = SortedMap::new();
-    for scrape in scrapes {
-        by_process.entry(start_time(scrape).to_bits()).or_default().push(scrape);
+/// Groups scrapes by their process, each in the order in which they were taken.
+pub(super) fn by_process<'s>(scrapes: impl Iterator<Item = &'s Scrape>) -> Vec<Vec<&'s Scrape>> {
+    let mut by_start: SortedMap<u64, Vec<&Scrape>> = SortedMap::new();
+    scrapes.for_each(|scrape| by_start.entry(start_time(scrape).to_bits()).or_default().push(scrape));
+    let mut processes = Vec::new();
+    for mut all in by_start.into_values() {
+        all.compact_sort_by(|a, b| clock(a).total_cmp(&clock(b)));
+        processes.extend(all.chunk_by(|a, b| !Pair::of(a, b).has_fallen()).map(<[_]>::to_vec));
     }
-    by_process.values_mut().for_each(|all| all.compact_sort_by(|a, b| clock(a).total_cmp(&clock(b))));
-    let pairs = by_process.values().map(|all| {
-        let (first, last) = (all[0], all[all.len() - 1]);
-        Pair { first, last, seconds: clock(last) - clock(first) }
-    });
-    let (mut pairs, unpaired): (Vec<Pair<'_>>, Vec<Pair<'_>>) =
-        pairs.partition(|pair| pair.seconds >= WINDOW_MIN_S && !pair.has_fallen());
+    processes
+}
+
+/// Returns the windows in which a process may have had its peak. A longer one is a mean of some of them.
+fn windows<'s>(scrapes: &[&'s Scrape]) -> Vec<Pair<'s>> {
+    let whole = Pair::of(scrapes[0], scrapes[scrapes.len() - 1]);
+    let mut windows = Vec::from_iter((WINDOW_MIN_S..PEAK_WINDOW_MIN_S).contains(&whole.seconds).then_some(whole));
+    for (index, first) in scrapes.iter().enumerate() {
+        let later = scrapes[index + 1..].iter().map(|last| Pair::of(first, last));
+        let mut long_enough = later.filter(|pair| pair.seconds >= PEAK_WINDOW_MIN_S).peekable();
+        let shortest_s = long_enough.peek().map_or(0.0, |pair| pair.seconds);
+        windows.extend(long_enough.take_while(|pair| pair.seconds < shortest_s + PEAK_WINDOW_MIN_S));
+    }
+    windows
+}
+
+pub(super) fn measure(all_scrapes: &[Scrape]) -> ApiMeasurements {
+    let mut measured = ApiMeasurements::default();
+    measured.warnings.extend(scrape_harm::dns_warning(all_scrapes));
+    let scrapes: Vec<&Scrape> = all_scrapes.iter().filter(|scrape| scrape.has(REQUESTS)).collect();
+    let processes = by_process(scrapes.iter().copied());
+    let pairs = processes.iter().map(|all| Pair::of(all[0], all[all.len() - 1]));
+    let (all_pairs, unpaired): (Vec<Pair<'_>>, Vec<Pair<'_>>) = pairs.partition(|pair| pair.seconds >= WINDOW_MIN_S);
+    let windows: Vec<Pair<'_>> = processes.iter().flat_map(|all| windows(all)).collect();
+    measured.harms = scrape_harm::harms(&windows, processes.iter().map(|all| all[all.len() - 1]));
     // A process that was last seen before another started may have been replaced by it, so their rates do not add up.
-    let newest_start = pairs.iter().map(|pair| start_time(pair.last)).fold(0.0, f64::max);
-    pairs.retain(|pair| pair.end_time().max(start_time(pair.last)) >= newest_start);
+    let running_at = |time: f64| {
+        let is_running =
+            |pair: &&Pair<'_>| (start_time(pair.last)..=pair.end_time().max(start_time(pair.last))).contains(&time);
+        Vec::from_iter(all_pairs.iter().filter(is_running).copied())
+    };
+    let starts = || all_pairs.iter().map(|pair| start_time(pair.last));
+    let pairs = running_at(starts().fold(0.0, f64::max));
     let Some(latest) = pairs.first().or(unpaired.first()).map(|pair| pair.last) else { return measured };
 
     let builds: Vec<&str> = latest.series("kubernetes_build_info").map(|(it, _)| it.get("git_version")).collect();
     let is_eks = builds.iter().all(|version| version.contains("-eks-"));
     // A process with one scrape may have been replaced by another, so only those with two are sure to run together.
-    let servers = pairs.len().max(if is_eks { EKS_SERVERS_MIN } else { 1 });
+    let together = starts().map(|start| running_at(start).len()).max().unwrap_or(0);
+    let servers = together.max(if is_eks { EKS_SERVERS_MIN } else { 1 });
     let used_cores: f64 = sum_rates(&pairs, "process_cpu_seconds_total", |_| Some(())).values().sum();
     let seats: f64 = latest.series("apiserver_flowcontrol_nominal_limit_seats").map(|(_, seats)| seats).sum();
     measured.server = ServerSize {
@@ -96,10 +130,10 @@ pub(super) fn measure(scrapes: &[Scrape]) -> ApiMeasurements {
         used_cores: (used_cores > 0.0).then(|| used_cores / pairs.len() as f64),
         memory_bytes: latest.highest("process_resident_memory_bytes"),
     };
-    measured.etcd_bytes = scrapes.iter().filter_map(etcd_bytes).reduce(f64::max);
+    measured.etcd_bytes = scrapes.iter().copied().filter_map(etcd_bytes).reduce(f64::max);
     measured.resources = resource_sizes(latest, &pairs);
     let Some(longest) = pairs.iter().max_by(|a, b| a.seconds.total_cmp(&b.seconds)) else {
-        measured.warnings.push(no_pair_warning(scrapes, &unpaired).to_owned());
+        measured.warnings.push(no_pair_warning(&scrapes, &unpaired).to_owned());
         return measured;
     };
     if pairs.len() < servers {
@@ -108,19 +142,24 @@ pub(super) fn measure(scrapes: &[Scrape]) -> ApiMeasurements {
             pairs.len()
         ));
     }
-    measured.source = Some(("scrapes of /metrics", longest.seconds));
-    measured.requests = requests(&pairs, servers as f64 / pairs.len() as f64);
+    if all_pairs.iter().any(|pair| start_time(pair.last) == 0.0) {
+        measured.warnings.push(format!(
+            "scrapes without {START_TIME} may be of different API servers, so their rates may be wrong. Keep all lines of /metrics"
+        ));
+    }
+    measured.source = Some((SCRAPES, longest.seconds));
+    measured.requests = requests(&pairs, &windows, servers as f64);
     measured.etcd_growth = etcd_growth(longest, &measured.resources).map(|growth| (growth, longest.seconds));
     measured
 }
 
-fn no_pair_warning(scrapes: &[Scrape], processes: &[Pair<'_>]) -> &'static str {
+fn no_pair_warning(scrapes: &[&Scrape], processes: &[Pair<'_>]) -> &'static str {
     match () {
         () if scrapes.len() == 1 => "one scrape gives no rates. Take another a few minutes later",
-        () if processes.len() > 1 && scrapes.iter().any(|scrape| start_time(scrape) == 0.0) => {
+        () if (1..scrapes.len()).contains(&scrapes.iter().filter(|scrape| start_time(scrape) == 0.0).count()) => {
             "a scrape is cut off, so the scrapes give no rates. Keep all lines of /metrics"
         }
-        () if processes.len() == scrapes.len() || processes.iter().any(|it| it.seconds > 0.0 && it.has_fallen()) => {
+        () if processes.len() == scrapes.len() => {
             "the scrapes come from different API servers, so they give no rates. Scrape several times, a minute apart"
         }
         () if scrapes.iter().all(|scrape| clock(scrape) == 0.0) => {
@@ -130,35 +169,73 @@ fn no_pair_warning(scrapes: &[Scrape], processes: &[Pair<'_>]) -> &'static str {
     }
 }
 
-fn requests(pairs: &[Pair<'_>], scale: f64) -> Vec<MeasuredRequests> {
-    let kind_of = |labels: &Labels| {
-        let resource = (labels.get("group"), labels.get("resource"), labels.get("subresource"));
-        let kind = RequestKind::new(labels.get("verb"), resource, Scope::of_label(labels.get("scope")))?;
-        Some(RequestKind { is_cached: kind.is_cached || !labels.get("dry_run").is_empty(), ..kind })
+/// Classifies the requests of a series.
+pub(super) fn kind_of(labels: &Labels) -> Option<RequestKind> {
+    let resource = (labels.get("group"), labels.get("resource"), labels.get("subresource"));
+    let kind = RequestKind::new(labels.get("verb"), resource, Scope::of_label(labels.get("scope")))?;
+    Some(RequestKind { is_cached: kind.is_cached || !labels.get("dry_run").is_empty(), ..kind })
+}
+
+/// Sums the rates of each kind of request. A streamed list is a watch that begins with a list from the cache.
+fn request_rates(pairs: &[Pair<'_>]) -> SortedMap<RequestKind, f64> {
+    let streamed = |labels: &Labels| {
+        let scope = Scope::of_label(labels.get("scope"));
+        Some(RequestKind {
+            is_cached: true,
+            ..RequestKind::new("LIST", (labels.get("group"), labels.get("resource"), ""), scope)?
+        })
     };
+    let mut rates = sum_rates(pairs, REQUESTS, kind_of);
+    for (kind, rate) in sum_rates(pairs, STREAMED_LISTS, streamed) {
+        *rates.entry(kind).or_default() += rate;
+    }
+    rates
+}
+
+/// Returns the requests of `pairs` with their mean latency and without a peak, if there were `servers` such processes.
+pub(super) fn mean_requests(pairs: &[Pair<'_>], servers: f64) -> Vec<MeasuredRequests> {
     let seconds = sum_rates(pairs, "apiserver_request_duration_seconds_sum", kind_of);
     let counts = sum_rates(pairs, "apiserver_request_duration_seconds_count", kind_of);
+    let measured = |(kind, rate): (RequestKind, f64)| MeasuredRequests {
+        latency_s: seconds.get(&kind).zip(counts.get(&kind)).map(|(seconds, count)| seconds / count),
+        kind,
+        mean: rate * servers / pairs.len() as f64,
+        peak: 0.0,
+    };
+    request_rates(pairs).into_iter().map(measured).collect()
+}
+
+fn requests(pairs: &[Pair<'_>], windows: &[Pair<'_>], servers: f64) -> Vec<MeasuredRequests> {
+    let mut all: SortedMap<RequestKind, MeasuredRequests> =
+        mean_requests(pairs, servers).into_iter().map(|it| (it.kind.clone(), it)).collect();
+    for (kind, rate) in windows.iter().flat_map(|window| request_rates(&[*window])) {
+        let known = all.entry(kind.clone()).or_insert(MeasuredRequests { kind, mean: 0.0, peak: 0.0, latency_s: None });
+        known.peak = known.peak.max(rate * servers);
+    }
     // No label ties a request to its priority level, so all but heartbeats go to the busiest level.
     let level_of = |labels: &Labels| {
         let levels = [Level::System, Level::WorkloadHigh, Level::WorkloadLow, Level::GlobalDefault];
         levels.into_iter().find(|level| level.name() == labels.get("priority_level"))
     };
-    let dispatched = sum_rates(pairs, "apiserver_flowcontrol_dispatched_requests_total", level_of);
-    let busiest = dispatched.iter().max_by(|a, b| a.1.total_cmp(b.1)).map_or(Level::WorkloadLow, |(level, _)| *level);
-    let measured = |(kind, rate): (RequestKind, f64)| MeasuredRequests {
-        latency_s: seconds.get(&kind).zip(counts.get(&kind)).map(|(seconds, count)| seconds / count),
-        kind: RequestKind { level: if kind.level == Level::WorkloadLow { busiest } else { kind.level }, ..kind },
-        mean: rate * scale,
-        peak: rate * scale,
+    let dispatched =
+        windows.iter().flat_map(|it| sum_rates(&[*it], "apiserver_flowcontrol_dispatched_requests_total", level_of));
+    let busiest = dispatched.max_by(|a, b| a.1.total_cmp(&b.1)).map_or(Level::WorkloadLow, |(level, _)| level);
+    let with_level = |it: MeasuredRequests| MeasuredRequests {
+        peak: it.peak.max(it.mean),
+        kind: RequestKind {
+            level: if it.kind.level == Level::WorkloadLow { busiest } else { it.kind.level },
+            ..it.kind
+        },
+        ..it
     };
-    sum_rates(pairs, REQUESTS, kind_of).into_iter().map(measured).collect()
+    all.into_values().map(with_level).collect()
 }
 
 fn object_counts(scrape: &Scrape) -> SortedMap<String, f64> {
     let mut counts = SortedMap::new();
     for (labels, count) in scrape.series("apiserver_storage_objects").chain(scrape.series("apiserver_resource_objects"))
     {
-        let highest: &mut f64 = counts.entry(labels.resource().to_owned()).or_default();
+        let highest: &mut f64 = counts.entry(labels.resource()).or_default();
         *highest = highest.max(count);
     }
     counts
@@ -166,7 +243,7 @@ fn object_counts(scrape: &Scrape) -> SortedMap<String, f64> {
 
 fn resource_sizes(latest: &Scrape, pairs: &[Pair<'_>]) -> SortedMap<String, ResourceSize> {
     let by_resource = |metric, is_counted: &dyn Fn(&Labels) -> bool| {
-        sum_rates(pairs, metric, |labels| is_counted(labels).then(|| labels.resource().to_owned()))
+        sum_rates(pairs, metric, |labels| is_counted(labels).then(|| labels.resource()))
     };
     let all = |metric| by_resource(metric, &|_| true);
     let is_write = |labels: &Labels| {
@@ -187,7 +264,7 @@ fn resource_sizes(latest: &Scrape, pairs: &[Pair<'_>]) -> SortedMap<String, Reso
     let (lists, single_lists) =
         (by_resource(REQUESTS, &|it| is_list_of(it, false)), by_resource(REQUESTS, &|it| is_list_of(it, true)));
     let (sent, writes) = (all("apiserver_watch_events_total"), all("apiserver_watch_cache_events_received_total"));
-    let estimates: SortedMap<&str, f64> = latest
+    let estimates: SortedMap<String, f64> = latest
         .series("apiserver_resource_size_estimate_bytes")
         .map(|(labels, bytes)| (labels.resource(), bytes))
         .collect();
@@ -199,7 +276,7 @@ fn resource_sizes(latest: &Scrape, pairs: &[Pair<'_>]) -> SortedMap<String, Reso
         let listed = listed - single_lists.get(name).unwrap_or(&0.0);
         // The API server counts objects once a minute, and reports 0 until then.
         let objects = counts.get(name).copied().filter(|count| *count > 0.0);
-        let stored_bytes = estimates.get(name.as_str()).copied().filter(|bytes| *bytes > 0.0);
+        let stored_bytes = estimates.get(name).copied().filter(|bytes| *bytes > 0.0);
         ResourceSize {
             objects,
             object_bytes: (stored_bytes.zip(objects).map(|(bytes, objects)| bytes / objects))

@@ -4,7 +4,7 @@ use super::Findings;
 use super::format::{format_as_millis, format_cores, format_memory, format_rate, format_seconds, name_list};
 use super::inventory::Inventory;
 use crate::scenario::table_builder::Table;
-use crate::telemetry::api::{ApiMeasurements, MeasuredRequests, RequestKind, Scope, Verb};
+use crate::telemetry::api::{ApiMeasurements, Harm, HarmWindow, MeasuredRequests, RequestKind, Scope, Verb};
 use sim_eks::internal::REPLAYING_PROCESSES;
 use sim_eks::plan::traffic::Demand;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
@@ -160,11 +160,8 @@ fn observations_table(api: &ApiMeasurements, inventory: &Inventory) -> Table {
     let (line, mut table, server) = (inventory.editor.source_position, inventory.editor.new_table(), api.server);
     let format_window = |seconds: f64| format_seconds(seconds.clamp(1.0, 365.0 * 86_400.0));
     if let Some((source, seconds)) = api.source {
-        let pods: f64 = api.requests.iter().filter(|it| it.creates_pods()).map(|it| it.peak).sum();
         table.set_text("source", line, source).set_text("window", line, format_window(seconds));
-        // Prometheus's rows lack the subresource, so they count a pod's binding as a second creation.
-        let pods = if source == "Prometheus" { pods / 2.0 } else { pods };
-        table.set_text("pod_creations", line, format_rate(pods.abs().min(Demand::RATE_MAX)));
+        table.set_text("pod_creations", line, format_rate(api.pod_creations_per_s.abs().min(Demand::RATE_MAX)));
     }
     let counts = [
         ("servers", server.count.map(|count| count as f64), 1.0..=12.0),
@@ -181,11 +178,31 @@ fn observations_table(api: &ApiMeasurements, inventory: &Inventory) -> Table {
     if let Some((_, seconds)) = api.etcd_growth {
         table.set_text("etcd_window", line, format_window(seconds));
     }
+    table.set_table_list("harm", line, api.harms.iter().map(|harm| harm_table(harm, inventory)));
     if let Some(cores) = server.used_cores {
         table.set_text("cpu", line, format_cores(cores.min(128.0)));
     }
     if let Some(bytes) = server.memory_bytes {
         table.set_text("memory", line, format_memory(bytes.min(1e12)));
+    }
+    table
+}
+
+fn harm_table(harm: &Harm, inventory: &Inventory) -> Table {
+    let (line, mut table) = (inventory.editor.source_position, inventory.editor.new_table());
+    table.set_text("kind", line, harm.kind.name()).set_text("of", line, &harm.subject).set_text(
+        "source",
+        line,
+        harm.source,
+    );
+    for (key, count) in [("harmed", harm.harmed), ("total", harm.total)] {
+        table.set_integer(key, line, count.round().clamp(1.0, 1e15) as u64);
+    }
+    if !harm.client.is_empty() {
+        table.set_text("client", line, &harm.client);
+    }
+    if let HarmWindow::Seconds(seconds) = harm.window {
+        table.set_text("window", line, format_seconds(seconds.round().clamp(1.0, 365.0 * 86_400.0)));
     }
     table
 }
@@ -200,6 +217,12 @@ fn report_assumptions(requests: &[MeasuredRequests], api: &ApiMeasurements, find
          send. Watches count only through the writes that they deliver"
     );
     findings.note_assumption("clients", text);
+    if api.lacks_events {
+        findings.warn(
+            "measured_api",
+            "EKS does not log requests for Events, so their load is missing. Add scrapes of /metrics",
+        );
+    }
     let is_simulated = |resource: &str| resource == "other" || SIMULATED_RESOURCES.contains(&resource);
     let unsized_lists = requests.iter().filter(|it| it.peak >= 0.1 && list_length(&it.kind, api).is_none());
     let names: SortedSet<&str> =

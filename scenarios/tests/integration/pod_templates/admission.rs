@@ -47,15 +47,12 @@ fn limit_range_fills_in_missing_requests() {
 }
 
 #[test]
-fn limit_range_violations_get_warnings() {
+fn limit_range_violations_are_defects() {
     for (entry, refusals) in
         [("min: {cpu: 200m}", 1), ("max: {cpu: 50m}", 1), ("default: {cpu: 50m}", 1), ("max: {cpu: 1}", 0)]
     {
-        assert_eq!(
-            count_warnings(&import_model(&(web_deployment("") + &limit_range(entry))), "rejects its pods"),
-            refusals,
-            "{entry}"
-        );
+        let defects = import_model(&(web_deployment("") + &limit_range(entry))).objects.defects;
+        assert_eq!(defects.iter().filter(|it| it.text.contains("rejects its pods")).count(), refusals, "{entry}");
     }
 }
 

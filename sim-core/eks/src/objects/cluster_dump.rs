@@ -57,7 +57,7 @@ pub struct Pod {
     pub ordinal: Option<u32>,
     /// The name of the pod's node; `None` if the pod is Pending.
     pub node: Option<String>,
-    /// Whether the pod's containers keep crashing.
+    /// Whether the pod does not become Ready by itself, for example because its containers keep crashing.
     pub is_crash_looping: bool,
     /// Whether the pod is bound to a node but is still in the phase Pending. Such a pod may have no IP address yet.
     #[serde(skip_serializing_if = "super::is_default")]

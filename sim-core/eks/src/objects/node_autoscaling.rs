@@ -77,6 +77,9 @@ pub struct NodeAutoscaling {
     /// `karpenter.k8s.aws/instance-memory`.
     #[serde(skip_serializing_if = "is_default")]
     pub instance_memory_mib: BTreeMap<String, u64>,
+    /// The node groups whose maximum size is unknown, although the Cluster Autoscaler may resize them.
+    #[serde(skip_serializing_if = "is_default")]
+    pub groups_with_assumed_maximum: Vec<String>,
 }
 
 /// Flags of the Cluster Autoscaler. Source of the defaults: kubernetes/autoscaler, cluster-autoscaler/FAQ.md.

@@ -150,6 +150,7 @@ fn cell_text(finding: &AuditFinding) -> String {
         Harm::StrandedPods => "Pending".to_owned(),
         Harm::LostData => "data".to_owned(),
         Harm::Restarts => "restarts".to_owned(),
+        Harm::Defect => "broken".to_owned(),
     }
 }
 

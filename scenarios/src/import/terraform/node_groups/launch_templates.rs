@@ -106,6 +106,14 @@ impl<'i> GroupLaunchTemplate<'i> {
         sizes.chain(entry.count("root_block_device.volume_size")).max().filter(|gib| *gib > 0)
     }
 
+    /// Returns whether the template is in the input and changes no volume.
+    pub fn keeps_volumes_of_ami(&self) -> bool {
+        const PATH: &str = "block_device_mappings";
+        self.resource.is_some_and(|it| {
+            it.type_name == "aws_launch_template" && !it.contains_unknown_value(PATH) && it.items(PATH).is_empty()
+        })
+    }
+
     pub fn security_groups(&self) -> Vec<String> {
         let ids = self
             .resource

@@ -41,15 +41,16 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 100, rng_seed: RngSeed::Fixed(59), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn rates_are_independent_of_event_order_and_file_boundaries(
+    fn event_order_and_file_boundaries_change_no_mean_and_lower_no_peak(
         mut requests in prop::collection::vec((0..400u32, select(&REQUESTS[..])), 1..20),
     ) {
         let events = |part: &[(u32, &str)]| lines(&Vec::from_iter(part.iter().map(|it| event(it.0.into(), it.1))));
-        let summary = |api: ApiMeasurements| (api.source, Vec::from_iter(api.requests.iter().map(|it| (it.mean, it.peak))), api.warnings);
+        let summary = |api: ApiMeasurements| (api.source, Vec::from_iter(api.requests.iter().map(|it| it.mean)), api.warnings);
         let files: Vec<String> = requests.chunks(3).map(events).collect();
         requests.sort_unstable();
-        let expected = summary(measure_log(&[&events(&requests)]));
-        prop_assert_eq!(summary(measure_log(&Vec::from_iter(files.iter().map(String::as_str)))), expected);
+        let (whole, split) = (measure_log(&[&events(&requests)]), measure_log(&Vec::from_iter(files.iter().map(String::as_str))));
+        prop_assert!(split.requests.iter().zip(&whole.requests).all(|(split, whole)| split.peak >= whole.peak));
+        prop_assert_eq!(summary(split), summary(whole));
     }
 
     #[test]

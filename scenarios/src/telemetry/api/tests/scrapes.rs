@@ -97,10 +97,13 @@ fn invalid_sample_is_reported_with_its_line() {
 }
 
 #[test]
-fn audit_log_takes_precedence_and_scrapes_add_what_it_lacks() {
+fn scrapes_add_the_requests_that_an_audit_log_lacks() {
     let log = read_log(lines(&steady("get secrets", 2.0, [0.0, 60.0])).as_bytes()).unwrap();
     let scrapes = parse_scrapes(&scrapes_of_two_servers(&RATES, |_| String::new()));
-    assert_eq!(rates(&ApiMeasurements::of(Some(&log), (&[], None), &scrapes)), ["get secrets 2.0", "list pods 1.0"]);
+    assert_eq!(
+        rates(&ApiMeasurements::of(Some(&log), (&[], None), &scrapes)),
+        ["get secrets 2.0", "get secrets 8.0", "list pods 1.0"]
+    );
 }
 
 #[test]

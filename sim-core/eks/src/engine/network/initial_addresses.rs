@@ -14,7 +14,7 @@ use crate::engine::network::vpc_cni::{AddressPool, PoolSettings, subnet_index_in
 use crate::engine::settings::address_pool_settings;
 use crate::ids::{NodeId, PodId};
 use crate::model::Model;
-use crate::plan::{Family, Plan, VpcLayout, ZoneId};
+use crate::plan::{Plan, VpcLayout, ZoneId};
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 
@@ -84,7 +84,7 @@ impl ClusterState {
 
     /// Returns whether an initial pod has a node, but got no IP address there.
     pub(crate) fn lacks_initial_address(&self, plan: &Plan, pod: &Pod) -> bool {
-        let is_ipv4 = plan.cluster.network.family == Family::IPv4;
+        let is_ipv4 = plan.pods_use_vpc_ipv4();
         let needs_address = is_ipv4 && !pod.has_fargate_profile() && !self.uses_host_network(pod);
         needs_address && pod.node.is_some() && pod.is_pending() && pod.eni.is_none()
     }
@@ -102,7 +102,7 @@ impl ClusterState {
         };
         let mut nodes: Vec<NodeId> = (0..self.node_count()).map(NodeId).collect();
         nodes.iter().for_each(|node| subnets.charge(pool_of(self, *node).0, 1));
-        let is_ipv4 = model.cluster.network.family == Family::IPv4;
+        let is_ipv4 = model.pods_use_vpc_ipv4();
         nodes.retain(|node| is_ipv4 && self.nodes[node.index()].has_network() && !self.is_micro_vm(*node));
 
         let mut remaining_pods = Vec::new();

@@ -1,5 +1,6 @@
 //! Pod faults: deleted pods, and containers that are killed, keep crashing or hang.
 
+use super::snapshot_crash_loops::SNAPSHOT_FAULT_STEP_INDEX;
 use crate::engine::cluster::pod::Containers;
 use crate::engine::event::steps::PodStep;
 use crate::engine::event::{Calendar, Event};
@@ -61,10 +62,10 @@ impl World {
     pub(crate) fn restart_if_crash_looping(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
         let state = &self.cluster.pods[pod.index()];
         let crashes = |fault: &&ActiveFault| fault.effect == Effect::CrashLoop;
-        let Some(cause) = self.faults_on_pod(pod).find(crashes).map(|fault| fault.cause) else {
-            return false;
-        };
-        let text = || format!("{} pod is in CrashLoopBackOff", self.model.workload_name(state.deployment.index()));
+        let Some(fault) = self.faults_on_pod(pod).find(crashes) else { return false };
+        let condition = if fault.step_index == SNAPSHOT_FAULT_STEP_INDEX { "not Ready" } else { "in CrashLoopBackOff" };
+        let cause = fault.cause;
+        let text = || format!("{} pod is {condition}", self.model.workload_name(state.deployment.index()));
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodCrashLoop, state.deployment, text);
         self.restart_container(now, pod, calendar);
         true

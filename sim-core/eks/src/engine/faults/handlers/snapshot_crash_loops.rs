@@ -1,4 +1,4 @@
-//! Pods that are in `CrashLoopBackOff` in the cluster snapshot.
+//! Pods that do not become Ready in the cluster snapshot. Whatever the reason, they are simulated as crash loops.
 
 use crate::engine::event::Calendar;
 use crate::engine::faults::state::ActiveFault;
@@ -12,10 +12,10 @@ use std::collections::BTreeMap;
 
 /// The placeholder for `ActiveFault::step_index` in a fault that comes from the cluster snapshot instead of the plan.
 /// Such a fault never ends.
-const SNAPSHOT_FAULT_STEP_INDEX: u32 = u32::MAX;
+pub(super) const SNAPSHOT_FAULT_STEP_INDEX: u32 = u32::MAX;
 
 impl World {
-    /// Starts a permanent crash loop for each pod that is in `CrashLoopBackOff` in the cluster snapshot. If such a pod
+    /// Starts a permanent crash loop for each pod that does not become Ready in the cluster snapshot. If such a pod
     /// is replaced, the new pod is healthy.
     pub(crate) fn start_snapshot_crash_loops(&mut self, calendar: &mut Calendar) {
         let model = self.model.clone();
@@ -36,9 +36,7 @@ impl World {
             };
             let Some(pod) = pods.find(is_match) else { continue };
             let state = &self.cluster.pods[pod.index()];
-            let text = || {
-                format!("{} pod is already in CrashLoopBackOff in the cluster snapshot", model.workload_name(workload))
-            };
+            let text = || format!("{} pod is already not Ready in the cluster snapshot", model.workload_name(workload));
             let cause =
                 self.metrics.timeline.record(now, Weight::Step, None, EventKind::PodCrashLoop, state.deployment, text);
             let choice = PodChoice { deployment: workload, zone: None, share: 1.0, count: Some(1) };

@@ -25,6 +25,7 @@ use sim_kernel::{SimDuration, SimTime};
 
 /// Converts name lookups per second to the queries per second that reach CoreDNS and the VPC resolver.
 pub fn offered(lookups: f64, parameters: &CorednsParameters) -> OfferedLoad {
+    let lookups = lookups * (1.0 - parameters.node_cache_hits);
     let external = lookups * parameters.external_share;
     let families = if parameters.both_families { 2.0 } else { 1.0 };
     let search_path_queries = external * parameters.search_queries as f64;

@@ -28,7 +28,7 @@ use crate::engine::settings::address_pool_settings;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
 use crate::model::Model;
-use crate::plan::{AwsService, Family};
+use crate::plan::AwsService;
 use crate::record::{EventKind, Weight};
 use sim_kernel::RunKey;
 use sim_kernel::{SimDuration, SimTime, StreamId};
@@ -80,7 +80,7 @@ impl World {
     }
 
     fn pods_use_ipv4(&self) -> bool {
-        self.vpc.network().family == Family::IPv4
+        self.model.pods_use_vpc_ipv4()
     }
 
     /// Returns whether the VPC CNI keeps a pool of pod IP addresses on a node. Fargate nodes and IPv6 clusters have no

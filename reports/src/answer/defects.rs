@@ -1,0 +1,74 @@
+//! Says in an answer what the input shows to be wrong before any incident.
+
+use super::Entry;
+use crate::diagnosis::Cause;
+use crate::results::sentence_format::{capitalized, capitalized_unless_a_name};
+use crate::results::short_answer::{ShortAnswer, Topic, Weight};
+use crate::results::study_result::label::Label;
+use crate::results::{StudyResult, VerdictStatus};
+use sim_eks::objects::{Defect, DefectKind, Severity};
+
+/// The most defects that an answer states. It counts the others.
+const STATED_DEFECTS_MAX: usize = 20;
+/// The number of those that a first screen keeps as long as it can.
+const LEADING_DEFECTS: usize = 2;
+
+/// Returns a sentence that states a defect and its source.
+pub(super) fn statement(defect: &Defect) -> String {
+    let text = capitalized_unless_a_name(&defect.text);
+    if defect.source.is_empty() { text } else { format!("{text} [{}]", defect.source) }
+}
+
+/// Returns an entry for each defect that is not accepted. It does not repeat what `screen` already states.
+pub(super) fn entries(defects: &[Defect], screen: &ShortAnswer) -> Vec<Entry> {
+    // An audit has a problem for each defect that decides.
+    let is_left = |it: &&Defect| it.accepted.is_none() && (screen.problems.is_empty() || !it.is(Severity::Missed));
+    let left: Vec<&Defect> = defects.iter().filter(is_left).collect();
+    let entry = |(position, defect): (usize, &&Defect)| {
+        let (statement, fix) = (statement(defect), capitalized(Cause::from(defect.kind).info().by_hand));
+        let weight = match defect.severity {
+            _ if position >= LEADING_DEFECTS => Weight::Useful,
+            Severity::Named if screen.verdict == Some(VerdictStatus::Missed) => Weight::Important,
+            _ => Weight::Essential,
+        };
+        let entry = match (screen.conclusion.first() == Some(&statement), defect.severity) {
+            (true, _) if fix.is_empty() => return None,
+            (true, _) => Entry::also(fix).under(Topic::Fix),
+            _ if fix.is_empty() => Label::Caveat.entry(statement),
+            (_, Severity::Missed) => Label::Broken.entry(format!("{statement}. {fix}")),
+            _ => Label::Caveat.entry(format!("{statement}. {fix}")),
+        };
+        Some(entry.weighing(weight))
+    };
+    let mut entries: Vec<Entry> = left.iter().take(STATED_DEFECTS_MAX).enumerate().filter_map(entry).collect();
+    if left.len() > LEADING_DEFECTS {
+        entries.push(Label::Caveat.entry("ekssim check lists all defects with their reasons"));
+    }
+    entries
+}
+
+impl StudyResult {
+    /// Adds what the input shows to be wrong before any incident. That can make the verdict MISSED or OPEN.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_defects(mut self, defects: &[Defect]) -> StudyResult {
+        if !defects.is_empty() {
+            self.extend_scope(|scope| scope.defects = defects.to_vec());
+            self.edit_answer(|answer| answer.extend(entries(defects, &answer.screen)));
+        }
+        self
+    }
+
+    /// Like [`StudyResult::with_defects`], for a study of other versions of the cluster. A defect then only keeps the
+    /// verdict from being MET, and pods without a node do not even that, because another version may place them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_defects_of_original(self, defects: &[Defect]) -> StudyResult {
+        let mut defects = defects.to_vec();
+        for defect in &mut defects {
+            let at_most = if defect.kind == DefectKind::PendingPods { Severity::Named } else { Severity::Open };
+            defect.severity = defect.severity.max(at_most);
+        }
+        self.with_defects(&defects)
+    }
+}

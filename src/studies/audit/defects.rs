@@ -1,0 +1,103 @@
+//! Makes findings of what the input shows to be wrong before any incident. They need no run and no statistical test.
+
+use super::Audit;
+use super::findings::Finding;
+use super::harm::Impact;
+use super::root_cause::RootCause;
+use super::schedule::PlannedRun;
+use super::survey::Survey;
+use reports::diagnosis::{Cause, Subject};
+use reports::internal::audit::Harm;
+use reports::internal::causes::{Role, Trait};
+use reports::internal::{assumed_maximum, may_explain, only_name_if_gap};
+use sim_eks::objects::{Defect, DefectKind, Severity};
+use sim_eks::spec::Spec;
+
+/// The causes that explain why pods are not Ready, and that have findings of their own.
+const CAUSES_OF_RESTARTS: [Cause; 4] = [Cause::CrashLoop, Cause::OomKill, Cause::StartupMargin, Cause::LivenessProbe];
+
+/// Adds the defects of the surveyed cluster and their findings. `original` is the survey of the user's own cluster, if
+/// this one is of a changed version.
+pub(super) fn add_findings(survey: &mut Survey, original: Option<&Survey>) {
+    for mut defect in survey.cluster.model.objects.defects.clone() {
+        // If the model cannot place the pods either, its finding has a cause that a change can remove.
+        if defect.kind == DefectKind::PendingPods && is_down_at_rest(&defect, original.unwrap_or(survey)) {
+            defect.severity = Severity::Named;
+            survey.defects.extend(original.is_none().then_some(defect));
+            continue;
+        }
+        if defect.kind == DefectKind::ModelGap {
+            survey.findings.retain(|it| !may_explain(&defect, &it.impact.root, it.impact.cause.id.kind));
+            survey.defects.push(defect);
+            continue;
+        }
+        if survey.rules.accepts_all && defect.accepted.is_none() {
+            defect.accepted = Some(Audit::REASON_OF_ACCEPT_ALL.to_owned());
+        }
+        let object = Subject::Workload(defect.object.clone());
+        let source = Some(defect.source.clone()).filter(|source| !source.is_empty());
+        let own = RootCause { source, ..RootCause::new(defect.kind.into(), object, &defect.text) };
+        let restarts = explain_by_restarts(&defect, survey);
+        if defect.kind == DefectKind::NotReady {
+            rename_simulated_harm(&defect, restarts.as_ref().unwrap_or(&own), survey);
+        }
+        if restarts.is_none() {
+            let impact = Impact::without_downtime(defect.object.clone(), Harm::Defect, own);
+            let mut finding = Finding::observed(survey, impact, PlannedRun::at_rest(), 1.0);
+            (finding.counts, finding.accepted) = (defect.is(Severity::Missed), defect.accepted.clone());
+            survey.findings.push(finding);
+            survey.defects.push(defect);
+        }
+    }
+    if let Some(gap) = assumed_maximum(Spec::of(&survey.cluster.model)) {
+        let lacks_nodes = |it: &&mut Finding| it.counts && it.impact.cause.id.kind.has(Trait::DependsOnMaximum);
+        let doubted = survey.findings.iter_mut().filter(lacks_nodes).map(|finding| finding.counts = false).count();
+        survey.defects.extend((doubted > 0).then_some(gap));
+    }
+    if survey.findings.iter().any(Finding::decides) {
+        survey.defects.iter_mut().for_each(only_name_if_gap);
+    }
+}
+
+fn is_down_at_rest(defect: &Defect, survey: &Survey) -> bool {
+    let is_simulated = |it: &&Finding| it.run.case == 0 && it.impact.harm != Harm::Defect;
+    let mut findings = survey.findings.iter().filter(is_simulated);
+    findings.any(|it| it.impact.root == defect.object && (it.decides() || it.accepted.is_some()))
+}
+
+/// Returns the crashes or kills that keep a workload's pods from being Ready, and adds Kubernetes' reason to them.
+fn explain_by_restarts(defect: &Defect, survey: &mut Survey) -> Option<RootCause> {
+    let mut explaining = None;
+    for finding in survey
+        .findings
+        .iter_mut()
+        .filter(|it| defect.kind == DefectKind::NotReady && (it.decides() || it.accepted.is_some()))
+    {
+        let cause = &mut finding.impact.cause;
+        if CAUSES_OF_RESTARTS.contains(&cause.id.kind) && cause.id.service() == Some(&defect.object) {
+            cause.text = format!("{} ({})", cause.text, defect.reason);
+            explaining = Some(cause.clone());
+        }
+    }
+    explaining
+}
+
+/// Gives `cause` to the harm that the runs show only because they start with pods that are not Ready. The diagnosed
+/// name still accepts it.
+fn rename_simulated_harm(defect: &Defect, cause: &RootCause, survey: &mut Survey) {
+    let cause_objects = survey.cluster.with_workloads(cause.id.object.clone());
+    for finding in survey.findings.iter_mut().filter(|it| it.impact.root == defect.object) {
+        let kind = finding.impact.cause.id.kind;
+        let is_down = finding.run.case == 0 && finding.impact.harm == Harm::Outage && !kind.is(Role::Margin);
+        if is_down
+            || kind.is(Role::Unexplained)
+            || defect.severity == Severity::Missed && kind.has(Trait::DependsOnReplicas)
+        {
+            let diagnosed = std::mem::replace(&mut finding.impact.cause, cause.clone());
+            finding.impact.other_causes.push(diagnosed.id);
+            finding.context.cause_objects.clone_from(&cause_objects);
+            finding.accepted = finding.accepted.take().or(defect.accepted.clone());
+            finding.counts &= finding.accepted.is_none();
+        }
+    }
+}

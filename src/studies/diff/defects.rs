@@ -1,0 +1,43 @@
+//! Finds the defects that a change introduces. Those that the cluster already had are only named.
+
+use crate::studies::shared::Source;
+use crate::studies::shared::cluster_incidents::SCENARIO;
+use scenarios::{Comparison, Extras, Imported};
+use sim_eks::objects::{Defect, DefectKind, Severity};
+
+/// Returns the defects after the change, each with the severity that it has for the change.
+pub(super) fn of_change(comparison: &Comparison, source: Source<'_>) -> Vec<Defect> {
+    let load = |files: Option<&Imported>| {
+        let source = Source {
+            extras: Extras { imported: Some(files.filter(|it| it.has_defects())?), ..source.extras },
+            ..source
+        };
+        Some(source.model_variation(SCENARIO, &[]).ok()?.objects.defects)
+    };
+    let Some(mut defects) = load(comparison.after()) else { return Vec::new() };
+    let earlier = load(comparison.before()).unwrap_or_default();
+    let is_old =
+        |new: &Defect| earlier.iter().any(|old| is_same(old, new) && old.severity <= new.severity.max(Severity::Open));
+    // The comparison has its own entry for each reference that breaks.
+    defects.retain(|it| it.kind != DefectKind::BrokenReference || is_old(it) || comparison.before().is_none());
+    for defect in &mut defects {
+        if is_old(defect) {
+            (defect.severity, defect.text) = (Severity::Named, format!("{}, as before the change", defect.text));
+        }
+        if comparison.other_accepted_names().contains(&defect.name()) {
+            defect.accepted = Some("--accept".to_owned());
+        }
+    }
+    defects.sort_by_key(|defect| defect.severity);
+    defects
+}
+
+/// A workload's status is one defect, whatever its reason is at the moment. An object can have several contradictions.
+fn is_same(old: &Defect, new: &Defect) -> bool {
+    let is_contradiction = matches!(new.kind, DefectKind::BrokenReference | DefectKind::InvalidObject);
+    old.object == new.object
+        && match is_contradiction {
+            true => old.text == new.text,
+            false => old.kind == new.kind || old.kind.is_status_of_pods() && new.kind.is_status_of_pods(),
+        }
+}
