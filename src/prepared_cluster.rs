@@ -9,6 +9,7 @@ use reports::internal::causes::{Area, Trait};
 use scenarios::internal::ReplicaSafety;
 use sim_eks::Model;
 use sim_eks::internal::{disruptions_allowed, workloads_with_full_name};
+use sim_eks::plan::Change;
 use sim_eks::record::STRANDED_PODS;
 use sim_eks::spec::{ServiceGraph, Spec};
 use sim_kernel::internal::SortedSet;
@@ -54,9 +55,19 @@ impl PreparedCluster {
     /// `is_at_rest` says that the harm needs no fault or change.
     pub fn rests_on_replicas(&self, name: &str, cause: Cause, is_at_rest: bool) -> bool {
         let never_runs = is_at_rest && matches!(cause.info().area, Area::Scheduling | Area::Replacement);
-        let depends =
-            cause.has(Trait::DependsOnReplicas) && (cause != Cause::DisruptionBudget || self.may_allow_eviction(name));
+        let depends = match cause {
+            Cause::DisruptionBudget => self.may_allow_eviction(name),
+            Cause::EndpointAccess => !is_at_rest && self.loses_api_by_zone(),
+            _ => cause.has(Trait::DependsOnReplicas),
+        };
         self.assumed_replicas.contains(&name.to_owned()) && depends && !never_runs
+    }
+
+    /// Returns whether nodes can lose the public API endpoint only with one of several NAT gateways, so that other zones
+    /// keep it.
+    fn loses_api_by_zone(&self) -> bool {
+        let changes_endpoint = self.model.steps.iter().any(|it| matches!(it.change, Change::EndpointAccess { .. }));
+        self.model.cluster.network.nat_gateways.len() > 1 && !changes_endpoint
     }
 
     /// Returns whether the budget of a workload or service would allow an eviction if there were many replicas.

@@ -1,6 +1,7 @@
 //! The errors, warnings and assumptions that are collected while importing files and calibrating a scenario against
 //! telemetry.
 
+use crate::account::Account;
 use crate::manifests::Manifest;
 use crate::scenario::tree::Line;
 use sim_eks::objects::Defect;
@@ -16,6 +17,7 @@ pub(crate) struct Diagnostics {
     pub warnings: Vec<Diagnostic>,
     /// Harm that a dump shows, and contradictions.
     pub defects: Vec<FoundDefect>,
+    pub account: Account,
     /// The count and first occurrence of each feature that is not modeled, such as `NetworkPolicy`.
     pub unmodelled_features: SortedMap<String, (u64, Line)>,
     /// The manifest fields and object kinds that every importer ignored, by path.
@@ -102,6 +104,7 @@ impl Diagnostics {
         self.applied_defaults.extend(others.applied_defaults);
         self.warnings.extend(others.warnings);
         self.defects.extend(others.defects);
+        self.account.merge(others.account);
         self.errors.extend(others.errors);
         self.skipped_files.extend(others.skipped_files);
         self.first_empty_file = self.first_empty_file.or(others.first_empty_file);
@@ -122,8 +125,6 @@ pub(crate) enum Impact {
     Ignore,
     /// Ignoring the field or kind is unlikely to change a verdict.
     Note,
-    /// Can change a verdict if traffic is simulated.
-    Traffic,
     /// Ignoring the field or kind can change a verdict.
     Warn,
 }
@@ -146,7 +147,6 @@ impl IgnoredField {
     pub(crate) fn not_modelled(name: &str, impact: Impact, line: Line) -> IgnoredField {
         let text = match impact {
             Impact::Ignore | Impact::Note => "not modeled".to_owned(),
-            Impact::Traffic => format!("not modeled, and {name} can change the result if traffic is simulated"),
             Impact::Warn => format!("not modeled, and {name} can change the result"),
         };
         IgnoredField { impact, text, count: 1, line }

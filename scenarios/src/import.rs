@@ -14,6 +14,7 @@ mod comparison;
 mod experiment;
 mod fields;
 mod files;
+mod input_files;
 mod missing_workloads;
 mod model_gaps;
 mod mutating_policies;
@@ -49,6 +50,7 @@ pub use fields::trim_object;
 use files::InputItem;
 #[cfg(test)]
 pub(crate) use files::parse_objects;
+pub use input_files::InputFiles;
 use missing_workloads::WorkloadHint;
 use sim_eks::plan::{Note, NoteKind};
 use sim_kernel::internal::CompactSort;
@@ -80,7 +82,7 @@ pub struct Filenames<'a> {
 /// # Errors
 /// Returns every unreadable file and invalid value, each with its file and line.
 pub fn import(filenames: &Filenames<'_>) -> Result<Imported, InputErrors> {
-    import_with_diagnostics(filenames, Diagnostics::default()).map(|(imported, _)| imported)
+    InputFiles::from(filenames).import()
 }
 
 /// Imports the user's files like [`import`], and also returns the original Kubernetes objects for [`crate::patch`].
@@ -88,25 +90,7 @@ pub fn import(filenames: &Filenames<'_>) -> Result<Imported, InputErrors> {
 /// # Errors
 /// See [`import`].
 pub fn import_with_manifests(filenames: &Filenames<'_>) -> Result<(Imported, Manifests), InputErrors> {
-    import_with_diagnostics(filenames, Diagnostics { manifests: Some(Vec::new()), ..Diagnostics::default() })
-}
-
-fn import_with_diagnostics(
-    filenames: &Filenames<'_>,
-    mut diagnostics: Diagnostics,
-) -> Result<(Imported, Manifests), InputErrors> {
-    let mut importer = Importer::default();
-    let mut import_item = |file, input_item| importer.import_item(file, input_item);
-    let files = files::read(filenames.paths, filenames.recursive, &mut diagnostics, &mut import_item)?;
-    let manifests = Manifests::new(diagnostics.manifests.take().unwrap_or_default());
-    importer.diagnostics.merge(diagnostics);
-    let mut imported = importer.finish(files, filenames.variables)?;
-    if let Some(error) = &mut imported.missing_workloads_error
-        && let Some(inventory) = files::inventory_of_first_repository(filenames.paths)
-    {
-        *error = inventory;
-    }
-    Ok((imported, manifests))
+    InputFiles::from(filenames).import_with_manifests()
 }
 
 /// Imports the user's files and merges them with a built-in architecture.
@@ -114,17 +98,7 @@ fn import_with_diagnostics(
 /// # Errors
 /// See [`import`].
 pub fn import_into(architecture: &Architecture, filenames: &Filenames<'_>) -> Result<Imported, InputErrors> {
-    let mut importer = Importer::default();
-    let mut diagnostics = Diagnostics::default();
-    let mut import_item = |file, input_item| importer.import_item(file, input_item);
-    let mut files = match filenames.paths {
-        [] => Vec::new(),
-        paths => files::read(paths, filenames.recursive, &mut diagnostics, &mut import_item)?,
-    };
-    files.push(PathBuf::from(format!("{}.toml", architecture.name)));
-    importer.import_item(files.len() as u32, InputItem::Scenario(architecture.text.to_owned()));
-    importer.diagnostics.merge(diagnostics);
-    importer.finish(files, filenames.variables)
+    InputFiles::from(filenames).import_into(architecture)
 }
 
 /// Sorts the imported objects. Their order gives pods their numbers, and with them their random draws.
@@ -259,12 +233,13 @@ impl Importer {
         self.releases.warn_of_unrendered(&mut self.diagnostics);
         let mut table = Table::new(Line { file: 1, number: 1 });
         let (databases, subnet_references) = self.cluster.finish(&mut table, &mut self.diagnostics);
-        let (hosts, pod_sets) = self.workloads.finish(&mut table, &mut self.diagnostics);
+        let (hosts, pod_sets, routes) = self.workloads.finish(&mut table, &mut self.diagnostics);
         if !self.diagnostics.errors.is_empty() {
             return Err(invalid_value_errors(self.diagnostics.errors, &files, &addresses));
         }
         let cluster = single_eksctl_file(self.eksctl_files, &files, variables)?;
-        let (mut references, broken_entries) = self.references.resolve(&pod_sets, &databases, &mut self.diagnostics);
+        let (mut references, broken_entries) =
+            self.references.resolve((&pod_sets, &routes), &databases, &mut self.diagnostics);
         references.all.extend(subnet_references);
         references::warn_of_broken_references(&references, &mut self.diagnostics);
         let mut tables = Item::from(table);
@@ -330,6 +305,8 @@ impl Importer {
             found.defect.source = format_place(found.line, &files, &addresses);
             defects::to_table(&found.defect, found.since_version)
         });
+        let account =
+            std::mem::take(&mut self.diagnostics.account).into_entries(|line| format_place(line, &files, &addresses));
         let (notes, note_tables) = notes_from_diagnostics(self.diagnostics, &files, &addresses);
         let mut notes_table = Table::new(Line { file: 1, number: 1 });
         notes_table.set_table_list("notes", Line { file: 1, number: 1 }, note_tables);
@@ -344,6 +321,7 @@ impl Importer {
             addresses,
             resource_ids: self.resource_ids,
             references,
+            account,
             ..Imported::of_tables(files, cluster, tables)
         })
     }
@@ -472,11 +450,7 @@ fn notes_from_diagnostics(
         let kind = if impact == Impact::Warn { NoteKind::Warning } else { NoteKind::NotModelled };
         let text = if count == 1 { text } else { format!("{text} ({count} times)") };
         let note = Note { kind, place: place(line), field, text };
-        tables.push(if impact == Impact::Traffic {
-            import_notes::traffic_warning_to_table(&note)
-        } else {
-            import_notes::note_to_table(&note)
-        });
+        tables.push(import_notes::note_to_table(&note));
         notes.push(note);
     }
     (notes, tables)

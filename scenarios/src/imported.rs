@@ -1,5 +1,6 @@
 //! The result of importing the user's files. The `load` functions merge this result into a scenario.
 
+use crate::account::AccountEntry;
 use crate::object_references::References;
 use crate::problem::InputError;
 use crate::resource_ids::ResourceIds;
@@ -28,6 +29,7 @@ pub struct Imported {
     pub(crate) addresses: TerraformAddresses,
     pub(crate) resource_ids: ResourceIds,
     pub(crate) references: References,
+    pub(crate) account: Vec<AccountEntry>,
     /// The cache that all models of this input share.
     pub(crate) memo: Memo,
 }
@@ -54,6 +56,7 @@ impl Imported {
             addresses: TerraformAddresses::default(),
             resource_ids: ResourceIds::default(),
             references: References::default(),
+            account: Vec::new(),
             memo: Memo::default(),
         }
     }
@@ -61,6 +64,12 @@ impl Imported {
     /// Returns the importer's notes: warnings, defaults that were applied, and features that are not modeled.
     pub fn notes(&self) -> &[Note] {
         &self.notes
+    }
+
+    /// Returns the fate of each entry point, hop, maker of pods, volume and host of a known kind.
+    #[doc(hidden)]
+    pub fn account(&self) -> &[AccountEntry] {
+        &self.account
     }
 
     /// Returns whether the files show harm or contradict each other.

@@ -30,7 +30,10 @@
 //! # Ok::<(), scenarios::InputErrors>(())
 //! ```
 
+mod account;
 pub mod assumptions;
+mod audience;
+mod aws_hosts;
 pub mod catalogue;
 mod compat;
 mod diagnostics;
@@ -97,9 +100,11 @@ pub use source_values::{SourceValue, place_of_pool_key, size_of_group};
 /// The items that only the other crates of `ekssim` use. They can change in any release.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::account::{AccountEntry, Fate};
+    pub use crate::audience::{has_application, is_user_facing};
     pub use crate::fis::{ExperimentClock, experiment_clock, is_experiment_file};
     pub use crate::growth::{GrowingWorkloads, parse_factor, scale_load, scale_rounding_up, serves_daemon_set};
-    pub use crate::import::{BrokenReference, image_repository, import_experiment};
+    pub use crate::import::{BrokenReference, InputFiles, image_repository, import_experiment};
     pub use crate::library::find_built_in;
     pub use crate::quantity::show_memory;
     pub use crate::redact::{Redactor, redact_config_map};

@@ -9,6 +9,7 @@ mod annotations;
 mod container;
 mod ingress;
 
+use crate::aws_hosts::ONE_ZONE_BUCKET_SUFFIX;
 pub(crate) use crate::import::REDACTED;
 use crate::import::{AddressFinder, evicted_for, known_detail, trim_object};
 pub(crate) use annotations::is_kept_attribute;
@@ -124,18 +125,22 @@ fn redact_field(key: &str, value: &mut Value, enclosing: &EnclosingObject<'_>) -
         },
         "configurationValues" => *value = vpc_cni_settings(value).into(),
         "userData" | "expression" | "url" => *value = REDACTED.into(),
-        "env"
-        | "args"
-        | "command"
-        | "ephemeralContainers"
-        | "data"
-        | "stringData"
-        | "binaryData"
-        | "volumeAttributes"
-        | "options" => return false,
+        "volumeAttributes" => *value = storage_location(value),
+        "env" | "args" | "command" | "ephemeralContainers" | "data" | "stringData" | "binaryData" | "options" => {
+            return false;
+        }
         _ => redact(value, enclosing),
     }
     true
+}
+
+/// Returns the attributes of a CSI volume that show where its data is: the NFS server, and the suffix of a bucket in one zone.
+fn storage_location(attributes: &Value) -> Value {
+    let is_host = |text: &&str| text.chars().all(|it| it.is_ascii_alphanumeric() || ".-".contains(it));
+    let server = attributes["server"].as_str().filter(is_host).map(|host| ("server", host.to_owned()));
+    let bucket = attributes["bucketName"].as_str().filter(|name| name.ends_with(ONE_ZONE_BUCKET_SUFFIX));
+    let bucket = bucket.map(|_| ("bucketName", format!("{REDACTED}{ONE_ZONE_BUCKET_SUFFIX}")));
+    Value::from_iter(server.into_iter().chain(bucket))
 }
 
 /// Redacts the `metadata` of a KEDA trigger, which can hold connection strings. Only the known keys of CPU and memory

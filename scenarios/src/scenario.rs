@@ -51,6 +51,7 @@ mod scoring_strategy;
 pub(crate) mod set_overrides;
 mod settling;
 mod source_positions;
+mod stand_in;
 mod step_times;
 mod steps;
 pub(crate) mod table_builder;
@@ -143,6 +144,12 @@ fn build_from_tree(
     }
     let mut tree = user_tables
         .map_or_else(|| scenario_tree.clone(), |user_tables| user_input::merge_into(&scenario_tree, &user_tables));
+    let has_stand_in = !overrides.replaces_cluster
+        && overrides.has_workloads()
+        && tree.get(stand_in::KEY).is_some_and(|it| it.node == tree::Node::Flag(true));
+    if has_stand_in {
+        stand_in::fit(&mut tree);
+    }
     let set_paths: Vec<String> = overrides.scenario_keys.iter().map(|set| set.path.clone()).collect();
     overrides.split_eksctl_keys(&tree);
     apply_set_overrides(&mut tree, &overrides.scenario_keys, set_line, &mut notes, &mut errors);
@@ -190,7 +197,7 @@ fn build_from_tree(
     variant_errors.into_iter().for_each(|(variant, other_errors)| errors.merge_variant(&variant.name, other_errors));
     let plan = errors.into_result(plan)?;
     let mut plan = plan.expect("resolving fails only after reporting an error");
-    notes.extend(overrides.example_input_note(&plan).filter(|_| source.is_built_in()));
+    notes.extend(overrides.example_input_note(&plan, has_stand_in).filter(|_| source.is_built_in()));
     plan.notes.splice(..0, source.converted.iter().flat_map(|(_, warnings)| warnings).cloned());
     plan.notes.extend(notes);
     plan.variant_objects = variant_objects;
@@ -286,10 +293,13 @@ impl Overrides<'_> {
 
     /// Returns a note that the scenario's example cluster or example pods are used. This happens if the user provides
     /// workloads without a cluster, or a cluster without workloads.
-    fn example_input_note(&self, plan: &Plan) -> Option<Note> {
+    fn example_input_note(&self, plan: &Plan, has_stand_in: bool) -> Option<Note> {
         let has_pods = self.has_workloads() || plan.pod_trace.is_some();
         let is_warned = NoteTopic::NoWorkloads.is_among(&plan.notes);
         let text = match (self.replaces_cluster, has_pods) {
+            _ if has_stand_in => {
+                "no input file describes a cluster, so a stand-in with spare nodes in three zones is used; add your cluster with -f"
+            }
             (false, true) => {
                 "no input file describes a cluster, so the scenario's example cluster is used; add your cluster with -f"
             }
@@ -493,6 +503,7 @@ fn resolve(
     model.objects.workload_node_stops = marked_steps.workload_node_stops;
     model.objects.instances = instances::resolve(file);
     model.objects.scoring_strategy = scoring_strategy::resolve(file, scoring);
+    model.objects.has_overlay_network = file.table("network").and_then(|it| it.flag("overlay")) == Some(&true);
     model.objects.exact = file.flag("exact").is_some_and(|exact| *exact);
     if overrides.eksctl_path.is_none() {
         model.objects.kubelet_versions = cluster::kubelet_versions(file, &model.cluster, errors);
@@ -519,7 +530,7 @@ fn resolve(
     let first_step = model.objects.first_step(&model);
     warm_up::adjust_for_early_events(file, &mut model, first_step, errors);
     limit_objectives::resolve(file, source, &overrides.scenario_keys, &mut model);
-    defects::resolve(file, &mut model);
+    defects::resolve(file, &mut model, errors);
     Some(model)
 }
 

@@ -3,7 +3,7 @@
 use super::{help, parse_percent, scenario_name_parser};
 use clap::{Args, ValueHint};
 use scenarios::environment::Variables;
-use scenarios::{Filenames, Imported, InputErrors, import};
+use scenarios::{Filenames, Imported, InputErrors};
 use sim_eks::prices::SavingsPlans;
 use sim_eks::quantity::parse_duration;
 use sim_kernel::SimDuration;
@@ -171,6 +171,11 @@ pub struct InputFiles {
     #[arg(long, short = 'R', requires = "filenames")]
     #[arg(help_heading = help::INPUT)]
     pub recursive: bool,
+
+    /// The namespace of objects that have none, as in the output of helm template [default: default]
+    #[arg(long, short = 'n', value_name = "NAME", value_parser = parse_namespace)]
+    #[arg(help_heading = help::INPUT)]
+    pub namespace: Option<String>,
 }
 
 impl InputFiles {
@@ -184,9 +189,20 @@ impl InputFiles {
     /// # Errors
     /// If a file cannot be read.
     pub fn import(&self, variables: Option<Variables>) -> Result<Option<Imported>, InputErrors> {
-        let filenames = Filenames { paths: &self.filenames, recursive: self.recursive, variables };
-        (!self.filenames.is_empty()).then(|| import(&filenames)).transpose()
+        (!self.filenames.is_empty()).then(|| self.with_variables(variables).import()).transpose()
     }
+
+    /// Returns the files with all options for reading them.
+    pub fn with_variables(&self, variables: Option<Variables>) -> scenarios::internal::InputFiles<'_> {
+        let names = Filenames { paths: &self.filenames, recursive: self.recursive, variables };
+        scenarios::internal::InputFiles { names, namespace: self.namespace.as_deref() }
+    }
+}
+
+fn parse_namespace(text: &str) -> Result<String, &'static str> {
+    let is_allowed = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit() || letter == '-';
+    let is_label = (1..=63).contains(&text.len()) && text.chars().all(is_allowed) && text.trim_matches('-') == text;
+    is_label.then(|| text.to_owned()).ok_or("expected the name of a namespace, such as shop")
 }
 
 fn parse_savings_plan(text: &str) -> Result<String, String> {

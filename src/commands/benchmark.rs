@@ -6,7 +6,7 @@ use crate::arguments::{Benchmark, Inputs, env_lookup};
 use crate::exit::{Completion, Failure};
 use ekssim::studies;
 use scenarios::problem::did_you_mean;
-use scenarios::{Filenames, Imported, Suite, import, import_into};
+use scenarios::{Imported, Suite};
 use std::path::{Path, PathBuf};
 
 /// The maximum number of cluster architectures that one benchmark compares.
@@ -75,14 +75,10 @@ fn architecture_names(architecture_args: &[PathBuf]) -> Vec<String> {
 /// architecture or a path. A built-in name takes precedence, so a directory with such a name must be written as
 /// `./NAME`.
 fn import_architecture(argument: &Path, inputs: &Inputs) -> Result<Imported, Failure> {
-    let workload_files = Filenames {
-        paths: &inputs.input_files.filenames,
-        recursive: inputs.input_files.recursive,
-        variables: env_lookup(inputs.env),
-    };
+    let mut files = inputs.input_files.with_variables(env_lookup(inputs.env));
     let built_in = [Suite::second().architectures, Suite::third().architectures].concat();
     if let Some(architecture) = built_in.iter().find(|architecture| argument.as_os_str() == architecture.name) {
-        return Ok(import_into(architecture, &workload_files)?);
+        return Ok(files.import_into(architecture)?);
     }
     let (name, known) = (argument.to_string_lossy(), built_in.iter().map(|architecture| architecture.name));
     if !argument.exists() {
@@ -91,8 +87,9 @@ fn import_architecture(argument: &Path, inputs: &Inputs) -> Result<Imported, Fai
             "{name}: no such file or built-in architecture{hint}. The built-in architectures are {all}"
         )));
     }
-    let imported =
-        import(&Filenames { paths: &[&[argument.to_owned()], workload_files.paths].concat(), ..workload_files })?;
+    let paths = [&[argument.to_owned()], files.names.paths].concat();
+    files.names.paths = &paths;
+    let imported = files.import()?;
     match imported.has_cluster() {
         true => Ok(imported),
         false => Err(Failure::Usage(format!(

@@ -12,7 +12,7 @@ use ekssim::studies::{FitCheck, Source};
 use reports::fit::Fit;
 use reports::{RunWarning, Style, harmless, network_line};
 use scenarios::internal::ReplicaSafety;
-use scenarios::internal::SKIPPED_FILE_PLACE;
+use scenarios::internal::{AccountEntry, Fate, SKIPPED_FILE_PLACE};
 use scenarios::{Filenames, Finding, Imported, Request, findings};
 use serde_json::json;
 use sim_eks::Model;
@@ -36,6 +36,9 @@ const SECTIONS: [(NoteKind, &str, usize); 3] = [
 /// The maximum number of field names that the "Not modeled" section lists without `--verbose`.
 const LISTED_FIELDS_MAX: usize = 20;
 
+/// The number of unresolved entries that the account lists without `--verbose`.
+const LISTED_UNRESOLVED_MAX: usize = 10;
+
 /// The number of workloads that `--fit` lists without `--verbose`.
 const FIT_ROWS_MAX: usize = 20;
 
@@ -52,6 +55,7 @@ struct CheckResult {
     notes: Vec<Note>,
     /// The comparison of the model with the user's measurements, if `--fit` is given.
     fit: Option<Fit>,
+    account: Vec<AccountEntry>,
 }
 
 /// Checks a scenario, an eksctl file or the files of `-f`.
@@ -106,6 +110,7 @@ fn check_eksctl_file(input: &str, inputs: &Inputs) -> Result<CheckResult, Failur
         summary,
         notes: eksctl.notes.into_iter().chain(support).collect(),
         fit: None,
+        account: Vec::new(),
     })
 }
 
@@ -148,7 +153,8 @@ fn check_scenario_or_files(
     }
     summary.extend(software_summary(&model));
     let name = scenario.map_or_else(|| imported.map(format_file_names).unwrap_or_default(), str::to_owned);
-    Ok(CheckResult { input_name: name, summary, notes: model.plan.notes, fit })
+    let account = imported.map_or_else(Vec::new, |imported| imported.account().to_vec());
+    Ok(CheckResult { input_name: name, summary, notes: model.plan.notes, fit, account })
 }
 
 /// Simulates the healthy cluster at the measured load, and compares the simulated metrics with the user's measurements.
@@ -243,6 +249,7 @@ fn format_text(checked: &CheckResult, is_verbose: bool) -> String {
     }
     let findings = findings(&checked.notes);
     let mut is_abridged = false;
+    text += &format_account(&checked.account, is_verbose);
     for (kind, heading, limit) in SECTIONS {
         let section: Vec<&Finding<'_>> = findings.iter().filter(|finding| finding.notes[0].kind == kind).collect();
         if section.is_empty() {
@@ -272,8 +279,26 @@ fn format_text(checked: &CheckResult, is_verbose: bool) -> String {
     text
 }
 
+/// Counts the entries of each fate, and lists the first unresolved ones. With `is_verbose`, it lists all.
+fn format_account(account: &[AccountEntry], is_verbose: bool) -> String {
+    let (mut counts, mut lines) = (Vec::new(), String::new());
+    for (fate, name) in Fate::NAMES {
+        let entries: Vec<&AccountEntry> = account.iter().filter(|entry| entry.fate == fate).collect();
+        counts.extend((!entries.is_empty()).then(|| format!("{} {name}", entries.len())));
+        let shown = if is_verbose { usize::MAX } else { usize::from(fate == Fate::Unresolved) * LISTED_UNRESOLVED_MAX };
+        for AccountEntry { subject, reason, place, .. } in entries.into_iter().take(shown) {
+            let reason = if reason.is_empty() { String::new() } else { format!(" ({reason})") };
+            lines += &(harmless(&format!("  {name}: {subject}{reason} [{place}]")) + "\n");
+        }
+    }
+    match account.is_empty() {
+        true => String::new(),
+        false => format!("\n\u{1b}[1mRoutes, workloads, volumes and hosts\u{1b}[0m\n  {}\n{lines}", counts.join(", ")),
+    }
+}
+
 /// Formats the JSON output, with every note.
-fn to_json(CheckResult { input_name: name, summary, notes, fit }: &CheckResult) -> String {
+fn to_json(CheckResult { input_name: name, summary, notes, fit, account }: &CheckResult) -> String {
     let mut all = json!({ "schema": 1, "input": name, "summary": summary });
     for (key, kind) in
         [("warnings", NoteKind::Warning), ("defaults", NoteKind::Filled), ("not_modeled", NoteKind::NotModelled)]
@@ -281,6 +306,8 @@ fn to_json(CheckResult { input_name: name, summary, notes, fit }: &CheckResult) 
         let of_kind = notes.iter().filter(|note| note.kind == kind);
         all[key] = of_kind.map(|note| json!({ "place": note.place, "field": note.field, "text": note.text })).collect();
     }
+    let describe = |it: &AccountEntry| json!({ "subject": it.subject, "fate": Fate::NAMES[it.fate as usize].1, "reason": it.reason, "place": it.place });
+    all["account"] = account.iter().map(describe).collect();
     if let Some(fit) = fit {
         all["fit"] = json!(fit);
     }

@@ -6,7 +6,7 @@ use super::next_step::Request;
 use crate::arguments::{Diff, env_lookup};
 use crate::exit::{Completion, Failure};
 use ekssim::studies::{self, DiffScenarios, FitCheck, Limits, StudyDefinition};
-use scenarios::{Comparison, Filenames, Suite};
+use scenarios::{Comparison, Suite};
 use std::path::{Path, PathBuf};
 
 /// The default for `--suite`. The scenarios of suite 2 measure user requests.
@@ -22,16 +22,13 @@ pub fn diff(arguments: &Diff) -> Result<Completion, Failure> {
     validate_arguments(arguments)?;
     let scenarios = select_scenarios(arguments)?;
     let scenario_args = arguments.common.with_scenario("");
-    let input_files = &scenario_args.inputs.input_files;
-    let shared = Filenames {
-        paths: &input_files.filenames,
-        recursive: input_files.recursive,
-        variables: env_lookup(scenario_args.inputs.env),
-    };
+    let shared = scenario_args.inputs.input_files.with_variables(env_lookup(scenario_args.inputs.env));
     let mut comparison = match &arguments.sides[..] {
-        [plan] => Comparison::of_plan(plan, &shared)?,
-        [before, after] => Comparison::of_inputs(std::slice::from_ref(before), std::slice::from_ref(after), &shared)?,
-        _ => Comparison::of_inputs(&arguments.before, &arguments.after, &shared)?,
+        [plan] => Comparison::of_plan_with(plan, &shared)?,
+        [before, after] => {
+            Comparison::of_inputs_with(std::slice::from_ref(before), std::slice::from_ref(after), &shared)?
+        }
+        _ => Comparison::of_inputs_with(&arguments.before, &arguments.after, &shared)?,
     };
     comparison.accept(&arguments.accept);
     let mut limits = Limits::default();

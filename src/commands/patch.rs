@@ -11,7 +11,7 @@ use ekssim::studies::Recommendation;
 use instructions::Instructions;
 use reports::Question;
 use scenarios::patch::{COPY, Manifests, Patches};
-use scenarios::{Filenames, Imported, Request};
+use scenarios::{Imported, Request};
 use sim_eks::Model;
 use std::path::{Path, PathBuf};
 
@@ -32,11 +32,9 @@ impl<'a> PatchWriter<'a> {
     ) -> Result<(Self, ModelLoader<'a>), Failure> {
         directory::check_no_overlap(folder, scenario_args, common.out.as_deref())?;
         directory::check_contents(folder)?;
-        let InputFiles { filenames, recursive } = &scenario_args.inputs.input_files;
-        let files =
-            Filenames { paths: filenames, recursive: *recursive, variables: env_lookup(scenario_args.inputs.env) };
+        let files = scenario_args.inputs.input_files.with_variables(env_lookup(scenario_args.inputs.env));
         let (imported, manifests) =
-            (!filenames.is_empty()).then(|| scenarios::import_with_manifests(&files)).transpose()?.unzip();
+            (!files.names.paths.is_empty()).then(|| files.import_with_manifests()).transpose()?.unzip();
         // `check_no_overlap` saw only the paths on the command line. Also check each file that was read, because a
         // symlink in an input directory may point into the patch directory.
         directory::check_contains_no_input(folder, imported.as_ref().map_or(&[][..], Imported::files))?;
@@ -111,7 +109,7 @@ impl<'a> PatchWriter<'a> {
             }
         }
         filenames.extend(patches.files.iter().any(|(name, _)| name == COPY).then(|| PathBuf::from("-")));
-        inputs.input_files = InputFiles { filenames, recursive: false };
+        inputs.input_files = InputFiles { filenames, recursive: false, ..inputs.input_files };
         let sets = || changes.iter().flat_map(|(_, sets)| sets.iter());
         let path = |set: &str| set.split('=').next().unwrap_or_default().trim().to_owned();
         inputs.sets.retain(|existing| sets().all(|set| path(set) != path(existing)));

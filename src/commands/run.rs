@@ -197,6 +197,7 @@ pub(super) fn format_command(subcommand: &[&str], inputs: &Inputs) -> String {
     if inputs.input_files.recursive {
         words.push("-R");
     }
+    words.extend(inputs.input_files.namespace.iter().flat_map(|name| ["--namespace", name]));
     if let Some(cluster) = &cluster {
         words.extend(["--cluster", cluster]);
     }

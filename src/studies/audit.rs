@@ -217,7 +217,7 @@ impl StudyDefinition for Audit<'_> {
         let cases = self.cluster.cases.iter().filter(|case| {
             !case.needs_target() && in_use.as_ref().is_none_or(|in_use| case.can_affect(case.first.scope, in_use))
         });
-        let models = cases.filter_map(|case| self.source.model_variation(SCENARIO, &case.sets()).ok());
+        let models = cases.filter_map(|case| survey::load(&self.source, &case.sets()).ok());
         let task = |model| Task::new(&Arc::new(model), options).with_exact_runs(schedule::FIRST_PLACEMENTS);
         PlannedRuns::of_independent_tasks(models.map(task).collect())
     }

@@ -29,7 +29,7 @@ use data_plane::DataPlane;
 use limit::{Limit, Usage};
 use reports::internal::only_name_if_gap;
 use scenarios::InputErrors;
-use scenarios::internal::GrowingWorkloads;
+use scenarios::internal::{GrowingWorkloads, has_application};
 use sim_eks::Model;
 use sim_eks::internal::ClusterSize;
 use sim_eks::internal::NoteTopic;
@@ -104,13 +104,11 @@ impl<'s> Headroom<'s> {
         DEFAULT_HORIZON.max(self.required_growth * 1.25)
     }
 
-    /// Returns whether the user's files describe both the nodes and the workloads. Otherwise they are examples, whose
-    /// limits say nothing.
+    /// Returns whether the user's files describe both the nodes and an application. Otherwise their limits say nothing.
     fn has_own_pods(&self) -> bool {
-        self.source
-            .extras
-            .imported
-            .is_some_and(|files| files.has_workloads() && (files.has_cluster() || self.source.cluster.is_some()))
+        self.source.extras.imported.is_some_and(|files| files.has_workloads())
+            && !self.source.lacks_cluster()
+            && has_application(&self.model)
     }
 
     fn tier(&self) -> Tier {

@@ -3,6 +3,7 @@
 mod api;
 mod contradictions;
 mod platform;
+mod public_paths;
 mod status;
 
 use crate::support::TestDir;

@@ -467,6 +467,8 @@ fn fakes_with_optional_resources() -> FakeTools {
     fakes.0.write("replies/describe-auto-scaling-groups", &json!({"AutoScalingGroups": [group]}).to_string());
     fakes.0.write("replies/list-insights", &json!({"insights": [insight]}).to_string());
     fakes.0.write("replies/list-service-quotas", &json!({"Quotas": [quota]}).to_string());
+    let system = json!({"FileSystemId": "fs-1", "AvailabilityZoneName": "eu-west-1b", "CreationToken": "PLANTED"});
+    fakes.0.write("replies/describe-file-systems", &json!({"FileSystems": [system]}).to_string());
     fakes
 }
 
@@ -476,6 +478,7 @@ fn snapshot_keeps_auto_scaling_groups_quotas_and_insights_without_secrets() {
     let (code, _, err) = fakes.run("snapshot -o out --measure-seconds 0");
     assert_eq!((code, err.as_str()), (0, ""));
     assert!(fakes.snapshot_files().values().all(|text| !text.to_lowercase().contains(SECRET_MARKER)));
+    assert!(fakes.snapshot_files().values().any(|text| text.contains("fs-1") && text.contains("AvailabilityZoneName")));
     let (_, scenario, notes) = fakes.run("import -f out");
     let imported = scenario + &notes;
     for text in ["name = \"workers\"", "max = 17", "= \"96\"", "an error in \"Deprecated APIs\" for an upgrade to 1.35"]

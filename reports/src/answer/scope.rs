@@ -49,7 +49,14 @@ impl Scope {
         });
         Some(match self.missing.first()? {
             Gap::FaultWithoutEffect { text } | Gap::UndeliveredLoad { text } => capitalized(text),
-            Gap::NoWorkloads => "Your files have no workloads, so example pods were judged".to_owned(),
+            Gap::NoWorkloads => {
+                "Your files have no application, so none was judged. Add its manifests, or use ekssim snapshot".to_owned()
+            }
+            Gap::NoCluster => {
+                "Your files have no cluster, so only the workloads were judged. Add its eksctl file or Terraform state, or \
+                 use ekssim snapshot"
+                    .to_owned()
+            }
             Gap::Unrendered { .. } => {
                 let names = Vec::from_iter(releases);
                 let verb = if names.len() == 1 { "was" } else { "were" };
@@ -85,11 +92,19 @@ impl StudyResult {
         scope.store_in(self);
     }
 
-    /// Notes that the study is about the user's services, but had only example pods.
+    /// Notes that the study is about the user's services, and the input has none.
     #[doc(hidden)]
     #[must_use]
     pub fn with_missing_workloads(mut self) -> StudyResult {
         self.extend_scope(|scope| scope.add(Gap::NoWorkloads));
+        self
+    }
+
+    /// Notes that the study is about the user's cluster, and ran on a stand-in.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_missing_cluster(mut self) -> StudyResult {
+        self.extend_scope(|scope| scope.add(Gap::NoCluster));
         self
     }
 

@@ -72,6 +72,8 @@ pub enum Trait {
     DependsOnReplicas,
     /// It may do no harm if the autoscaler may add nodes.
     DependsOnMaximum,
+    /// It lies in the workload's own settings, although most causes of its area lie in the cluster's.
+    HoldsInAnyCluster,
     /// It remains however many zones have nodes.
     RemainsWithMoreZones,
     /// It is always in a service's configuration, but takes the service down only in some runs.
@@ -177,6 +179,14 @@ impl From<DefectKind> for Cause {
 }
 
 impl Cause {
+    /// Returns whether a workload with this cause has it in any well-built cluster.
+    #[doc(hidden)]
+    pub fn holds_in_any_cluster(self) -> bool {
+        use Area::{Defects, Load, Margins, Network, Replacement, Replicas, Rollouts, Stores};
+        matches!(self.info().area, Replicas | Rollouts | Replacement | Margins | Defects | Load | Network | Stores)
+            || self.has(Trait::HoldsInAnyCluster)
+    }
+
     /// Returns whether the input shows the cause, so that no run diagnoses it.
     #[doc(hidden)]
     pub fn is_observed(self) -> bool {

@@ -47,6 +47,8 @@ pub(crate) enum Gap {
     },
     /// The question is about the user's services, and the input has none.
     NoWorkloads,
+    /// The question is about the user's cluster, and a stand-in took its place.
+    NoCluster,
     FaultWithoutEffect {
         text: String,
     },

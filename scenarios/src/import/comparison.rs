@@ -24,6 +24,7 @@ mod transitions;
 mod undone_edits;
 mod unsimulated_changes;
 
+use super::InputFiles;
 use super::terraform::{self, ResourceChange};
 use super::{Filenames, Imported};
 use crate::problem::InputErrors;
@@ -92,9 +93,15 @@ impl Comparison {
     /// # Errors
     /// Returns all input errors, or an error if `plan` is not a Terraform plan.
     pub fn of_plan(plan: &Path, shared: &Filenames<'_>) -> Result<Comparison, InputErrors> {
+        Comparison::of_plan_with(plan, &shared.into())
+    }
+
+    /// Like [`Comparison::of_plan`], with all options for reading files.
+    #[doc(hidden)]
+    pub fn of_plan_with(plan: &Path, shared: &InputFiles<'_>) -> Result<Comparison, InputErrors> {
         let (common, [after]) = inputs::read(shared, [&[plan.to_owned()]])?;
         let before = after.prior_state()?;
-        Comparison::new(common, [before, after], shared)
+        Comparison::new(common, [before, after], &shared.names)
     }
 
     /// Compares two sets of files of any kind that `-f` accepts. The `shared` files are added to both sets.
@@ -102,8 +109,18 @@ impl Comparison {
     /// # Errors
     /// Returns all input errors.
     pub fn of_inputs(before: &[PathBuf], after: &[PathBuf], shared: &Filenames<'_>) -> Result<Comparison, InputErrors> {
+        Comparison::of_inputs_with(before, after, &shared.into())
+    }
+
+    /// Like [`Comparison::of_inputs`], with all options for reading files.
+    #[doc(hidden)]
+    pub fn of_inputs_with(
+        before: &[PathBuf],
+        after: &[PathBuf],
+        shared: &InputFiles<'_>,
+    ) -> Result<Comparison, InputErrors> {
         let (common, inputs) = inputs::read(shared, [before, after])?;
-        Comparison::new(common, inputs, shared)
+        Comparison::new(common, inputs, &shared.names)
     }
 
     fn new(
@@ -236,6 +253,13 @@ impl Comparison {
         self.accepted.extend(broken.map(|it| format!("{} {}", it.subject, it.problem)));
         let removals = self.unsimulated.extract_if(.., |it| it.is_removal && subjects.contains(&it.subject));
         self.accepted.extend(removals.map(|it| format!("{} {}", it.subject, it.reason)));
+    }
+
+    /// Returns whether the change breaks a reference to an object such as `shop/web`, even if the user accepts that.
+    #[doc(hidden)]
+    pub fn breaks_reference_to(&self, object: &str) -> bool {
+        let mut subjects = self.broken_references.iter().map(|it| &it.subject).chain(&self.accepted);
+        subjects.any(|subject| subject.split(' ').nth(1) == Some(object))
     }
 
     /// Describes the broken references and removals that the user accepts.

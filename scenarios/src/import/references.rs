@@ -6,7 +6,9 @@
 //! [`declarations`] reads what each object needs and provides, [`components`] knows the controllers and add-ons,
 //! [`services`] follows a Service to its pods, [`contradictions`] turns the references that cannot work into defects,
 //! with the help of [`listings`], [`validation`] and [`pod_security`], and [`reporting`] warns of the other broken ones.
+//! Routes come from the importer of entry points, and [`account`] gives each of their targets a fate.
 
+mod account;
 mod components;
 mod contradictions;
 mod declarations;
@@ -18,7 +20,7 @@ mod validation;
 
 use super::cluster::DependencyCandidates;
 use super::terraform::text_in;
-use super::workloads::{PodSet, WorkloadAddress};
+use super::workloads::{PodSet, RouteSummary, RouteTarget, Routes, WorkloadAddress};
 use crate::diagnostics::Diagnostics;
 use crate::object_references::{Problem, Reference, ReferenceKind, References};
 use crate::scenario::table_builder::Table;
@@ -89,7 +91,7 @@ impl ReferenceIndex {
     /// Resolves all references. Also returns an `unknown_entries` table for each workload whose routes are all broken.
     pub fn resolve(
         &self,
-        pod_sets: &[PodSet],
+        (pod_sets, routes): (&[PodSet], &Routes),
         databases: &DependencyCandidates,
         diagnostics: &mut Diagnostics,
     ) -> (References, Vec<Table>) {
@@ -112,6 +114,14 @@ impl ReferenceIndex {
         for (name, declaration) in &self.declarations {
             resolver.add_declaration(name, declaration);
             contradictions::report_rejections(name, self, diagnostics);
+        }
+        // No file declares the Service that a Gateway's controller creates.
+        let is_generated = |it: &&RouteSummary| {
+            it.kind == "Service" && !self.declarations.contains_key(&ObjectName::new("Service", &it.name.0, &it.name.1))
+        };
+        for route in routes.all.iter().filter(|it| !is_generated(it)) {
+            resolver.add_route(route);
+            account::add_route(route, routes, &resolver, diagnostics);
         }
         for caller in pod_sets.iter().filter(|pods| pods.has_replicas) {
             caller.addresses.iter().for_each(|address| resolver.add_call(caller, address));
@@ -148,7 +158,7 @@ struct Resolver<'a> {
     databases: SortedMap<&'a str, String>,
     references: References,
     /// The broken references of entry points, each with the Service that it names.
-    broken_routes: Vec<(&'a ObjectName, Reference)>,
+    broken_routes: Vec<(ObjectName, Reference)>,
     index: &'a ReferenceIndex,
     defects: Vec<(Line, Defect)>,
 }
@@ -199,7 +209,6 @@ impl<'a> Resolver<'a> {
 
     fn add_declaration(&mut self, name: &'a ObjectName, declaration: &'a Declaration) {
         let (source, line) = (name.to_string(), declaration.line);
-        let entry_point = Client::EntryPoint { knows_target_ports: declaration.knows_target_ports };
         for need in &declaration.needs {
             match need {
                 Need::Object(kind, target) => {
@@ -223,22 +232,35 @@ impl<'a> Resolver<'a> {
                     let exists = self.references.workload_reachability.contains_key(&target);
                     self.add(&source, line, ReferenceKind::Selection, target, (!exists).then_some(Problem::Missing));
                 }
-                Need::Backend { service, port, is_entry_point } => {
-                    self.add_backend(
-                        &source,
-                        line,
-                        service,
-                        port.as_deref(),
-                        if *is_entry_point { entry_point } else { Client::Internal },
-                    );
-                }
-                Need::LoadBalancer => {
-                    self.add_backend(&format!("the load balancer of {source}"), line, name, None, entry_point)
+                Need::Backend { service, port } => {
+                    self.add_backend(&source, line, service, port.as_deref(), Client::Internal)
                 }
             }
         }
         if !declaration.selector.is_empty() {
             self.add_selection(name, line);
+        }
+    }
+
+    fn add_route(&mut self, route: &RouteSummary) {
+        let (source, line) = (account::name_of(route), route.line);
+        for (namespace, name) in &route.gateways {
+            let gateway = ObjectName::new("Gateway", namespace, name);
+            let problem = (!self.objects.contains(&&gateway)).then_some(Problem::NotInInput);
+            self.add(&source, line, ReferenceKind::Object("Gateway"), gateway.to_string(), problem);
+        }
+        for target in &route.targets {
+            if let RouteTarget::Service((namespace, name), port) = target
+                && !account::is_outside_host(name)
+            {
+                self.add_backend(
+                    &source,
+                    line,
+                    &ObjectName::new("Service", namespace, name),
+                    port.as_deref(),
+                    Client::of(route),
+                );
+            }
         }
     }
 
@@ -256,7 +278,7 @@ impl<'a> Resolver<'a> {
         self.add_to_service(reference, (name, None), Client::Unknown);
     }
 
-    fn add_backend(&mut self, source: &str, line: Line, service: &'a ObjectName, port: Option<&str>, client: Client) {
+    fn add_backend(&mut self, source: &str, line: Line, service: &ObjectName, port: Option<&str>, client: Client) {
         let mut reference =
             Reference::new(source, line, ReferenceKind::Backend, service.to_string(), self.services.problem(service));
         if reference.problem.is_none() {
@@ -268,7 +290,7 @@ impl<'a> Resolver<'a> {
         let reached = if is_broken { Vec::new() } else { self.mark_as_reached(service) };
         if client != Client::Internal {
             self.references.workloads_by_entry_point.entry(source.to_owned()).or_default().extend(reached);
-            self.broken_routes.extend(is_broken.then(|| (service, reference.clone())));
+            self.broken_routes.extend(is_broken.then(|| (service.clone(), reference.clone())));
         }
         self.add_to_service(reference, (service, port), client);
     }

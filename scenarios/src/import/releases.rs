@@ -25,13 +25,15 @@ const RELEASE_KINDS: [(&str, &str, &str); 6] = [
 
 const WORKLOAD_KINDS: [&str; 8] =
     ["Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob", "Rollout", "ReplicaSet", "Pod"];
-/// The labels and annotations in which Helm charts, Flux and Argo CD name the release of an object.
-const RELEASE_NAME_KEYS: [&str; 5] = [
-    "app.kubernetes.io/instance",
-    "release",
+/// The labels and annotations in which Helm, Flux, Argo CD and charts name the release of an object, the most specific
+/// first. Charts also put `release` on objects that another release should pick up.
+const RELEASE_NAME_KEYS: [&str; 6] = [
     "meta.helm.sh/release-name",
     "helm.toolkit.fluxcd.io/name",
+    "argocd.argoproj.io/tracking-id",
     "argocd.argoproj.io/instance",
+    "app.kubernetes.io/instance",
+    "release",
 ];
 /// The labels that show that a chart rendered an object. A chart of CRDs or roles has no workload.
 const CHART_LABELS: [&str; 2] = ["helm.sh/chart", "heritage"];
@@ -93,33 +95,47 @@ impl Releases {
         if !is_workload && CHART_LABELS.iter().all(|key| label(key).is_none()) {
             return;
         }
-        let tracked = annotation("argocd.argoproj.io/tracking-id").and_then(|id| id.split(':').next());
+        let labeled = RELEASE_NAME_KEYS.iter().find_map(|key| label(key).or_else(|| annotation(key)));
         // Many charts of a single workload give it the name of the release, and no standard label.
         let own_name = text_at(object, &["metadata", "name"]).filter(|_| is_workload);
-        let labeled = RELEASE_NAME_KEYS.iter().filter_map(|key| label(key).or_else(|| annotation(key)));
-        let namespace = text_at(object, &["metadata", "namespace"]);
-        for name in labeled.chain(tracked).chain(own_name) {
-            self.rendered.entry(name.to_owned()).or_default().insert(namespace.map(str::to_owned));
+        if let Some(name) = labeled.and_then(|name| name.split(':').next()).or(own_name) {
+            let namespace = text_at(object, &["metadata", "namespace"]).map(str::to_owned);
+            self.rendered.entry(name.to_owned()).or_default().insert(namespace);
         }
     }
 
-    fn is_read(&self, release: &Release) -> bool {
-        let is_target = |namespace: &Option<String>| {
-            namespace.is_none() || release.target_namespace.is_none() || *namespace == release.target_namespace
-        };
-        let has_objects = |name: &String| self.rendered.get(name).is_some_and(|found| found.iter().any(is_target));
-        match release.kind.as_str() {
-            _ if release.is_live && self.has_live_workloads => true,
-            "Kustomization" => release.names.iter().any(|name| self.rendered_kustomizations.contains(name)),
-            // These generate many releases, so one rendered object says little.
-            "ApplicationSet" | "GitRepo" => false,
-            _ => release.names.iter().any(has_objects),
+    /// Returns the releases that are not read. The objects of one name and namespace account for one release.
+    fn unread(&self) -> Vec<&Release> {
+        let mut unclaimed = self.rendered.clone();
+        // A chart may leave out the namespace of only some objects.
+        unclaimed.values_mut().filter(|namespaces| namespaces.len() > 1).for_each(|it| _ = it.remove(&None));
+        let mut seen = SortedSet::new();
+        let mut unread: Vec<&Release> =
+            self.releases.iter().filter(|it| seen.insert((&it.kind, &it.full_name))).collect();
+        unread.retain(|release| match release.kind.as_str() {
+            _ if release.is_live && self.has_live_workloads => false,
+            "Kustomization" => !release.names.iter().any(|name| self.rendered_kustomizations.contains(name)),
+            _ => true,
+        });
+        for is_exact in [true, false] {
+            // An ApplicationSet or a GitRepo generates many releases, so one rendered object says little.
+            unread.retain(|release| {
+                let target = &release.target_namespace;
+                let fits = |it: &&Option<String>| *it == target || !is_exact && (it.is_none() || target.is_none());
+                let claim = |name: &String| {
+                    let Some(namespaces) = unclaimed.get_mut(name) else { return false };
+                    namespaces.iter().find(fits).cloned().is_some_and(|namespace| namespaces.remove(&namespace))
+                };
+                ["Kustomization", "ApplicationSet", "GitRepo"].contains(&release.kind.as_str())
+                    || !release.names.iter().any(claim)
+            });
         }
+        unread
     }
 
     /// Adds a warning for each release that is not read.
     pub fn warn_of_unrendered(&self, diagnostics: &mut Diagnostics) {
-        for Release { kind, full_name, command, line, .. } in self.releases.iter().filter(|it| !self.is_read(it)) {
+        for Release { kind, full_name, command, line, .. } in self.unread() {
             let subject = format!("{}{kind} {full_name}", Spec::UNRENDERED_FIELD_PREFIX);
             let text = format!(
                 "its workloads are not in the input; render them with {command}, and pass the output to -f. If they \

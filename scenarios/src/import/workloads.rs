@@ -73,6 +73,7 @@ use registry::{
     CreationSortKey, Workload, WorkloadKey, WorkloadKind, WorkloadRegistry, WorkloadSource, controller_reference,
 };
 pub use traffic::trim_istio_config;
+pub(super) use traffic::{RouteSummary, RouteTarget, Routes};
 use update_strategy::WorkloadRefRollouts;
 use workload_health::WorkloadHealth;
 
@@ -264,13 +265,17 @@ impl WorkloadImporter {
     }
 
     /// Writes the imported workloads to the scenario, under `deployments`, `jobs`, `daemon_sets`, `autoscaler` and
-    /// related keys. Returns the hosts outside the cluster that appear in the workloads' configuration, and a summary of
-    /// each workload.
-    pub fn finish(mut self, scenario: &mut Table, diagnostics: &mut Diagnostics) -> (Vec<ExternalHost>, Vec<PodSet>) {
+    /// related keys. Returns the hosts outside the cluster that appear in the workloads' configuration, a summary of each
+    /// workload, and the routes.
+    pub(super) fn finish(
+        mut self,
+        scenario: &mut Table,
+        diagnostics: &mut Diagnostics,
+    ) -> (Vec<ExternalHost>, Vec<PodSet>, Routes) {
         self.workload_ref_rollouts.replace_referenced_deployments(&mut self.registry, diagnostics);
-        self.templates.add_inferred_workloads(&mut self.registry, &mut self.disruption_budgets);
+        self.templates.add_inferred_workloads(&mut self.registry, &mut self.disruption_budgets, diagnostics);
         self.traffic.entry_points.detect_auto_mode_in_cluster(scenario);
-        for (file, object) in self.traffic.entry_points.istio_generated_objects(&self.registry, diagnostics) {
+        for (file, object) in self.traffic.entry_points.generated_objects(&self.registry, diagnostics) {
             self.import_object(file, &object, diagnostics);
         }
         self.bare_pods.finish(&mut self.registry);
@@ -304,14 +309,22 @@ impl WorkloadImporter {
         );
         let pod_sets = pod_sets::with_scenario_names(pod_sets, &self.registry);
         affinity::write(&mut self.registry, &self.templates.namespaces, diagnostics);
+        let routes = self.traffic.routes();
+        self.traffic.released_objects.link(&routes);
         self.traffic.write_webhooks(&self.registry, scenario, diagnostics);
-        let hosts = scenario_tables::write_workloads(self.registry, &self.traffic, scenario, diagnostics);
+        let (hosts, routes) = scenario_tables::write_workloads(
+            self.registry,
+            &self.traffic,
+            &self.address_resolver,
+            scenario,
+            diagnostics,
+        );
         for (list, tables) in
             [("volume_claims", claims), ("disruption_budgets", budgets), ("resource_quotas", self.quotas.finish())]
         {
             scenario.set_table_list(list, tables.first().map(Table::line).unwrap_or_default(), tables);
         }
-        (hosts, pod_sets)
+        (hosts, pod_sets, routes)
     }
 }
 

@@ -1,5 +1,6 @@
 //! Groups notes that have the same text, and orders the groups by severity.
 
+use sim_eks::internal::NoteTopic;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::{Note, NoteKind};
 use sim_kernel::internal::SortedMap;
@@ -58,7 +59,9 @@ pub(super) fn merge_repeated_warnings(notes: Vec<Note>) -> Vec<Note> {
     let (warnings, others): (Vec<Note>, Vec<Note>) = notes.into_iter().partition(|note| note.kind == NoteKind::Warning);
     let mut merged = Vec::new();
     for finding in group_by_text(warnings.iter()) {
-        if finding.notes.len() > UNMERGED_WARNINGS_MAX {
+        // The scope of a verdict lists each release.
+        let is_release = matches!(NoteTopic::of(finding.notes[0]), NoteTopic::Unrendered(..));
+        if finding.notes.len() > UNMERGED_WARNINGS_MAX && !is_release {
             merged.push(finding.summary(UNMERGED_WARNINGS_MAX));
         } else {
             merged.extend(finding.notes.into_iter().cloned());

@@ -126,7 +126,7 @@ fn max_pods_warning(model: &Model) -> Option<Note> {
     let pool = pools.next().filter(|_| has_self_managed_karpenter(model))?;
     let uses_all_interfaces =
         |offering: &Offering| offering.max_pods > offering.max_enis * offering.ipv4_per_eni.saturating_sub(1);
-    let text = if !cni.enabled {
+    let text = if model.objects.has_overlay_network {
         return None;
     } else if cni.prefix_delegation || model.cluster.network.family == Family::IPv6 {
         "prefix delegation does not raise the pod limit of Karpenter's nodes; set kubelet.maxPods in the EC2NodeClass"

@@ -42,7 +42,8 @@ const KEPT_PREFIXES: [&str; 30] = [
 const KEPT_NAMES: [&str; 1] = ["vault.hashicorp.com/agent-inject"];
 
 /// Annotations that are kept with a redacted value.
-const KEPT_WITHOUT_VALUE: [&str; 5] = [
+const KEPT_WITHOUT_VALUE: [&str; 6] = [
+    "nginx.ingress.kubernetes.io/temporal-redirect",
     "nginx.ingress.kubernetes.io/permanent-redirect",
     "autoscaling.alpha.kubernetes.io/metrics",
     "eks.amazonaws.com/role-arn",

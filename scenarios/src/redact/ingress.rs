@@ -206,6 +206,9 @@ pub fn redact_forward_action(action: &str) -> String {
     }
     let action: Value = serde_json::from_str(action).unwrap_or_default();
     let groups = field(field(&action, "forwardConfig"), "targetGroups").as_array().into_iter().flatten();
-    let kept = groups.map(|it| json!({"serviceName": field(it, "serviceName"), "weight": field(it, "weight")}));
+    let names_group = ["targetGroupARN", "targetGroupName"].iter().any(|key| !field(&action, key).is_null());
+    let kept = groups
+        .chain(names_group.then_some(&Value::Null))
+        .map(|it| json!({"serviceName": field(it, "serviceName"), "weight": field(it, "weight")}));
     json!({"forwardConfig": {"targetGroups": kept.collect::<Vec<_>>()}}).to_string()
 }

@@ -1,8 +1,10 @@
 //! Writes and reads the `[[defects]]` tables, and decides what each defect does to a verdict.
 
-use super::fields::Fields;
+use super::fields::{Errors, Fields};
 use super::table_builder::Table;
+use super::traffic::values::read_percent_fraction;
 use super::tree::Line;
+use crate::audience::is_user_facing;
 use sim_eks::Model;
 use sim_eks::internal::PoolSettings;
 use sim_eks::objects::{ContainerHistory, Defect, DefectKind, Severity};
@@ -12,6 +14,10 @@ use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
 /// The fewest harmed requests in a window whose fraction says anything. The value is an assumption.
 pub(crate) const HARMED_REQUESTS_MIN: f64 = 5.0;
+/// The fraction of harmed requests that decides. It is assumed, because the Kubernetes SLOs judge the 99th percentile.
+const HARM_THRESHOLD: f64 = 0.01;
+/// The `reason` of an unknown dependency that is a volume.
+pub(crate) const MOUNTED: &str = "Volume";
 const SEVERITIES: [(Severity, &str); 3] =
     [(Severity::Missed, "missed"), (Severity::Open, "open"), (Severity::Named, "named")];
 /// The kinds of weakness as which an audit reports the pods of a dump that crash or are killed, and Kubernetes' reasons
@@ -83,11 +89,12 @@ fn of_api_harm(harm: &Fields, has_window: bool, threshold: f64) -> Option<Defect
 }
 
 /// Adds the defects to the model. Call this once it is complete.
-pub(super) fn resolve(file: &Fields, model: &mut Model) {
+pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
     let minor = u64::from(model.cluster.version.minor);
     let tables = file.tables("defects").into_iter().flatten();
     let stated = tables.filter(|it| it.count("since_version").is_none_or(|since| *since <= minor)).filter_map(read);
-    let (api, threshold) = (file.table("measured_api"), model.parameters.api_server.harm_threshold);
+    let api = file.table("measured_api");
+    let threshold = api.and_then(|it| read_percent_fraction(it, "harm_threshold", errors)).unwrap_or(HARM_THRESHOLD);
     let (harms, has_window) = (api.and_then(|it| it.tables("harm")), api.is_some_and(|it| it.has("window")));
     let measured = harms.into_iter().flatten().filter_map(|harm| of_api_harm(harm, has_window, threshold));
     let mut defects: Vec<Defect> = stated.chain(measured).collect();
@@ -128,7 +135,7 @@ fn gap_in_addresses(model: &Model, workloads: &SortedMap<String, usize>) -> Opti
         let pods = running.get(&&node.name).filter(|pods| **pods > addresses)?;
         let text = format!(
             "node {} runs {pods} pods in the dump, but has addresses for {addresses} in the model. Add --set \
-             vpc_cni.prefix_delegation=true if that is on, or --set vpc_cni.enabled=false for an overlay network",
+             vpc_cni.prefix_delegation=true if that is on, or --set network.overlay=true for an overlay network",
             node.name
         );
         let mut gap = Defect::new(DefectKind::ModelGap, &group.name, Severity::Open, text);
@@ -169,8 +176,16 @@ fn has_outgrown_kills(model: &Model, workload: usize, name: &String) -> bool {
 
 /// Names the defects of workloads after their services. A workload without a Ready pod decides nothing if it is no
 /// service, or if another workload keeps its service up.
-fn attribute_to_services(defects: &mut [Defect], workloads: &SortedMap<String, usize>, model: &Model) {
+fn attribute_to_services(defects: &mut Vec<Defect>, workloads: &SortedMap<String, usize>, model: &Model) {
     let graph = ServiceGraph::of(model);
+    // What background work depends on is only in the account.
+    defects.retain(|it| {
+        let services = workloads
+            .get(&it.object)
+            .filter(|_| it.kind == DefectKind::UnknownDependency)
+            .map(|it| graph.services_of(*it));
+        services.is_none_or(|all| it.reason != MOUNTED || all.iter().any(|index| is_user_facing(model, &graph, *index)))
+    });
     let is_down = |it: &&Defect| it.kind.is_status_of_pods() && it.severity != Severity::Named;
     let down: SortedSet<usize> =
         defects.iter().filter(is_down).filter_map(|it| workloads.get(&it.object)).copied().collect();

@@ -294,6 +294,12 @@ const SCENARIO_KEYS: &[Key] = &[
         Default("false"),
         "Whether the scenario's Deployments, with their Services, load balancers and calls, are dropped when -f provides workloads.",
     ),
+    key(
+        "stand_in_cluster",
+        Flag,
+        Default("false"),
+        "Whether the scenario's cluster is resized for the workloads of -f, if no file describes a cluster. Pods then lose their node constraints, except those to a zone.",
+    ),
     key("traffic", Tables(&TRAFFIC), Derived("none"), "The requests that applications receive."),
     key("services", Tables(&SERVICE), Derived("none"), "The Services that traffic passes through."),
     key("load_balancers", Tables(&LOAD_BALANCER), Derived("none"), "The load balancers that traffic passes through."),

@@ -11,7 +11,7 @@ use sim_eks::plan::{Note, NoteKind};
 const NOTE_KINDS: [(&str, NoteKind); 3] =
     [("assumed", NoteKind::Filled), ("not-modelled", NoteKind::NotModelled), ("warning", NoteKind::Warning)];
 
-/// The `kind` of a note that is shown as a warning only if the scenario has application traffic.
+/// The `kind` that earlier releases gave to a note that is a warning only if the scenario has application traffic.
 const TRAFFIC_WARNING_KIND: &str = "warning-with-traffic";
 
 /// The `Note::place` value of the warnings about skipped files in an input directory.
@@ -31,19 +31,9 @@ const EXCLUDED_DEPENDENCY_TYPES: [&[&str]; 2] =
 /// Converts a note to a scenario table.
 pub(crate) fn note_to_table(note: &Note) -> Table {
     let (kind, _) = NOTE_KINDS.iter().find(|(_, kind)| *kind == note.kind).expect("`NOTE_KINDS` lists every kind");
-    table_with_note_kind(note, kind)
-}
-
-/// Converts a note to a scenario table whose severity depends on traffic. If the scenario has traffic, the note is read
-/// back as `NoteKind::Warning`. Otherwise it is read back as `NoteKind::NotModelled`.
-pub(crate) fn traffic_warning_to_table(note: &Note) -> Table {
-    table_with_note_kind(note, TRAFFIC_WARNING_KIND)
-}
-
-fn table_with_note_kind(note: &Note, kind: &str) -> Table {
     let line = Line::default();
     let mut table = Table::new(line);
-    table.set_text("kind", line, kind);
+    table.set_text("kind", line, *kind);
     if !note.place.is_empty() {
         table.set_text("place", line, &note.place);
     }

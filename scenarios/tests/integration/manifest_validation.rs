@@ -163,14 +163,10 @@ fn unmodelled_kinds_get_warnings_only_if_they_can_change_the_result() {
 }
 
 #[test]
-fn routing_objects_get_warnings_only_with_traffic() {
+fn routing_objects_get_warnings_even_without_traffic() {
     let text = format!("{WEB_DEPLOYMENT}{}", object("networking.istio.io/v1", "EnvoyFilter"));
-    let kind_of_note = |sets: &[String]| {
-        let notes = notes_after_loading(&text, sets).expect("valid");
-        notes.iter().find(|note| note.field == "EnvoyFilter").map(|note| note.kind)
-    };
-    assert_eq!(kind_of_note(&[]), Some(NoteKind::NotModelled));
-    assert_eq!(kind_of_note(&["traffic.web.rate=5/s".to_owned()]), Some(NoteKind::Warning));
+    let notes = notes_after_loading(&text, &[]).expect("valid");
+    assert_eq!(notes.iter().find(|note| note.field == "EnvoyFilter").map(|note| note.kind), Some(NoteKind::Warning));
 }
 
 #[test]

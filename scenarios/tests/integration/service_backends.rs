@@ -248,11 +248,11 @@ fn stateful_set_needs_the_one_pod_that_its_clients_use() {
 }
 
 #[test]
-fn public_service_that_selects_nothing_gives_a_warning() {
+fn public_service_that_selects_nothing_is_unresolved() {
     let web = workload("Deployment", "web", 1, json!({}));
     let selecting = |selector| service("web", json!({"type": "LoadBalancer", "selector": selector}));
     let model = model_of(&[web.clone(), selecting(json!({"app": "wbe"}))], "");
-    assert!(warned_fields(&model).contains(&"broken reference"));
+    assert_eq!(Vec::from_iter(model.objects.defects.iter().map(|it| it.name())), ["unresolved:default/web"]);
     let model = model_of(&[web, selecting(json!({"pod-template-hash": "5d8f"}))], "");
     assert!(warned_fields(&model).contains(&"Service web"));
 }

@@ -63,6 +63,12 @@ impl Model {
         self.memo = memo.clone();
     }
 
+    /// Returns whether each pod on a node needs an IPv4 address from the VPC CNI. It needs none with IPv6 or an overlay.
+    #[doc(hidden)]
+    pub fn pods_use_vpc_ipv4(&self) -> bool {
+        self.cluster.network.family == crate::plan::Family::IPv4 && !self.objects.has_overlay_network
+    }
+
     /// Returns the models of the plan's variants, in order.
     pub fn variant_models(&self) -> impl Iterator<Item = Model> {
         let objects = self.variant_objects.iter().cloned().chain(std::iter::repeat_with(Objects::default));

@@ -149,6 +149,9 @@ pub struct Objects {
     /// The scheduler's scoring strategy.
     #[serde(skip_serializing_if = "is_default")]
     pub scoring_strategy: ScoringStrategy,
+    /// Whether pods take their addresses from an overlay network, and not from the VPC.
+    #[serde(skip_serializing_if = "is_default")]
+    pub has_overlay_network: bool,
     /// PersistentVolumeClaims of zonal volumes.
     #[serde(skip_serializing_if = "is_default")]
     pub volume_claims: Vec<VolumeClaim>,

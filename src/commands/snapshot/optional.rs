@@ -1,5 +1,5 @@
-//! Collects what a cluster can be judged without: its Auto Scaling groups, EKS's insights and the account's quotas. They
-//! need permissions that an older policy lacks, so what is refused counts as not measured.
+//! Collects what a cluster can be judged without: its Auto Scaling groups, EKS's insights, the account's quotas and its
+//! EFS file systems. They need permissions that an older policy lacks, so what is refused counts as not measured.
 
 use super::Collector;
 use super::aws::{AwsCli, write_resource_file};
@@ -8,19 +8,24 @@ use crate::exit::Failure;
 use serde_json::{Value, json};
 
 /// The display name of each resource type, with the JSON key of its list.
-pub const OPTIONAL_RESOURCES: [(&str, &str); 3] =
-    [("Auto Scaling groups", "AutoScalingGroups"), ("insights", "insights"), ("quotas", "Quotas")];
+pub const OPTIONAL_RESOURCES: [(&str, &str); 4] = [
+    ("Auto Scaling groups", "AutoScalingGroups"),
+    ("insights", "insights"),
+    ("quotas", "Quotas"),
+    ("file systems", "FileSystems"),
+];
 /// The services whose quotas can limit a cluster.
 const QUOTA_SERVICES: [&str; 5] = ["ec2", "ebs", "eks", "elasticloadbalancing", "vpc"];
 
 /// Returns the calls for each of [`OPTIONAL_RESOURCES`].
-pub fn calls(aws: &AwsCli<'_>, cluster: &str) -> [Vec<CliCall>; 3] {
+pub fn calls(aws: &AwsCli<'_>, cluster: &str) -> [Vec<CliCall>; 4] {
     let filter = format!("Name=tag-key,Values=kubernetes.io/cluster/{cluster},k8s.io/cluster-autoscaler/{cluster}");
     let quotas = |service| aws.build_call(&["service-quotas", "list-service-quotas", "--service-code", service]);
     [
         vec![aws.build_call(&["autoscaling", "describe-auto-scaling-groups", "--filters", &filter])],
         vec![aws.build_call(&["eks", "list-insights", "--cluster-name", cluster])],
         QUOTA_SERVICES.map(quotas).into(),
+        vec![aws.build_call(&["efs", "describe-file-systems"])],
     ]
 }
 

@@ -143,6 +143,12 @@ impl Finding {
         self.counts && self.is_confirmed
     }
 
+    /// Returns whether the cause lies in the user's workloads, so that a stand-in for their cluster is not to blame.
+    pub fn holds_in_any_cluster(&self) -> bool {
+        let WeaknessId { kind, object } = &self.impact.cause.id;
+        kind.holds_in_any_cluster() && !matches!(object, Subject::Cluster | Subject::NodeGroup(_))
+    }
+
     /// Returns whether the finding needs a statistical test. The others are only listed, with their estimated chance.
     pub fn is_tested(&self) -> bool {
         self.accepted.is_none() && !self.is_background && !self.rests_on_assumed_replicas

@@ -109,9 +109,13 @@ pub(super) fn build(
     // Drop the warnings about single replicas and ephemeral data, because the findings already cover them.
     let mut plan = survey.cluster.model.plan.clone();
     plan.notes.retain(|note| !matches!(NoteTopic::of(note), NoteTopic::SingleReplicas | NoteTopic::EphemeralData));
-    let lacks_workloads = audit.source.extras.imported.is_some_and(|imported| !imported.has_workloads());
-    let result = result.with_answer(answer).with_defects(&survey.defects);
-    if lacks_workloads { result.with_missing_workloads() } else { result }.with_warnings(&[&plan])
+    plan.notes.retain(|note| survey.cluster.is_stand_in || NoteTopic::of(note) != NoteTopic::ExampleInput);
+    let mut result = result.with_answer(answer).with_defects(&survey.defects);
+    if !survey.cluster.has_application {
+        result = result.with_scope(Some(&plan)).with_missing_workloads();
+    }
+    result = result.with_warnings(&[&plan]);
+    if survey.cluster.is_stand_in { result.with_missing_cluster() } else { result }
 }
 
 /// Returns the audit's verdict. It can be inconclusive because a finding is too rare to confirm or rests on an assumed

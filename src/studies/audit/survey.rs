@@ -45,6 +45,9 @@ pub(super) struct Cluster {
     pub margins: Vec<Margin>,
     /// The zones that a fault with `zone=every` affects in turn.
     pub zones: Vec<ZoneId>,
+    /// Whether no file describes the cluster.
+    pub is_stand_in: bool,
+    pub has_application: bool,
 }
 
 /// The options that say which findings count.
@@ -108,10 +111,17 @@ struct Batch {
     test_count: u32,
 }
 
+/// Loads the audit's scenario with `sets`. The scenario's example pods never run.
+pub(super) fn load(source: &Source<'_>, sets: &[String]) -> Result<Model, InputErrors> {
+    let has_own = source.sets.iter().any(|set| set.starts_with("deployments") || set.starts_with("workload"));
+    let without_examples = Vec::from_iter((source.lacks_workloads() && !has_own).then(|| "deployments=[]".to_owned()));
+    source.model_variation(SCENARIO, &[&without_examples, sets].concat())
+}
+
 impl Cluster {
     pub fn load(source: &Source<'_>, changes: Vec<String>) -> Result<Cluster, InputErrors> {
-        let model = Arc::new(source.model_variation(SCENARIO, &changes)?);
-        let zone_outage = source.model_variation(SCENARIO, &[&changes[..], &[ZONE_OUTAGE.to_owned()]].concat())?;
+        let model = Arc::new(load(source, &changes)?);
+        let zone_outage = load(source, &[&changes[..], &[ZONE_OUTAGE.to_owned()]].concat())?;
         let zones = zone_outage.in_every_zone().iter().filter_map(|(_, model)| model.struck_zone()).collect();
         let graph = ServiceGraph::of(&model);
         let (mut cases, margins) = (Case::all(&incidents_of(&model, &graph)), Margin::all(&model));
@@ -119,6 +129,8 @@ impl Cluster {
         let (audiences, fitting_groups) = (Audience::of_all(&model, &graph), sim_eks::fitting_groups(&model));
         Ok(Cluster {
             changes,
+            is_stand_in: source.lacks_cluster(),
+            has_application: scenarios::internal::has_application(&model),
             prepared: PreparedCluster::of(&model),
             model,
             graph,
@@ -167,7 +179,7 @@ impl Cluster {
 
     /// Loads this version of the cluster with the `--set` arguments of an incident.
     pub fn with_incident(&self, source: &Source<'_>, sets: &[String]) -> Result<Model, InputErrors> {
-        source.model_variation(SCENARIO, &[&self.changes[..], sets].concat())
+        load(source, &[&self.changes[..], sets].concat())
     }
 }
 
@@ -252,6 +264,12 @@ impl Survey {
         }
         margins::add_findings(&mut survey, simulator)?;
         survey.dropped = [dropped_requests::findings(&survey), lost_data::findings(&survey)].concat();
+        if cluster.is_stand_in {
+            survey.findings.retain(|finding| finding.holds_in_any_cluster());
+        }
+        if !cluster.has_application {
+            survey.findings.iter_mut().for_each(|finding| finding.counts = false);
+        }
         Ok(survey)
     }
 

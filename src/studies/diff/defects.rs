@@ -20,6 +20,7 @@ pub(super) fn of_change(comparison: &Comparison, source: Source<'_>) -> Vec<Defe
         |new: &Defect| earlier.iter().any(|old| is_same(old, new) && old.severity <= new.severity.max(Severity::Open));
     // The comparison has its own entry for each reference that breaks.
     defects.retain(|it| it.kind != DefectKind::BrokenReference || is_old(it) || comparison.before().is_none());
+    defects.retain(|it| it.kind != DefectKind::Unresolved || is_old(it) || !comparison.breaks_reference_to(&it.object));
     for defect in &mut defects {
         if is_old(defect) {
             (defect.severity, defect.text) = (Severity::Named, format!("{}, as before the change", defect.text));

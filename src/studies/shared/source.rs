@@ -68,6 +68,16 @@ impl Source<'_> {
         }
     }
 
+    /// Returns whether the user gave files, and none of them describes a cluster.
+    pub(crate) fn lacks_cluster(&self) -> bool {
+        self.cluster.is_none() && self.extras.imported.is_some_and(|files| !files.has_cluster())
+    }
+
+    /// Returns whether the user gave files, and none of them has a workload.
+    pub(crate) fn lacks_workloads(&self) -> bool {
+        self.extras.pods.file.is_none() && self.extras.imported.is_some_and(|files| !files.has_workloads())
+    }
+
     /// Returns the values in the user's files that set a node group's size and instance type, each with its location.
     pub fn size_of_group(&self, scenario: &str, group: &str) -> Vec<SourceValue> {
         size_of_group(&Request { scenario, cluster: self.cluster, sets: &[], still: false }, self.extras, group)

@@ -60,6 +60,27 @@ fn real_watchers_count_in_both_versions_and_streamed_lists_count_once() {
 }
 
 #[test]
+fn threshold_of_harm_can_be_set() {
+    let (dir, labels) = (dir_with(&[deployment()]), |code| format!(r#"code="{code}",resource="pods",verb="PUT""#));
+    dir.write("api.prom", &(scrape(10, &[]) + &scrape(11, &[(&labels(200), 1000), (&labels(429), 20)])));
+    let command = |value| format!("{HEADROOM} -f api.prom --set measured_api.harm_threshold={value}");
+    assert_eq!(defects(&result_of(&dir, &command("1%"))), ["api-rejections:requests missed"]);
+    assert_eq!(defects(&result_of(&dir, &command("5%"))), ["api-rejections:requests named"]);
+    assert_eq!(dir.run(&command("many")).0, 2);
+}
+
+#[test]
+fn full_etcd_that_grows_has_the_same_metrics_in_every_run() {
+    let dir = dir_with(&[deployment()]);
+    dir.write(
+        "etcd.toml",
+        "[measured_api]\netcd_bytes = 8500000000\netcd_bytes_per_day = 50000000\netcd_window = '30s'\n",
+    );
+    let run = "run zone-outage --sensitivity off -f in.json -f cluster.yaml -f etcd.toml";
+    assert_eq!(result_of(&dir, run)["verdict"], "missed");
+}
+
+#[test]
 fn response_codes_decide_from_one_percent_and_client_errors_never() {
     let labels = |code: u32, subresource: &str| {
         format!(r#"code="{code}",resource="pods",subresource="{subresource}",verb="POST""#)

@@ -38,8 +38,8 @@ fn pods_that_run_only_in_the_dump_are_a_gap_of_the_model() {
         assert_eq!(result["verdict"], "open", "{command}");
         assert_eq!(defects(&result), ["model-gap:m5-large open"], "{command}");
     }
-    for setting in ["enabled=false", "prefix_delegation=true"] {
-        assert_eq!(defects_in(&dir, &format!("-f in.json --set vpc_cni.{setting}")), [""; 0], "{setting}");
+    for setting in ["network.overlay=true", "vpc_cni.prefix_delegation=true"] {
+        assert_eq!(defects_in(&dir, &format!("-f in.json --set {setting}")), [""; 0], "{setting}");
     }
 }
 

@@ -164,7 +164,7 @@ causes! {
             zone.",
         fix: "Set `nodeTaintsPolicy: Honor`, or use `ScheduleAnyway`. With Karpenter, only the latter helps.",
         remedies: &[HonorTaintsInSpread, ScheduleAnyway, MoreNodes],
-        traits: &[WaitsForLostNode],
+        traits: &[WaitsForLostNode, HoldsInAnyCluster],
         fields: SPREAD_FIELDS,
     }
     PodAffinity("pod-affinity", Scheduling, Root) {
@@ -186,6 +186,7 @@ causes! {
         fix: "Raise the quota, so that it also covers surge and replacement pods.",
         remedies: &[HigherResourceQuota],
         label: "ResourceQuota",
+        traits: &[HoldsInAnyCluster],
         fields: &["requests", "limits"],
     }
     NoSpareCapacity("no-spare-capacity", Scheduling, Root) {
@@ -265,6 +266,7 @@ causes! {
         fix: "Raise the limit above the container's peak usage.",
         remedies: &[HigherMemoryLimit],
         label: "OOM-killed at its limit",
+        traits: &[HoldsInAnyCluster],
         fields: &["limits"],
     }
     MemoryRequest("memory-request", Resources, Root) {
@@ -300,7 +302,7 @@ causes! {
         remedies: &[HigherCpuLimit, NoCpuLimit],
         label: "CPU limit",
         fields: &["limits"],
-        traits: &[DependsOnReplicas],
+        traits: &[DependsOnReplicas, HoldsInAnyCluster],
     }
     NodeCpu("node-cpu", Resources, Root) {
         meaning: "Pods use more CPU than they request, and saturate their node.",
@@ -528,7 +530,7 @@ causes! {
         fix: "Run 2 replicas, exempt the webhook's own pods, and let the control plane reach its port. `failurePolicy: \
             Ignore` also helps, but skips the check.",
         remedies: &[SecondReplica, WebhookInboundRule, WebhookExemptsItself, WebhookFailsOpen],
-        traits: &[NeedsReplicas, DependsOnReplicas],
+        traits: &[NeedsReplicas, DependsOnReplicas, HoldsInAnyCluster],
     }
     Preemption("preemption", Scheduling, Root) {
         meaning: "The scheduler deletes the pods to fit others with a higher priority.",
@@ -810,6 +812,18 @@ causes! {
         meaning: "Pods that run in the dump cannot run in the model, or a miss rests on the unknown maximum of a node \
             group. That gives OPEN.",
         fix: "Add the input or the setting that the message names.",
+        remedies: &[],
+    }
+    Unresolved("unresolved", Defects, Defect) {
+        meaning: "A public route leads to something that is not simulated, or passes a proxy whose pods are unknown. \
+            That gives OPEN.",
+        fix: "Add the input that the message names. If the route is unused, or you have judged it yourself, accept it.",
+        remedies: &[],
+    }
+    UnknownDependency("unknown-dependency", Defects, Defect) {
+        meaning: "A user-facing service mounts storage whose zones are unknown, or a route leaves the cluster. It does \
+            not decide.",
+        fix: "Add its StorageClass or its server, or list it in `[[dependencies]]` and `[[calls]]`.",
         remedies: &[],
     }
     Fault("fault", Rest, Unexplained) {

@@ -18,6 +18,8 @@ use std::path::Path;
 
 const LINES_MAX: usize = 25;
 const WORDS_MAX: usize = 180;
+/// The most lines of the next command that count, so that a long list of inputs does not displace the answer.
+const COUNTED_COMMAND_LINES_MAX: usize = 4;
 /// The least and the greatest width of the screen, and the width at which its entries are chosen, in columns.
 const WIDTHS: [usize; 3] = [40, 100, 80];
 /// The width of a heading with its gap.
@@ -168,8 +170,12 @@ impl Screen<'_> {
     }
 
     fn fits(&self) -> bool {
-        let lines = self.lines();
-        lines.len() <= LINES_MAX && lines.iter().flat_map(|line| line.split_whitespace()).count() <= WORDS_MAX
+        let words = |lines: &[String]| lines.iter().flat_map(|line| line.split_whitespace()).count();
+        let command = self.answer.next_command.as_ref().filter(|_| self.has_footer);
+        let command =
+            command.map(|it| wrap_command(&harmless(it), self.style.width - HEADING_WIDTH)).unwrap_or_default();
+        let (lines, free) = (self.lines(), command.get(COUNTED_COMMAND_LINES_MAX..).unwrap_or_default());
+        lines.len() <= LINES_MAX + free.len() && words(&lines) <= WORDS_MAX + words(free)
     }
 
     fn lines(&self) -> Vec<String> {

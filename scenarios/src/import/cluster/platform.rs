@@ -4,6 +4,7 @@ use super::Object;
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::import::references::{nodes_at, text_at};
 use crate::known_software::strip_image_tag;
+use crate::scenario::table_builder::Table;
 use crate::scenario::tree::Line;
 use crate::yaml::Node;
 
@@ -65,24 +66,24 @@ impl Platform {
             text.lines().filter_map(|line| line.split('#').next()).any(|it| it.contains("vpc-cni"));
     }
 
-    /// Returns the parameters that follow from the platform, and says what they assume.
-    pub fn settings(&self, diagnostics: &mut Diagnostics) -> Vec<(String, String)> {
-        let mut settings = Vec::new();
-        if let Some((name, line)) = self.overlay.filter(|_| !self.uses_vpc_addresses) {
-            settings.push(("vpc_cni.enabled".to_owned(), "false".to_owned()));
-            let text = format!(
-                "{name} runs and aws-node does not, so pods take no subnet addresses. If they do, add --set vpc_cni.enabled=true"
-            );
-            diagnostics.warnings.push(Diagnostic { line, subject: "network plugin".to_owned(), text });
-        }
-        if let Some(line) = self.dns_cache {
-            settings.push(("coredns.node_cache_hits".to_owned(), ASSUMED_CACHE_HITS.to_owned()));
-            let text = format!(
-                "it is assumed to answer a fraction of {ASSUMED_CACHE_HITS} of the queries (coredns.node_cache_hits)"
-            );
-            diagnostics.applied_defaults.push(Diagnostic { line, subject: "NodeLocal DNSCache".to_owned(), text });
-        }
-        settings
+    /// Marks an overlay in the scenario's `network` table, and says how to take that back.
+    pub fn write_overlay(&self, network: &mut Table, diagnostics: &mut Diagnostics) {
+        let Some((name, line)) = self.overlay.filter(|_| !self.uses_vpc_addresses) else { return };
+        network.set_flag("overlay", line, true);
+        let text = format!(
+            "{name} runs and aws-node does not, so pods take no subnet addresses. If they do, add --set network.overlay=false"
+        );
+        diagnostics.warnings.push(Diagnostic { line, subject: "network plugin".to_owned(), text });
+    }
+
+    /// Returns the parameter that follows from NodeLocal DNSCache, and says that it is assumed.
+    pub fn dns_cache_setting(&self, diagnostics: &mut Diagnostics) -> Option<(String, String)> {
+        let line = self.dns_cache?;
+        let text = format!(
+            "it is assumed to answer a fraction of {ASSUMED_CACHE_HITS} of the queries (coredns.node_cache_hits)"
+        );
+        diagnostics.applied_defaults.push(Diagnostic { line, subject: "NodeLocal DNSCache".to_owned(), text });
+        Some(("coredns.node_cache_hits".to_owned(), ASSUMED_CACHE_HITS.to_owned()))
     }
 }
 

@@ -53,12 +53,12 @@ pub(super) fn write_cluster_tables(
         eks.coredns.iter().for_each(|coredns| _ = table.set_subtable("coredns", coredns.clone()));
         scenario.set_subtable("cluster", table);
     }
-    scenario.set_subtable(
-        "network",
-        network.to_scenario_table(&eks, zones.as_ref().map(|zones| &zones.names), diagnostics),
-    );
+    let mut network_table = network.to_scenario_table(&eks, zones.as_ref().map(|zones| &zones.names), diagnostics);
+    platform.write_overlay(&mut network_table, diagnostics);
+    scenario.set_subtable("network", network_table);
     let parameters = described.into_iter().flat_map(|cluster| cluster.model_parameters.clone());
-    let parameters = parameters.chain(eks.vpc_cni.non_default_settings()).chain(platform.settings(diagnostics));
+    let parameters =
+        parameters.chain(eks.vpc_cni.non_default_settings()).chain(platform.dns_cache_setting(diagnostics));
     scenario.set_text_map("parameters", line, parameters);
     if let Some(cluster) = described {
         scenario.set_subtable("scoring_strategy", cluster.scoring_strategy.clone());

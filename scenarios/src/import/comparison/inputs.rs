@@ -2,8 +2,8 @@
 //! be used for both the old and the new cluster.
 
 use crate::diagnostics::Diagnostics;
-use crate::import::Filenames;
-use crate::import::files::{self, InputItem, STDIN_NAME};
+use crate::import::InputFiles;
+use crate::import::files::{InputItem, STDIN_NAME};
 use crate::import::terraform::PlanOrState;
 use crate::problem::{InputError, InputErrors};
 use crate::yaml::Node;
@@ -28,21 +28,19 @@ pub(super) struct ParsedFiles {
 
 /// Reads the `shared` files, which apply both before and after the change, and each set of files in `sides`.
 pub(super) fn read<const N: usize>(
-    shared: &Filenames<'_>,
+    shared: &InputFiles<'_>,
     sides: [&[PathBuf]; N],
 ) -> Result<(ParsedFiles, [ParsedFiles; N]), InputErrors> {
     let is_stdin = |path: &PathBuf| path.to_str().is_some_and(|path| path == "-" || path.starts_with("-#"));
-    if sides.iter().chain([&shared.paths]).filter(|paths| paths.iter().any(is_stdin)).count() > 1 {
+    if sides.iter().chain([&shared.names.paths]).filter(|paths| paths.iter().any(is_stdin)).count() > 1 {
         let problem = "the standard input can be read only once; pass the other input as a file";
         return Err(InputError::new(Path::new(STDIN_NAME), 0, "", problem).into());
     }
     let mut errors = Vec::new();
     let mut read = |paths: &[PathBuf], offset: usize| {
-        ParsedFiles::read(paths, shared.recursive, offset as u32)
-            .map_err(|found| errors.extend(found.0))
-            .unwrap_or_default()
+        ParsedFiles::read(paths, shared, offset as u32).map_err(|found| errors.extend(found.0)).unwrap_or_default()
     };
-    let mut common = read(shared.paths, 0);
+    let mut common = read(shared.names.paths, 0);
     let sides = sides.map(|paths| read(paths, common.files.len()));
     if !errors.is_empty() {
         return Err(InputErrors::new(errors));
@@ -52,7 +50,7 @@ pub(super) fn read<const N: usize>(
 }
 
 impl ParsedFiles {
-    fn read(paths: &[PathBuf], recursive: bool, offset: u32) -> Result<ParsedFiles, InputErrors> {
+    fn read(paths: &[PathBuf], options: &InputFiles<'_>, offset: u32) -> Result<ParsedFiles, InputErrors> {
         let mut input = ParsedFiles::default();
         let ParsedFiles { objects, terraform_documents: documents, other_items: others, diagnostics, .. } = &mut input;
         let mut take = |file: u32, item| match item {
@@ -60,7 +58,7 @@ impl ParsedFiles {
             InputItem::Terraform(document) => documents.push((file + offset, *document)),
             other => others.push((file + offset, other)),
         };
-        input.files = files::read(paths, recursive, diagnostics, &mut take)?;
+        input.files = options.read(paths, diagnostics, &mut take)?;
         let Diagnostics {
             applied_defaults, warnings, errors, unmodelled_features: not_modelled, first_empty_file, ..
         } = &mut input.diagnostics;

@@ -100,7 +100,7 @@ fn supporting_resource_types(topic: &EditTopic) -> &'static [&'static str] {
 fn unsimulated_reason(resource: &ResourceChange, effect: SimulatedAs) -> Option<&'static str> {
     let type_contains = |parts: &[&str]| parts.iter().any(|part| resource.type_name.contains(part));
     let is_service =
-        type_contains(&["_db_instance", "_rds_cluster", "_docdb_cluster", "_elasticache_", "helm_release"]);
+        type_contains(&["_db_instance", "_rds_cluster", "_docdb_cluster", "_elasticache_", "_efs_", "helm_release"]);
     Some(match resource.action {
         // Granting a new permission cannot break anything.
         Action::Create if type_contains(&["aws_iam_", "aws_eks_access_"]) => return None,
@@ -229,10 +229,7 @@ fn unsimulated_field_paths(object: &Node) -> Option<SortedSet<String>> {
     Importer::default()
         .import_object(1, &object)
         .then(|| fields::report_ignored_fields(1, &object, &mut diagnostics))?;
-    let relevant = diagnostics
-        .ignored_fields
-        .into_iter()
-        .filter(|(_, field)| matches!(field.impact, Impact::Warn | Impact::Traffic));
+    let relevant = diagnostics.ignored_fields.into_iter().filter(|(_, field)| field.impact == Impact::Warn);
     Some(relevant.map(|(path, _)| path).collect())
 }
 

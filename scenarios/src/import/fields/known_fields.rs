@@ -97,7 +97,6 @@ fn parse(text: &'static str) -> SortedMap<&'static str, FieldSet> {
         let (impact, words) = match line.split_once(' ') {
             Some(("ignore", words)) => (Impact::Ignore, words),
             Some(("note", words)) => (Impact::Note, words),
-            Some(("traffic", words)) => (Impact::Traffic, words),
             Some(("warn", words)) => (Impact::Warn, words),
             _ => unreachable!("a line of known.txt starts with a class: {line}"),
         };

@@ -2,6 +2,7 @@
 
 use super::kind_of;
 use super::known_fields::{self};
+use crate::account::Fate;
 use crate::diagnostics::{Diagnostics, IgnoredField, Impact};
 use crate::problem::nearest;
 use crate::scenario::tree::Line;
@@ -77,8 +78,20 @@ pub(crate) fn report_unsupported_object(file: u32, object: &Node, diagnostics: &
     }
     match impact_of_kind(object) {
         Impact::Ignore | Impact::Note => diagnostics.add_unmodelled(kind, line),
-        impact => diagnostics.add_ignored_field(kind.to_owned(), IgnoredField::not_modelled(kind, impact, line)),
+        impact => {
+            diagnostics.add_ignored_field(kind.to_owned(), IgnoredField::not_modelled(kind, impact, line));
+            let text = |key| object.peek("metadata").and_then(|it| it.peek(key)?.text());
+            let name = [text("namespace"), text("name")].into_iter().flatten().collect::<Vec<_>>().join("/");
+            let reason =
+                if has_containers(object) { "its pods are not in the input" } else { "its kind is not simulated" };
+            diagnostics.account.add(format!("{kind} {name}"), line, Fate::Unresolved, reason);
+        }
     }
+}
+
+fn has_containers(node: &Node) -> bool {
+    node.peek_items().iter().any(has_containers)
+        || node.peek_entries().iter().any(|entry| entry.key == "containers" || has_containers(&entry.node))
 }
 
 /// Rejects a built-in kind that is misspelled (`kind: deployment`) or in the wrong API group (`kind: Deployment` with

@@ -148,7 +148,7 @@ fn is_json(text: &str) -> bool {
 }
 
 /// The top-level keys of supported AWS CLI responses.
-const AWS_RESPONSE_KEYS: [&str; 27] = [
+const AWS_RESPONSE_KEYS: [&str; 28] = [
     "cluster",
     "nodegroup",
     "fargateProfile",
@@ -176,6 +176,7 @@ const AWS_RESPONSE_KEYS: [&str; 27] = [
     "Quotas",
     "AutoScalingGroups",
     "insights",
+    "FileSystems",
 ];
 
 /// Recognizes the items that the AWS CLI's `--query` option has extracted from a response. Each entry holds a field
@@ -206,16 +207,23 @@ const RESPONSE_KEY_BY_ID_FIELD: [(&str, &str); 19] = [
 /// Returns whether a text has a key that Kubernetes objects or AWS CLI responses have. The text need not be valid, so a
 /// damaged input file is still recognized.
 pub(super) fn has_input_keys(text: &str) -> bool {
-    let is_json = text.trim_start().starts_with(['{', '[']);
+    let is_content =
+        |line: &&str| !line.trim().is_empty() && !line.trim_start().starts_with('#') && !line.starts_with("---");
+    let lines = || text.lines().map(|line| line.trim_start_matches("--- ")).filter(is_content);
+    let indent = lines().map(|line| line.len() - line.trim_start_matches(' ').len()).min().unwrap_or(0);
+    let is_flow = lines().next().is_some_and(|line| line.trim_start().starts_with(['{', '[']));
     let has_key = |key: &str| {
-        // In YAML, a nested `cluster` or `addons` is common in the files of other tools.
-        is_json && text.contains(&format!("\"{key}\""))
-            || text
-                .lines()
-                .any(|line| line.trim_start_matches("- ").strip_prefix(key).is_some_and(|it| it.starts_with(':')))
+        // In block style, a nested `cluster` or `apiVersion` is common in the files of other tools.
+        is_flow && (text.contains(&format!("\"{key}\"")) || key == "apiVersion" && text.contains(key))
+            || lines().any(|line| {
+                let rest =
+                    line[indent..].trim_start_matches("- ").trim_start_matches(['{', '"', '\'']).strip_prefix(key);
+                rest.is_some_and(|it| it.trim_start_matches(['"', '\'', ' ']).starts_with(':'))
+            })
     };
+    let is_cloudformation = has_key("AWSTemplateFormatVersion") || has_key("Resources") && text.contains("AWS::");
     let aws_keys = AWS_RESPONSE_KEYS.into_iter().chain(RESPONSE_KEY_BY_ID_FIELD.map(|(field, _)| field));
-    text.contains("apiVersion") || ["kind", "metadata", "items"].into_iter().chain(aws_keys).any(has_key)
+    !is_cloudformation && ["apiVersion", "kind", "metadata", "items"].into_iter().chain(aws_keys).any(has_key)
 }
 
 /// Wraps an AWS CLI item in the top-level key that `--query nodegroup` or `--query Subnets` removed. Returns any other

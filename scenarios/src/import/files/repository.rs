@@ -9,14 +9,13 @@ use crate::problem::{INVENTORY_FIELD, InputError};
 use crate::source;
 use crate::yaml::{Node, parse_documents};
 use sim_eks::internal::{ListStyle, short_list};
-use sim_kernel::internal::{CompactSort, SortedSet};
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 use std::path::{Component, Path, PathBuf};
 
 /// The maximum number of files and directories that are examined.
 const ENTRIES_MAX: usize = 50_000;
 /// The maximum number of commands that are listed for each tool.
-const COMMANDS_PER_TOOL_MAX: usize = 6;
-const CLUSTER_SOURCES_MAX: usize = 3;
+const COMMANDS_PER_TOOL_MAX: usize = 40;
 const FILE_SIZE_MAX_MIB: u64 = 1;
 pub(super) const KUSTOMIZATION_FILES: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 
@@ -32,6 +31,8 @@ pub(super) struct Repository {
     kustomizations: Vec<PathBuf>,
     /// The directories that a kustomization includes, and those that cannot be built alone.
     included: SortedSet<PathBuf>,
+    /// Whether a kustomization reads a file outside its directory, which Kustomize refuses by default.
+    reads_outer_files: bool,
     flux_paths: SortedSet<PathBuf>,
     has_argo_cd: bool,
     helmfiles: Vec<PathBuf>,
@@ -40,6 +41,12 @@ pub(super) struct Repository {
     eksctl_files: Vec<PathBuf>,
     /// The directories whose Terraform source defines an EKS cluster.
     terraform_clusters: SortedSet<PathBuf>,
+    /// The directories with a provider or a backend, which only a root module has.
+    terraform_roots: SortedSet<PathBuf>,
+    /// The local modules that each directory calls.
+    terraform_calls: SortedMap<PathBuf, Vec<PathBuf>>,
+    /// The directories with manifests of workloads or routes.
+    manifests: SortedSet<PathBuf>,
     /// The tools whose programs cannot be rendered.
     programs: SortedSet<&'static str>,
 }
@@ -53,7 +60,8 @@ impl Repository {
             examined += entries.len();
             if entries.iter().any(|path| path.ends_with("Chart.yaml")) {
                 entries.retain(|path| is_values_file(path));
-                repository.charts.push((directory, entries));
+                let is_library = start_of(&directory.join("Chart.yaml")).contains("type: library");
+                repository.charts.extend((!is_library).then_some((directory, entries)));
                 continue;
             }
             for path in entries.into_iter().rev() {
@@ -81,7 +89,17 @@ impl Repository {
             _ if terraform::is_source_file(&path) => {
                 let text = text();
                 if text.contains("\"aws_eks_cluster\"") || text.contains("terraform-aws-modules/eks/aws\"") {
-                    self.terraform_clusters.insert(directory.to_owned());
+                    self.terraform_clusters.insert(normalized(directory));
+                }
+                for line in text.lines().map(str::trim) {
+                    let source = line
+                        .strip_prefix("source")
+                        .and_then(|rest| rest.split('"').nth(1))
+                        .filter(|it| it.starts_with('.'));
+                    let calls = self.terraform_calls.entry(normalized(directory)).or_default();
+                    calls.extend(source.map(|source| normalized(&directory.join(source))));
+                    let is_root = line.starts_with("provider \"aws\"") || line.starts_with("backend \"");
+                    self.terraform_roots.extend(is_root.then(|| normalized(directory)));
                 }
             }
             _ if name.ends_with(".yaml") || name.ends_with(".yml") => {
@@ -91,6 +109,8 @@ impl Repository {
                     documents(&text()).iter().for_each(|document| self.add_flux_path(root, document));
                 } else if start.contains("eksctl.io/") && start.contains("ClusterConfig") {
                     self.eksctl_files.push(path);
+                } else if has_plain_manifests(&text()) {
+                    self.manifests.insert(directory.to_owned());
                 }
             }
             _ => {}
@@ -100,7 +120,10 @@ impl Repository {
     fn add_kustomization(&mut self, directory: &Path, document: &Node) {
         let lists = ["resources", "bases", "components"].into_iter().filter_map(|key| document.peek(key));
         let named = lists.flat_map(Node::items).filter_map(|(_, item)| item.text());
-        self.included.extend(named.map(|name| normalized(&directory.join(name))));
+        for name in named {
+            self.reads_outer_files |= name.starts_with("../") && directory.join(name).is_file();
+            self.included.insert(normalized(&directory.join(name)));
+        }
         if document.peek("kind").and_then(Node::text) == Some("Component") {
             self.included.insert(normalized(directory));
         }
@@ -148,11 +171,13 @@ impl Repository {
             roots.retain(|root| !is_base(root));
         }
         roots.compact_sort_by_key(|root| (!root.to_string_lossy().contains("prod"), *root));
-        let builds = roots.into_iter().map(|it| format!("kustomize build {}", shown(it)));
+        let option = if self.reads_outer_files { " --load-restrictor LoadRestrictionsNone" } else { "" };
+        let builds = roots.into_iter().map(|it| format!("kustomize build {}{option}", shown(it)));
         let helmfiles = self.helmfiles.iter().map(|file| format!("helmfile -f {} template", shown(file)));
         let template = |(chart, values): &(PathBuf, Vec<PathBuf>)| {
             // A chart without a path separator would be taken for the name of a repository's chart.
-            let command = format!("helm template {} {}", release_name_for(chart), shown_as_directory(chart));
+            let directory = shown_as_directory(chart);
+            let command = format!("{}helm template {} {directory}", dependency_step(chart), release_name_for(chart));
             let each = values.iter().map(|file| format!("{command} -f {}", shown(file)));
             if values.is_empty() { vec![command.clone()] } else { each.collect() }
         };
@@ -163,39 +188,93 @@ impl Repository {
         [builds.collect(), helmfiles.collect(), charts.flat_map(template).collect()]
     }
 
+    /// Returns the root modules that define a cluster, themselves or in a module that they call.
+    fn terraform_roots_with_cluster(&self) -> Vec<&PathBuf> {
+        let is_called = |module: &PathBuf| self.terraform_calls.values().any(|calls| calls.contains(module));
+        let defines_cluster = |root: &PathBuf| {
+            let (mut pending, mut seen) = (vec![root], SortedSet::new());
+            while let Some(module) = pending.pop() {
+                pending.extend(self.terraform_calls.get(module).filter(|_| seen.insert(module)).into_iter().flatten());
+            }
+            seen.iter().any(|module| self.terraform_clusters.contains(*module))
+        };
+        self.terraform_roots.iter().filter(|root| !is_called(root) && defines_cluster(root)).collect()
+    }
+
     /// Returns the error that lists what the directory `root` holds, and how to turn it into input.
     pub fn inventory(&self, root: &Path) -> InputError {
         let layout = short_list(self.layout(), usize::MAX, ListStyle::And);
         let mut lines = vec![format!("its {layout} sources cannot be read as they are")];
-        let commands = self.render_commands();
-        if commands.iter().any(|commands| !commands.is_empty()) {
-            lines.push("Render every root that runs in the cluster, and pass all of the output with -f:".to_owned());
-        }
-        for commands in &commands {
-            lines.extend(commands.iter().take(COMMANDS_PER_TOOL_MAX).map(|command| format!("  {command}")));
-            let more = commands.len().saturating_sub(COMMANDS_PER_TOOL_MAX);
-            lines.extend((more > 0).then(|| format!("  and {more} more like these")));
-        }
-        if commands.iter().all(Vec::is_empty) {
-            lines.push("Its workloads are not defined as manifests, so add those with -f.".to_owned());
-        }
-        let eksctl = self.eksctl_files.iter().map(|file| format!("  -f {}", shown(file)));
-        let states = self.terraform_clusters.iter().map(|it| format!("  terraform -chdir={} show -json", shown(it)));
-        let clusters: Vec<String> = eksctl.chain(states).take(CLUSTER_SOURCES_MAX).collect();
-        lines.push(match clusters.is_empty() {
-            true => "No eksctl file or Terraform source here defines the cluster.".to_owned(),
-            false => "Add the cluster itself:".to_owned(),
-        });
-        lines.extend(clusters);
         lines.push("The surest input is the running cluster:".to_owned());
         lines.extend(["  ekssim snapshot -o prod/", "  ekssim audit -f prod/"].map(str::to_owned));
+        // The files below a kustomization may be patches.
+        let is_plain = |directory: &&PathBuf| !self.kustomizations.iter().any(|it| directory.starts_with(it));
+        let is_sample = |directory: &PathBuf| {
+            let mut parts = directory.strip_prefix(root).unwrap_or(directory).iter();
+            parts.any(|part| ["test", "tests", "example", "examples"].iter().any(|it| part == *it))
+        };
+        let manifests = self
+            .manifests
+            .iter()
+            .filter(is_plain)
+            .filter(|it| !is_sample(it))
+            .map(|it| format!("-f {}", shown(it)))
+            .collect();
+        let eksctl = self.eksctl_files.iter().map(|file| format!("-f {}", shown(file))).collect();
+        let states = self
+            .terraform_roots_with_cluster()
+            .into_iter()
+            .map(|it| format!("terraform -chdir={} show -json", shown(it)));
+        for (heading, lists) in [
+            (
+                "Or render every root that runs in the cluster, with its values, and pass all of the output with -f:",
+                self.render_commands().into(),
+            ),
+            ("These directories have plain manifests:", vec![manifests]),
+            ("These define a cluster:", vec![eksctl, states.collect()]),
+        ] {
+            lines.extend(lists.iter().any(|list: &Vec<String>| !list.is_empty()).then(|| heading.to_owned()));
+            for list in lists {
+                lines.extend(list.iter().take(COMMANDS_PER_TOOL_MAX).map(|command| format!("  {command}")));
+                let more = list.len().saturating_sub(COMMANDS_PER_TOOL_MAX);
+                lines.extend((more > 0).then(|| format!("  and {more} more like these")));
+            }
+        }
         InputError::new(root, 0, INVENTORY_FIELD, lines.join("\n"))
     }
 }
 
-/// Returns the name of a chart's directory, with only the characters that the name of a release may have.
+/// Returns whether a text has a workload, a route or a release, and no template expressions.
+fn has_plain_manifests(text: &str) -> bool {
+    let others = ["Service", "Ingress", "Gateway", "HTTPProxy", "VirtualService", "Application", "HelmRelease"];
+    let is_wanted = |kind: &str| terraform::is_workload_kind(kind) || kind.ends_with("Route") || others.contains(&kind);
+    let kinds = || text.lines().filter_map(|line| line.strip_prefix("kind:")).map(str::trim);
+    // Argo CD expands the expressions of an ApplicationSet itself.
+    kinds().any(|kind| kind == "ApplicationSet") && !text.contains(".Values")
+        || kinds().any(is_wanted)
+            && !text
+                .lines()
+                .any(|line| line.contains("{{") && !line.starts_with("      ") || line.contains("{{ .Values"))
+}
+
+/// Returns the command that fetches the missing dependencies of a chart, followed by `&&`, or nothing.
+fn dependency_step(chart: &Path) -> String {
+    let text = |name: &str| source::read(&chart.join(name), FILE_SIZE_MAX_MIB, "text").unwrap_or_default();
+    let has_repository = |line: &str| line.trim_start_matches([' ', '-']).starts_with("repository:");
+    if !text("Chart.yaml").lines().chain(text("requirements.yaml").lines()).any(has_repository) {
+        return String::new();
+    }
+    // With a lock file, `build` refuses a repository that has not been added.
+    let verb = if text("Chart.lock").contains("repository: http") { "update" } else { "build" };
+    format!("helm dependency {verb} {} >&2 && ", shown_as_directory(chart))
+}
+
+/// Returns the name of a chart, with only the characters that the name of a release may have.
 fn release_name_for(chart: &Path) -> String {
-    let name = chart.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
+    let text = source::read(&chart.join("Chart.yaml"), FILE_SIZE_MAX_MIB, "text").unwrap_or_default();
+    let stated = text.lines().find_map(|line| line.strip_prefix("name:")?.split_whitespace().next());
+    let name =
+        stated.map_or_else(|| chart.file_name().unwrap_or_default().to_string_lossy(), Into::into).to_lowercase();
     let words: Vec<&str> =
         name.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|it| !it.is_empty()).collect();
     if words.is_empty() { "release".to_owned() } else { words.join("-") }

@@ -5,7 +5,7 @@
 
 use super::declarations::{Declaration, ObjectName};
 use super::validation::{Rejection, is_placeholder};
-use super::{ReferenceIndex, Services};
+use super::{ReferenceIndex, RouteSummary, Services};
 use crate::diagnostics::{Diagnostics, FoundDefect};
 use crate::object_references::{Problem, Reference, ReferenceKind};
 use sim_eks::objects::{Defect, DefectKind, Severity};
@@ -19,6 +19,15 @@ pub(super) enum Client {
     Internal,
     /// The Service itself, which nothing may use.
     Unknown,
+}
+
+impl Client {
+    pub fn of(route: &RouteSummary) -> Client {
+        match route.is_entry_point {
+            true => Client::EntryPoint { knows_target_ports: route.knows_target_ports },
+            false => Client::Internal,
+        }
+    }
 }
 
 /// Returns whether a broken reference of the workload `name` keeps its pods from starting.

@@ -5,7 +5,6 @@
 use super::components::Component;
 use super::pod_security::{ENFORCE_LABEL, Violations};
 use super::validation::{Rejection, is_placeholder, rejections};
-use crate::import::fields::json_to_node;
 use crate::import::workloads::is_template_label;
 use crate::known_software::strip_image_tag;
 use crate::object_references::Problem;
@@ -35,8 +34,6 @@ const CONTAINER_REFERENCES: [(&str, &str, &str); 4] = [
     ("Secret", "envFrom.secretRef", "name"),
     ("Secret", "env.valueFrom.secretKeyRef", "name"),
 ];
-/// With this annotation, ingress-nginx answers for an Ingress itself.
-const REDIRECT_ANNOTATION: &str = "nginx.ingress.kubernetes.io/permanent-redirect";
 /// The objects that Kubernetes or EKS creates, by kind and name.
 const BUILT_IN_OBJECTS: [(&str, &str); 7] = [
     ("Namespace", "default"),
@@ -75,8 +72,12 @@ pub(super) struct Declaration {
     /// Whether a readiness or startup probe names an undeclared port. The kubelet discards the result of such a probe,
     /// which is harmless only for a liveness probe. Source: kubernetes/kubernetes, `pkg/kubelet/prober/worker.go`.
     pub lacks_port_for_readiness: bool,
-    /// Whether the object is an Ingress whose controller may accept a Service's `targetPort` as its port.
-    pub knows_target_ports: bool,
+    /// Whether a Service has a selector, even if only of labels that controllers add.
+    pub has_selector: bool,
+    /// Whether a Service's `externalName` is that of another Service.
+    pub is_alias: bool,
+    /// Whether the object's manifest has no namespace.
+    pub lacks_namespace: bool,
     pub rejections: Vec<Rejection>,
     pub violations: Violations,
     /// The level of the Pod Security Standards that a Namespace enforces.
@@ -93,14 +94,11 @@ pub(super) enum Need {
     },
     /// The workload that an autoscaler scales.
     Workload(ObjectName),
+    /// The Service of a webhook.
     Backend {
         service: ObjectName,
         port: Option<String>,
-        /// Whether the requests come from outside the cluster.
-        is_entry_point: bool,
     },
-    /// The pods behind a Service of the type LoadBalancer.
-    LoadBalancer,
     Component(Component),
     /// A field, such as `the selector`, that must agree with another field of the same object.
     Internal {
@@ -189,6 +187,7 @@ impl Declaration {
         let declaration = Declaration { line: Line { file, ..Line::from(object.line) }, ..Declaration::default() };
         let mut reader = Reader { object, namespace: namespace_of(object), name, declaration, pod_spec: None };
         reader.read(kind);
+        reader.declaration.lacks_namespace = text_at(object, "metadata.namespace").is_none();
         reader.declaration.rejections = rejections(kind, object, reader.pod_spec);
         Some((ObjectName::new(kind, reader.namespace, name), reader.declaration))
     }
@@ -228,8 +227,6 @@ impl Reader<'_> {
             "PodDisruptionBudget" => self.read_selector("spec.selector.matchLabels"),
             "HorizontalPodAutoscaler" | "ScaledObject" => self.read_autoscaler(),
             "Ingress" => self.read_ingress(),
-            "HTTPRoute" | "GRPCRoute" | "TCPRoute" | "TLSRoute" | "UDPRoute" => self.read_gateway_route(),
-            "VirtualService" => self.read_virtual_service(),
             "DestinationRule" => {
                 if let Some((namespace, name)) =
                     text_at(object, "spec.host").and_then(|it| service_of(it, self.namespace))
@@ -237,39 +234,14 @@ impl Reader<'_> {
                     self.need_object("Service", namespace, name);
                 }
             }
-            // The routes of Traefik, Contour and others.
-            "IngressRoute" | "IngressRouteTCP" | "IngressRouteUDP" | "HTTPProxy" => {
-                self.need_services(object, "spec.routes.services", true);
-                self.need_services(object, "spec.tcpproxy.services", true);
-            }
-            "TraefikService" => {
-                for path in ["weighted.services", "highestRandomWeight.services", "mirroring", "failover.service"] {
-                    self.need_services(object, &format!("spec.{path}"), true);
-                }
-            }
-            "TCPIngress" | "UDPIngress" => self.need_named_services("spec.rules.backend.serviceName"),
-            "ApisixRoute" => {
-                self.need_named_services("spec.http.backends.serviceName");
-                self.need_named_services("spec.stream.backend.serviceName");
-            }
-            "VirtualServer" | "VirtualServerRoute" | "TransportServer" => {
-                self.need_named_services("spec.upstreams.service")
-            }
             "Gateway" => {
                 self.need_all(object, &[("GatewayClass", "spec", "gatewayClassName")]);
                 // Istio's Gateway has no class, and selects its proxies instead.
                 self.read_selector("spec.selector");
             }
-            "TargetGroupBinding" => {
-                self.need_services(object, "spec.serviceRef", true);
-                self.need_component(Component::LoadBalancerController);
-            }
+            "TargetGroupBinding" => self.need_component(Component::LoadBalancerController),
             "MutatingWebhookConfiguration" | "ValidatingWebhookConfiguration" => {
-                for webhook in nodes_at(object, "webhooks") {
-                    if text_at(webhook, "failurePolicy") != Some("Ignore") {
-                        self.need_services(webhook, "clientConfig.service", false);
-                    }
-                }
+                nodes_at(object, "webhooks").into_iter().for_each(|webhook| self.read_webhook(webhook));
             }
             // A bound claim no longer needs its StorageClass.
             "PersistentVolumeClaim" if text_at(object, "spec.volumeName").is_none() => {
@@ -312,26 +284,11 @@ impl Reader<'_> {
         self.declaration.needs.push(Need::Component(component));
     }
 
-    fn need_service(&mut self, namespace: &str, name: &str, port: Option<&str>, is_entry_point: bool) {
-        let service = ObjectName::new("Service", namespace, name);
-        self.declaration.needs.push(Need::Backend { service, port: port.map(str::to_owned), is_entry_point });
-    }
-
-    /// Reads backends that have a `name`, and may have a `namespace`, `port`, `kind` and `weight`.
-    fn need_services(&mut self, parent: &Node, path: &str, is_entry_point: bool) {
-        for backend in nodes_at(parent, path).into_iter().filter(|backend| has_weight(backend)) {
-            let is_service = text_at(backend, "kind").is_none_or(|kind| kind == "Service");
-            if let Some(name) = text_at(backend, "name").filter(|_| is_service) {
-                let namespace = text_at(backend, "namespace").unwrap_or(self.namespace);
-                self.need_service(namespace, name, text_at(backend, "port"), is_entry_point);
-            }
-        }
-    }
-
-    /// Reads the backends of an entry point that are only the names of Services in its own namespace.
-    fn need_named_services(&mut self, path: &str) {
-        for name in nodes_at(self.object, path).into_iter().filter_map(Node::text) {
-            self.need_service(self.namespace, name, None, true);
+    fn read_webhook(&mut self, webhook: &Node) {
+        let text = |field: &str| text_at(webhook, &format!("clientConfig.service.{field}"));
+        if let Some(name) = text("name").filter(|_| text_at(webhook, "failurePolicy") != Some("Ignore")) {
+            let service = ObjectName::new("Service", text("namespace").unwrap_or(self.namespace), name);
+            self.declaration.needs.push(Need::Backend { service, port: text("port").map(str::to_owned) });
         }
     }
 
@@ -394,9 +351,11 @@ impl Reader<'_> {
 
     fn read_service(&mut self) {
         let object = self.object;
-        if text_at(object, "spec.externalName").is_some() {
+        if let Some(host) = text_at(object, "spec.externalName") {
+            self.declaration.is_alias = host.split('.').nth(2) == Some("svc");
             return;
         }
+        self.declaration.has_selector = !string_map(object, "spec.selector").is_empty();
         self.read_selector("spec.selector");
         let read_port = |port| {
             let number = text_at(port, "port")?;
@@ -405,7 +364,6 @@ impl Reader<'_> {
         };
         self.declaration.service_ports = nodes_at(object, "spec.ports").into_iter().filter_map(read_port).collect();
         if text_at(object, "spec.type") == Some("LoadBalancer") {
-            self.declaration.needs.push(Need::LoadBalancer);
             let balancer_type = self.annotation("service.beta.kubernetes.io/aws-load-balancer-type");
             if matches!(balancer_type, Some("external" | "nlb-ip"))
                 || text_at(object, "spec.loadBalancerClass") == Some("service.k8s.aws/nlb")
@@ -435,65 +393,10 @@ impl Reader<'_> {
 
     fn read_ingress(&mut self) {
         let object = self.object;
-        let paths = ["spec.rules.http.paths.backend", "spec.defaultBackend", "spec.backend"];
-        for backend in paths.into_iter().flat_map(|path| nodes_at(object, path)) {
-            let Some(name) = text_at(backend, "service.name").or(text_at(backend, "serviceName")) else { continue };
-            let ports = ["service.port.name", "service.port.number", "servicePort"];
-            match ports.into_iter().find_map(|path| text_at(backend, path)) {
-                Some("use-annotation") => self.read_alb_action(name),
-                _ if self.annotation(REDIRECT_ANNOTATION).is_some() => {}
-                port => self.need_service(self.namespace, name, port, true),
-            }
-        }
         self.need_all(object, &[("IngressClass", "spec", "ingressClassName")]);
         let class = text_at(object, "spec.ingressClassName").or(self.annotation("kubernetes.io/ingress.class"));
         let controller = class.and_then(Component::of_ingress_class);
-        self.declaration.knows_target_ports = controller != Some(Component::LoadBalancerController);
         self.declaration.needs.extend(controller.map(Need::Component));
-    }
-
-    fn read_alb_action(&mut self, action: &str) {
-        let text = self.annotation(&format!("alb.ingress.kubernetes.io/actions.{action}")).unwrap_or_default();
-        // The AWS Load Balancer Controller ignores the case of JSON keys. Lowercasing the whole text is safe, because
-        // Service and port names are already in lower case.
-        let Ok(action) = serde_json::from_str(&text.to_ascii_lowercase()) else { return };
-        let action = json_to_node(&action);
-        for group in nodes_at(&action, "forwardconfig.targetgroups").into_iter().filter(|group| has_weight(group)) {
-            if let Some(name) = text_at(group, "servicename") {
-                self.need_service(self.namespace, name, text_at(group, "serviceport"), true);
-            }
-        }
-    }
-
-    fn read_gateway_route(&mut self) {
-        let mut has_gateway = false;
-        for parent in nodes_at(self.object, "spec.parentRefs") {
-            let is_gateway = text_at(parent, "kind").is_none_or(|kind| kind == "Gateway");
-            if let Some(name) = text_at(parent, "name").filter(|_| is_gateway) {
-                self.need_object("Gateway", text_at(parent, "namespace").unwrap_or(self.namespace), name);
-                has_gateway = true;
-            }
-        }
-        self.need_services(self.object, "spec.rules.backendRefs", has_gateway);
-    }
-
-    fn read_virtual_service(&mut self) {
-        let object = self.object;
-        let mut has_gateway = false;
-        for gateway in nodes_at(object, "spec.gateways").into_iter().filter_map(Node::text).filter(|it| *it != "mesh") {
-            let (namespace, name) = gateway.split_once('/').unwrap_or((self.namespace, gateway));
-            self.need_object("Gateway", namespace, name);
-            has_gateway = true;
-        }
-        let routes =
-            ["spec.http.route", "spec.tcp.route", "spec.tls.route"].map(|path| nodes_at(object, path)).concat();
-        for route in routes.into_iter().filter(|route| has_weight(route)) {
-            if let Some((namespace, name)) =
-                text_at(route, "destination.host").and_then(|it| service_of(it, self.namespace))
-            {
-                self.need_service(namespace, name, text_at(route, "destination.port.number"), has_gateway);
-            }
-        }
     }
 
     fn read_node_pool(&mut self) {
@@ -525,8 +428,4 @@ fn named_probe_port<'n>(container: &'n Node, probe: &str) -> Option<&'n str> {
     let probe = container.peek(probe)?;
     let port = text_at(probe, "httpGet.port").or(text_at(probe, "tcpSocket.port"))?;
     (port.parse::<u16>().is_err() && !is_placeholder(port)).then_some(port)
-}
-
-fn has_weight(backend: &Node) -> bool {
-    text_at(backend, "weight") != Some("0")
 }

@@ -15,8 +15,12 @@ use sim_kernel::internal::{SortedMap, SortedSet};
 /// warning, because most inputs omit some of these objects. Autoscalers and NodePools have their own warnings.
 pub(in crate::import) fn warn_of_broken_references(references: &References, diagnostics: &mut Diagnostics) {
     let mut by_target: SortedMap<(&str, Problem), (Line, SortedSet<&str>)> = SortedMap::new();
-    for Reference { source, line, kind, target, problem, .. } in references.all.iter().filter(|it| !it.is_contradiction)
-    {
+    // The account has a defect for each Service that an entry point cannot reach.
+    let is_reported = |it: &Reference| {
+        it.is_contradiction
+            || it.kind == ReferenceKind::Backend && references.workloads_by_entry_point.contains_key(&it.source)
+    };
+    for Reference { source, line, kind, target, problem, .. } in references.all.iter().filter(|it| !is_reported(it)) {
         let Some(problem) = *problem else { continue };
         if matches!(
             (kind, problem),
@@ -64,7 +68,7 @@ fn unknown_address_warning(references: &References) -> Option<Diagnostic> {
 /// Returns an `unknown_entries` table for each workload that is the likely target of a broken route and has no working
 /// route. Without the table, traffic would reach the workload through an assumed load balancer.
 pub(super) fn broken_entry_tables(
-    broken_routes: &[(&ObjectName, Reference)],
+    broken_routes: &[(ObjectName, Reference)],
     services: &Services<'_>,
     references: &References,
 ) -> Vec<Table> {

@@ -126,6 +126,7 @@ const MANAGED_RESOURCE_ATTRIBUTES: &[(&str, &str)] = &[
         "cluster_id replication_group_id num_cache_nodes:n availability_zone cluster_address subnet_group_name \
          cache_nodes.address cache_nodes.availability_zone",
     ),
+    ("aws_efs_file_system", "availability_zone_name"),
     ("aws_elasticache_serverless_cache", "name endpoint.address reader_endpoint.address"),
     ("helm_release", "name namespace chart version values:l set.name set.value"),
     ("kubectl_manifest", "yaml_body yaml_body_parsed override_namespace"),

@@ -1,5 +1,4 @@
-//! Translates RDS and ElastiCache resources into the responses of `aws rds describe-*` and `aws elasticache
-//! describe-*`.
+//! Translates RDS, ElastiCache and EFS resources into the responses of their `describe-*` commands.
 
 use super::inventory::{Inventory, InventoryEntry};
 use super::network::SUBNET_TYPES;
@@ -19,6 +18,11 @@ pub(super) fn translate(inventory: &Inventory, output: &mut TranslationOutput<'_
         let mut item = db_instance_json(inventory, instance, "address");
         item["MultiAZ"] = instance.flag("multi_az").into();
         output.add_aws_list_item(instance, "DBInstances", item);
+    }
+    for system in inventory.entries_of_types("aws_efs_file_system") {
+        let item =
+            json!({ "FileSystemId": system.id(), "AvailabilityZoneName": system.text("availability_zone_name") });
+        output.add_aws_list_item(system, "FileSystems", item);
     }
     translate_rds_clusters(inventory, output);
     for group in inventory.entries_of_types("aws_elasticache_subnet_group") {

@@ -5,7 +5,7 @@ use crate::yaml::{Node, Value};
 use sim_kernel::internal::SortedSet;
 
 /// The top-level key of each AWS CLI response, with the field that identifies its items.
-pub(in crate::import) const RESPONSE_ID_FIELDS: [(&str, &str); 17] = [
+pub(in crate::import) const RESPONSE_ID_FIELDS: [(&str, &str); 18] = [
     ("cluster", "name"),
     ("nodegroup", "nodegroupName"),
     ("fargateProfile", "fargateProfileName"),
@@ -23,6 +23,7 @@ pub(in crate::import) const RESPONSE_ID_FIELDS: [(&str, &str); 17] = [
     ("ReplicationGroups", "ReplicationGroupId"),
     ("CacheClusters", "CacheClusterId"),
     ("ServerlessCaches", "ServerlessCacheName"),
+    ("FileSystems", "FileSystemId"),
 ];
 
 const WORKLOAD_KINDS: [&str; 7] = ["Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob", "Rollout", "Pod"];

@@ -14,7 +14,7 @@ use pod_configuration::ConfigMaps;
 use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// The longest chain of ExternalName Services that is followed.
-const EXTERNAL_NAME_CHAIN_MAX: usize = 4;
+pub(super) const EXTERNAL_NAME_CHAIN_MAX: usize = 4;
 
 /// The usual ports of MySQL, PostgreSQL, SQL Server, Redis and its Sentinel, Memcached, MongoDB, Cassandra, Elasticsearch,
 /// RabbitMQ, Kafka and NATS.
@@ -57,6 +57,7 @@ pub(super) struct AddressResolver {
 #[derive(Debug)]
 struct Service {
     external_name: Option<String>,
+    cluster_ip: Option<String>,
     is_headless: bool,
     is_data_store: bool,
 }
@@ -77,6 +78,7 @@ impl AddressResolver {
         let mut ports = object.items("spec.ports").filter_map(|port| port.get("port")?.node.text()?.parse().ok());
         let service = Service {
             external_name: text("spec.externalName").map(|name| name.trim_end_matches('.').to_ascii_lowercase()),
+            cluster_ip: text("spec.clusterIP").map(str::to_owned),
             is_headless: text("spec.clusterIP") == Some("None"),
             is_data_store: ports.any(|port| DATA_STORE_PORTS.contains(&port)),
         };
@@ -102,6 +104,12 @@ impl AddressResolver {
     /// Returns the environment variables, command lines and mounted files of a pod.
     pub fn configuration_text(&self, namespace: &str, configuration: &PodConfiguration) -> ConfigurationText {
         configuration.text(namespace, self.config_maps_of(namespace))
+    }
+
+    /// Returns the Service that has a host name or an address.
+    pub fn service_at(&self, host: &str, namespace: &str) -> Option<&NamespacedName> {
+        let with_address = || self.services.iter().find(|(_, service)| service.cluster_ip.as_deref() == Some(host));
+        self.find_service(host, namespace).or_else(with_address).map(|(name, _)| name)
     }
 
     fn config_maps_of(&self, namespace: &str) -> &ConfigMaps {

@@ -19,6 +19,8 @@ use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// The largest CPU utilization target, in percent, that the scenario key `hpa_target` accepts.
 const CPU_TARGET_PERCENT_MAX: u64 = 1_000;
+/// The percentage of its CPU limit that a container is assumed to use without being throttled.
+const UNTHROTTLED_PERCENT: u64 = 80;
 /// The largest replica count that a scenario accepts.
 const REPLICAS_MAX: u64 = 100_000;
 
@@ -173,6 +175,7 @@ impl ImportedAutoscaler {
         workload.replicas = Some(replicas);
         self.adapt_metrics_to_pod(workload);
         if let Some((per_pod, is_observed)) = self.usage_per_pod(workload, MetricResource::Cpu) {
+            let per_pod = if is_observed { per_pod } else { within_cpu_limit(per_pod, workload) };
             let pods = self.current_replicas.filter(|_| is_observed).unwrap_or(replicas);
             workload.pod.scenario_table.set_text("load", self.line, show_cpu(per_pod.saturating_mul(pods)));
         }
@@ -270,6 +273,20 @@ impl ImportedAutoscaler {
             format!("the {name} usage of the pods is unknown, so it is assumed to be at the target"),
         );
         Some((lowest_target, false))
+    }
+}
+
+/// Returns an assumed usage of a pod in millicores, reduced to what its main container may use. All load runs there.
+fn within_cpu_limit(usage: u64, workload: &Workload) -> u64 {
+    let Some(main) = workload.pod.containers.main() else { return usage };
+    let Some(limit) = main.resources.limits.get("cpu").filter(|it| **it > 0) else { return usage };
+    let limit = to_scenario_units("cpu", *limit);
+    let unthrottled = limit.saturating_mul(UNTHROTTLED_PERCENT) / 100;
+    let [own, total] = [Some(main.name.as_str()), None].map(|it| requested_amount(workload, MetricResource::Cpu, it));
+    match usage.saturating_mul(own).checked_div(total).unwrap_or(usage) {
+        _ if usage <= unthrottled => usage,
+        share if share < limit => share,
+        _ => unthrottled,
     }
 }
 

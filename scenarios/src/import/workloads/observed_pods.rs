@@ -6,6 +6,7 @@ use super::container_history::ContainerStatus;
 use super::field_cursor::FieldCursor;
 use super::pod::Pod;
 use super::pod_health::{Clock, Progress, UnreadyPod};
+use super::pod_sets::is_template_label;
 use super::registry::{
     CreationSortKey, Workload, WorkloadKey, WorkloadKind, WorkloadRegistry, WorkloadSource, controller_reference,
     strip_template_hash,
@@ -53,14 +54,36 @@ struct WorkloadPods {
     /// The most recently created pod. Its spec is taken as the workload's current pod template.
     newest: (CreationSortKey, Pod),
     pods: Vec<ObservedPod>,
-    /// Whether an operator creates the pods directly, without a built-in controller such as a ReplicaSet.
-    is_operator_managed: bool,
+    /// The kind of the custom resource that creates the pods directly, without a controller such as a ReplicaSet.
+    operator_kind: Option<String>,
+}
+
+/// What tells the templates of one operator's pods apart. It is empty for the pods of a built-in controller.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Template {
+    name_prefix: String,
+    containers: Vec<String>,
+    /// The requests of CPU and memory, unless labels show that the pods are replicas, which may differ in a rollout.
+    requests: Option<[u128; 2]>,
+}
+
+impl Template {
+    fn of(object: FieldCursor<'_>, pod: &Pod) -> Template {
+        let labels = object.string_map("metadata.labels");
+        let are_replicas =
+            labels.keys().any(|key| !is_template_label(key, labels.keys()) && !key.starts_with("topology."));
+        Template {
+            name_prefix: object.text("metadata.generateName").unwrap_or_default().to_owned(),
+            containers: pod.containers.long_running().map(|it| it.name.clone()).collect(),
+            requests: (!are_replicas).then(|| ["cpu", "memory"].map(|it| pod.containers.total_request(it))),
+        }
+    }
 }
 
 /// The pods of a cluster dump that have a controller, grouped by workload.
 #[derive(Debug, Default)]
 pub(super) struct ObservedPods {
-    by_workload: SortedMap<WorkloadKey, WorkloadPods>,
+    by_workload: SortedMap<WorkloadKey, SortedMap<Template, WorkloadPods>>,
     /// The pods of the built-in DaemonSets that have restarted, with the spec of one, by the name of the DaemonSet.
     pub restarted_add_ons: SortedMap<String, Pod>,
 }
@@ -80,10 +103,12 @@ impl ObservedPods {
         }
         let pod = Pod::read(object, namespace, BufferedDiagnostics::new(key.display_name()));
         let (observed, age) = (ObservedPod::read(object, &pod), CreationSortKey::read(object));
-        let Some(group) = self.by_workload.get_mut(&key) else {
-            let is_operator_managed = key.kind == WorkloadKind::Deployment && !owner_kind.starts_with("Replica");
-            self.by_workload
-                .insert(key, WorkloadPods { newest: (age, pod), pods: vec![observed], is_operator_managed });
+        let is_operator_managed = key.kind == WorkloadKind::Deployment && !owner_kind.starts_with("Replica");
+        let template = if is_operator_managed { Template::of(object, &pod) } else { Template::default() };
+        let templates = self.by_workload.entry(key).or_default();
+        let Some(group) = templates.get_mut(&template) else {
+            let operator_kind = is_operator_managed.then(|| owner_kind.to_owned());
+            templates.insert(template, WorkloadPods { newest: (age, pod), pods: vec![observed], operator_kind });
             return;
         };
         group.pods.push(observed);
@@ -94,8 +119,8 @@ impl ObservedPods {
 
     /// Assigns the pods to their workloads, and creates workloads for pods whose owner is not in the input.
     pub fn finish(&mut self, registry: &mut WorkloadRegistry) {
-        for (mut key, WorkloadPods { newest: (_, mut newest), mut pods, is_operator_managed }) in
-            std::mem::take(&mut self.by_workload)
+        for (mut key, WorkloadPods { newest: (_, mut newest), mut pods, operator_kind }) in
+            split_by_template(std::mem::take(&mut self.by_workload), registry)
         {
             pods.compact_sort_by(|a, b| (a.name.len(), &a.name).cmp(&(b.name.len(), &b.name)));
             if let Some(workload) = registry.workloads.get_mut(&key) {
@@ -117,7 +142,7 @@ impl ObservedPods {
             newest.volumes.claims.retain(|(claim, _)| is_shared(claim));
             if key.kind == WorkloadKind::StatefulSet {
                 assign_ordinals_from_names(&mut pods, 0);
-            } else if is_operator_managed && newest.volumes.claims.len() < claims {
+            } else if operator_kind.is_some() && newest.volumes.claims.len() < claims {
                 // The operator gives each pod its own volume, so simulate the pods as a StatefulSet.
                 key.kind = WorkloadKind::StatefulSet;
                 let line = newest.scenario_table.line();
@@ -134,6 +159,33 @@ impl ObservedPods {
             });
         }
     }
+}
+
+/// Makes a workload of each template. If an owner has several, each is named after its pods.
+fn split_by_template(
+    by_owner: SortedMap<WorkloadKey, SortedMap<Template, WorkloadPods>>,
+    registry: &WorkloadRegistry,
+) -> Vec<(WorkloadKey, WorkloadPods)> {
+    let mut taken: SortedSet<WorkloadKey> = by_owner.keys().chain(registry.workloads.keys()).cloned().collect();
+    let mut workloads = Vec::new();
+    for (owner, templates) in by_owner {
+        let has_roles = templates.len() > 1;
+        for (mut group, number) in templates.into_values().zip(1..) {
+            let mut key = owner.clone();
+            if has_roles {
+                let first = group.pods.iter().map(|pod| pod.name.as_str()).min().unwrap_or_default();
+                let stem = first.rsplit_once('-').map_or(first, |(stem, _)| stem).to_owned();
+                let names = std::iter::once(stem).chain((number..).map(|number| format!("{}-{number}", owner.name)));
+                let mut keys = names.map(|name| WorkloadKey { name, ..owner.clone() });
+                key = keys.find(|key| !key.name.is_empty() && taken.insert(key.clone())).unwrap_or(key);
+                let pod = &mut group.newest.1;
+                pod.owner_with_roles = group.operator_kind.as_ref().map(|kind| format!("{kind} {}", owner.name));
+                pod.diagnostics.display_name = key.display_name();
+            }
+            workloads.push((key, group));
+        }
+    }
+    workloads
 }
 
 /// Returns the workload of a pod that has a controller. A static pod has none.

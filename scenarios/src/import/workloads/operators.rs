@@ -20,11 +20,14 @@ use super::registry::{Workload, WorkloadKey, WorkloadKind, WorkloadRegistry, Wor
 use super::resources::{Resources, to_scenario_units};
 use super::selectors::Labels;
 use super::storage::Claim;
+use crate::account::Fate;
+use crate::diagnostics::Diagnostics;
 use crate::import::fields::is_passive_kind;
 use crate::scenario::tree::Line;
 use kafka_defaults::KafkaDefaults;
 use settings::OperatorSettings;
 use sim_eks::objects::HOSTNAME_LABEL;
+use sim_eks::objects::{Defect, DefectKind, Severity};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The `spec` fields that suggest that the operator of a custom resource creates pods.
@@ -49,6 +52,9 @@ const KINDS_WITH_PODS: [&str; 10] = [
 const API_GROUPS_WITHOUT_PODS: [&str; 6] =
     ["k8s.io", "karpenter.sh", "k8s.aws", "argoproj.io", "fluxcd.io", "crossplane.io"];
 
+/// The API groups whose resources get a public route from their operator, unless a label keeps them inside the cluster.
+const SELF_PUBLISHING_GROUPS: [&str; 2] = ["serving.knative.dev", "serving.kserve.io"];
+
 /// The most shards of a Prometheus that are simulated.
 const SHARDS_MAX: u64 = 100;
 
@@ -63,6 +69,7 @@ struct CustomResource {
     stateful_sets: Option<Vec<(String, u64, Pod)>>,
     /// The PodDisruptionBudgets that the operator creates, each with its name.
     budgets: Vec<(String, Budget)>,
+    is_public: bool,
 }
 
 /// The imported custom resources.
@@ -110,11 +117,15 @@ impl OperatorResources {
             _ => return false,
         };
         let budgets = reader.derive_budgets(group, kind);
+        let is_public = SELF_PUBLISHING_GROUPS.contains(&group)
+            && kind.ends_with("Service")
+            && !object.string_map("metadata.labels").values().any(|value| value == "cluster-local");
         // A single message is reported for the whole custom resource. Mark all its fields as read, so that they are not
         // also reported as unsupported.
         object.mark_all_read();
         let reference = (namespace.to_owned(), kind.to_owned(), name.to_owned());
-        self.resources.insert(reference, CustomResource { line: object.line(), stateful_sets: derived, budgets });
+        self.resources
+            .insert(reference, CustomResource { line: object.line(), stateful_sets: derived, budgets, is_public });
         true
     }
 
@@ -125,17 +136,31 @@ impl OperatorResources {
         registry: &mut WorkloadRegistry,
         all_budgets: &mut DisruptionBudgets,
         notes: &mut AggregatedNotes,
+        diagnostics: &mut Diagnostics,
     ) {
-        for (reference, CustomResource { line, stateful_sets: derived, budgets }) in std::mem::take(&mut self.resources)
+        for (reference, CustomResource { line, stateful_sets: derived, budgets, is_public }) in
+            std::mem::take(&mut self.resources)
         {
             for (name, budget) in budgets {
                 all_budgets.add_derived(&reference.0, name, budget);
             }
-            if self.referenced_owners.contains(&reference) {
-                continue;
-            }
             let (namespace, kind, name) = reference.clone();
             let object_name = display_name(&kind, &namespace, &name);
+            let has_pods = self.referenced_owners.contains(&reference);
+            match has_pods || derived.is_some() {
+                true => diagnostics.account.add(&object_name, line, Fate::Simulated, ""),
+                false => diagnostics.account.add(&object_name, line, Fate::Unresolved, "its pods are not in the input"),
+            }
+            if has_pods {
+                continue;
+            } else if is_public {
+                let text = format!(
+                    "{object_name} is public by default, and is not simulated. Add its pods, list them in service_limits.public_services, and accept this"
+                );
+                let defect = Defect::new(DefectKind::Unresolved, format!("{namespace}/{name}"), Severity::Open, text);
+                diagnostics.add_defect(line, defect);
+                continue;
+            }
             let Some(derived) = derived else {
                 let text = "its operator creates pods that are not in the input, so they are not simulated; add the output \
                      of kubectl get pods -o yaml";

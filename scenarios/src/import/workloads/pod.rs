@@ -48,6 +48,8 @@ pub(super) struct Pod {
     /// Whether a later manifest in the input has changed the workload. The pods in `observed_pods` then come from the
     /// old pod template.
     pub is_changed_by_later_manifest: bool,
+    /// The custom resource that creates the pods, if it also has pods of another template.
+    pub owner_with_roles: Option<String>,
     pub main_container_settings: AutoscalerContainerSettings,
     pub entry_program: TrafficControllerInfo,
     pub traffic_settings: TrafficSettings,
@@ -144,6 +146,7 @@ impl Pod {
             requests: containers.total_requests(),
             containers,
             labels,
+            owner_with_roles: None,
             scenario_table: table,
             operator_settings: Vec::new(),
             diagnostics: remarks,

@@ -21,6 +21,8 @@ pub(in crate::import) struct PodSet {
     /// The names of the containers' ports, including those of injected sidecars that the dump shows.
     pub port_names: Vec<String>,
     pub addresses: Vec<WorkloadAddress>,
+    /// The owner, such as `RayCluster llm`, if it also has pods of another template.
+    pub owner_with_roles: Option<String>,
 }
 
 impl PodSet {
@@ -46,6 +48,7 @@ pub(super) fn summarize(registry: &WorkloadRegistry) -> SortedMap<WorkloadKey, P
                 && workload.pod.observed_pods.iter().any(|pod| pod.unready.is_none()),
             port_names: workload.pod.containers.all.iter().flat_map(|it| &it.ports).map(|it| it.name.clone()).collect(),
             addresses: workload.pod.traffic_settings.backend_addresses.clone(),
+            owner_with_roles: workload.pod.owner_with_roles.clone(),
         };
         pod_sets.insert(key.clone(), pods);
     }

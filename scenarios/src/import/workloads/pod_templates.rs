@@ -69,6 +69,9 @@ impl PodTemplateContext {
     pub fn import(&mut self, kind: &str, object: FieldCursor<'_>, diagnostics: &mut Diagnostics) -> bool {
         let namespace = object.text("metadata.namespace").filter(|name| !name.is_empty()).unwrap_or("default");
         let name = object.text("metadata.name").unwrap_or_default();
+        if kind.is_empty() {
+            return self.storage.import_response(object);
+        }
         if release_hooks::is_inactive_release_hook(kind, object) {
             let text = "ignored, because Helm and Argo CD hooks do not run in steady state";
             self.notes.note_assumption(object.line(), &display_name(kind, namespace, name), text);
@@ -113,9 +116,14 @@ impl PodTemplateContext {
     }
 
     /// Adds the workloads that are inferred from pods or custom resources, and the operators' own budgets.
-    pub fn add_inferred_workloads(&mut self, registry: &mut WorkloadRegistry, budgets: &mut DisruptionBudgets) {
+    pub fn add_inferred_workloads(
+        &mut self,
+        registry: &mut WorkloadRegistry,
+        budgets: &mut DisruptionBudgets,
+        diagnostics: &mut Diagnostics,
+    ) {
         self.observed_pods.finish(registry);
-        self.operator_resources.finish(registry, budgets, &mut self.notes);
+        self.operator_resources.finish(registry, budgets, &mut self.notes, diagnostics);
     }
 
     /// Writes each workload's pod template to its scenario table. Pod affinity and topology spread constraints are left

@@ -1,10 +1,13 @@
 //! Writes the workloads as tables of a scenario.
 
 use super::super::cluster::ExternalHost;
+use super::addresses::AddressResolver;
 use super::registry::{Workload, WorkloadKey, WorkloadKind, WorkloadRegistry, WorkloadSource};
 use super::selectors::Labels;
 use super::service_selectors::ServiceSelector;
-use super::traffic::{TrafficImporter, TrafficTables};
+use super::storage::shared;
+use super::traffic::{Routes, TrafficImporter, TrafficTables};
+use crate::account::Fate;
 use crate::diagnostics::Diagnostics;
 use crate::scenario::table_builder::Table;
 use crate::scenario::tree::Entry;
@@ -18,7 +21,7 @@ const KIND_SPECIFIC_FIELDS: [(&str, &str); 3] = [
 ];
 
 /// The scenario lists, in the order in which they are written.
-const SCENARIO_LIST_ORDER: [&str; 10] = [
+const SCENARIO_LIST_ORDER: [&str; 11] = [
     "deployments",
     "jobs",
     "daemon_sets",
@@ -29,24 +32,29 @@ const SCENARIO_LIST_ORDER: [&str; 10] = [
     "mesh_policies",
     "unknown_entries",
     "calls",
+    "dependencies",
 ];
 
 /// Writes all workloads to the scenario, in input order. Returns the hosts outside the cluster that appear in the
-/// workloads' configuration.
+/// workloads' configuration, and the routes.
 pub(super) fn write_workloads(
     mut registry: WorkloadRegistry,
     traffic: &TrafficImporter,
+    resolver: &AddressResolver,
     scenario: &mut Table,
     diagnostics: &mut Diagnostics,
-) -> Vec<ExternalHost> {
+) -> (Vec<ExternalHost>, Routes) {
     let mut workloads: Vec<(WorkloadKey, Workload)> = std::mem::take(&mut registry.workloads).into_iter().collect();
     workloads.compact_sort_by_cached_key(|(key, _)| (key.namespace.clone(), key.name.clone()));
     let names: Vec<String> = workloads.iter().map(|(key, _)| registry.name_in_scenario(key).to_owned()).collect();
     let workload_index = BackendIndex::new(&workloads, &names);
     let hosts = external_hosts(&workloads, &workload_index);
-    let TrafficTables { scenario_lists: lists, sidecars, single_pod_workloads, .. } =
+    let TrafficTables { scenario_lists: lists, sidecars, single_pod_workloads, routes, .. } =
         traffic.build_tables(&workloads, &workload_index, diagnostics);
     let mut lists = SortedMap::from_iter(lists);
+    for (list, tables) in shared::link(&workloads, &workload_index, (resolver, &routes), diagnostics) {
+        lists.entry(list).or_default().extend(tables);
+    }
     for index in single_pod_workloads {
         let table = &mut workloads[index].1.pod.scenario_table;
         if !table.has("availability") {
@@ -59,6 +67,9 @@ pub(super) fn write_workloads(
     }
     for ((key, mut workload), name) in workloads.into_iter().zip(names) {
         let table = workload_table(&key, name, &mut workload);
+        if !table.has("one_per_node") {
+            diagnostics.account.add(key.display_name(), table.line(), Fate::Simulated, "");
+        }
         lists.entry(key.kind.scenario_list_key()).or_default().push(table);
         workload.pod.diagnostics.flush_to(diagnostics);
     }
@@ -68,7 +79,7 @@ pub(super) fn write_workloads(
             scenario.set_table_list(list, line, tables);
         }
     }
-    hosts
+    (hosts, routes)
 }
 
 fn external_hosts(workloads: &[(WorkloadKey, Workload)], workload_index: &BackendIndex) -> Vec<ExternalHost> {

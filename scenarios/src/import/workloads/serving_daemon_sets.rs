@@ -56,6 +56,7 @@ fn serving_pod(template: &Pod) -> Pod {
         scenario_table: template.scenario_table.clone(),
         requests: template.requests,
         labels: template.labels.clone(),
+        owner_with_roles: None,
         containers: template.containers.clone(),
         node_constraints: template.node_constraints.clone(),
         mesh_annotations: template.mesh_annotations.clone(),

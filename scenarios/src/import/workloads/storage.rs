@@ -1,6 +1,7 @@
 //! Imports the volumes of pods. A zonal volume, such as an EBS volume, restricts its pod to one zone.
 
 mod objects;
+pub(super) mod shared;
 
 use super::aggregated_notes::AggregatedNotes;
 use super::field_cursor::FieldCursor;
@@ -10,6 +11,7 @@ use super::resources::format_bytes;
 use crate::scenario::table_builder::Table;
 use crate::scenario::tree::Line;
 pub(super) use objects::{Claim, StorageObjects};
+use shared::{Backing, Driver, Mount};
 use sim_eks::objects::ZONE_LABEL;
 use sim_eks::plan::{NodeRequirement, Operator};
 use sim_kernel::internal::{CompactSort, SortedMap};
@@ -37,6 +39,10 @@ pub(super) struct Volumes {
     pub empty_dir_limit: Option<u64>,
     /// Whether the pod template itself names a volume that outlives the pod, such as an NFS share.
     pub has_inline_storage: bool,
+    /// The NFS shares among those, by name.
+    inline_shares: Vec<(String, SourceLine, Driver)>,
+    /// The volumes that outlive the pod, once they are bound.
+    pub mounts: Vec<Mount>,
     /// The source line of a generic ephemeral volume with `storageClassName: ""`. No volume is provisioned for such a
     /// claim.
     pub classless_ephemeral_volume_line: Option<SourceLine>,
@@ -64,6 +70,11 @@ impl Volumes {
             }
             volumes.has_inline_storage |=
                 ["nfs", "awsElasticBlockStore"].iter().any(|it| volume.node.peek(it).is_some());
+            // Most inline CSI volumes hold secrets or certificates, and no data.
+            let driver = ["nfs", "csi"].iter().find_map(|it| volume.node.peek(it)).map(|_| Driver::of_volume(volume));
+            if let Some(driver) = driver.filter(|it| volume.node.peek("nfs").is_some() || !it.is_unknown()) {
+                volumes.inline_shares.push((name.to_owned(), SourceLine(volume.line()), driver));
+            }
             // A generic ephemeral volume is recreated with its pod, so it does not restrict the zone.
             volume.get("ephemeral").into_iter().for_each(FieldCursor::mark_all_read);
             if volume.text("ephemeral.volumeClaimTemplate.spec.storageClassName") == Some("") {
@@ -143,6 +154,9 @@ impl<'a> VolumeBinder<'a> {
         if let Some(SourceLine(line)) = pod.volumes.classless_ephemeral_volume_line {
             self.notes.warn(line, &pod.diagnostics.display_name, UNBOUND_CLAIM_WARNING);
         }
+        for (name, line, driver) in pod.volumes.inline_shares.clone() {
+            pod.volumes.mounts.push(Mount { name, line, backing: self.storage.backing_of_inline(&driver) });
+        }
         if key.kind == WorkloadKind::StatefulSet {
             self.bind_stateful_set_claims(key, name, pod);
         }
@@ -187,7 +201,7 @@ impl<'a> VolumeBinder<'a> {
                 let ordinal = ordinal.and_then(|ordinal| ordinal.checked_sub(volumes.first_ordinal));
                 owned.extend(ordinal.map(|ordinal| ((ordinal, claim.to_owned()), Some(template))));
             }
-            if self.storage.is_zonal(&key.namespace, "", template, &pod.diagnostics.display_name, self.notes) {
+            if self.mount(key, &format!("{template_name}-{}", key.name), template, pod) {
                 declared_bytes = Some(template.size_bytes.saturating_add(declared_bytes.unwrap_or(0)));
                 self.restrict_to_storage_class_zones(template, pod);
             }
@@ -243,14 +257,17 @@ impl<'a> VolumeBinder<'a> {
                 let text = "the claim is not in the input, and so many pods mount it that it is assumed to be a shared \
                             file system such as EFS";
                 self.notes.warn(line, &object_name, text);
+                let backing = Backing::Unknown("its claim is not in the input".to_owned());
+                pod.volumes.mounts.push(Mount { name: name.to_owned(), line: SourceLine(line), backing });
                 return None;
             }
             let text = "the claim is mounted but not in the input, so it is assumed to be an EBS volume, which keeps its \
                  pods in one zone";
             self.notes.warn(line, &object_name, text);
+            pod.volumes.mounts.push(Mount { name: name.to_owned(), line: SourceLine(line), backing: Backing::Disk });
             return Some(ZonalClaim { line, bytes: 1 << 30, zone: zone_of_pod, stateful_set_pod: None });
         };
-        if !self.storage.is_zonal(&key.namespace, name, claim, &pod.diagnostics.display_name, self.notes) {
+        if !self.mount(key, name, claim, pod) {
             return None;
         }
         let selected = claim.selected_node.as_ref().and_then(|node| self.zone_of_node(node));
@@ -259,6 +276,14 @@ impl<'a> VolumeBinder<'a> {
             self.restrict_to_storage_class_zones(claim, pod);
         }
         Some(ZonalClaim { line: claim.source_line.0, bytes: claim.size_bytes, zone, stateful_set_pod: None })
+    }
+
+    /// Records that a pod mounts a claim, and returns whether its volume keeps the pod in one zone.
+    fn mount(&mut self, key: &WorkloadKey, name: &str, claim: &Claim, pod: &mut Pod) -> bool {
+        let backing = self.storage.backing(&key.namespace, name, claim, &pod.diagnostics.display_name, self.notes);
+        let is_disk = backing == Backing::Disk;
+        pod.volumes.mounts.push(Mount { name: name.to_owned(), line: claim.source_line, backing });
+        is_disk
     }
 
     fn zone_of_node(&self, node: &String) -> Option<String> {

@@ -10,6 +10,7 @@ mod entry_points;
 mod released_objects;
 mod webhooks;
 
+use super::addresses::EXTERNAL_NAME_CHAIN_MAX;
 use super::buffered_diagnostics::{BufferedDiagnostics, display_name};
 use super::field_cursor::FieldCursor;
 use super::registry::{Workload, WorkloadKey};
@@ -18,10 +19,11 @@ use super::selectors::Labels;
 use super::service_selectors::ServiceSelector;
 use crate::diagnostics::{Diagnostics, Impact};
 use crate::scenario::table_builder::Table;
-use crate::scenario::tree::{Item, Line};
+use crate::scenario::tree::Line;
 use config_maps::ConfigMaps;
 pub(super) use entry_points::TrafficControllerInfo;
 pub use entry_points::trim_istio_config;
+pub(in crate::import) use entry_points::{RouteSummary, RouteTarget};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// A namespace and a name.
@@ -68,6 +70,16 @@ struct Service {
     is_grpc: bool,
     /// The line of `clusterIP: None`.
     headless_line: Option<Line>,
+    /// The Service to which its `externalName` points, if that is in the cluster.
+    alias_of: Option<NamespacedName>,
+    waypoint_labels: Labels,
+}
+
+/// The routes of the input, and the Services that have simulated pods.
+#[derive(Debug, Default)]
+pub(in crate::import) struct Routes {
+    pub all: Vec<RouteSummary>,
+    pub simulated_services: SortedSet<NamespacedName>,
 }
 
 /// The kinds that the traffic importer reads, with their API groups.
@@ -89,6 +101,7 @@ pub(super) struct TrafficTables {
     pub proxy_workloads: SortedSet<usize>,
     /// The indices of the StatefulSets whose clients all use the same pod.
     pub single_pod_workloads: Vec<usize>,
+    pub routes: Routes,
 }
 
 impl TrafficImporter {
@@ -153,7 +166,34 @@ impl TrafficImporter {
 
     fn public_services(&self) -> SortedSet<NamespacedName> {
         let node_ports = self.entry_points.node_port_services(self).map(|(name, _)| name.clone());
-        self.entry_points.routed_services().into_iter().chain(node_ports).collect()
+        self.routed_services().into_iter().chain(node_ports).collect()
+    }
+
+    /// Returns all routes. One that names an ExternalName Service leads to that Service's target too.
+    pub fn routes(&self) -> Vec<RouteSummary> {
+        let mut routes: Vec<RouteSummary> = self.entry_points.routes().collect();
+        for route in &mut routes {
+            let is_alias = |name: &NamespacedName| self.services.get(name).is_some_and(|it| it.alias_of.is_some());
+            let target = |end: &NamespacedName| match is_alias(end) {
+                true => RouteTarget::Unknown("ExternalName Services that end in no pods".to_owned()),
+                false => RouteTarget::Service(end.clone(), None),
+            };
+            let aliases = route.services().filter(|name| is_alias(name));
+            let followed: Vec<_> = aliases.map(|name| target(self.follow_alias(name))).collect();
+            route.targets.extend(followed);
+        }
+        routes
+    }
+
+    /// Returns the Services that a load balancer, Ingress or route leads to.
+    fn routed_services(&self) -> SortedSet<NamespacedName> {
+        self.routes().iter().filter(|route| route.is_entry_point).flat_map(RouteSummary::services).cloned().collect()
+    }
+
+    /// Returns the Service for which an ExternalName Service stands, and any other Service unchanged.
+    fn follow_alias<'a>(&'a self, name: &'a NamespacedName) -> &'a NamespacedName {
+        let chain = std::iter::successors(Some(name), |name| self.services.get(*name)?.alias_of.as_ref());
+        chain.take(EXTERNAL_NAME_CHAIN_MAX + 1).last().unwrap_or(name)
     }
 
     /// Returns the StatefulSets with several replicas whose clients all use the same pod. The clients are the entry
@@ -208,19 +248,28 @@ impl TrafficImporter {
             entry_points::Cluster { traffic: self, service_backends: &service_backends, workloads, backend_index: all };
         let mut tables = self.entry_points.build_tables(&cluster, diagnostics);
         tables.single_pod_workloads = self.single_pod_workloads(&service_backends, workloads, diagnostics);
-        let calls = calls::inferred_call_tables(
+        let mut calls = calls::inferred_call_tables(
             self,
             &service_backends,
             (workloads, all),
             &tables.proxy_workloads,
             diagnostics,
         );
-        self.report_headless_services(&calls, diagnostics);
-        tables.scenario_lists.extend([("services", services), ("calls", calls)]);
+        for line in self.services.values().filter_map(|service| service.headless_line) {
+            diagnostics.add_unmodelled("Service.spec.clusterIP: None", line);
+        }
+        tables
+            .scenario_lists
+            .iter_mut()
+            .filter(|(list, _)| *list == "calls")
+            .for_each(|(_, all)| all.append(&mut calls));
+        tables.scenario_lists.push(("services", services));
+        let simulated_services = service_backends.keys().map(|name| (*name).clone()).collect();
+        tables.routes = Routes { all: self.routes(), simulated_services };
         for (list, tables) in &mut tables.scenario_lists {
             for table in tables.drain(tables.len().min(TABLES_PER_LIST_MAX)..) {
                 diagnostics.add_unmodelled_with_impact(
-                    Impact::Traffic,
+                    Impact::Warn,
                     format!("{list} beyond the first {TABLES_PER_LIST_MAX}"),
                     table.line(),
                 );
@@ -244,22 +293,6 @@ impl TrafficImporter {
         };
         service_backends.iter().filter_map(table).collect()
     }
-
-    /// Reports the headless Services as not modeled. Only a workload that calls such a Service is affected, because load
-    /// balancers and proxies connect to the pods directly.
-    fn report_headless_services(&self, calls: &[Table], diagnostics: &mut Diagnostics) {
-        let callee = |call: &Table| Some(Item::from(call.clone()).text("to")?.to_owned());
-        let called: SortedSet<String> = calls.iter().filter_map(callee).collect();
-        for (name, service) in &self.services {
-            match service.headless_line {
-                Some(line) if called.contains(&qualified_name(name)) => {
-                    diagnostics.add_unmodelled_with_impact(Impact::Traffic, "Service.spec.clusterIP: None", line);
-                }
-                Some(line) => diagnostics.add_unmodelled("headless Service that no workload calls", line),
-                None => {}
-            }
-        }
-    }
 }
 
 fn is_valid_name(name: &str) -> bool {
@@ -275,6 +308,14 @@ fn qualified_name((namespace, name): &NamespacedName) -> String {
 fn reserve_unique_name(name: &str, scope: &str, taken: &mut SortedSet<NamespacedName>) -> String {
     let mut names = std::iter::once(name.to_owned()).chain((2..).map(|number| format!("{name}-{number}")));
     names.find(|name| taken.insert((scope.to_owned(), name.clone()))).expect("the numbered candidates are unbounded")
+}
+
+/// Returns the Service that a name such as `web.shop.svc.cluster.local` stands for.
+fn service_of_full_name(host: &str) -> Option<NamespacedName> {
+    match host.split('.').collect::<Vec<_>>()[..] {
+        [name, namespace, "svc", ..] => Some((namespace.to_owned(), name.to_owned())),
+        _ => None,
+    }
 }
 
 fn names_metrics(name: &str) -> bool {
@@ -297,13 +338,13 @@ impl Service {
         ] {
             if let Some(part) = object.at(path).filter(|part| part.node.text() == Some(value)) {
                 // On a headless Service, these fields only affect how the pods find each other.
-                let impact = if headless_line.is_some() { Impact::Note } else { Impact::Traffic };
+                let impact = if headless_line.is_some() { Impact::Note } else { Impact::Warn };
                 remarks.add_unmodelled_with_impact(impact, format!("Service.{path}: {value}"), part.line());
             }
         }
         let mut annotations = object.at("metadata.annotations").into_iter().flat_map(FieldCursor::entries);
         if let Some((_, hint)) = annotations.find(|(key, _)| key.starts_with("service.kubernetes.io/topology-")) {
-            remarks.add_unmodelled_with_impact(Impact::Traffic, "Service with topology-aware hints", hint.line());
+            remarks.add_unmodelled_with_impact(Impact::Warn, "Service with topology-aware hints", hint.line());
         }
         let is_known = |word: &&str| ["PreferClose", "PreferSameZone", "PreferSameNode"].contains(word);
         let protocol =
@@ -314,6 +355,8 @@ impl Service {
         let service = Service {
             line: object.line(),
             headless_line,
+            alias_of: object.text("spec.externalName").and_then(service_of_full_name),
+            waypoint_labels: entry_points::waypoint_labels(object.string_map("metadata.labels")),
             has_only_generated_labels: selector.is_empty() && !declared.is_empty(),
             selector,
             is_for_metrics: name.rsplit('-').next().is_some_and(names_metrics)

@@ -47,7 +47,7 @@ pub(super) fn resolve_backend_addresses(key: &WorkloadKey, pod: &mut Pod, resolv
     pod.traffic_settings.backend_addresses = resolver.addresses(&key.namespace, &configuration);
     if let Some(line) = resolver.missing_config_map_line(&key.namespace, &configuration) {
         pod.diagnostics.add_unmodelled_with_impact(
-            Impact::Traffic,
+            Impact::Warn,
             "envFrom with a ConfigMap that is not in the input",
             line,
         );

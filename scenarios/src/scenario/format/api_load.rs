@@ -43,6 +43,12 @@ static MEASURED_API: TableSchema = TableSchema {
             "The length of time over which the growth was measured. It is extrapolated over at most 100 times as long.",
         ),
         key("pod_creations", Text, NOT_MEASURED, "The rate at which pods are created, such as \"2/s\"."),
+        key(
+            "harm_threshold",
+            Text,
+            Derived("1% (assumed)"),
+            "The percentage of the requests of a priority level, or of the reads or the writes, from which rejected, failed or slow ones make a verdict MISSED.",
+        ),
         key("harm", Tables(&API_HARM), NOT_MEASURED, "The requests that were rejected, failed or slow."),
     ],
 };

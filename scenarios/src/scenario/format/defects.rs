@@ -17,6 +17,8 @@ pub(super) static DEFECT: TableSchema = TableSchema {
                 "broken-reference",
                 "invalid-object",
                 "model-gap",
+                "unresolved",
+                "unknown-dependency",
             ]),
             Required,
             "What is wrong.",

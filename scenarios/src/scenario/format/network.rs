@@ -74,6 +74,12 @@ pub(super) static NETWORK: TableSchema = TableSchema {
             Derived("IPv4"),
             "The IP family of pods and Services. A cluster file takes precedence.",
         ),
+        key(
+            "overlay",
+            Flag,
+            Default("false"),
+            "Whether pods take their addresses from an overlay network, such as that of Cilium or Calico, and not from the VPC.",
+        ),
         ENDPOINT_ACCESS,
         PUBLIC_ACCESS_CIDRS,
         NAT,

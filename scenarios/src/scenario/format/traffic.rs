@@ -184,6 +184,7 @@ pub(super) static LOAD_BALANCER: TableSchema = TableSchema {
             "The number of zones in which the load balancer has a subnet. Those that zones does not list are assumed.",
         ),
         key("target_zones", Texts, Derived("all"), "With instance targets: the zones whose nodes are targets."),
+        key("secondary", Flag, Default("false"), "Whether traffic prefers another load balancer of the same Service."),
         key("cross_zone", Flag, TYPE_SPECIFIC_DEFAULT, "Whether cross-zone load balancing is enabled."),
         key(
             "zonal_shift",

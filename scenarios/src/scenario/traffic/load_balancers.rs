@@ -14,7 +14,9 @@ use sim_kernel::SimDuration;
 /// [`TargetDirectory`].
 pub(super) fn read(file: &Fields, directory: &TargetDirectory, errors: &mut Errors) -> (NameIndex, Vec<LoadBalancer>) {
     let (mut names, mut all) = (NameIndex::default(), Vec::new());
-    for fields in tables(file, "load_balancers") {
+    let (secondary, preferred): (Vec<&Fields>, Vec<&Fields>) =
+        tables(file, "load_balancers").iter().partition(|fields| fields.flag("secondary") == Some(&true));
+    for fields in preferred.into_iter().chain(secondary) {
         if let Some(balancer) = read_load_balancer(fields, directory, errors) {
             names.add(fields, all.len(), errors);
             all.push(balancer);

@@ -89,7 +89,7 @@ pub(crate) fn read_request_rate(fields: &Fields, key: &str, min: f64, errors: &m
     read_with_parser(fields, key, &expected, |text| parse_rate(text).filter(|rate| *rate >= min), errors)
 }
 
-pub(super) fn read_percent_fraction(fields: &Fields, key: &str, errors: &mut Errors) -> Option<f64> {
+pub(crate) fn read_percent_fraction(fields: &Fields, key: &str, errors: &mut Errors) -> Option<f64> {
     let parse = |text: &str| <f64 as Value>::parse(text).ok().filter(|share| (0.0..=1.0).contains(share));
     read_with_parser(fields, key, "a percentage from 0% to 100%", parse, errors)
 }

@@ -5,7 +5,6 @@ use super::*;
 parameter_groups! {
     /// The API servers.
     api_server: ApiServerParameters {
-        harm_threshold: f64 = "0.01", "0..1", Inferred, "assumed: the Kubernetes SLOs judge the 99th percentile of requests", "Fraction of the measured requests of a priority level, or of the reads or the writes, from which rejected, failed or slow ones make a verdict MISSED.";
         count: u64 = "2", "1..12", Documented, "aws/aws-eks-best-practices latest/bpg/reliability/controlplane.adoc: at least two", "Number of API servers at the start of the run. The first three are in different zones, and further ones are spread evenly.";
         cores: u64 = "4", "1..128", Inferred, "assumed: 4 vCPUs in the smallest standard control plane; not published", "Number of CPU cores of each API server.";
         time_slice: SimDuration = "10ms", "1us..1s", Documented, "golang/go src/runtime/proc.go: forcePreemptNS, a goroutine that has run for 10 ms is preempted", "How long a task runs on a core before it is preempted, if other tasks are waiting.";

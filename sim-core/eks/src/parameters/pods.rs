@@ -5,7 +5,6 @@ use super::*;
 parameter_groups! {
     /// The VPC CNI: warm pool targets and IP address allocation from EC2.
     vpc_cni: VpcCniParameters {
-        enabled: bool = "true", "", Documented, "https://docs.aws.amazon.com/eks/latest/userguide/managing-vpc-cni.html: EKS installs the VPC CNI", "Whether pods take their addresses from the VPC. Set it to false for an overlay network, such as that of Cilium or Calico.";
         warm_eni_target: u64 = "1", "0..100", Documented, "aws/amazon-vpc-cni-k8s README.md: WARM_ENI_TARGET", "Number of spare network interfaces, with their IP addresses, that each node keeps.";
         warm_ip_target: u64 = "0", "0..1000", Documented, "aws/amazon-vpc-cni-k8s README.md: WARM_IP_TARGET is not set", "Number of spare IP addresses that each node keeps instead of spare network interfaces. 0 means not set.";
         minimum_ip_target: u64 = "0", "0..1000", Documented, "aws/amazon-vpc-cni-k8s README.md: MINIMUM_IP_TARGET is not set", "Minimum number of pod IP addresses on each node. It overrides `warm_eni_target`. 0 means not set.";

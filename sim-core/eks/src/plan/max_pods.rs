@@ -7,12 +7,6 @@ use crate::parameters::VpcCniParameters;
 pub(crate) const ADDRESSES_PER_PREFIX: u32 = 16;
 
 impl Plan {
-    /// Returns whether each pod on a node needs an IPv4 address from the VPC CNI. It needs none with IPv6 or an overlay.
-    #[doc(hidden)]
-    pub fn pods_use_vpc_ipv4(&self) -> bool {
-        self.cluster.network.family == Family::IPv4 && self.parameters.vpc_cni.enabled
-    }
-
     /// Returns a copy of the plan with `maxPods` adjusted to the VPC CNI settings. Prefix delegation raises `maxPods`,
     /// and custom networking lowers it. A value that the user set explicitly is kept. Returns `None` if both VPC CNI
     /// settings are off.

@@ -26,8 +26,8 @@ impl World {
             let is_kept = |metric: &Metric| applies || is_named(&metric.name);
             metrics.extend([offered, served, latency].into_iter().filter(is_kept));
         }
-        let growth = self.etcd_growth_bytes_per_s(end);
-        if growth > 0.0 || is_named("etcd.time_to_quota") {
+        if self.may_etcd_grow() || is_named("etcd.time_to_quota") {
+            let growth = self.etcd_growth_bytes_per_s(end);
             let seconds = self.etcd.database.free_bytes() as f64 / growth.max(f64::MIN_POSITIVE);
             metrics.push(build_metric("etcd.time_to_quota", Some(seconds.min(TIME_TO_QUOTA_MAX_S))));
         }
@@ -66,6 +66,15 @@ impl World {
             ("server_time", latency),
         ]
         .map(|(suffix, value)| build_metric(format!("client.{}.{suffix}", client.name), value))
+    }
+
+    /// Returns whether the plan adds objects that are never deleted. All runs of a plan must have the same metrics, so this
+    /// reads nothing that a run changes.
+    fn may_etcd_grow(&self) -> bool {
+        let measured = self.model.objects.api_load.observed.etcd_growth_bytes_per_s;
+        measured.is_some_and(|growth| growth > 0.0)
+            || !self.etcd.runaway_clients.is_empty()
+            || self.model.workloads.iter().any(|client| client.does == WorkloadCall::Create)
     }
 
     /// Returns the rate at which objects that are never deleted add to the database at the end of the run.

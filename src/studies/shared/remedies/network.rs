@@ -259,6 +259,8 @@ fn standby_settings(dependency: &Dependency) -> Vec<&'static str> {
     match dependency.kind {
         DependencyKind::Rds => vec!["type=rds-multi-az"],
         DependencyKind::Regional => Vec::new(),
+        // It may be a file system such as FSx for Lustre, which cannot have a standby.
+        DependencyKind::Zonal if dependency.standbys.is_empty() => Vec::new(),
         _ if dependency.standbys.is_empty() => vec!["standbys=1"],
         // All standbys are in the primary's zone, so remove the settings that place them there.
         _ if dependency.depends_on_one_zone() => vec!["standby_zones=null", "zones=null", "standbys=1"],

@@ -2,6 +2,8 @@
 //! `dependencies` and `calls` tables.
 
 use super::DependencyCandidate;
+use crate::account::Fate;
+use crate::aws_hosts::zonal_service_of;
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::scenario::import_notes::DEPENDENCY_COUNT_KEYS;
 use crate::scenario::table_builder::Table;
@@ -10,14 +12,6 @@ use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::objects::DependencyKind;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
-/// The domain suffixes of RDS and ElastiCache endpoints, each with the AWS CLI commands that describe the resources.
-const ENDPOINT_DOMAINS: [(&str, &str); 2] = [
-    (".rds.amazonaws.com", "aws rds describe-db-instances and describe-db-clusters"),
-    (
-        ".cache.amazonaws.com",
-        "aws elasticache describe-replication-groups, describe-cache-clusters --show-cache-node-info or describe-serverless-caches",
-    ),
-];
 /// The maximum number of names in a message.
 const LISTED_NAMES_MAX: usize = 3;
 /// The maximum number of standby instances that a scenario allows for one dependency.
@@ -29,8 +23,8 @@ pub(crate) struct ExternalHost {
     /// The name of the workload that has this host name in its configuration, as the scenario's `calls` refer to it.
     /// `None` if the workload serves no requests.
     pub calling_workload: Option<String>,
-    /// The lowercase host name. The value may be a secret, so it is printed only if it is an RDS or ElastiCache
-    /// endpoint.
+    /// The lowercase host name. The value may be a secret, so it is printed only if it belongs to a known
+    /// service of AWS.
     pub host: String,
     pub line: Line,
 }
@@ -79,6 +73,13 @@ impl DependencyCandidates {
         let caches = names.keys().filter(is_cache).count();
         let unknown = hosts.iter().filter(|used| !by_host.contains_key(used.host.as_str()));
         warn_of_unknown_hosts(unknown, [names.len() - caches, caches], diagnostics);
+        for used in hosts {
+            if let Some(index) = by_host.get(used.host.as_str()).and_then(|all| all.first()) {
+                let fate =
+                    if self.all[*index].kind == DependencyKind::Regional { Fate::RunByAws } else { Fate::Simulated };
+                diagnostics.account.add(format!("the host {}", used.host), used.line, fate, &names[index]);
+            }
+        }
         let dependencies: Vec<Table> =
             names.iter().map(|(index, name)| dependency_table(&self.all[*index], name)).collect();
         let calls = call_tables(hosts, &by_host, &names, scenario);
@@ -119,7 +120,7 @@ impl DependencyCandidates {
         scenario: &Item,
         diagnostics: &mut Diagnostics,
     ) -> SortedMap<usize, String> {
-        let mut taken = entry_names_in_lists(scenario, &["deployments", "jobs", "services"]);
+        let mut taken = entry_names_in_lists(scenario, &["deployments", "jobs", "services", "dependencies"]);
         let (mut names, mut in_other_vpc) = (SortedMap::new(), Vec::new());
         for (index, candidate) in self.all.iter().enumerate() {
             let is_in_other_vpc = self.vpc.is_some() && candidate.vpc.is_some() && self.vpc != candidate.vpc;
@@ -196,7 +197,7 @@ fn call_tables(
     tables
 }
 
-/// Warns of RDS and ElastiCache host names that match no resource in the input. `described` holds the number of
+/// Warns of the host names of stores and brokers that match no resource in the input. `described` holds the number of
 /// imported databases and the number of imported caches.
 fn warn_of_unknown_hosts<'h>(
     hosts: impl Iterator<Item = &'h ExternalHost>,
@@ -208,16 +209,26 @@ fn warn_of_unknown_hosts<'h>(
     // endpoints of a database share that label, so the database is counted once.
     let mut unknown: [SortedSet<&str>; 2] = Default::default();
     for ExternalHost { host, line, .. } in hosts {
-        let Some(service) = aws_service_index(host) else { continue };
-        let (_, commands) = ENDPOINT_DOMAINS[service];
-        unknown[service].extend(host.split('.').find(|label| !["master", "replica", "clustercfg"].contains(label)));
+        let Some(known) = zonal_service_of(host) else { continue };
+        let service = usize::from(known.is_cache);
+        // The brokers of MSK are called b-1, b-2 and so on.
+        let is_broker = |label: &str| label.strip_prefix("b-").is_some_and(|number| number.parse::<u16>().is_ok());
+        let is_prefix = |label: &&str| ["master", "replica", "clustercfg"].contains(label) || is_broker(label);
+        unknown[service].extend(host.split('.').find(|label| !is_prefix(label)));
         let is_proxy = host.split('.').any(|label| label.starts_with("proxy-")) && host.contains(".rds.");
         let advice = match is_proxy && !host.starts_with("proxy-") {
             true => {
                 "RDS Proxy is not read, so list the database behind it in [[dependencies]] and [[calls]]".to_owned()
             }
-            false => format!("add the output of {commands}"),
+            false if known.commands.is_empty() => {
+                format!(
+                    "list each {} with its zones there, and in [[calls]]",
+                    if known.is_cache { "cache" } else { "store" }
+                )
+            }
+            false => format!("add the output of {}", known.commands),
         };
+        diagnostics.account.add(format!("the host {host}"), *line, Fate::Unresolved, "no file describes it");
         by_advice.entry(advice).or_insert((*line, service, SortedSet::new())).2.insert(host);
     }
     for (advice, (line, service, hosts)) in by_advice {
@@ -230,15 +241,6 @@ fn warn_of_unknown_hosts<'h>(
         diagnostics.unknown_dependency_warnings.insert(text.clone(), (DEPENDENCY_COUNT_KEYS[service], needed));
         diagnostics.warnings.push(Diagnostic { line, subject: "dependencies".to_owned(), text });
     }
-}
-
-/// Returns the index in [`ENDPOINT_DOMAINS`] of the AWS service that owns a host name.
-fn aws_service_index(host: &str) -> Option<usize> {
-    let is_name = host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte));
-    let host = host.strip_suffix(".cn").unwrap_or(host);
-    // In the China Regions, the Region comes after `rds` in the host name.
-    let has_domain = |domain: &str| host.ends_with(domain) || domain.starts_with(".rds") && host.contains(".rds.cn-");
-    ENDPOINT_DOMAINS.iter().position(|(domain, _)| is_name && has_domain(domain))
 }
 
 fn entry_names_in_lists(scenario: &Item, lists: &[&str]) -> SortedSet<String> {

@@ -4,11 +4,9 @@
 use super::super::field_cursor::FieldCursor;
 use super::super::software::equivalent_variables;
 use super::{Address, AddressResolver, PodConfiguration};
+use crate::aws_hosts::zonal_service_of;
 use crate::import::fields::json_to_node;
 use serde_json::Value as Json;
-
-/// The domains of the endpoints of RDS, Aurora and ElastiCache.
-const AWS_DATA_STORE_DOMAINS: [&str; 2] = [".rds.amazonaws.com", ".cache.amazonaws.com"];
 
 /// Finds the addresses of Services and databases in a pod's environment variables, command lines and ConfigMaps. It
 /// uses the same rules as the manifest importer.
@@ -23,7 +21,7 @@ impl AddressFinder {
         }
     }
 
-    /// Returns the addresses in a pod spec that refer to a recorded Service, or to an RDS or ElastiCache endpoint. Each
+    /// Returns the addresses in a pod spec that refer to a recorded Service, or to a store or broker of AWS. Each
     /// address is reduced to a URL such as `tcp://db.shop`. The importer resolves this URL to the same Service or
     /// endpoint as the original value.
     pub fn addresses(&self, namespace: &str, pod_spec: &Json) -> Vec<String> {
@@ -52,6 +50,5 @@ fn backend_url(address: &Address) -> Option<String> {
     if let Some((namespace, name)) = &address.service {
         return Some(format!("{scheme}{name}.{namespace}"));
     }
-    let host = address.host.strip_suffix(".cn").unwrap_or(&address.host);
-    AWS_DATA_STORE_DOMAINS.iter().any(|domain| host.ends_with(domain)).then(|| format!("{scheme}{}", address.host))
+    zonal_service_of(&address.host).is_some().then(|| format!("{scheme}{}", address.host))
 }

@@ -38,6 +38,9 @@ const SIDECAR_WORDS: [&str; 24] = [
     "xray",
 ];
 
+/// A container is not the application if another requests over this many times its CPU. The value is an assumption.
+const CPU_RATIO_MAX: u128 = 4;
+
 /// The port of a pod that a Service sends requests to.
 #[derive(Clone, Debug, PartialEq)]
 pub(in super::super) enum TargetPort {
@@ -67,6 +70,7 @@ impl Containers {
                 TargetPort::Name(name) => self.named_port_number(name),
             })
             .collect();
+        let largest = self.long_running().map(|container| container.request("cpu")).max().unwrap_or(0);
         let rank = |container: &&Container| {
             let name = container.name.as_str();
             // A container that is named after its workload is the application, even if the name contains a word from
@@ -79,6 +83,7 @@ impl Containers {
                     container.role == ContainerRole::Regular,
                     APPLICATION_CONTAINER_NAMES.contains(&name),
                     !is_sidecar,
+                    container.request("cpu").saturating_mul(CPU_RATIO_MAX) >= largest,
                     is_target,
                 ),
                 (name == workload, format!("-{workload}-").contains(&format!("-{name}-"))),

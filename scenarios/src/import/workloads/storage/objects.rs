@@ -6,15 +6,16 @@ use super::super::field_cursor::FieldCursor;
 use super::super::pod::{SourceLine, annotation};
 use super::super::resources::to_scenario_units;
 use super::super::selectors::{Labels, Selector};
+use super::shared::{Backing, Driver};
 use sim_kernel::internal::{SortedMap, SortedSet};
-
-/// Words that identify storage that can be mounted from every zone. They are matched against the names of CSI drivers
-/// and StorageClasses.
-const REGIONAL_STORAGE_KEYWORDS: [&str; 10] =
-    ["efs", "fsx", "nfs", "s3", "smb", "filecache", "ceph", "longhorn", "portworx", "juicefs"];
 
 /// Words in a provisioner's name that identify volumes on a node's local disk.
 const LOCAL_PROVISIONER_KEYWORDS: [&str; 4] = ["no-provisioner", "local", "lvm", "hostpath"];
+
+/// Returns whether the name of a StorageClass or provisioner speaks against a disk. It says nothing about zones.
+fn names_file_share(name: &str) -> bool {
+    name.split(|letter: char| !letter.is_ascii_alphanumeric()).any(|word| word == "efs" || word == "nfs")
+}
 
 /// A PersistentVolumeClaim, or a claim template of a workload.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -63,16 +64,16 @@ struct Volume {
     storage_class: String,
     labels: Labels,
     zone: Option<String>,
-    /// Whether the volume can be mounted in only one zone. `None` if neither the driver nor the node affinity shows
-    /// this.
-    is_zonal: Option<bool>,
+    driver: Driver,
+    /// Whether its node affinity allows only one zone.
+    is_bound_to_zone: bool,
     /// Whether the volume is local to one node.
     is_local: bool,
 }
 
 #[derive(Debug)]
 struct StorageClass {
-    provisioner: String,
+    driver: Driver,
     /// The zones of `allowedTopologies`.
     zones: Vec<String>,
 }
@@ -86,13 +87,8 @@ pub(in super::super) struct StorageObjects {
     prebound_volumes: SortedMap<(String, String), String>,
     classes: SortedMap<String, StorageClass>,
     default_classes: SortedSet<String>,
-}
-
-/// Guesses from the name of a CSI driver or StorageClass whether its volumes are confined to one zone. Returns `None`
-/// if the name gives no hint.
-fn guess_zonality_from_name(name: &str) -> Option<bool> {
-    let has = |prefix: &str| name.split(|c: char| !c.is_ascii_alphanumeric()).any(|word| word.starts_with(prefix));
-    if has("ebs") { Some(true) } else { REGIONAL_STORAGE_KEYWORDS.iter().any(|word| has(word)).then_some(false) }
+    /// The zone of each EFS file system that the input describes, by its ID. A Regional one has none.
+    file_systems: SortedMap<String, Option<String>>,
 }
 
 /// Returns the zones that are listed in `In` expressions on a zone label.
@@ -123,20 +119,16 @@ impl StorageObjects {
         let zone = if let [only] = &zones[..] { Some(only) } else { labelled }.cloned();
         let has = |source: &str| object.at(source).inspect(|source| source.mark_all_read()).is_some();
         let is_local = has("spec.local") || has("spec.hostPath");
-        let is_zonal = match object.text("spec.csi.driver").and_then(guess_zonality_from_name) {
-            _ if has("spec.nfs") => Some(false),
-            _ if has("spec.awsElasticBlockStore") || is_local => Some(true),
-            // A network file system can be mounted from every zone, unless the volume's node affinity allows only one
-            // zone.
-            Some(false) => Some(zones.len() == 1),
-            by_driver => by_driver.or(zone.is_some().then_some(true)),
-        };
+        let driver = Driver::of_volume(object.get("spec").unwrap_or(object));
+        // Only a block device has its zone in a label.
+        let is_bound_to_zone = zones.len() == 1 || zone.is_some() && driver.is_unknown();
         if let Some(claim) = object.text("spec.claimRef.name") {
             let namespace = object.text("spec.claimRef.namespace").unwrap_or("default");
             self.prebound_volumes.insert((namespace.to_owned(), claim.to_owned()), name.to_owned());
         }
         let class = object.text("spec.storageClassName").unwrap_or_default().to_owned();
-        self.volumes.insert(name.to_owned(), Volume { storage_class: class, labels, zone, is_zonal, is_local });
+        self.volumes
+            .insert(name.to_owned(), Volume { storage_class: class, labels, zone, driver, is_bound_to_zone, is_local });
     }
 
     /// Imports a StorageClass.
@@ -147,8 +139,21 @@ impl StorageObjects {
         let zones = zones_in_expressions(
             object.items("allowedTopologies").flat_map(|term| term.items("matchLabelExpressions")),
         );
-        let provisioner = object.text("provisioner").unwrap_or_default().to_owned();
-        self.classes.insert(name.to_owned(), StorageClass { provisioner, zones });
+        self.classes.insert(name.to_owned(), StorageClass { driver: Driver::of_class(object), zones });
+    }
+
+    /// Imports the output of `aws efs describe-file-systems`. Returns false for any other response.
+    pub fn import_response(&mut self, response: FieldCursor<'_>) -> bool {
+        for system in response.items("FileSystems") {
+            let zone = system.text("AvailabilityZoneName").filter(|it| !it.is_empty()).map(str::to_owned);
+            self.file_systems.extend(system.text("FileSystemId").map(|id| (id.to_owned(), zone)));
+        }
+        response.get("FileSystems").is_some()
+    }
+
+    /// Returns what holds the data of a volume that a pod's own spec describes.
+    pub(super) fn backing_of_inline(&self, driver: &Driver) -> Backing {
+        driver.backing(&self.file_systems)
     }
 
     /// Looks up a claim by namespace and name.
@@ -186,58 +191,54 @@ impl StorageObjects {
         self.classes.get(self.class_name(claim)).map(|class| class.zones.clone()).unwrap_or_default()
     }
 
-    /// Returns whether a claim's volume is confined to one zone. The bound PersistentVolume is checked first. If it
-    /// gives no answer, the StorageClass is checked, and then the claim's access modes.
-    pub(super) fn is_zonal(
+    /// Returns what holds the data of a claim. Its volume knows best, then its StorageClass, and then its access modes.
+    pub(super) fn backing(
         &self,
         namespace: &str,
         name: &str,
         claim: &Claim,
         object_name: &str,
         notes: &mut AggregatedNotes,
-    ) -> bool {
+    ) -> Backing {
         let (line, class_name) = (claim.source_line.0, self.class_name(claim));
-        let bound = self.bound_volume(namespace, name, claim);
-        let class = self.classes.get(class_name);
-        let is_local_class =
-            class.is_some_and(|class| LOCAL_PROVISIONER_KEYWORDS.iter().any(|word| class.provisioner.contains(word)));
-        if bound.map_or(is_local_class && !self.matches_only_regional_volumes(claim), |volume| volume.is_local) {
-            notes.warn(
-                line,
-                object_name,
-                "the volume is local to one node; the simulation only keeps its pods in that node's zone",
-            );
+        let volume = self.bound_volume(namespace, name, claim).or_else(|| self.shared_candidate(claim));
+        let class = self.classes.get(class_name).map(|class| &class.driver);
+        let is_local_class = class.is_some_and(|it| {
+            // Many provisioners of NFS shares are called cluster.local/NAME.
+            LOCAL_PROVISIONER_KEYWORDS.iter().any(|word| it.name.trim_start_matches("cluster.local/").contains(word))
+        });
+        if volume.map_or(is_local_class, |volume| volume.is_local) {
+            let text = "the volume is local to one node; the simulation only keeps its pods in that node's zone";
+            notes.warn(line, object_name, text);
+            return Backing::Disk;
         }
-        let by_class = class.and_then(|class| guess_zonality_from_name(&class.provisioner));
-        if let Some(is_zonal) = bound.and_then(|volume| volume.is_zonal).or(by_class) {
-            return is_zonal;
+        if volume.is_some_and(|volume| volume.is_bound_to_zone) {
+            return Backing::Disk;
         }
-        if claim.allows_multiple_nodes
-            || guess_zonality_from_name(class_name) == Some(false)
-            || self.matches_only_regional_volumes(claim)
-        {
-            return false;
+        let of_volume = volume.map(|it| &it.driver).filter(|driver| !driver.name.is_empty());
+        let is_shared = claim.allows_multiple_nodes || names_file_share(class_name);
+        // A volume without node affinity shows that any node can mount it. A StorageClass does not.
+        let is_telling = |driver: &&Driver| !driver.is_unknown() || is_shared || names_file_share(&driver.name);
+        if let Some(driver) = of_volume.or(class.filter(is_telling)) {
+            return driver.with_defaults_of(class).backing(&self.file_systems);
+        } else if is_shared {
+            return Backing::Unknown("its StorageClass is not in the input".to_owned());
         }
-        if guess_zonality_from_name(class_name).is_none()
-            && !["gp2", "gp3", "io1", "io2"].iter().any(|it| class_name.contains(it))
-        {
-            notes.note_assumption(
-                line,
-                object_name,
-                "the storage driver is unknown, so the volume is assumed to be zonal, like an EBS volume",
-            );
+        if !["ebs", "gp2", "gp3", "io1", "io2"].iter().any(|it| class_name.contains(it)) {
+            let text = "the storage driver is unknown, so the volume is assumed to be zonal, like an EBS volume";
+            notes.note_assumption(line, object_name, text);
         }
-        true
+        Backing::Disk
     }
 
-    /// Whether an unbound claim matches at least one existing PersistentVolume, and all matching volumes can be mounted
-    /// from every zone.
-    fn matches_only_regional_volumes(&self, claim: &Claim) -> bool {
-        let Some(class) = claim.storage_class.as_ref().filter(|_| claim.volume_name.is_none()) else { return false };
+    /// Returns a volume to which an unbound claim can be bound, if none of those volumes is tied to a zone.
+    fn shared_candidate(&self, claim: &Claim) -> Option<&Volume> {
+        let class = claim.storage_class.as_ref().filter(|_| claim.volume_name.is_none())?;
         let is_selected =
             |volume: &&Volume| claim.selector.as_ref().is_none_or(|selector| selector.matches(&volume.labels));
-        let mut candidates =
-            self.volumes.values().filter(|volume| volume.storage_class == *class).filter(is_selected).peekable();
-        candidates.peek().is_some() && candidates.all(|volume| volume.is_zonal == Some(false))
+        let mut candidates = self.volumes.values().filter(|volume| volume.storage_class == *class).filter(is_selected);
+        let is_shared =
+            |it: &Volume| !it.is_local && !it.is_bound_to_zone && self.backing_of_inline(&it.driver) != Backing::Disk;
+        candidates.clone().all(is_shared).then(|| candidates.next()).flatten()
     }
 }

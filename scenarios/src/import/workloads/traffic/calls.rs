@@ -53,7 +53,7 @@ pub(super) fn inferred_call_tables(
     for (from, backends) in callers {
         if let Some(first) = backends.get(limit) {
             diagnostics.add_unmodelled_with_impact(
-                Impact::Traffic,
+                Impact::Warn,
                 format!("inferred calls beyond the first {limit} of a workload"),
                 first.address.line,
             );

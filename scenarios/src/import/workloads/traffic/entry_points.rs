@@ -9,25 +9,30 @@ mod aws;
 mod controller_detection;
 mod custom_routes;
 mod gateway_api;
+mod gateway_workloads;
 mod ingress;
 mod istio;
 mod nginx;
 mod notes;
 mod other_proxies;
 mod request_paths;
+mod routes;
 mod settings;
+mod waypoints;
 
 use super::super::matches_kind_and_group;
 use super::super::registry::{Workload, WorkloadKey, WorkloadRegistry};
 use super::super::scenario_tables::{BackendIndex, BackendWorkload};
-use super::{Diagnostics, FieldCursor, NamespacedName, ServiceBackends, Table, TrafficImporter, TrafficTables};
+use super::{Diagnostics, FieldCursor, NamespacedName, Routes, ServiceBackends, Table, TrafficImporter, TrafficTables};
 use crate::yaml::{Node, parse_fragment};
 pub(in crate::import::workloads) use controller_detection::TrafficControllerInfo;
 use controller_detection::TrafficControllerKind;
 pub use istio::trim_istio_config;
-use request_paths::RequestPaths;
+use request_paths::{RequestPaths, UnknownEntry};
+pub(in crate::import) use routes::{RouteSummary, RouteTarget};
 use sim_kernel::internal::SortedSet;
 use std::path::Path;
+pub(super) use waypoints::waypoint_labels;
 
 const GATEWAY_API_GROUPS: &[&str] = &["gateway.networking.k8s.io"];
 const ISTIO_API_GROUPS: &[&str] = &["networking.istio.io"];
@@ -35,7 +40,7 @@ const ISTIO_API_GROUPS: &[&str] = &["networking.istio.io"];
 const LOAD_BALANCER_API_GROUPS: &[&str] = &["elbv2.k8s.aws", "eks.amazonaws.com"];
 
 /// The kinds that describe entry points, with their API groups.
-const KINDS: [(&str, &[&str]); 15] = [
+const KINDS: [(&str, &[&str]); 16] = [
     ("Ingress", &["networking.k8s.io", "extensions"]),
     ("IngressClass", &["networking.k8s.io"]),
     ("IngressClassParams", LOAD_BALANCER_API_GROUPS),
@@ -49,6 +54,7 @@ const KINDS: [(&str, &[&str]); 15] = [
     ("UDPRoute", GATEWAY_API_GROUPS),
     ("LoadBalancerConfiguration", &["gateway.k8s.aws"]),
     ("TargetGroupConfiguration", &["gateway.k8s.aws"]),
+    ("EnvoyProxy", &["gateway.envoyproxy.io"]),
     ("VirtualService", ISTIO_API_GROUPS),
     ("DestinationRule", ISTIO_API_GROUPS),
 ];
@@ -61,6 +67,7 @@ pub(in crate::import::workloads) struct EntryPoints {
     gateway_api: gateway_api::Objects,
     istio: istio::IstioObjects,
     custom_routes: custom_routes::Objects,
+    envoy_proxies: gateway_workloads::EnvoyProxies,
 }
 
 impl EntryPoints {
@@ -73,6 +80,7 @@ impl EntryPoints {
         let name = name.clone();
         match kind {
             "Ingress" | "IngressClass" => self.ingresses.import(kind, name, object),
+            "EnvoyProxy" => self.envoy_proxies.import(name, object),
             "VirtualService" | "DestinationRule" => self.istio.import(kind, name, object),
             "Gateway" if object.text("apiVersion").is_some_and(|version| version.starts_with(ISTIO_API_GROUPS[0])) => {
                 self.istio.import(kind, name, object);
@@ -113,24 +121,16 @@ impl EntryPoints {
         self.aws.is_auto_mode |= autoscaler == Some("auto-mode");
     }
 
-    /// Returns the objects that Istio would create for each Gateway, unless they are already in the input. Each object
+    /// Returns the objects that a controller would create for each Gateway, unless they are already in the input. Each object
     /// is paired with the number of the input file that defines its Gateway.
-    pub fn istio_generated_objects(
-        &self,
-        registry: &WorkloadRegistry,
-        diagnostics: &mut Diagnostics,
-    ) -> Vec<(u32, Node)> {
-        istio::generate_gateway_workloads(&self.gateway_api, registry, diagnostics)
+    pub fn generated_objects(&self, registry: &WorkloadRegistry, diagnostics: &mut Diagnostics) -> Vec<(u32, Node)> {
+        gateway_workloads::generate(&self.gateway_api, &self.envoy_proxies, registry, diagnostics)
     }
 
-    /// Returns the Services that a load balancer, Ingress or route leads to.
-    pub(super) fn routed_services(&self) -> SortedSet<NamespacedName> {
-        let mut services: SortedSet<NamespacedName> = self.aws.load_balanced_services().cloned().collect();
-        services.extend(self.ingresses.backend_services());
-        services.extend(self.gateway_api.backend_services().cloned());
-        services.extend(self.istio.gateway_backend_services().cloned());
-        services.extend(self.custom_routes.backend_services());
-        services
+    /// Returns all routes, Ingresses and load balancers.
+    pub(super) fn routes(&self) -> impl Iterator<Item = RouteSummary> {
+        let of_gateways = self.gateway_api.routes().chain(self.istio.routes());
+        self.aws.routes().chain(self.ingresses.routes()).chain(of_gateways).chain(self.custom_routes.routes())
     }
 
     /// Returns the Services that clients outside the cluster reach at the nodes' addresses, each with its line. Those
@@ -140,13 +140,15 @@ impl EntryPoints {
         traffic: &'a TrafficImporter,
     ) -> impl Iterator<Item = (&'a NamespacedName, super::Line)> {
         let is_for_metrics = |name| traffic.services.get(name).is_some_and(|service| service.is_for_metrics);
-        self.aws.node_port_services(!self.routed_services().is_empty()).filter(move |(name, _)| !is_for_metrics(*name))
+        self.aws
+            .node_port_services(!traffic.routed_services().is_empty())
+            .filter(move |(name, _)| !is_for_metrics(*name))
     }
 
     /// Treats each NodePort as the target of a load balancer that is managed outside the cluster, unless another entry
     /// point leads to its workloads.
     fn add_node_ports(&self, cluster: &Cluster<'_>, paths: &mut RequestPaths) {
-        let routed = self.routed_services();
+        let routed = cluster.traffic.routed_services();
         let public: SortedSet<usize> =
             routed.iter().flat_map(|service| cluster.workloads_behind(service)).map(|it| it.index).collect();
         for (name, line) in self.node_port_services(cluster.traffic) {
@@ -154,13 +156,16 @@ impl EntryPoints {
                 let text = "it has a NodePort or external IP address, so it is assumed to be public. If it is not, list \
                      it in service_limits.internal_services";
                 paths.notes.add_assumption(&super::display_name("Service", &name.0, &name.1), line, text);
-                paths.add_unknown_entry_point(cluster, name, "a NodePort", line);
+                let entry =
+                    UnknownEntry::run_by_aws("a NodePort".to_owned(), "a load balancer is assumed in front of it");
+                paths.add_unknown_entry_point(cluster, name, &entry, line);
             }
         }
     }
 
     pub(super) fn build_tables(&self, cluster: &Cluster<'_>, diagnostics: &mut Diagnostics) -> TrafficTables {
-        let mut paths = RequestPaths::default();
+        let routes: Vec<RouteSummary> = self.routes().collect();
+        let mut paths = RequestPaths::new(&routes);
         let controllers = Controllers {
             aws: aws::Controllers::find(&self.aws, &self.ingresses, cluster, &mut paths.notes),
             nginx: nginx::NginxController::find_all(cluster, &mut paths.notes),
@@ -173,6 +178,10 @@ impl EntryPoints {
         controllers.aws.add_target_groups_from_bindings(&mut paths);
         self.add_node_ports(cluster, &mut paths);
         controllers.istio.add_request_paths(&mut paths);
+        paths.add_alias_targets(cluster, &routes);
+        let public = cluster.traffic.public_services();
+        other_proxies::name_those_without_routes(&public, cluster, &mut paths);
+        waypoints::add_calls(&self.gateway_api, &public, cluster, &mut paths);
         paths.into_tables(diagnostics)
     }
 }
@@ -228,6 +237,10 @@ impl<'a> Cluster<'a> {
     /// Returns the workloads that a Service selects.
     fn workloads_behind(&self, service: &NamespacedName) -> &'a [&'a BackendWorkload] {
         self.service_backends.get(service).map_or(&[], Vec::as_slice)
+    }
+
+    fn has_workload(&self, service: &NamespacedName) -> bool {
+        !self.workloads_behind(service).is_empty()
     }
 
     fn namespace_label(&self, namespace: &str, label: &str) -> Option<&'a str> {

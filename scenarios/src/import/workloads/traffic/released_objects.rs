@@ -5,7 +5,7 @@
 
 use super::super::registry::{WorkloadKey, WorkloadKind};
 use super::super::selectors::Labels;
-use super::FieldCursor;
+use super::{FieldCursor, RouteSummary};
 use sim_kernel::internal::SortedMap;
 
 /// The objects that a release can write, by namespace.
@@ -26,6 +26,8 @@ enum Writer {
     Workload(WorkloadKind, String),
     /// The workloads behind the Services with these names.
     BackendsOf(Vec<String>),
+    /// The workloads behind the route with this kind and name, until [`ReleasedObjects::link`] has found them.
+    Route(&'static str, String),
     Any,
 }
 
@@ -37,8 +39,8 @@ impl ReleasedObjects {
             "Deployment" => ("deployments", Writer::Workload(WorkloadKind::Deployment, name())),
             "StatefulSet" => ("statefulsets", Writer::Workload(WorkloadKind::StatefulSet, name())),
             "Service" => ("services", Writer::BackendsOf(vec![name()])),
-            "Ingress" => ("ingresses", Writer::BackendsOf(services_of_ingress(object))),
-            "HTTPRoute" => ("httproutes", Writer::BackendsOf(services_of_route(object))),
+            "Ingress" => ("ingresses", Writer::Route("Ingress", name())),
+            "HTTPRoute" => ("httproutes", Writer::Route("HTTPRoute", name())),
             "ConfigMap" => ("configmaps", Writer::Any),
             "Secret" => ("secrets", Writer::Any),
             _ => return,
@@ -46,6 +48,20 @@ impl ReleasedObjects {
         let namespace = object.text("metadata.namespace").filter(|name| !name.is_empty()).unwrap_or("default");
         let labels = object.string_map("metadata.labels");
         self.0.entry(namespace.to_owned()).or_default().push(ReleasedObject { resource, labels, writer });
+    }
+
+    /// Gives each Ingress and HTTPRoute its Services.
+    pub fn link(&mut self, routes: &[RouteSummary]) {
+        let routes: SortedMap<_, _> =
+            routes.iter().map(|it| ([it.kind.as_str(), &it.name.0, &it.name.1], it)).collect();
+        for (namespace, objects) in &mut self.0 {
+            for object in objects {
+                let Writer::Route(kind, name) = &object.writer else { continue };
+                let services = routes.get(&[*kind, namespace, name]).into_iter().flat_map(|route| route.services());
+                let neighbors = services.filter(|service| service.0 == *namespace).map(|service| service.1.clone());
+                object.writer = Writer::BackendsOf(neighbors.collect());
+            }
+        }
     }
 
     /// Returns the objects of a namespace.
@@ -61,18 +77,8 @@ impl ReleasedObject {
         match &self.writer {
             Writer::Workload(kind, name) => (*kind, name) == (workload.kind, &workload.name),
             Writer::BackendsOf(services) => services.iter().any(is_behind),
+            Writer::Route(..) => false,
             Writer::Any => true,
         }
     }
-}
-
-fn services_of_ingress(ingress: FieldCursor<'_>) -> Vec<String> {
-    let paths = ingress.items("spec.rules").flat_map(|rule| rule.items("http.paths"));
-    let names = paths.filter_map(|path| path.text("backend.service.name"));
-    names.chain(ingress.text("spec.defaultBackend.service.name")).map(str::to_owned).collect()
-}
-
-fn services_of_route(route: FieldCursor<'_>) -> Vec<String> {
-    let backends = route.items("spec.rules").flat_map(|rule| rule.items("backendRefs"));
-    backends.filter_map(|backend| backend.text("name")).map(str::to_owned).collect()
 }

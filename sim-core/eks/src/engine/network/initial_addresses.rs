@@ -83,8 +83,8 @@ impl ClusterState {
     }
 
     /// Returns whether an initial pod has a node, but got no IP address there.
-    pub(crate) fn lacks_initial_address(&self, plan: &Plan, pod: &Pod) -> bool {
-        let is_ipv4 = plan.pods_use_vpc_ipv4();
+    pub(crate) fn lacks_initial_address(&self, model: &Model, pod: &Pod) -> bool {
+        let is_ipv4 = model.pods_use_vpc_ipv4();
         let needs_address = is_ipv4 && !pod.has_fargate_profile() && !self.uses_host_network(pod);
         needs_address && pod.node.is_some() && pod.is_pending() && pod.eni.is_none()
     }

@@ -14,8 +14,10 @@ use super::super::NamespacedName;
 use super::controller_detection::TrafficControllerKind;
 use super::notes::Notes;
 use super::request_paths::{Balancer, BalancerOrigin, RequestPaths};
+use super::routes::{RouteSummary, RouteTarget};
 use super::settings::{ScenarioKeys, Settings, SettingsReader};
 use super::{Cluster, ClusterWorkload, ingress};
+use crate::account::Fate;
 use crate::diagnostics::Diagnostics;
 use crate::import::workloads::buffered_diagnostics::display_name;
 use crate::import::workloads::field_cursor::FieldCursor;
@@ -79,10 +81,16 @@ impl Objects {
         self.services.insert(name.clone(), services::Service::read(name, object, diagnostics));
     }
 
-    /// Returns the Services that have a load balancer or a TargetGroupBinding.
-    pub fn load_balanced_services(&self) -> impl Iterator<Item = &NamespacedName> {
-        let own = self.services.iter().filter(|(_, service)| service.requests_load_balancer()).map(|(name, _)| name);
-        own.chain(self.bindings.values().map(|binding| &binding.service))
+    /// Returns the load balancers of Services, and the TargetGroupBindings.
+    pub fn routes(&self) -> impl Iterator<Item = RouteSummary> {
+        let own =
+            self.services.iter().filter(|(_, service)| service.requests_load_balancer()).map(|(name, service)| {
+                RouteSummary::entry_point("Service", name, service.line, [RouteTarget::Service(name.clone(), None)])
+            });
+        own.chain(self.bindings.iter().map(|(name, binding)| {
+            let target = RouteTarget::Service(binding.service.clone(), binding.port.clone());
+            RouteSummary::entry_point("TargetGroupBinding", name, binding.line, [target])
+        }))
     }
 
     /// Returns the Services that clients outside the cluster probably reach at the nodes' addresses, each with its line.
@@ -218,6 +226,7 @@ impl<'a> Controllers<'a> {
             ..
         } = group;
         let Some(object) = self.objects.services.get(service) else { return };
+        paths.account.add(format!("the load balancer of {}", group.object_name), line, Fate::RunByAws, kind);
         keys.set_text("type", line, kind);
         keys.set_text("target_type", line, if has_ip_targets { "ip" } else { "instance" });
         if has_ip_targets {
@@ -248,7 +257,7 @@ impl<'a> Controllers<'a> {
 /// Reports that a load balancer rule splits traffic between several target groups by weight, which is not modeled.
 fn report_unmodelled_target_group_weights(line: Line, notes: &mut Notes) {
     let text = "target group weights are not modeled, so traffic to a Service goes only to its own target group";
-    notes.add_traffic_caveat("load balancer rule with several Services", line, text);
+    notes.add_caveat("load balancer rule with several Services", line, text);
 }
 
 fn service_display_name((namespace, name): &NamespacedName) -> String {

@@ -3,8 +3,9 @@
 //! Only the backends and their weights are read. A mirror gets copies of requests whose responses are discarded, so it
 //! is no backend. Sources: Contour's docs/config/request-routing.md; Traefik's reference for its Kubernetes CRDs.
 
-use super::super::NamespacedName;
-use super::request_paths::{Backend, RequestPaths, RoutingRule};
+use super::super::{NamespacedName, qualified_name};
+use super::request_paths::{Backend, RequestPaths, RoutingRule, UnknownEntry};
+use super::routes::{RouteSummary, RouteTarget};
 use super::settings::ScenarioKeys;
 use super::{Cluster, matches_kind_and_group, other_proxies};
 use crate::import::workloads::buffered_diagnostics::display_name;
@@ -51,19 +52,26 @@ struct Route {
     /// Whether this is an HTTPProxy without a virtual host, which works only if another one includes it.
     needs_parent: bool,
     rules: Vec<Vec<Target>>,
+    /// The HTTPProxies that it includes, or the VirtualServerRoutes to which it delegates.
+    includes: Vec<NamespacedName>,
 }
 
 /// A weighted Service or TraefikService.
 #[derive(Clone, Debug)]
 struct Target {
     name: NamespacedName,
+    port: Option<String>,
     is_traefik_service: bool,
     weight: u64,
 }
 
 impl Target {
     fn service(namespace: &str, name: &str, weight: u64) -> Target {
-        Target { name: (namespace.to_owned(), name.to_owned()), is_traefik_service: false, weight }
+        Target { name: (namespace.to_owned(), name.to_owned()), port: None, is_traefik_service: false, weight }
+    }
+
+    fn with_port_of(self, reference: FieldCursor<'_>) -> Target {
+        Target { port: reference.text("port").map(str::to_owned), ..self }
     }
 }
 
@@ -79,25 +87,43 @@ impl Objects {
         let found = known.find(|(known, groups, ..)| matches_kind_and_group(&[(known, groups)], kind, object));
         let Some((kind, _, proxy_keyword, read_rules)) = found else { return false };
         let (spec, is_contour) = (spec(), kind == "HTTPProxy");
+        let mut includes = Vec::new();
         if is_contour {
             let tcp = ["tcpproxy.include", "tcpproxy.includes"].into_iter().filter_map(|path| spec.at(path));
             for include in spec.items("includes").chain(tcp) {
                 let namespace = include.text("namespace").unwrap_or(&name.0).to_owned();
-                self.included_proxies.extend(include.text("name").map(|name| (namespace, name.to_owned())));
+                includes.extend(include.text("name").map(|name| (namespace, name.to_owned())));
             }
+            self.included_proxies.extend(includes.iter().cloned());
+        }
+        if kind == "VirtualServer" {
+            let delegates = spec.items("routes").filter_map(|route| route.text("route"));
+            let split = |it: &str| it.split_once('/').map(|(namespace, name)| (namespace.to_owned(), name.to_owned()));
+            includes.extend(delegates.map(|it| split(it).unwrap_or_else(|| (name.0.clone(), it.to_owned()))));
         }
         // Contour gives this status to an HTTPProxy that no root includes.
         let is_orphaned = is_contour && object.text("status.currentStatus") == Some("orphaned");
         let rules = if is_orphaned { Vec::new() } else { read_rules(spec, &name.0) };
         let needs_parent = is_contour && !is_orphaned && spec.get("virtualhost").is_none();
-        self.routes.insert((name.clone(), kind), Route { line: object.line(), proxy_keyword, needs_parent, rules });
+        self.routes
+            .insert((name.clone(), kind), Route { line: object.line(), proxy_keyword, needs_parent, rules, includes });
         true
     }
 
-    /// Returns the Services that the routes lead to.
-    pub fn backend_services(&self) -> impl Iterator<Item = NamespacedName> {
-        let rules = self.routes.values().flat_map(|route| &route.rules);
-        rules.flat_map(|targets| self.resolve(targets).0).map(|backend| backend.service)
+    pub fn routes(&self) -> impl Iterator<Item = RouteSummary> {
+        self.routes.iter().map(|((name, kind), route)| {
+            let absent = |kind: &str, name: &NamespacedName| {
+                RouteTarget::Unknown(format!("{kind} {}, which is not in the input", qualified_name(name)))
+            };
+            let child = if *kind == "VirtualServer" { "VirtualServerRoute" } else { "HTTPProxy" };
+            let included = route.includes.iter().filter(|it| !self.routes.contains_key(&((*it).clone(), child)));
+            let mut targets: Vec<RouteTarget> = included.map(|name| absent(child, name)).collect();
+            for (backends, missing) in route.rules.iter().map(|rule| self.resolve(rule)) {
+                targets.extend(backends.iter().map(Backend::to_target));
+                targets.extend(missing.iter().map(|name| absent("TraefikService", name)));
+            }
+            RouteSummary::entry_point(kind, name, route.line, targets)
+        })
     }
 
     pub fn add_request_paths(&self, cluster: &Cluster<'_>, paths: &mut RequestPaths) {
@@ -112,13 +138,9 @@ impl Objects {
                 other_proxies::find_controller_proxy(route.proxy_keyword, cluster, &mut paths.notes)
             });
             for targets in &route.rules {
-                let (backends, missing) = self.resolve(targets);
-                for (_, missing) in missing {
-                    let text = format!("the TraefikService {missing} is not in the input, so its backends are unknown");
-                    paths.notes.warn(&subject, line, &text);
-                }
+                let (backends, _) = self.resolve(targets);
                 let Some(proxy) = proxy else {
-                    let entry = format!("{subject}, whose proxy is not in the input");
+                    let entry = UnknownEntry::without_pods(subject.clone(), route.proxy_keyword);
                     backends.iter().for_each(|it| paths.add_unknown_entry_point(cluster, &it.service, &entry, line));
                     continue;
                 };
@@ -136,11 +158,11 @@ impl Objects {
         pending.retain(|target| target.weight > 0);
         pending.reverse();
         let (mut backends, mut missing, mut expanded) = (Vec::<Backend>::new(), Vec::new(), SortedSet::new());
-        while let Some(Target { name, is_traefik_service, weight }) = pending.pop() {
+        while let Some(Target { name, port, is_traefik_service, weight }) = pending.pop() {
             if !is_traefik_service {
                 match backends.iter_mut().find(|backend| backend.service == name) {
                     Some(backend) => backend.weight = backend.weight.saturating_add(weight),
-                    None => backends.push(Backend::new(name, weight)),
+                    None => backends.push(Backend::new(name, weight).with_port(port.as_deref())),
                 }
                 continue;
             }
@@ -176,8 +198,9 @@ fn read_contour(spec: FieldCursor<'_>, namespace: &str) -> Vec<Vec<Target>> {
     let mut rules = Vec::new();
     for route in spec.items("routes").chain(spec.get("tcpproxy")) {
         let services = route.items("services").filter(|service| !service.is_true("mirror"));
-        let target =
-            |it: FieldCursor<'_>| Some(Target::service(namespace, it.text("name")?, it.count("weight").unwrap_or(0)));
+        let target = |it: FieldCursor<'_>| {
+            Some(Target::service(namespace, it.text("name")?, it.count("weight").unwrap_or(0)).with_port_of(it))
+        };
         let mut targets: Vec<Target> = services.filter_map(target).collect();
         if targets.iter().all(|target| target.weight == 0) {
             targets.iter_mut().for_each(|target| target.weight = 1);
@@ -200,12 +223,13 @@ fn read_traefik_service(spec: FieldCursor<'_>, namespace: &str) -> Vec<Target> {
     weighted.chain(single).filter_map(|target| read_traefik_target(target, namespace)).collect()
 }
 
-/// Returns `None` for a service of another provider, such as `api@internal`.
+/// Returns `None` for a service of Traefik itself, such as `api@internal`. One of another provider is never in the input.
 fn read_traefik_target(target: FieldCursor<'_>, namespace: &str) -> Option<Target> {
-    let name = target.text("name").filter(|name| !name.contains('@') || name.ends_with("@kubernetescrd"))?;
+    let name = target.text("name").filter(|name| !name.ends_with("@internal"))?;
     let service =
         Target::service(target.text("namespace").unwrap_or(namespace), name, target.count("weight").unwrap_or(1));
-    Some(Target { is_traefik_service: target.text("kind") == Some("TraefikService"), ..service })
+    let is_traefik_service = target.text("kind") == Some("TraefikService") || name.contains('@');
+    Some(Target { is_traefik_service, ..service.with_port_of(target) })
 }
 
 fn read_kong(spec: FieldCursor<'_>, namespace: &str) -> Vec<Vec<Target>> {
@@ -216,11 +240,14 @@ fn read_kong(spec: FieldCursor<'_>, namespace: &str) -> Vec<Vec<Target>> {
 /// The service has the form `[SCHEME://]NAME[.NAMESPACE[.svc...]][:PORT]`.
 fn read_emissary(spec: FieldCursor<'_>, namespace: &str) -> Vec<Vec<Target>> {
     let address = spec.text("service").filter(|_| !spec.is_true("shadow") && !spec.is_true("host_redirect"));
-    let host = address.and_then(|address| address.rsplit("://").next()?.split([':', '/']).next());
+    let host = address.and_then(|address| address.rsplit("://").next()?.rsplit('@').next()?.split([':', '/']).next());
     match host.map(|host| host.split('.').collect::<Vec<_>>()).as_deref() {
         Some([name]) => vec![vec![Target::service(namespace, name, 1)]],
-        Some([name, namespace] | [name, namespace, "svc", ..]) => vec![vec![Target::service(namespace, name, 1)]],
-        _ => Vec::new(),
+        Some([name, namespace] | [name, namespace, "svc", ..]) if !["com", "org", "net", "io"].contains(namespace) => {
+            vec![vec![Target::service(namespace, name, 1)]]
+        }
+        // A name with dots stands for a host outside the cluster.
+        _ => host.map(|host| vec![Target::service(namespace, host, 1)]).into_iter().collect(),
     }
 }
 

@@ -1,7 +1,8 @@
 //! Imports the GatewayClasses, Gateways and routes of the Gateway API, and finds the controller that serves each route.
 
 use super::super::{NamespacedName, qualified_name};
-use super::request_paths::{Backend, Proxy, RequestPaths, RoutingRule};
+use super::request_paths::{Backend, Proxy, RequestPaths, RoutingRule, UnknownEntry};
+use super::routes::{RouteSummary, RouteTarget};
 use super::settings::{PROXY_TIMEOUT_MAX, RETRIES_MAX, ScenarioKeys, Settings, annotations_with_prefix};
 use super::{Cluster, ClusterWorkload, Controllers, other_proxies};
 use crate::import::workloads::buffered_diagnostics::display_name;
@@ -9,11 +10,17 @@ use crate::import::workloads::field_cursor::FieldCursor;
 use crate::import::workloads::selectors::Labels;
 use crate::scenario::tree::Line;
 use sim_kernel::SimDuration;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
 /// The label that Gateway API implementations put on the pods that they create for a Gateway.
 pub(super) const GATEWAY_NAME_LABEL: &str = "gateway.networking.k8s.io/gateway-name";
 const ISTIO_CONTROLLER_NAME: &str = "istio.io/gateway-controller";
+const WAYPOINT_CONTROLLER_NAME: &str = "istio.io/mesh-controller";
+const ENVOY_CONTROLLER_NAME: &str = "gateway.envoyproxy.io/gatewayclass-controller";
+/// The controller of Amazon VPC Lattice, and the name of its usual class.
+const LATTICE_NAMES: [&str; 2] = ["application-networking.k8s.aws/gateway-api-controller", "amazon-vpc-lattice"];
+/// The kinds of backend that stand for something outside the cluster.
+const OUTSIDE_KINDS: [&str; 4] = ["ServiceImport", "Backend", "ServiceEntry", "Hostname"];
 
 #[derive(Debug, Default)]
 pub(super) struct Objects {
@@ -55,6 +62,8 @@ pub(super) struct Route {
     non_gateway_parent_kind: Option<String>,
     /// For each rule of the route, its backends and its timeout and retry settings.
     pub rules: Vec<(Vec<Backend>, ScenarioKeys)>,
+    /// The backends that are no Services.
+    other_targets: Vec<RouteTarget>,
 }
 
 impl Objects {
@@ -70,12 +79,13 @@ impl Objects {
         }
     }
 
-    /// Returns the name of a Gateway's controller. The class `istio` is recognized even without a GatewayClass in the
-    /// input, because istiod creates that GatewayClass itself.
+    /// Returns the name of a Gateway's controller. Istio's classes are recognized even without a GatewayClass in the
+    /// input, because istiod creates those itself.
     fn controller_name<'a>(&'a self, gateway: &'a Gateway) -> &'a str {
         match self.classes.get(&gateway.class) {
             Some(class) => &class.controller,
             None if gateway.class == "istio" => ISTIO_CONTROLLER_NAME,
+            None if gateway.class == "istio-waypoint" => WAYPOINT_CONTROLLER_NAME,
             None => &gateway.class,
         }
     }
@@ -84,10 +94,34 @@ impl Objects {
         self.controller_name(gateway) == ISTIO_CONTROLLER_NAME
     }
 
-    /// Returns the Services that the routes of Gateways lead to.
-    pub fn backend_services(&self) -> impl Iterator<Item = &NamespacedName> {
-        let routes = self.routes.values().filter(|route| !route.parent_gateways.is_empty() || route.has_listener_set());
-        routes.flat_map(|route| &route.rules).flat_map(|(backends, _)| backends).map(|backend| &backend.service)
+    pub fn is_waypoint(&self, gateway: &Gateway) -> bool {
+        self.controller_name(gateway) == WAYPOINT_CONTROLLER_NAME
+    }
+
+    pub fn is_envoy_gateway(&self, gateway: &Gateway) -> bool {
+        self.controller_name(gateway) == ENVOY_CONTROLLER_NAME
+    }
+
+    /// Returns the reference to the parameters of a Gateway's class.
+    pub fn class_parameters(&self, gateway: &Gateway) -> Option<&(NamespacedName, Line)> {
+        self.classes.get(&gateway.class)?.parameters_ref.as_ref()
+    }
+
+    pub fn routes(&self) -> impl Iterator<Item = RouteSummary> {
+        self.routes.values().map(|route| {
+            let services = route.rules.iter().flat_map(|(backends, _)| backends).map(Backend::to_target);
+            let targets = services.chain(route.other_targets.iter().cloned());
+            RouteSummary {
+                is_entry_point: self.entry_gateways(route).next().is_some() || route.has_listener_set(),
+                gateways: route.parent_gateways.clone(),
+                ..RouteSummary::entry_point(&route.kind, &route.name, route.line, targets)
+            }
+        })
+    }
+
+    /// Returns the parents of a route through which requests enter the cluster. A waypoint is inside the mesh.
+    fn entry_gateways<'a>(&'a self, route: &'a Route) -> impl Iterator<Item = &'a NamespacedName> {
+        route.parent_gateways.iter().filter(|name| !self.gateways.get(*name).is_some_and(|it| self.is_waypoint(it)))
     }
 
     pub fn add_request_paths(&self, controllers: &Controllers<'_>, cluster: &Cluster<'_>, paths: &mut RequestPaths) {
@@ -96,18 +130,22 @@ impl Objects {
                 paths.notes.add_unmodelled(&format!("{} with a {kind} as its parent", route.kind), route.line);
             }
             if route.has_listener_set() && route.parent_gateways.is_empty() {
-                route.add_unknown_entry_points("the Gateway of a ListenerSet", cluster, paths);
+                route.add_unknown_entry_points(&UnknownEntry::of_listener_set(), cluster, paths);
             }
-            for name in &route.parent_gateways {
+            for name in self.entry_gateways(route) {
                 match self.gateways.get(name) {
                     Some(gateway) => self.add_route(gateway, route, controllers, cluster, paths),
-                    None => route.add_unknown_entry_points(
-                        &format!("Gateway {}, which is not in the input", qualified_name(name)),
-                        cluster,
-                        paths,
-                    ),
+                    None => {
+                        let name = qualified_name(name);
+                        let entry = UnknownEntry::without_gateway(format!("Gateway {name}"), &name);
+                        route.add_unknown_entry_points(&entry, cluster, paths);
+                    }
                 }
             }
+        }
+        let used: SortedSet<&NamespacedName> = self.routes.values().flat_map(|route| &route.parent_gateways).collect();
+        for gateway in self.gateways.values().filter(|it| !used.contains(&&it.name) && !self.is_waypoint(it)) {
+            paths.add_entry_point_without_routes("Gateway", &gateway.name, gateway.line);
         }
     }
 
@@ -129,21 +167,32 @@ impl Objects {
         }
         let controller = self.controller_name(gateway);
         if let Some(kind) = ["alb", "nlb"].into_iter().find(|kind| controller == format!("gateway.k8s.aws/{kind}")) {
-            let class_parameters = self.classes.get(&gateway.class).and_then(|class| class.parameters_ref.as_ref());
-            return controllers.aws.add_gateway_route(kind, class_parameters, gateway, route, paths);
+            return controllers.aws.add_gateway_route(kind, self.class_parameters(gateway), gateway, route, paths);
         }
-        let host = ClusterWorkload::with_most_replicas(
-            cluster.long_running_workloads().filter(|host| gateway.is_implemented_by(*host, cluster)),
-        );
-        let proxy: Option<Proxy<'_>> = match host {
+        let description = format!("Gateway class {}", gateway.class);
+        if LATTICE_NAMES.contains(&controller) {
+            return route.add_unknown_entry_points(
+                &UnknownEntry::run_by_aws(description, "VPC Lattice"),
+                cluster,
+                paths,
+            );
+        }
+        let proxy: Option<Proxy<'_>> = match gateway.workload(cluster) {
             Some(host) if controller == ISTIO_CONTROLLER_NAME => {
                 Some(controllers.istio.gateway_proxy(host, &mut paths.notes))
+            }
+            Some(host) if controller == ENVOY_CONTROLLER_NAME => {
+                Some(Proxy { workload: host, product_name: "Envoy Gateway", scenario_keys: ScenarioKeys::default() })
             }
             Some(host) => Some(other_proxies::generic_proxy(host, controller, &mut paths.notes)),
             None => other_proxies::find_controller_proxy(controller, cluster, &mut paths.notes),
         };
         let Some(proxy) = proxy else {
-            return route.add_unknown_entry_points(&format!("Gateway class {}", gateway.class), cluster, paths);
+            return route.add_unknown_entry_points(
+                &UnknownEntry::without_pods(description, &gateway.class),
+                cluster,
+                paths,
+            );
         };
         for (backends, policy) in &route.rules {
             let (backends, policy) = (backends.clone(), policy.clone());
@@ -201,6 +250,14 @@ impl Gateway {
         namespace == gateway_namespace && (has(GATEWAY_NAME_LABEL, name) || has("istio.io/gateway-name", name))
             || has("gateway.envoyproxy.io/owning-gateway-name", name)
                 && has("gateway.envoyproxy.io/owning-gateway-namespace", gateway_namespace)
+            || has("gateway.envoyproxy.io/owning-gatewayclass", &self.class)
+    }
+
+    /// Returns the workload that runs the Gateway's proxy.
+    pub fn workload<'a>(&self, cluster: &Cluster<'a>) -> Option<ClusterWorkload<'a>> {
+        ClusterWorkload::with_most_replicas(
+            cluster.long_running_workloads().filter(|it| self.is_implemented_by(*it, cluster)),
+        )
     }
 
     fn is_implemented_by(&self, host: ClusterWorkload<'_>, cluster: &Cluster<'_>) -> bool {
@@ -226,7 +283,8 @@ impl Route {
         gateways.dedup();
         let backend = |reference: FieldCursor<'_>| {
             let (service, _) = resolve_reference(reference, &name.0)?;
-            let backend = Backend::new(service, reference.count("weight").unwrap_or(1));
+            let backend =
+                Backend::new(service, reference.count("weight").unwrap_or(1)).with_port(reference.text("port"));
             (reference.text("kind").unwrap_or("Service") == "Service" && backend.weight > 0).then_some(backend)
         };
         let mut rules: Vec<FieldCursor<'_>> = object.items("spec.rules").collect();
@@ -235,6 +293,17 @@ impl Route {
         let rule = |rule: FieldCursor<'_>| {
             (rule.items("backendRefs").filter_map(backend).collect(), read_timeouts_and_retries(rule))
         };
+        let references = rules.iter().flat_map(|rule| rule.items("backendRefs"));
+        let other_target = |reference: FieldCursor<'_>| {
+            let kind =
+                reference.text("kind").filter(|kind| *kind != "Service" && reference.count("weight") != Some(0))?;
+            let name = crate::yaml::truncate_for_message(&format!("{kind} {}", reference.text("name")?));
+            Some(match OUTSIDE_KINDS.contains(&kind) {
+                true => RouteTarget::Outside(name),
+                false => RouteTarget::Unknown(format!("{name}, whose kind is not simulated")),
+            })
+        };
+        let other_targets = references.filter_map(other_target).collect();
         let rules = rules.into_iter().map(rule).collect();
         Route {
             kind: kind.to_owned(),
@@ -242,6 +311,7 @@ impl Route {
             parent_gateways: gateways,
             non_gateway_parent_kind: other_parent,
             rules,
+            other_targets,
             name,
         }
     }
@@ -255,7 +325,7 @@ impl Route {
         self.non_gateway_parent_kind.as_ref().is_some_and(|kind| kind.ends_with("ListenerSet"))
     }
 
-    fn add_unknown_entry_points(&self, entry: &str, cluster: &Cluster<'_>, paths: &mut RequestPaths) {
+    fn add_unknown_entry_points(&self, entry: &UnknownEntry, cluster: &Cluster<'_>, paths: &mut RequestPaths) {
         for backend in self.rules.iter().flat_map(|(backends, _)| backends) {
             paths.add_unknown_entry_point(cluster, &backend.service, entry, self.line);
         }

@@ -1,8 +1,9 @@
 //! Imports Ingresses and IngressClasses, and finds the controller that serves each Ingress.
 
 use super::super::NamespacedName;
-use super::request_paths::{Backend, Proxy, RequestPaths, RoutingRule};
-use super::settings::{ScenarioKeys, Settings, annotations_with_prefix, parse_embedded_document, settings_with_prefix};
+use super::request_paths::{Backend, Proxy, RequestPaths, RoutingRule, UnknownEntry};
+use super::routes::{RouteSummary, RouteTarget};
+use super::settings::{ScenarioKeys, Settings, annotations_with_prefix, parse_embedded_document};
 use super::{Cluster, Controllers, aws, other_proxies};
 use crate::import::workloads::buffered_diagnostics::display_name;
 use crate::import::workloads::field_cursor::FieldCursor;
@@ -10,6 +11,11 @@ use crate::scenario::tree::Line;
 use sim_kernel::internal::SortedMap;
 
 const CLASS_ANNOTATION: &str = "kubernetes.io/ingress.class";
+/// With one of these annotations, ingress-nginx answers for an Ingress itself.
+const REDIRECT_ANNOTATIONS: [&str; 2] =
+    ["nginx.ingress.kubernetes.io/permanent-redirect", "nginx.ingress.kubernetes.io/temporal-redirect"];
+/// The name of the port with which a backend names an action of the AWS Load Balancer Controller.
+const ACTION_PORT: &str = "use-annotation";
 
 #[derive(Debug, Default)]
 pub(super) struct Objects {
@@ -37,6 +43,10 @@ pub(super) struct Ingress {
     /// The DNS name of its load balancer, from the status.
     pub hostname: Option<String>,
     pub paths: Vec<IngressPath>,
+    /// The backends that are no Services.
+    other_targets: Vec<RouteTarget>,
+    /// Whether an ALB action splits requests among several Services.
+    pub has_weighted_action: bool,
 }
 
 /// One HTTP path in a rule of an Ingress, or the Ingress's default backend.
@@ -45,6 +55,7 @@ pub(super) struct IngressPath {
     pub host: String,
     pub path: String,
     pub service: NamespacedName,
+    port: Option<String>,
 }
 
 /// The class of an Ingress.
@@ -55,6 +66,13 @@ pub(super) struct ResolvedIngressClass<'a> {
     /// The Ingress's `ingressClassName`. If that is not set, the name of the default IngressClass.
     pub name: Option<&'a str>,
     pub ingress_class: Option<&'a IngressClass>,
+}
+
+impl<'a> ResolvedIngressClass<'a> {
+    /// Returns the name of the controller, or else of the class.
+    fn controller(self) -> &'a str {
+        self.ingress_class.map(|it| it.controller.as_str()).or(self.name).or(self.legacy_annotation).unwrap_or_default()
+    }
 }
 
 impl Objects {
@@ -73,11 +91,22 @@ impl Objects {
         self.classes.insert(name.1, class);
     }
 
-    /// Returns the Services that the Ingresses lead to.
-    pub fn backend_services(&self) -> impl Iterator<Item = NamespacedName> {
-        let paths = self.ingresses.values().flat_map(|ingress| ingress.paths.iter().map(move |path| (ingress, path)));
-        paths
-            .flat_map(|(ingress, path)| ingress.alb_action_services(path).unwrap_or_else(|| vec![path.service.clone()]))
+    pub fn routes(&self) -> impl Iterator<Item = RouteSummary> {
+        self.ingresses.values().map(|ingress| {
+            let services = ingress.paths.iter().map(|it| RouteTarget::Service(it.service.clone(), it.port.clone()));
+            let (class, targets) = (self.class_of(ingress), services.chain(ingress.other_targets.iter().cloned()));
+            let targets = targets.filter(|_| !self.is_redirect(ingress));
+            RouteSummary {
+                knows_target_ports: !class.controller().ends_with("alb"),
+                ..RouteSummary::entry_point("Ingress", &ingress.name, ingress.line, targets)
+            }
+        })
+    }
+
+    /// Returns whether ingress-nginx answers for an Ingress with a redirect. Other controllers ignore its annotations.
+    fn is_redirect(&self, ingress: &Ingress) -> bool {
+        let has_target = |key: &&str| ingress.annotations.get(*key).is_some_and(|(url, _)| !url.is_empty());
+        REDIRECT_ANNOTATIONS.iter().any(has_target) && self.class_of(ingress).controller().ends_with("nginx")
     }
 
     /// Resolves the class of an Ingress. Follows the API server's `DefaultIngressClass` admission plugin.
@@ -94,7 +123,7 @@ impl Objects {
 
     pub fn add_request_paths(&self, controllers: &Controllers<'_>, cluster: &Cluster<'_>, paths: &mut RequestPaths) {
         let mut nginx_ingresses: Vec<Vec<&Ingress>> = vec![Vec::new(); controllers.nginx.len()];
-        for ingress in self.ingresses.values() {
+        for ingress in self.ingresses.values().filter(|it| !self.is_redirect(it)) {
             let class = self.class_of(ingress);
             let mut nginx =
                 controllers.nginx.iter().zip(&mut nginx_ingresses).filter(|(it, _)| it.serves(ingress, class));
@@ -155,6 +184,7 @@ impl Objects {
             other_proxies::find_controller_proxy(controller, cluster, &mut paths.notes)
         };
         let entry = name.map_or("an Ingress without a class".to_owned(), |name| format!("Ingress class {name}"));
+        let entry = UnknownEntry::without_pods(entry, name.unwrap_or("ingress"));
         for path in &ingress.paths {
             match &proxy {
                 Some(proxy) => paths.add_rule(cluster, proxy, ingress.rule_for_path(path, ScenarioKeys::default())),
@@ -166,27 +196,52 @@ impl Objects {
 
 impl Ingress {
     fn read(name: NamespacedName, object: FieldCursor<'_>) -> Ingress {
-        let mut paths = Vec::new();
-        let mut add = |host: Option<&str>, path: Option<&str>, backend: Option<FieldCursor<'_>>| {
-            let service = backend.and_then(|backend| backend.text("service.name").or(backend.text("serviceName")));
-            paths.extend(service.map(|service| IngressPath {
-                host: host.unwrap_or_default().to_owned(),
-                path: path.unwrap_or("/").to_owned(),
-                service: (name.0.clone(), service.to_owned()),
-            }));
-        };
-        for rule in object.items("spec.rules") {
-            rule.items("http.paths").for_each(|path| add(rule.text("host"), path.text("path"), path.get("backend")));
-        }
-        add(None, None, object.at("spec.defaultBackend").or(object.at("spec.backend")));
-        Ingress {
+        let mut ingress = Ingress {
             line: object.line(),
             annotations: annotations_with_prefix(object, ""),
             class_name: object.text("spec.ingressClassName").filter(|name| !name.is_empty()).map(str::to_owned),
             finalizers: aws::finalizers(object),
             hostname: aws::load_balancer_hostname(object),
-            paths,
+            paths: Vec::new(),
+            other_targets: Vec::new(),
+            has_weighted_action: false,
             name,
+        };
+        for rule in object.items("spec.rules") {
+            for path in rule.items("http.paths") {
+                ingress.add_backend(rule.text("host"), path.text("path"), path.get("backend"));
+            }
+        }
+        ingress.add_backend(None, None, object.at("spec.defaultBackend").or(object.at("spec.backend")));
+        ingress
+    }
+
+    fn add_backend(&mut self, host: Option<&str>, path: Option<&str>, backend: Option<FieldCursor<'_>>) {
+        let Some(backend) = backend else { return };
+        let Some(name) = backend.text("service.name").or(backend.text("serviceName")) else {
+            let kind = backend.text("resource.kind").map(crate::yaml::truncate_for_message);
+            return self
+                .other_targets
+                .extend(kind.map(|kind| RouteTarget::Unknown(format!("a backend of the kind {kind}"))));
+        };
+        let port =
+            ["service.port.name", "service.port.number", "servicePort"].into_iter().find_map(|it| backend.text(it));
+        let action = self.annotations.get(&format!("{}actions.{name}", aws::ALB_ANNOTATION_PREFIX));
+        // Earlier snapshots have no ports.
+        let targets = match (port, action) {
+            (Some(ACTION_PORT) | None, Some((text, line))) => read_action(text, *line, &self.name.0),
+            (Some(ACTION_PORT), None) => {
+                vec![RouteTarget::Unknown(format!("the action {name}, which no annotation defines"))]
+            }
+            _ => vec![RouteTarget::Service((self.name.0.clone(), name.to_owned()), port.map(str::to_owned))],
+        };
+        self.has_weighted_action |= targets.len() > 1;
+        for target in targets {
+            let (host, path) = (host.unwrap_or_default().to_owned(), path.unwrap_or("/").to_owned());
+            match target {
+                RouteTarget::Service(service, port) => self.paths.push(IngressPath { host, path, service, port }),
+                other => self.other_targets.push(other),
+            }
         }
     }
 
@@ -199,23 +254,22 @@ impl Ingress {
         let backends = vec![Backend::new(path.service.clone(), 1)];
         RoutingRule { name: path.service.clone(), line: self.line, backends, policy }
     }
+}
 
-    /// Returns the Services to which an ALB action forwards the requests for `path`. Returns `None` if the path's
-    /// backend does not name an `alb.ingress.kubernetes.io/actions.*` annotation. For a redirect action, the list is
-    /// empty.
-    pub fn alb_action_services(&self, path: &IngressPath) -> Option<Vec<NamespacedName>> {
-        let (text, line) = settings_with_prefix(&self.annotations, aws::ALB_ANNOTATION_PREFIX)
-            .remove(&format!("actions.{}", path.service.1))?;
-        let Some(document) = parse_embedded_document(&text, line) else { return Some(Vec::new()) };
-        // Ignore the case of JSON keys, as Go's decoder does. Annotations for version 1 of the controller use
-        // capitalized keys.
-        fn field<'a>(part: FieldCursor<'a>, name: &str) -> Option<FieldCursor<'a>> {
-            part.entries().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value)
+/// Returns where an `alb.ingress.kubernetes.io/actions.*` annotation forwards requests. A redirect has no target.
+fn read_action(text: &str, line: Line, namespace: &str) -> Vec<RouteTarget> {
+    // The controller ignores the case of JSON keys. The names of Services and ports are in lower case anyway.
+    let Some(document) = parse_embedded_document(&text.to_ascii_lowercase(), line) else {
+        return vec![RouteTarget::Unknown("an action that is not valid JSON".to_owned())];
+    };
+    let action = FieldCursor::new(line.file, &document);
+    let single = ["targetgrouparn", "targetgroupname"].iter().any(|key| action.get(key).is_some()).then_some(action);
+    let groups = action.items("forwardconfig.targetgroups").chain(single);
+    let target = |group: FieldCursor<'_>| match group.text("servicename") {
+        Some(name) => {
+            RouteTarget::Service((namespace.to_owned(), name.to_owned()), group.text("serviceport").map(str::to_owned))
         }
-        let forward = field(FieldCursor::new(line.file, &document), "forwardConfig");
-        let groups = forward.and_then(|it| field(it, "targetGroups")).into_iter().flat_map(|list| list.items(""));
-        let in_use = groups.filter(|group| field(*group, "weight").and_then(|weight| weight.count("")) != Some(0));
-        let names = in_use.filter_map(|group| field(group, "serviceName")?.text(""));
-        Some(names.map(|name| (self.name.0.clone(), name.to_owned())).collect())
-    }
+        None => RouteTarget::Outside("a target group that it names directly".to_owned()),
+    };
+    groups.filter(|group| group.count("weight") != Some(0)).map(target).collect()
 }

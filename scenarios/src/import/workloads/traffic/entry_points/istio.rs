@@ -3,13 +3,14 @@
 //! Source: istio/istio, pilot/pkg/networking/core; istio/api.
 
 mod config;
-mod gateway_deployment;
 mod objects;
 mod policy;
 
 use super::super::{NamespacedName, qualified_name, reserve_unique_name};
 use super::notes::Notes;
-use super::request_paths::{Backend, Proxy, RequestPaths, RoutingRule, backend_tables, with_name_and_namespace};
+use super::request_paths::{
+    Backend, Proxy, RequestPaths, RoutingRule, UnknownEntry, backend_tables, with_name_and_namespace,
+};
 use super::settings::ScenarioKeys;
 use super::{Cluster, ClusterWorkload};
 use crate::import::workloads::containers::ContainerRole;
@@ -18,7 +19,6 @@ use crate::scenario::table_builder::Table;
 use crate::scenario::tree::Item;
 use config::ControlPlanes;
 pub use config::trim_istio_config;
-pub(super) use gateway_deployment::generate_gateway_workloads;
 use objects::{Destination, DestinationRule, RouteRule, VirtualService};
 pub(super) use objects::{IstioObjects, service_of_host};
 use sim_kernel::internal::SortedSet;
@@ -45,8 +45,12 @@ impl<'a> Mesh<'a> {
 
     /// Returns the gateway that serves Ingresses of the Istio class.
     pub fn ingress_gateway(&self, notes: &mut Notes) -> Option<Proxy<'a>> {
+        Some(self.gateway_proxy(self.default_gateway()?, notes))
+    }
+
+    fn default_gateway(&self) -> Option<ClusterWorkload<'a>> {
         let selector = Labels::from([("istio".to_owned(), "ingressgateway".to_owned())]);
-        Some(self.gateway_proxy(ClusterWorkload::with_most_replicas(self.workloads_matching(&selector))?, notes))
+        ClusterWorkload::with_most_replicas(self.workloads_matching(&selector))
     }
 
     /// Returns the workloads, in any namespace, that match a Gateway's selector. An empty selector matches none.
@@ -63,6 +67,15 @@ impl<'a> Mesh<'a> {
                 self.add_gateway_routes(gateway, service, paths);
             }
         }
+        let used: SortedSet<&NamespacedName> =
+            self.objects.virtual_services.values().flat_map(|it| &it.gateways).collect();
+        for (name, (_, line)) in self.objects.gateway_selectors.iter().filter(|(name, _)| !used.contains(name)) {
+            paths.add_entry_point_without_routes("Gateway", name, *line);
+        }
+        let gateway = self.default_gateway().filter(|_| self.objects.gateway_selectors.is_empty());
+        if let Some(host) = gateway.filter(|host| !paths.is_used_as_proxy(*host)) {
+            paths.add_entry_point_without_routes("the Istio gateway", &host.name_in_scenario(), host.line());
+        }
         self.add_sidecars(paths);
         let is_gateway = |table: &Table| Item::from(table.clone()).text("preset") == Some("istio-gateway");
         if !paths.sidecar_names.is_empty() || paths.proxies.values().any(is_gateway) {
@@ -73,12 +86,13 @@ impl<'a> Mesh<'a> {
     fn add_gateway_routes(&self, name: &NamespacedName, service: &VirtualService, paths: &mut RequestPaths) {
         let selector = self.objects.gateway_selectors.get(name);
         let hosts: Vec<ClusterWorkload<'_>> =
-            selector.into_iter().flat_map(|selector| self.workloads_matching(selector)).collect();
+            selector.into_iter().flat_map(|(selector, _)| self.workloads_matching(selector)).collect();
         for rule in self.objects.rules_with_delegates(service) {
             let backends = self.weighted_backends(rule, &mut paths.notes);
             if hosts.is_empty() {
-                let missing = if selector.is_some() { "whose pods are" } else { "which is" };
-                let entry = format!("the Istio Gateway {}, {missing} not in the input", qualified_name(name));
+                let describe =
+                    if selector.is_some() { UnknownEntry::without_pods } else { UnknownEntry::without_gateway };
+                let entry = describe(format!("the Istio Gateway {}", qualified_name(name)), &qualified_name(name));
                 backends
                     .iter()
                     .for_each(|it| paths.add_unknown_entry_point(self.cluster, &it.service, &entry, rule.line));
@@ -204,7 +218,7 @@ impl<'a> Mesh<'a> {
         let containers = &host.workload.pod.containers;
         let mode = host.label(MODE).or(self.cluster.namespace_label(&host.key.namespace, MODE));
         if mode == Some("ambient") && !containers.has_container(SIDECAR_CONTAINER_NAME) {
-            notes.add_unmodelled("Istio's ambient mode", host.line());
+            notes.add_unmodelled("ztunnel of Istio's ambient mode", host.line());
         }
         if containers.has_container("linkerd-proxy") {
             notes.add_unmodelled("Linkerd's proxy", host.line());
@@ -223,7 +237,7 @@ impl<'a> Mesh<'a> {
             line = first.line;
             keys.extend(&first.policy);
             backends = self.weighted_backends(first, &mut paths.notes);
-            backends.retain(|backend| paths.check_has_workload(self.cluster, &backend.service, line));
+            backends.retain(|backend| self.cluster.has_workload(&backend.service));
             if virtual_service.rules.len() > 1 {
                 let text =
                     "there are several rules, and all calls in the mesh are assumed to follow the least specific one";

@@ -104,6 +104,10 @@ impl<'a> NginxController<'a> {
 
     pub fn add_ingresses(&self, ingresses: &[&Ingress], cluster: &Cluster<'_>, paths: &mut RequestPaths) {
         let prefix = format!("{}/", self.flag_value("annotations-prefix").unwrap_or("nginx.ingress.kubernetes.io"));
+        if ingresses.is_empty() {
+            let host = self.proxy.workload;
+            paths.add_entry_point_without_routes("ingress-nginx", &host.name_in_scenario(), host.line());
+        }
         let (mut primaries, mut canaries) = (Vec::new(), SortedMap::new());
         for ingress in ingresses {
             let (settings, title) = (settings_with_prefix(&ingress.annotations, &prefix), ingress.display_name());
@@ -179,7 +183,7 @@ fn find_controller_config_map(
     let title = display_name("ConfigMap", namespace, name);
     let data = cluster.traffic.config_maps.get(&(namespace.to_owned(), name.to_owned()));
     if data.is_none() {
-        notes.add_traffic_caveat(
+        notes.add_caveat(
             &title,
             *line,
             "not in the input, so the default timeouts and retries of ingress-nginx are assumed",

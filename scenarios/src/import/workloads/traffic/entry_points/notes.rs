@@ -9,9 +9,9 @@ use sim_kernel::internal::{SortedMap, SortedSet};
 #[derive(Debug, Default)]
 pub(super) struct Notes {
     aggregated: AggregatedNotes,
-    /// The notes that become warnings if the scenario simulates traffic, keyed by subject. Each value is a tuple of the
+    /// The warnings about what is assumed or not simulated, keyed by subject. Each value is a tuple of the
     /// note's text, the first input line that caused the note, and all input lines that caused it.
-    traffic_caveats: SortedMap<String, (String, Line, SortedSet<Line>)>,
+    caveats: SortedMap<String, (String, Line, SortedSet<Line>)>,
 }
 
 impl Notes {
@@ -25,25 +25,25 @@ impl Notes {
         self.aggregated.note_assumption(line, subject, text);
     }
 
-    /// Reports an assumption that can affect the results of a scenario with traffic. Assumptions with the same
+    /// Reports an assumption that can change a verdict. Assumptions with the same
     /// `subject` are reported once.
-    pub fn add_traffic_caveat(&mut self, subject: &str, line: Line, text: &str) {
+    pub fn add_caveat(&mut self, subject: &str, line: Line, text: &str) {
         let caveat =
-            self.traffic_caveats.entry(subject.to_owned()).or_insert_with(|| (text.to_owned(), line, SortedSet::new()));
+            self.caveats.entry(subject.to_owned()).or_insert_with(|| (text.to_owned(), line, SortedSet::new()));
         caveat.2.insert(line);
     }
 
-    /// Reports that a feature is not simulated, which can affect the results of a scenario with traffic.
+    /// Reports that a feature is not simulated, which can change a verdict.
     pub fn add_unmodelled(&mut self, feature: &str, line: Line) {
-        self.add_traffic_caveat(feature, line, &IgnoredField::not_modelled(feature, Impact::Traffic, line).text);
+        self.add_caveat(feature, line, &IgnoredField::not_modelled(feature, Impact::Warn, line).text);
     }
 
     pub fn report(self, diagnostics: &mut Diagnostics) {
         self.aggregated.flush_to(diagnostics);
-        for (subject, (text, line, lines)) in self.traffic_caveats {
+        for (subject, (text, line, lines)) in self.caveats {
             diagnostics.add_ignored_field(
                 subject,
-                IgnoredField { impact: Impact::Traffic, text, count: lines.len() as u64, line },
+                IgnoredField { impact: Impact::Warn, text, count: lines.len() as u64, line },
             );
         }
     }

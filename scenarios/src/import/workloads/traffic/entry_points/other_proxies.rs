@@ -3,10 +3,11 @@
 //! defaults.
 
 use super::notes::Notes;
-use super::request_paths::Proxy;
+use super::request_paths::{Proxy, RequestPaths};
 use super::settings::ScenarioKeys;
-use super::{Cluster, ClusterWorkload};
+use super::{Cluster, ClusterWorkload, NamespacedName};
 use crate::known_software::strip_image_tag;
+use sim_kernel::internal::SortedSet;
 
 struct KnownProxy {
     product_name: &'static str,
@@ -57,10 +58,6 @@ pub(super) fn find_controller_proxy<'a>(
     let known = KNOWN_PROXIES.iter().find(|known| {
         controller.contains(known.name_keyword) && controller != super::nginx::DEFAULT_CONTROLLER_CLASS
     })?;
-    let has_image = |host: &ClusterWorkload<'_>, name: &str| {
-        let mut images = host.workload.pod.containers.long_running().map(|container| strip_image_tag(&container.image));
-        images.any(|image| image == name || image.ends_with(&format!("/{name}")))
-    };
     let hosts = || {
         cluster.long_running_workloads().filter(|host| known.image_suffixes.iter().any(|name| has_image(host, name)))
     };
@@ -70,6 +67,30 @@ pub(super) fn find_controller_proxy<'a>(
         _ => ClusterWorkload::with_most_replicas(hosts()),
     };
     Some(generic_proxy(host?, known.product_name, notes))
+}
+
+/// Names each public workload that runs a known proxy, and that no route passes.
+pub(super) fn name_those_without_routes(
+    public: &SortedSet<NamespacedName>,
+    cluster: &Cluster<'_>,
+    paths: &mut RequestPaths,
+) {
+    let backends = public.iter().flat_map(|service| cluster.workloads_behind(service));
+    for host in backends.map(|backend| cluster.workload_at(backend.index)) {
+        // Envoy alone is often a sidecar, or has its routes in a file.
+        let runs = |known: &&KnownProxy| match known.name_keyword {
+            "contour" => has_image(&host, "envoy") && has_image(&host, "contour"),
+            _ => known.image_suffixes.iter().any(|name| has_image(&host, name)),
+        };
+        if let Some(known) = KNOWN_PROXIES.iter().find(runs).filter(|_| !paths.is_used_as_proxy(host)) {
+            paths.add_entry_point_without_routes(known.product_name, &host.name_in_scenario(), host.line());
+        }
+    }
+}
+
+fn has_image(host: &ClusterWorkload<'_>, name: &str) -> bool {
+    let mut images = host.workload.pod.containers.long_running().map(|container| strip_image_tag(&container.image));
+    images.any(|image| image == name || image.ends_with(&format!("/{name}")))
 }
 
 /// Whether a workload has the name that Contour's manifests or its Helm chart give the proxy.
@@ -85,7 +106,7 @@ pub(super) fn generic_proxy<'a>(host: ClusterWorkload<'a>, title: &'a str, notes
             "{title} has no preset, so it is simulated with Envoy's defaults, and its own timeouts and retries are \
              not read"
         );
-        notes.add_traffic_caveat(&host.workload.pod.diagnostics.display_name, host.line(), &text);
+        notes.add_caveat(&host.workload.pod.diagnostics.display_name, host.line(), &text);
     }
     Proxy { workload: host, product_name: title, scenario_keys: ScenarioKeys::default() }
 }

@@ -3,12 +3,15 @@
 
 use super::super::{NamespacedName, qualified_name, reserve_unique_name};
 use super::notes::Notes;
+use super::routes::{RouteSummary, RouteTarget};
 use super::settings::ScenarioKeys;
-use super::{Cluster, ClusterWorkload, TrafficTables};
+use super::{Cluster, ClusterWorkload, Routes, TrafficTables};
+use crate::account::{Account, Fate};
 use crate::diagnostics::Diagnostics;
 use crate::import::workloads::buffered_diagnostics::display_name;
 use crate::scenario::table_builder::Table;
 use crate::scenario::tree::Line;
+use sim_eks::objects::{Defect, DefectKind, Severity};
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 use std::cmp::Reverse;
 
@@ -23,6 +26,7 @@ pub(super) enum BalancerOrigin {
     Service,
     Ingress,
     Gateway,
+    InternalIngress,
     InternalService,
 }
 
@@ -42,11 +46,21 @@ pub(super) struct Backend {
     /// The target workload, if the route selects only one of the Service's workloads.
     pub workload: Option<NamespacedName>,
     pub weight: u64,
+    /// The name or number of the Service's port.
+    pub port: Option<String>,
 }
 
 impl Backend {
     pub fn new(service: NamespacedName, weight: u64) -> Backend {
-        Backend { service, workload: None, weight }
+        Backend { service, workload: None, weight, port: None }
+    }
+
+    pub fn with_port(self, port: Option<&str>) -> Backend {
+        Backend { port: port.map(str::to_owned), ..self }
+    }
+
+    pub fn to_target(&self) -> RouteTarget {
+        RouteTarget::Service(self.service.clone(), self.port.clone())
     }
 }
 
@@ -67,6 +81,40 @@ pub(super) struct Proxy<'a> {
     pub scenario_keys: ScenarioKeys,
 }
 
+/// A load balancer or proxy that is not simulated.
+pub(super) struct UnknownEntry {
+    /// A noun phrase, such as `Ingress class traefik`.
+    description: String,
+    fate: Fate,
+    /// The reason for its fate, as a clause.
+    reason: &'static str,
+    /// The name and the severity of its defect, if it is unresolved.
+    defect: Option<(String, Severity)>,
+}
+
+impl UnknownEntry {
+    /// Describes a proxy whose pods are not in the input. `name` is its class or its Gateway.
+    pub fn without_pods(description: String, name: &str) -> UnknownEntry {
+        let reason = "its proxy is not in the input. Add the manifests of its controller, or use ekssim snapshot";
+        UnknownEntry { description, fate: Fate::Unresolved, reason, defect: Some((name.to_owned(), Severity::Open)) }
+    }
+
+    /// Describes an entry point whose Gateway is not in the input.
+    pub fn without_gateway(description: String, name: &str) -> UnknownEntry {
+        let reason = "that Gateway is not in the input. Add its manifest and that of its controller";
+        UnknownEntry { reason, ..UnknownEntry::without_pods(description, name) }
+    }
+
+    pub fn of_listener_set() -> UnknownEntry {
+        let reason = "ListenerSets are not read. Name the Gateway as a parent of the route too";
+        UnknownEntry { reason, ..UnknownEntry::without_pods("the Gateway of a ListenerSet".to_owned(), "listener-set") }
+    }
+
+    pub fn run_by_aws(description: String, reason: &'static str) -> UnknownEntry {
+        UnknownEntry { description, fate: Fate::RunByAws, reason, defect: None }
+    }
+}
+
 /// The key that identifies and orders the routes. If several routes have the same name, the first route in this order
 /// keeps the name and receives the traffic. The other routes get a numeric suffix.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -82,6 +130,11 @@ struct RouteKey {
 #[derive(Default)]
 pub(super) struct RequestPaths {
     pub notes: Notes,
+    pub account: Account,
+    /// The unresolved proxies and entry points, by name.
+    defects: SortedMap<String, (Line, Defect)>,
+    /// The calls that a proxy on the way to a Service stands for.
+    pub calls: Vec<Table>,
     pub balancers: Vec<Balancer>,
     /// The scenario's `proxies` tables: one per proxy workload, and one per distinct sidecar configuration.
     pub proxies: SortedMap<NamespacedName, Table>,
@@ -90,32 +143,71 @@ pub(super) struct RequestPaths {
     routes: SortedMap<RouteKey, Table>,
     unknown_entry_points: SortedMap<NamespacedName, Table>,
     proxy_workload_indices: SortedSet<usize>,
+    workloads_with_rules: SortedSet<usize>,
+    /// Whether the input has any Ingress or route for requests from outside.
+    has_routes: bool,
 }
 
 impl RequestPaths {
-    /// Returns whether the input has a workload behind this Service. Adds a note if there is no such workload.
-    pub fn check_has_workload(&mut self, cluster: &Cluster<'_>, service: &NamespacedName, line: Line) -> bool {
-        let is_served = !cluster.workloads_behind(service).is_empty();
-        if !is_served {
-            let text = "its Service has no Deployment or StatefulSet in the input, so it gets no requests";
-            self.notes.add_assumption(&display_name("backend", &service.0, &service.1), line, text);
-        }
-        is_served
+    pub fn new(routes: &[RouteSummary]) -> RequestPaths {
+        let is_route = |it: &RouteSummary| it.is_entry_point && !["Service", "TargetGroupBinding"].contains(&&*it.kind);
+        RequestPaths { has_routes: routes.iter().any(is_route), ..RequestPaths::default() }
     }
 
-    /// Records that requests reach a Service through a load balancer or proxy that is not simulated. `entry` describes
-    /// that load balancer or proxy.
+    /// Records that requests reach a Service through a load balancer or proxy that is not simulated.
     pub fn add_unknown_entry_point(
         &mut self,
         cluster: &Cluster<'_>,
         service: &NamespacedName,
-        entry: &str,
+        entry: &UnknownEntry,
         line: Line,
     ) {
-        if self.check_has_workload(cluster, service, line) {
+        let (UnknownEntry { description, fate, reason, defect }, service) =
+            (entry, cluster.traffic.follow_alias(service));
+        self.account.add(description, line, *fate, *reason);
+        if let Some((name, severity)) = defect {
+            let text = format!("requests to {} pass {description}, but {reason}", qualified_name(service));
+            self.add_defect(name, line, *severity, text);
+        }
+        if cluster.has_workload(service) {
             let mut table = with_name_and_namespace(service, Table::new(line));
-            table.set_text("entry", line, entry);
+            table.set_text("entry", line, description);
             self.unknown_entry_points.entry(service.clone()).or_insert(table);
+        }
+    }
+
+    /// Names a Gateway or an ingress controller whose routes may be missing. Beside other routes it may merely be unused.
+    pub fn add_entry_point_without_routes(&mut self, kind: &str, name: &NamespacedName, line: Line) {
+        let (subject, reason) = (display_name(kind, &name.0, &name.1), "has no route in the input");
+        let text = format!("{subject} {reason}, so no service counts as public through it. Add its routes");
+        let severity = if self.has_routes { Severity::Named } else { Severity::Open };
+        self.add_defect(&qualified_name(name), line, severity, text);
+        self.account.add(format!("the routes of {subject}"), line, Fate::Unresolved, format!("it {reason}"));
+    }
+
+    /// Returns whether a rule passes the workload, even if none of its backends is in the input.
+    pub fn is_used_as_proxy(&self, host: ClusterWorkload<'_>) -> bool {
+        self.workloads_with_rules.contains(&host.index)
+    }
+
+    /// Makes the target of each routed ExternalName Service public, if no load balancer or proxy leads to it so far.
+    pub fn add_alias_targets(&mut self, cluster: &Cluster<'_>, routes: &[RouteSummary]) {
+        let mut reached: SortedSet<NamespacedName> = self.routes.keys().map(|key| key.name.clone()).collect();
+        reached.extend(self.balancers.iter().map(|it| it.service.clone()));
+        let entry = UnknownEntry::run_by_aws("an ExternalName Service".to_owned(), "it is a name in the cluster's DNS");
+        for route in routes.iter().filter(|route| route.is_entry_point) {
+            for (alias, target) in route.services().map(|it| (it, cluster.traffic.follow_alias(it))) {
+                if alias != target && !reached.contains(target) {
+                    self.add_unknown_entry_point(cluster, target, &entry, route.line);
+                }
+            }
+        }
+    }
+
+    pub fn add_defect(&mut self, name: &str, line: Line, severity: Severity, text: String) {
+        let defect = Defect::new(DefectKind::Unresolved, name, severity, text);
+        if self.defects.get(name).is_none_or(|(_, known)| severity < known.severity) {
+            self.defects.insert(name.to_owned(), (line, defect));
         }
     }
 
@@ -128,21 +220,31 @@ impl RequestPaths {
                 .iter()
                 .any(|backend_workload| backend_workload.index == proxy.workload.index)
         };
+        self.workloads_with_rules.insert(proxy.workload.index);
+        rule.backends.iter_mut().for_each(|it| it.service = cluster.traffic.follow_alias(&it.service).clone());
         rule.backends.retain(|backend| backend.weight > 0 && !is_itself(&backend.service));
         if proxy.workload.service_backend.is_none() {
-            let entry = format!("{} in the {}", proxy.product_name, proxy.workload.key.display_name());
+            let key = proxy.workload.key;
+            let entry = UnknownEntry {
+                description: format!("{} in the {}", proxy.product_name, key.display_name()),
+                fate: Fate::Unresolved,
+                reason: "no Service leads to its pods, so they are not simulated as a proxy",
+                defect: Some((format!("{}/{}", key.namespace, key.name), Severity::Named)),
+            };
             return rule
                 .backends
                 .iter()
                 .for_each(|it| self.add_unknown_entry_point(cluster, &it.service, &entry, rule.line));
         }
+        let subject = format!("the proxy in {}", proxy.workload.key.display_name());
+        self.account.add(subject, proxy.workload.line(), Fate::Simulated, proxy.product_name);
         let listed = rule.backends.len();
-        rule.backends.retain(|backend| self.check_has_workload(cluster, &backend.service, rule.line));
+        rule.backends.retain(|backend| cluster.has_workload(&backend.service));
         let services: SortedSet<&NamespacedName> = rule.backends.iter().map(|backend| &backend.service).collect();
         let Some(&first) = services.first() else { return };
         if rule.backends.len() < listed {
             let text = "a weighted backend has no workload in the input, so the other backends get its requests";
-            self.notes.add_traffic_caveat("route with a missing backend", rule.line, text);
+            self.notes.add_caveat("route with a missing backend", rule.line, text);
         }
         let name = proxy.workload.name_in_scenario();
         self.proxy_workload_indices.insert(proxy.workload.index);
@@ -189,13 +291,17 @@ impl RequestPaths {
             ("routes", routes.collect()),
             ("mesh_policies", self.mesh_policies),
             ("unknown_entries", self.unknown_entry_points.into_values().collect()),
+            ("calls", self.calls),
         ];
         self.notes.report(diagnostics);
+        diagnostics.account.merge(self.account);
+        self.defects.into_values().for_each(|(line, defect)| diagnostics.add_defect(line, defect));
         TrafficTables {
             scenario_lists: lists,
             sidecars: self.sidecar_names,
             proxy_workloads: self.proxy_workload_indices,
             single_pod_workloads: Vec::new(),
+            routes: Routes::default(),
         }
     }
 
@@ -211,12 +317,13 @@ impl RequestPaths {
             let name = reserve_unique_name(name, &service.0, &mut taken);
             let mut table = with_name_and_namespace(&(service.0.clone(), name), keys.to_table(*line));
             table.set_text("service", *line, qualified_name(service));
+            table.set_flag("secondary", *line, first != *origin);
             tables.push(table);
             if first != *origin {
                 let kind = match first {
                     BalancerOrigin::TargetGroupBinding => "its TargetGroupBinding",
                     BalancerOrigin::Service | BalancerOrigin::InternalService => "the Service itself",
-                    BalancerOrigin::Ingress => "its Ingress",
+                    BalancerOrigin::Ingress | BalancerOrigin::InternalIngress => "its Ingress",
                     BalancerOrigin::Gateway => "its Gateway",
                 };
                 let text = format!(

@@ -125,7 +125,7 @@ fn find_or_report_missing<'c, T>(
 ) -> Option<&'c T> {
     let found = all.get(name);
     if found.is_none() {
-        notes.add_traffic_caveat(
+        notes.add_caveat(
             &display_name(kind, &name.0, &name.1),
             *line,
             "not in the input, so the controller's defaults are assumed",
@@ -191,7 +191,7 @@ impl Controllers<'_> {
         let services: SortedSet<&NamespacedName> =
             route.rules.iter().flat_map(|(all, _)| all).map(|it| &it.service).collect();
         for &service in &services {
-            if !paths.check_has_workload(self.cluster, service, line) {
+            if !self.cluster.has_workload(service) {
                 continue;
             }
             let mut merged = gateway_properties.clone();

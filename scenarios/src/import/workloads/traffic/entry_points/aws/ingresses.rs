@@ -32,6 +32,7 @@ pub(super) fn read_ingress_class_params(object: FieldCursor<'_>) -> Settings {
             .extend(object.at(path).zip(value).map(|(part, value)| (name.to_owned(), (value.to_owned(), part.line()))));
     };
     set("target-type", "spec.targetType", object.one_of("spec.targetType", &["ip", "instance"]));
+    set("scheme", "spec.scheme", object.text("spec.scheme"));
     set("group.name", "spec.group.name", object.text("spec.group.name"));
     settings
 }
@@ -79,9 +80,12 @@ impl Controllers<'_> {
         let (object_name, line) = (ingress.display_name(), ingress.line);
         let overrides = self.ingress_class_overrides(class, paths);
         let annotations = expand_attribute_lists(settings_with_prefix(&ingress.annotations, ALB_ANNOTATION_PREFIX));
-        let services = backend_services(ingress, paths);
-        for service in &services {
-            if !paths.check_has_workload(self.cluster, service, line) {
+        let services: SortedSet<&NamespacedName> = ingress.paths.iter().map(|path| &path.service).collect();
+        if ingress.has_weighted_action {
+            report_unmodelled_target_group_weights(line, &mut paths.notes);
+        }
+        for &service in &services {
+            if !self.cluster.has_workload(service) {
                 continue;
             }
             let mut settings = annotations.clone();
@@ -91,13 +95,15 @@ impl Controllers<'_> {
             let mut keys = settings_to_scenario_keys("alb", INGRESS_HEALTH_CHECK_ANNOTATIONS, line, &mut reader);
             self.objects.zones.add_keys(ingress.hostname.as_deref(), &mut reader, &mut keys);
             let declared = reader.one_of("target-type", &["ip", "instance"]).map(|(word, _)| word);
+            let is_internal = reader.text("scheme") == Some("internal");
+            let origin = if is_internal { BalancerOrigin::InternalIngress } else { BalancerOrigin::Ingress };
             let named_group = reader.text("group.name").filter(|name| is_valid_name(name)).map(str::to_owned);
             if let Some(group) = named_group.or((services.len() > 1).then(|| qualified_name(&ingress.name))) {
                 keys.set_text("group", line, &group);
             }
             let group = TargetGroup {
                 controller: owner,
-                origin: BalancerOrigin::Ingress,
+                origin,
                 object_name: &object_name,
                 line,
                 name: if services.len() > 1 {
@@ -122,21 +128,8 @@ impl Controllers<'_> {
         let found = self.objects.ingress_class_params.get(name);
         if found.is_none() {
             let text = "not in the input, so it is assumed to set no target type or attributes";
-            paths.notes.add_traffic_caveat(&format!("IngressClassParams {name}"), *line, text);
+            paths.notes.add_caveat(&format!("IngressClassParams {name}"), *line, text);
         }
         found.cloned().unwrap_or_default()
     }
-}
-
-/// Returns the Services to which the ALB of an Ingress forwards requests.
-fn backend_services(ingress: &Ingress, paths: &mut RequestPaths) -> SortedSet<NamespacedName> {
-    let mut services = SortedSet::new();
-    for path in &ingress.paths {
-        let targets = ingress.alb_action_services(path).unwrap_or_else(|| vec![path.service.clone()]);
-        if targets.len() > 1 {
-            report_unmodelled_target_group_weights(ingress.line, &mut paths.notes);
-        }
-        services.extend(targets);
-    }
-    services
 }

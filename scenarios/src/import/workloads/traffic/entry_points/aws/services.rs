@@ -1,7 +1,7 @@
 //! The load balancer of a Service.
 
 use super::super::notes::Notes;
-use super::super::request_paths::{BalancerOrigin, RequestPaths};
+use super::super::request_paths::{BalancerOrigin, RequestPaths, UnknownEntry};
 use super::super::settings::{Settings, SettingsReader, annotations_with_prefix};
 use super::annotations::{
     ALB_ANNOTATION_PREFIX, SERVICE_ANNOTATION_PREFIX, SERVICE_HEALTH_CHECK_ANNOTATIONS, expand_attribute_lists,
@@ -166,7 +166,7 @@ impl Controllers<'_> {
                 Err(class) => paths.add_unknown_entry_point(
                     self.cluster,
                     name,
-                    &format!("loadBalancerClass {class}"),
+                    &UnknownEntry::without_pods(format!("loadBalancerClass {class}"), class),
                     service.line,
                 ),
             }

@@ -11,9 +11,10 @@ use sim_kernel::internal::SortedSet;
 
 #[derive(Debug)]
 pub(super) struct TargetGroupBinding {
-    line: Line,
+    pub line: Line,
     controller: BalancerController,
     pub service: NamespacedName,
+    pub port: Option<String>,
     target_group_arn: String,
     has_ip_targets: Option<bool>,
     /// The load balancer type (`alb` or `nlb`), if the binding's protocol or labels reveal it.
@@ -44,6 +45,7 @@ impl TargetGroupBinding {
             line: object.line(),
             controller: if is_auto_mode { BalancerController::AutoMode } else { BalancerController::SelfManaged },
             service: (name.0.clone(), service.to_owned()),
+            port: object.text("spec.serviceRef.port").map(str::to_owned),
             target_group_arn: object.text("spec.targetGroupARN").unwrap_or_default().to_owned(),
             has_ip_targets: object.one_of("spec.targetType", &["ip", "instance"]).map(|word| word == "ip"),
             load_balancer_type: protocol
@@ -68,14 +70,17 @@ impl Controllers<'_> {
     /// Adds a target group for each TargetGroupBinding that a user created. A binding that a controller created is
     /// added only if `paths` has no target group yet for the underlying Service, Ingress or Gateway.
     pub fn add_target_groups_from_bindings(&self, paths: &mut RequestPaths) {
-        let origin_of =
-            |origin| if origin == BalancerOrigin::InternalService { BalancerOrigin::Service } else { origin };
+        let origin_of = |origin| match origin {
+            BalancerOrigin::InternalService => BalancerOrigin::Service,
+            BalancerOrigin::InternalIngress => BalancerOrigin::Ingress,
+            _ => origin,
+        };
         let mut known: SortedSet<(BalancerOrigin, NamespacedName)> =
             paths.balancers.iter().map(|balancer| (origin_of(balancer.origin), balancer.service.clone())).collect();
         for ((namespace, name), binding) in &self.objects.bindings {
             let TargetGroupBinding { line, controller: owner, ref service, origin, .. } = *binding;
             let is_new = known.insert((origin, service.clone())) || origin == BalancerOrigin::TargetGroupBinding;
-            if !is_new || !paths.check_has_workload(self.cluster, service, line) {
+            if !is_new || !self.cluster.has_workload(service) {
                 continue;
             }
             let is_plain_tcp = self.objects.services.get(service).is_some_and(|it| it.is_plain_tcp);
@@ -93,7 +98,7 @@ impl Controllers<'_> {
                 kind.to_uppercase(),
                 if binding.has_ip_targets.is_none() { " with ip targets" } else { "" },
             );
-            paths.notes.add_traffic_caveat("TargetGroupBinding", line, &text);
+            paths.notes.add_caveat("TargetGroupBinding", line, &text);
             // AWS creates a load balancer with zonal shift switched off.
             keys.set_bool("zonal_shift", line, false);
             let (object_name, name) = (&display_name("TargetGroupBinding", namespace, name), name.clone());

@@ -74,7 +74,7 @@ impl<'a> ControlPlanes<'a> {
         let mut keys = plane.config.proxy_keys.clone();
         match plane.istiod.filter(|istiod| istiod.service_backend.is_some()) {
             Some(istiod) => keys.set_text("control_plane", istiod.line(), &qualified_name(&istiod.name_in_scenario())),
-            None => notes.add_traffic_caveat(
+            None => notes.add_caveat(
                 "istiod",
                 host.line(),
                 "not in the input, so it is assumed to be a current version and always available",
@@ -137,7 +137,7 @@ fn read_mesh_config(istiod: Option<ClusterWorkload<'_>>, cluster: &Cluster<'_>, 
     let title = display_name("ConfigMap", namespace, &name);
     let data = cluster.traffic.config_maps.get(&(namespace.to_owned(), name));
     if let (None, Some(istiod)) = (data, istiod) {
-        notes.add_traffic_caveat(
+        notes.add_caveat(
             &title,
             istiod.line(),
             "not in the input, so Istio's default retries and drain time are assumed",

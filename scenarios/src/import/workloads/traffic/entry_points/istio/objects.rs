@@ -1,5 +1,6 @@
 //! Reads Istio's Gateways, VirtualServices and DestinationRules.
 
+use super::super::routes::{RouteSummary, RouteTarget};
 use super::super::settings::ScenarioKeys;
 use super::NamespacedName;
 use super::policy::{TrafficPolicy, read_timeout_and_retries};
@@ -11,8 +12,8 @@ use sim_kernel::internal::{CompactSort, SortedMap};
 
 #[derive(Debug, Default)]
 pub(in super::super) struct IstioObjects {
-    /// The pod selector of each Istio Gateway.
-    pub(super) gateway_selectors: SortedMap<NamespacedName, Labels>,
+    /// The pod selector and the line of each Istio Gateway.
+    pub(super) gateway_selectors: SortedMap<NamespacedName, (Labels, Line)>,
     pub(super) virtual_services: SortedMap<NamespacedName, VirtualService>,
     pub(super) destination_rules: SortedMap<NamespacedName, DestinationRule>,
 }
@@ -20,6 +21,7 @@ pub(in super::super) struct IstioObjects {
 #[derive(Debug)]
 pub(super) struct VirtualService {
     pub name: NamespacedName,
+    line: Line,
     pub gateways: Vec<NamespacedName>,
     /// The hosts to which sidecars apply this VirtualService's rules. Empty if the VirtualService applies only to
     /// gateways.
@@ -42,6 +44,7 @@ pub(super) struct RouteRule {
 #[derive(Debug)]
 pub(super) struct Destination {
     pub service: NamespacedName,
+    port: Option<String>,
     pub subset: Option<String>,
     pub weight: u64,
 }
@@ -102,16 +105,26 @@ impl IstioObjects {
         root.rules.iter().chain(delegates.flat_map(|delegate| &delegate.rules))
     }
 
-    /// Returns the Services that the VirtualServices of Gateways lead to.
-    pub fn gateway_backend_services(&self) -> impl Iterator<Item = &NamespacedName> {
-        let roots = self.virtual_services.values().filter(|service| !service.gateways.is_empty());
-        let destinations = roots.flat_map(|root| self.rules_with_delegates(root)).flat_map(|rule| &rule.destinations);
-        destinations.filter(|destination| destination.weight > 0).map(|destination| &destination.service)
+    pub fn routes(&self) -> impl Iterator<Item = RouteSummary> {
+        self.virtual_services.values().map(|root| {
+            let destinations =
+                self.rules_with_delegates(root).flat_map(|rule| &rule.destinations).filter(|it| it.weight > 0);
+            let services = destinations.map(|it| RouteTarget::Service(it.service.clone(), it.port.clone()));
+            let missing = root.delegates.iter().filter(|name| !self.virtual_services.contains_key(*name));
+            let missing = missing.map(|(namespace, name)| {
+                RouteTarget::Unknown(format!("VirtualService {namespace}/{name}, which is not in the input"))
+            });
+            RouteSummary {
+                is_entry_point: !root.gateways.is_empty(),
+                gateways: root.gateways.clone(),
+                ..RouteSummary::entry_point("VirtualService", &root.name, root.line, services.chain(missing))
+            }
+        })
     }
 
     pub fn import(&mut self, kind: &str, name: NamespacedName, object: FieldCursor<'_>) {
         match kind {
-            "Gateway" => _ = self.gateway_selectors.insert(name, object.string_map("spec.selector")),
+            "Gateway" => _ = self.gateway_selectors.insert(name, (object.string_map("spec.selector"), object.line())),
             "VirtualService" => _ = self.virtual_services.insert(name.clone(), VirtualService::read(name, object)),
             _ => {
                 let subset =
@@ -156,6 +169,7 @@ impl VirtualService {
         let delegates = rules.iter().filter_map(delegate).collect();
         let rules = rules.into_iter().map(|rule| RouteRule::read(rule, namespace));
         VirtualService {
+            line: object.line(),
             delegates,
             gateways: gateways
                 .iter()
@@ -194,11 +208,11 @@ impl RouteRule {
         let destination = |route: FieldCursor<'_>| {
             let (host, weight) = (route.text("destination.host")?, route.count("weight"));
             let subset = route.text("destination.subset").filter(|name| !name.is_empty()).map(str::to_owned);
-            // Treat a host outside the cluster as the name of a Service. No workload belongs to that Service, so a
-            // later step reports that the backend gets no requests.
+            let port = route.text("destination.port.number").map(str::to_owned);
+            // A name with dots stands for a host outside the cluster.
             let service = service_of_host(host, namespace).unwrap_or_else(|| (namespace.to_owned(), host.to_owned()));
             // A single destination gets all requests, regardless of its weight.
-            Some(Destination { service, subset, weight: if is_only_route { 100 } else { weight.unwrap_or(0) } })
+            Some(Destination { service, port, subset, weight: if is_only_route { 100 } else { weight.unwrap_or(0) } })
         };
         let destinations = rule.items("route").filter_map(destination).collect();
         RouteRule { line: rule.line(), destinations, policy: read_timeout_and_retries(rule) }
