@@ -152,7 +152,10 @@ pub fn only_name_if_gap(defect: &mut Defect) {
 
 /// Returns whether a gap of the model may explain harm to `service` that has `cause`.
 pub fn may_explain(gap: &Defect, service: &str, cause: Cause) -> bool {
-    gap.reason == cause.name() || gap.object == service && !cause.is_observed()
+    // A pod without an address is not Ready, so it uses up what a budget or a rollout allows.
+    let is_blocked =
+        gap.reason == Cause::IpAddresses.name() && matches!(cause, Cause::DisruptionBudget | Cause::RolloutStrategy);
+    is_blocked || gap.reason == cause.name() || gap.object == service && !cause.is_observed()
 }
 
 fn has_outage_beyond_gaps(report: &Report) -> bool {

@@ -451,6 +451,7 @@ fn inventory_lists_manifests_and_commands_that_work() {
         ("services/cart/helm/Chart.yaml", "name: cart\n"),
         ("routes/all.yaml", "apiVersion: networking.istio.io/v1\nkind: VirtualService\nmetadata: {name: web}\n"),
         ("k8s/web.yaml", "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\n"),
+        ("k8s/moved.yaml", "# Moved to web.yaml.\n---\n"),
         ("k8s/values.yaml", "# apiVersion: v1\nextra:\n  apiVersion: v1\n"),
         ("k8s/stack.json", r#"{"Resources": {"Db": {"Type": "AWS::RDS::DBCluster", "DBClusterIdentifier": "a"}}}"#),
         ("live/main.tf", "provider \"aws\" {}\nmodule \"eks\" {\n  source = \"../modules/eks\"\n}\n"),

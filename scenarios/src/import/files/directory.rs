@@ -125,7 +125,12 @@ fn action_for_file(path: &Path) -> FileAction {
         return FileAction::Read;
     }
     if has_known_extension(path) {
+        let lines = || head.lines().map(str::trim).filter(|line| !line.is_empty() && *line != "---");
+        let is_whole = path.metadata().is_ok_and(|it| it.len() < 1 << 16);
         return match () {
+            () if is_whole && lines().next().is_some() && lines().all(|line| line.starts_with('#')) => {
+                FileAction::Ignore
+            }
             () if is_own_result(path) => FileAction::Ignore,
             () if is_unrelated(path) => FileAction::CountAsUnrelated,
             () => FileAction::Read,
